@@ -1,12 +1,12 @@
 import { isError, Rejected, Unknown, type Failure } from '../core/index.ts'
 import { withResolvers } from '../platform/with-resolvers.ts'
 
-/** Nothing was sent yet. */
+/** The error for a call that was aborted before anything was sent. */
 export function abortedBefore(signal: AbortSignal): Rejected {
   return new Rejected('the signal was aborted before the operation was sent', { code: 'aborted' }, signal.reason)
 }
 
-/** The operation is in flight. */
+/** The error for a call that was aborted while its operation was in flight. */
 export function abortedMeanwhile(signal: AbortSignal): Unknown {
   return new Unknown(
     'the signal was aborted: the operation may have been applied, or may still be',
@@ -22,9 +22,11 @@ export async function abortable<Result>(
 ): Promise<Result | Failure> {
   if (signal === undefined) return work
   if (signal.aborted) return abortedBefore(signal)
+
   const aborted = withResolvers<Failure>()
   const abort = (): void => aborted.resolve(abortedBefore(signal))
   signal.addEventListener('abort', abort, { once: true })
+
   try {
     return await Promise.race([work, aborted.promise])
   } finally {
@@ -32,7 +34,7 @@ export async function abortable<Result>(
   }
 }
 
-/** Like `abortable`, but throws `Rejected`, and the work may fail. */
+/** Like `abortable`, but throws `Rejected` instead of returning it. An error of the work is thrown too. */
 export async function unlessAborted<Result>(work: Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
   const outcome = await abortable(Promise.allSettled([work]), signal)
   if (isError(outcome)) throw outcome

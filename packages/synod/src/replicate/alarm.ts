@@ -3,7 +3,10 @@ import type { MemberHost } from './member-host.ts'
 /** How long a part waits before it repeats an operation that has failed. */
 export const retryMs = 50
 
-/** Runs a part's work outside the member: as soon as possible, or at a time. Requests that overlap run it once. */
+/**
+ * Runs the work of one part of a replica, such as the proposer, outside any call into the member: as soon as possible,
+ * or at a given time. Requests that overlap run the work once.
+ */
 export class Alarm {
   private readonly host: Pick<MemberHost, 'now' | 'startTimer'>
   private readonly work: () => void

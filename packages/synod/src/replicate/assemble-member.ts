@@ -33,6 +33,7 @@ interface Outer {
   readonly hasForwardedCalls: () => boolean
 }
 
+/** The parts that run inside the member. */
 type Inner = Omit<AssembledMember, 'member'>
 
 /** Opens the machine's storage, so it throws if the initial state is invalid. */
@@ -76,6 +77,7 @@ export function assembleMember(parts: ReplicaParts, outer: Outer): AssembledMemb
     for (const note of notesIn(bytes)) signals.noteDecided.emit({ index, origin, note })
     if (isByzantineEngine(member.engine)) filter?.decided(index, origin, member.engine.membershipAt(index))
   })
+
   return { quarantine, guard, machine, member }
 }
 
@@ -124,6 +126,7 @@ const nothing = (): void => undefined
 /** The other operations of an entry report the outcome of its inputs. */
 const inputsContext: MachineContext = { applied: nothing, readable: nothing, failed: nothing }
 
+/** Returns the member's callbacks. Most of them only emit a signal. */
 function hooksOf(
   { host, settings, isRestored = false }: ReplicaParts,
   { signals, state, hasForwardedCalls }: Outer,
@@ -144,6 +147,7 @@ function hooksOf(
     defersSaving: () => !state.allows.saving,
     lastCommandIndex: () => inner.machine.lastCommandIndex,
     callerOf: (context) => context.caller,
+    // Each log entry begins with the time and the random seed for its commands.
     preface: () => {
       const { rules } = inner.machine.state
       const lineage = rules.lineages ? lineageOf(settings.cluster, term(), isRestored) : undefined

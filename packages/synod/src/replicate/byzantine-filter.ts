@@ -13,7 +13,10 @@ interface Decided {
 /** A member needs one session, and a few more if responses are lost. Very many would evict other members' sessions. */
 const sessionsPerMemberMax = 64
 
-/** A faulty member needs hundreds of entries to push a client out of the table of signers, and others get their turns. */
+/**
+ * Limits the signed batches of clients in one entry. A faulty member then needs hundreds of entries to push a client out
+ * of the table of signers, and the other members can propose in between.
+ */
 export const batchesPerEntryMax = 256
 
 /**
@@ -31,6 +34,7 @@ export class ByzantineFilter implements EntryFilter {
     this.proposers.set(index, { proposer, membership })
   }
 
+  /** Returns the entry's operations, or undefined if every member must skip it. */
   admit(index: Index, entry: Uint8Array, state: MachineState): readonly Operation[] | undefined {
     const decided = this.takeDecided(index)
     if (decided === undefined) return undefined
@@ -78,7 +82,7 @@ function opensTooMany(operations: readonly Operation[], proposer: NodeId, state:
   for (const operation of operations) {
     if (operation.type !== 'open') continue
 
-    // An opening closes the sessions of earlier starts.
+    // A new session closes those of the member's earlier incarnations, so they do not count.
     const sessions = [...state.sessions.owners.values()]
     const kept = sessions.filter(({ member, opening }) => member === proposer && opening >= operation.opening)
     opened++

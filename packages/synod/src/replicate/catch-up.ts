@@ -18,7 +18,10 @@ export class CatchUp {
     signals.completed.on(() => this.complete())
   }
 
-  /** A read of its own would keep a member without a quorum from closing, and its health check asks the same. */
+  /**
+   * Takes the target from the member's health check, which confirms the commit index as a read does. A separate read
+   * would keep a member without a quorum from closing.
+   */
   private followHealthCheck(): void {
     if (this.isComplete) return
 

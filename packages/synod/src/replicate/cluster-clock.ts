@@ -7,7 +7,7 @@ import type { Signals } from './signals.ts'
 
 /** Clocks that differ by less than this agree. */
 const toleranceMs = 1000
-/** How long a check holds if a majority agreed on the time, and if none did. */
+/** How long a check stays valid if a majority agreed on the time, and if none did. */
 const agreedForMs = 600_000
 const disputedForMs = 10_000
 /** A clock that is this far behind the cluster's time is wrong, unless all are. */
@@ -21,10 +21,11 @@ interface ClockParts {
   readonly log: Logger
 }
 
-/** A request for the voters' clocks. Each clock is kept as its distance from this member's monotonic clock. */
+/** A request for the voters' clocks. Each clock is kept as an offset, as `ClusterClock` describes. */
 interface Check {
   readonly id: number
   readonly askedAt: number
+  /** The offset of this member's own wall clock. */
   readonly own: number
   readonly clocks: Map<NodeId, number>
   /** When to stop waiting for more responses. */
@@ -35,6 +36,10 @@ interface Check {
  * Provides the time for this member's commands. The cluster's time never goes back, so a member proposes only a time that
  * a majority of the voters' clocks has reached. It asks them before its first command, and after its own clock jumps.
  *
+ * A _check_ puts a `clock` note into the log, to which each voter responds with a note that has its time. If a majority
+ * has a different time than this member, the difference becomes a correction for all readings until the next check.
+ * Clocks are compared as _offsets_, which do not change as time passes: a wall clock minus this member's monotonic clock.
+ *
  * The rule that turns these times into `CommandContext.now` is part of the replicated state, and is not involved.
  */
 export class ClusterClock {
@@ -42,7 +47,9 @@ export class ClusterClock {
   reading = 0
   private readonly parts: ClockParts
   private readonly alarm: Alarm
+  /** The result of the last check, and until when it is valid. */
   private checked = { own: 0, correction: 0, until: -Infinity, isAgreed: false }
+  /** The check in progress. */
   private check: Check | undefined
   /** The newest request of each peer that has no response yet. */
   private readonly requests = new Map<NodeId, number>()
@@ -63,7 +70,9 @@ export class ClusterClock {
     const wall = host.wallClock()
     const now = host.now()
     const own = wall - now
-    if (now >= this.checked.until || Math.abs(own - this.checked.own) > toleranceMs) {
+
+    const hasJumped = Math.abs(own - this.checked.own) > toleranceMs
+    if (now >= this.checked.until || hasJumped) {
       const isAlone = member.status.committedMembership.voters.every((voter) => voter === member.self)
       if (!isAlone && member.peersRespondTo('clock')) {
         if (this.check === undefined) void this.ask(own)
@@ -71,6 +80,7 @@ export class ClusterClock {
       }
       this.adopt(own, own, disputedForMs)
     }
+
     this.reading = Math.max(0, wall + this.checked.correction)
     return true
   }
@@ -81,6 +91,7 @@ export class ClusterClock {
     const wall = host.wallClock()
     const { own, correction, isAgreed } = this.checked
     if (isAgreed && Math.abs(wall - host.now() - own) <= toleranceMs) return wall + correction
+
     return this.read() ? this.reading : undefined
   }
 
@@ -90,6 +101,7 @@ export class ClusterClock {
     const check = { id, askedAt: host.now(), own, clocks: new Map([[member.self, own]]), until: Infinity }
     this.check = check
     await member.submit({ type: 'clock', id, time: undefined })
+
     // A response takes about as long as the request did, but its sender may have to catch up first.
     const { electionTimeout } = member
     check.until = host.now() + electionTimeout + Math.min(2 * (host.now() - check.askedAt), 5 * electionTimeout)
@@ -101,12 +113,14 @@ export class ClusterClock {
     const { check } = this
     const { host, member } = this.parts
     if (author === member.self) return
+
     if (time === undefined) this.requests.set(author, id)
     else if (id === check?.id) {
       // The peer has read its clock at some moment between the request and now.
       const least = time - host.now()
       const most = time - check.askedAt
-      check.clocks.set(author, least - toleranceMs <= check.own && check.own <= most + toleranceMs ? check.own : least)
+      const agrees = least - toleranceMs <= check.own && check.own <= most + toleranceMs
+      check.clocks.set(author, agrees ? check.own : least)
     }
     this.alarm.soon()
   }
@@ -116,21 +130,25 @@ export class ClusterClock {
     if (this.check !== undefined) this.conclude(this.check)
   }
 
-  /** A peer whose response is lost asks again. */
+  /** Sends this member's time to the peers that have asked for it. A peer whose response is lost asks again. */
   private async respond(): Promise<void> {
     const { host, member } = this.parts
     const ids = member.status.membership.voters.includes(member.self) ? [...this.requests.values()] : []
     this.requests.clear()
+
     this.isResponding = true
     await Promise.all(ids.map(async (id) => member.submit({ type: 'clock', id, time: host.wallClock() })))
     this.isResponding = false
     this.alarm.soon()
   }
 
+  /** Ends the check, unless more responses may still change its result. */
   private conclude({ own, clocks, until }: Check): void {
     const { host, member, machine, signals } = this.parts
     const { voters } = member.status.committedMembership
     const majority = Math.floor(voters.length / 2) + 1
+
+    // The latest clock comes first, so the last one of `leading` is a time that a majority has reached.
     const known = voters.flatMap((voter) => clocks.get(voter) ?? []).toSorted((a, b) => b - a)
     const leading = known.slice(0, majority)
     const isConfirmed = known.filter((clock) => clock === own).length >= majority
@@ -150,14 +168,17 @@ export class ClusterClock {
     signals.clockChecked.emit()
   }
 
+  /** Makes the readings follow the offset `chosen` instead of `own`. */
   private adopt(own: number, chosen: number, validForMs: number): void {
     const { host, machine, log } = this.parts
     const correction = Math.round(chosen - own)
     this.checked = { own, correction, until: host.now() + validForMs, isAgreed: validForMs === agreedForMs }
+
     if (correction !== 0)
       log.warn('this member’s clock differs from its peers’ clocks: its commands use their time', {
         aheadMs: -correction,
       })
+
     const aheadMs = Math.round(machine.clock - chosen - host.now())
     if (aheadMs > pastMs)
       log.warn(

@@ -1,7 +1,7 @@
 import { setTimeout as realSetTimeout, clearTimeout as realClearTimeout } from 'node:timers'
 
 /** Fake timers that advance by themselves do so every 20 ms by default. */
-const patienceMs = 250
+const timeoutMs = 250
 
 /**
  * Throws if a test's fake timers hold back `setImmediate`. A member ends each tick with it, so it would wait forever.
@@ -12,7 +12,7 @@ export async function refuseFrozenTimers(): Promise<void> {
 
   const isAdvancing = await new Promise<boolean>((resolve) => {
     // After a pause of the process, the fake clock's own timer is overdue too, and runs first.
-    const timer = realSetTimeout(() => resolve(false), patienceMs)
+    const timer = realSetTimeout(() => resolve(false), timeoutMs)
     setImmediate(() => {
       realClearTimeout(timer)
       resolve(true)

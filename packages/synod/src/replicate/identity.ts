@@ -17,11 +17,15 @@ interface ReplicaOptions {
   readonly tls: PeerTls | undefined
 }
 
-/** Finds out which member this is. Throws a `TypeError` that names the option to change. */
+/**
+ * Finds out at startup which member of which cluster this is: from the data directory, from the options of a new cluster,
+ * or from the peers of a joining member. Throws a `TypeError` that names the option to change.
+ */
 export async function identify(options: ReplicaOptions, ports: Ports): Promise<MemberIdentity> {
   const { node, data, engine, join, urls, tls } = options
   const { [node]: peerUrl = '', ...others } = urls
   const seeds = Object.values(others)
+
   const identity = await resolveIdentity(ports, {
     engine,
     peerUrl,
@@ -35,6 +39,7 @@ export async function identify(options: ReplicaOptions, ports: Ports): Promise<M
     },
     explain: (failure) => new TypeError(explain(failure, options, seeds.length)),
   })
+
   if (nameIn(identity.self) !== node)
     throw new TypeError(`data: ${data} belongs to member ${nameIn(identity.self)}, not to ${node}`)
   checkKey(identity.self, options)
@@ -50,10 +55,13 @@ export function initialIdentity({
 }: Pick<ReplicaOptions, 'node' | 'engine' | 'urls' | 'publicKeys'>): MemberIdentity {
   const names = Object.keys(urls).toSorted()
   const contacts = names.map((name) => [name, writeContact({ name, peerUrls: [urls[name] ?? ''] })])
+
   const keys = publicKeys === undefined ? [] : [names.map((name) => publicKeys[name]?.trim())]
-  const text = JSON.stringify(['synod replicate', engine, names.map((name) => [name, urls[name]]), ...keys])
+  const description = JSON.stringify(['synod replicate', engine, names.map((name) => [name, urls[name]]), ...keys])
+  const cluster = sha256(encodeUtf8(description)).slice(0, 16)
+
   const membership = simpleMembership(names, Object.fromEntries(contacts) as Record<NodeId, string>)
-  return { cluster: sha256(encodeUtf8(text)).slice(0, 16), self: node, membership }
+  return { cluster, self: node, membership }
 }
 
 /** The ID of an added member is derived from its key. Its peers would ignore anything signed with another key. */

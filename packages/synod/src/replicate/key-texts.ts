@@ -16,7 +16,9 @@ export function readPublicKeys(given: Readonly<Record<string, string>>): Record<
   )
 
   // A signature does not name its signer, so with a shared key each vote would count for both members.
-  const twin = entries.find(([name, one]) => entries.some(([other, its]) => other !== name && its.equals(one)))
+  const twin = entries.find(([name, key]) =>
+    entries.some(([otherName, otherKey]) => otherName !== name && otherKey.equals(key)),
+  )
   if (twin !== undefined) throw new TypeError(`signing.publicKeys: ${twin[0]} has the same key as another member`)
   return Object.fromEntries(entries)
 }

@@ -15,6 +15,7 @@ export function checkKind(directory: string, names: readonly string[], code: Mac
   const own = [...code.kinds.values()]
   const found = names.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length))
   if (found.length === 0 || found.some((kind) => own.includes(kind))) return
+
   const message = wrongKindMessage(directory, found.join(' or '), own.at(-1) ?? '')
   throw new HaltedAtStart({ code: 'incompatible', message })
 }

@@ -6,7 +6,10 @@
  */
 import { generationOf, type Term } from '../core/index.ts'
 
-/** An empty file that `restoreFromBackup` leaves. The state cannot say so, because an earlier release may have written it. */
+/**
+ * An empty file that `restoreFromBackup` leaves. The restored state cannot record the restore itself, because an earlier
+ * release may have written it.
+ */
 export const restoredMarker = 'restored'
 
 /**

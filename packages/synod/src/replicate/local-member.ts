@@ -33,7 +33,9 @@ const nothing = (): void => undefined
 
 /**
  * The member as the parts of `replicate` use it: from outside, with promises. Each promise settles, even if the member
- * stops without responding.
+ * stops without responding. A failure is returned as `Rejected` or `Unknown`, and not thrown.
+ *
+ * The member itself is synchronous and uses callbacks. Code runs _inside_ it during `enter` and during its callbacks.
  */
 export class LocalMember {
   readonly self: NodeId
@@ -44,12 +46,14 @@ export class LocalMember {
   private readonly machine: Pick<MachineState, 'rules'>
   private readonly host: MemberHost
   private readonly signals: Signals
+  /** Settles each call in flight. */
   private readonly calls = new Set<(failure: Failure) => void>()
   private readonly waits: Waits
   private readonly out = new Writer(1024)
   /** A view of the last operation in `out`, and the buffer that `out` had then. */
   private written: Uint8Array = new Uint8Array(0)
   private writtenTo: Uint8Array | undefined
+  /** Why the member has stopped. Undefined while it is running. */
   private stopped: string | undefined
 
   constructor(
@@ -149,6 +153,7 @@ export class LocalMember {
     return this.member.refusal
   }
 
+  /** Proposes an operation, and waits until this member has applied it. */
   async submit(operation: Operation): Promise<Applied | Failure> {
     return this.call<Applied>((settle) => {
       this.send(operation, {
@@ -234,6 +239,7 @@ export class LocalMember {
       return to === undefined ? leader !== undefined && leader !== this.self : leader === to
     }
     if (this.refusal !== undefined || isDone()) return this.refusal
+
     const { leading, leader, membership } = this.status
     if (!leading) {
       const advice = leader === undefined ? 'no leader is known' : `call this on member ${nameIn(leader)}`
@@ -241,9 +247,12 @@ export class LocalMember {
     }
     if (to !== undefined && !membership.voters.includes(to))
       return new Rejected(`member ${nameIn(to)} does not vote, so it cannot lead`, { code: 'no-voters' })
-    if ((await this.call<boolean>((settle) => settle(this.member.transfer(to)))) === false)
-      return new Rejected(whyNoSuccessor(this.member, to), { code: 'no-voters' })
-    if (await this.waitFor(isDone, this.now() + transferTimeout * this.electionTimeout)) return undefined
+
+    const hasBegun = await this.call<boolean>((settle) => settle(this.member.transfer(to)))
+    if (hasBegun === false) return new Rejected(whyNoSuccessor(this.member, to), { code: 'no-voters' })
+
+    const hasSucceeded = await this.waitFor(isDone, this.now() + transferTimeout * this.electionTimeout)
+    if (hasSucceeded) return undefined
     return this.stopped === undefined
       ? new Unknown('the successor has not taken over in time', { code: 'timeout' })
       : new Unknown(this.stopped, { code: 'stopping' })
@@ -254,9 +263,11 @@ export class LocalMember {
     return this.waits.add(condition, until)
   }
 
+  /** Runs `ask` inside the member, and waits until it calls `settle`, or the member stops. */
   private async call<Answer>(ask: (settle: (answer: Answer | Failure) => void) => void): Promise<Answer | Failure> {
     const { refusal } = this
     if (refusal !== undefined) return refusal
+
     const response = await new Promise<Answer | Failure>((resolve) => {
       const settle = (answer: Answer | Failure): void => {
         this.calls.delete(settle)
@@ -286,9 +297,12 @@ export class LocalMember {
 
 function whyNoSuccessor({ health, engine }: MachineMember, to: NodeId | undefined): string {
   if (to === undefined) return 'no other voter can take over'
+
   const refusal = `member ${nameIn(to)} cannot take over`
   const condition = health.view().members.find(({ id }) => id === to)?.condition
   if (condition !== undefined && !isHealthy(condition))
     return `${refusal}, because it ${conditions[condition].text}: fix it first, or choose a healthy voter`
-  return `${refusal}${engine.faultModel.isByzantine ? ': with PBFT, only the next member in turn can' : ' now: try again'}`
+
+  const reason = engine.faultModel.isByzantine ? ': with PBFT, only the next member in turn can' : ' now: try again'
+  return refusal + reason
 }

@@ -1,3 +1,9 @@
+/**
+ * Users know a member by its name, and the engines by its ID. An initial member's ID is its name. An added member's ID
+ * has a suffix, as in `d-3f9a0c12b7e4`.
+ *
+ * @module
+ */
 import { isNodeId, type NodeId } from '../core/index.ts'
 import { writeContact } from '../member/index.ts'
 
@@ -11,7 +17,7 @@ export function checkName(name: string): void {
   throw new TypeError(`${JSON.stringify(name)} is not a valid member name: use up to 32 letters, digits and .-_`)
 }
 
-/** An initial member's ID is its name. The name that a member publishes is ignored, since the member may be faulty. */
+/** Returns the name in a member's ID. The name that a member publishes is ignored, since the member may be faulty. */
 export function nameIn(id: NodeId): string {
   return id.replace(idEnding, '')
 }

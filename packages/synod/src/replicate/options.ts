@@ -93,8 +93,9 @@ type Checked = AddressOptions &
   }
 
 /** Checks the types at run time, because JavaScript callers can pass anything. */
-function checkKinds(options: Readonly<Record<string, unknown>>): void {
+function checkTypes(options: Readonly<Record<string, unknown>>): void {
   const isObject = (value: unknown): boolean => typeof value === 'object' && value !== null && !Array.isArray(value)
+
   for (const name of ['node', 'data'])
     if (typeof options[name] !== 'string' || options[name] === '')
       throw new TypeError(`${name} must be a non-empty string`)
@@ -102,27 +103,31 @@ function checkKinds(options: Readonly<Record<string, unknown>>): void {
     if (!isObject(options[name])) throw new TypeError(`${name} must be an object`)
   for (const name of ['holdUpgrade', 'acceptRevertedMajority'])
     if (typeof (options[name] ?? false) !== 'boolean') throw new TypeError(`${name} must be true or false`)
+
   const machine = options['machine'] as Readonly<Record<string, unknown>>
   checkMachine(machine)
   checkPlaceOfExecution(options, machine)
+
   const log = (options['log'] === undefined ? silent : options['log']) as Readonly<Record<string, unknown>> | null
   if (Object.keys(silent).some((level) => typeof log?.[level] !== 'function'))
     throw new TypeError('log must be an object with the methods debug, info, warn and error, such as `console`')
-  for (const name of [
+
+  const positiveNumbers = [
     'timeout',
     'electionTimeout',
     'snapshotEntries',
     'concurrentEffects',
     'effectTimeout',
     'keyRetention',
-  ]) {
+  ]
+  for (const name of positiveNumbers) {
     const value = options[name]
     if (value !== undefined && !(typeof value === 'number' && value > 0))
       throw new TypeError(`${name} must be a positive number, not ${JSON.stringify(value)}`)
   }
 }
 
-/** Unknown fields are ignored, but commands that rely on this one would make the members diverge. */
+/** Rejects a misplaced `execution`. Other unknown fields are ignored, but ignoring this one would make members diverge. */
 function checkPlaceOfExecution(...places: readonly Readonly<Record<string, unknown>>[]): void {
   if (places.some((place) => place['execution'] === 'leader'))
     throw new TypeError("`execution: 'leader'` belongs beside `commands`, in the argument of `collections` or `sqlite`")
@@ -130,12 +135,15 @@ function checkPlaceOfExecution(...places: readonly Readonly<Record<string, unkno
 
 function checkMachine(machine: Readonly<Record<string, unknown>>): void {
   const { versions, snapshot, restore } = machine
-  if (!('initial' in machine) && typeof machine['open'] === 'function') {
+
+  const isStorageMachine = !('initial' in machine) && typeof machine['open'] === 'function'
+  if (isStorageMachine) {
     const isNext = (version: number, i: number, all: number[]): boolean =>
       Number.isSafeInteger(version) && version > (all[i - 1] ?? -1)
     if (Array.isArray(versions) && versions.at(-1) > 0 && versions.every(isNext)) return
     throw new TypeError('machine.versions must be a list of positive integers in ascending order')
   }
+
   const absent = ['initial', 'apply'].find((name) => typeof machine[name] !== 'function')
   if (absent !== undefined) throw new TypeError(`machine.${absent} must be a function`)
   if ((snapshot === undefined) !== (restore === undefined))
@@ -146,10 +154,12 @@ function checkMachine(machine: Readonly<Record<string, unknown>>): void {
 
 /** Throws a `TypeError` that says what to change. */
 export function checkOptions({ engine = defaultEngine, machine, ...options }: Checked): Addresses {
-  checkKinds({ ...options, machine })
+  checkTypes({ ...options, machine })
   checkSpelling('replicate', options, ['holdUpgrade', 'keyRetention', 'acceptRevertedMajority'])
+
   if (!isEngineName(engine)) throw new TypeError(`engine: ${String(engine)} is not one of ${engineNames.join(', ')}`)
   for (const name of Object.keys(options.members)) checkName(name)
+
   checkPriority(engine, options.leaderPriority)
   if (options.acceptRevertedMajority === true && faultModels[engine].isByzantine)
     throw new TypeError(
@@ -157,6 +167,7 @@ export function checkOptions({ engine = defaultEngine, machine, ...options }: Ch
     )
   if (faultModels[engine].isByzantine) checkByzantine(engine, options)
   else if (options.signing !== undefined) throw new TypeError('signing: only the pbft engine uses signing keys')
+
   return checkAddresses(options)
 }
 
@@ -174,15 +185,18 @@ function checkByzantine(engine: EngineName, options: Omit<Checked, 'machine'>): 
   const { members, signing, perform, join = false, insecure = false } = options
   const { min, max } = faultModels[engine].initialMembers
   const names = Object.keys(members)
+
   // A joining member needs enough seeds to outvote a faulty one.
   const least = join ? min + 1 : min
   if (names.length < least || names.length > max)
     throw new TypeError(
       `members: ${engine} needs ${least} to ${max} members${join ? ', including the joining one' : ''}, but ${names.length} are listed (four tolerate one Byzantine fault)`,
     )
+
   const missing = names.find((name) => signing?.publicKeys[name] === undefined)
   if (missing !== undefined)
     throw new TypeError(`signing: ${engine} needs every member's public key, but the key for ${missing} is missing`)
+
   if (perform !== undefined)
     throw new TypeError(
       'perform: with pbft there are no effects, because the member that performs them may be faulty: let each member ' +

@@ -2,6 +2,7 @@ import type { Logger } from '../core/index.ts'
 import type { OwnCredentials } from '../runtime/tls/own-credentials.ts'
 import { memberNamesIn } from '../runtime/transport/certificate-names.ts'
 
+/** A warning is logged this long before the certificate expires: 30 days. */
 const warningMs = 30 * 86_400_000
 
 /** When the certificate that is now in effect expires, in milliseconds since 1970. */
@@ -16,11 +17,13 @@ export function expiryOf({ certificate }: OwnCredentials): number {
 export function checkOwnCertificate(credentials: OwnCredentials, node: string, log: Logger): void {
   const option = credentials.isReloadable ? 'tlsFiles.certFile' : 'tls.cert'
   const names = memberNamesIn(credentials.certificate)
-  if (!names.includes(node))
+  if (!names.includes(node)) {
+    const named = names.length === 0 ? 'no member' : `member ${names.join(' and ')}`
     log.error(
-      `${option} names ${names.length === 0 ? 'no member' : `member ${names.join(' and ')}`}, so peers will refuse it: ` +
+      `${option} names ${named}, so peers will refuse it: ` +
         `use members/${node}/peer.crt and peer.key from \`synod certificates create\``,
     )
+  }
 
   const expiry = expiryOf(credentials)
   const remedy = credentials.isReloadable ? 'renew it; no restart is needed' : 'renew it, and restart this member'

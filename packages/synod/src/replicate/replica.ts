@@ -33,6 +33,9 @@ import { VersionSwitch } from './upgrade/version-switch.ts'
 import { verifyStorage } from './verify-storage.ts'
 import { watchMember } from './watch-member.ts'
 
+/** 24 hours. */
+const defaultKeyRetentionMs = 86_400_000
+
 /**
  * A member with a user's state machine, and all the parts that work beside it, for production and simulation alike.
  * The caller opens `member`, and reports when it has `halted` and `stopped`. README.md describes the parts.
@@ -78,11 +81,11 @@ export class Replica {
     this.local = new LocalMember(member, machine.state, host, signals, state)
     watchMember(member, signals)
 
-    // The parts that decide the state.
+    // The parts that decide the replica's state (states.ts): upgrades, and the comparison with the peers.
     const shared = { member: this.local, machine: machine.state, signals, log }
     const catchUp = new CatchUp(member, signals)
     const clock = new ClusterClock({ ...shared, host })
-    const keyRetention = Math.min(Math.ceil(parts.keyRetention ?? 86_400_000), clockMax)
+    const keyRetention = Math.min(Math.ceil(parts.keyRetention ?? defaultKeyRetentionMs), clockMax)
     const offer = { code, description, runtime: host.runtime, holdUpgrade, keyRetention }
     const advertisement = new Advertisement({ ...shared, ...offer })
     const isUrgent = (): boolean => parts.isRestored === true && !machine.state.rules.lineages
@@ -103,7 +106,7 @@ export class Replica {
     const transitions = new Transitions({ ...shared, state, catchUp, comparison, levelRaiser, versionSwitch })
     this.transitions = transitions
 
-    // The parts that follow the state.
+    // The parts that work as far as that state allows: calls, streams, timers and effects.
     const serving = { ...shared, state, transitions }
     const handlers = handlersOf(code.machine)
     const onEveryMember = new OnEveryMember({ ...serving, clock })
@@ -129,7 +132,7 @@ export class Replica {
     verifyStorage(machine, this.local, signals)
   }
 
-  /** The member is about to stop gracefully. */
+  /** Called when the member is about to stop gracefully. */
   closing(): void {
     // Commands that were proposed in this tick count as in flight.
     this.proposer.advance()
@@ -137,7 +140,7 @@ export class Replica {
     this.events.stop()
   }
 
-  /** The member responds to no more calls. `reason` is undefined if it was closed. */
+  /** Called when the member responds to no more calls. `reason` is undefined if it was closed. */
   halted(reason: Halt | undefined): void {
     this.haltReason ??= reason
     if (this.state.name === 'stopped') return
@@ -147,7 +150,7 @@ export class Replica {
     this.state.enter('stopped')
   }
 
-  /** The member has also released its directory and its port. */
+  /** Called when the member has also released its directory and its port. */
   stopped(given: Halt | undefined): void {
     // A halt also completes a `close` that is in progress, which must not hide the reason.
     const reason = this.haltReason ?? given

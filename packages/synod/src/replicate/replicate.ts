@@ -33,5 +33,6 @@ let loaded: Promise<typeof Start> | undefined
  * simulation calls this beforehand, because loading a module is real I/O.
  */
 export function loadReplicate(): Promise<typeof Start> {
-  return (loaded ??= import('./start.ts'))
+  loaded ??= import('./start.ts')
+  return loaded
 }

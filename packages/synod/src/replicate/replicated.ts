@@ -163,6 +163,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     // A stopped member serves no reads: it may have stopped because its state is wrong.
     const { refusal } = this.replica.local
     if (refusal !== undefined) throw refusal
+
     const isLocal = options.consistency === 'local'
     const { signal } = options
     if (signal?.aborted === true) throw abortedBefore(signal)
@@ -247,13 +248,17 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     const { scheme, withKey } = this.parts
     checkName(name)
     if (typeof votes !== 'boolean') throw new TypeError('votes must be true or false')
+
     const url = `${scheme}://${address}`
     if (addressIn(url) === undefined) throw new Rejected(`${address} is not host:port`, { code: 'malformed' })
+
     const known = this.members.find((member) => member.name === name || member.address === address)
     if (known !== undefined)
       throw new Rejected(`member ${known.name} at ${known.address} already exists`, { code: 'exists' })
+
     if (withKey === undefined && publicKey !== undefined)
       throw new TypeError('publicKey: only the pbft engine uses signing keys')
+
     const joining = withKey?.(name, url, publicKey) ?? joiningMember(name, url, this.replica.parts.host.random())
     await this.change({ type: votes ? 'addVoter' : 'addLearner', ...joining })
   }
@@ -345,24 +350,31 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     const { writeBackup } = this.parts
     const { machine, reads } = this.replica
     if (writeBackup === undefined) throw new TypeError('a simulated member cannot write a backup')
+
     let commands = 0
     const open = async (scratch: string): Promise<SnapshotSource> => {
       const reading = reads.linearizable(() => (signal?.aborted === true ? undefined : beginBackup(machine, scratch)))
       const read = await abortable(reading, signal)
       if (isError(read) || read.taken === undefined) throw signal?.aborted === true ? signal.reason : read
       if (isError(read.taken)) throw read.taken
+
       commands = machine.state.commands
       return read.taken
     }
+
     await writeBackup(file, open, signal, async () => this.approveBackup(commands, signal))
   }
 
-  /** A member that has just diverged does not know it yet, and must not replace a good backup with its state. */
+  /**
+   * Waits for a comparison of the state in the backup. A member that has just diverged does not know it yet, and must not
+   * replace a good backup with its state.
+   */
   private async approveBackup(commands: number, signal: AbortSignal | undefined): Promise<void> {
     const { local, comparison, state, transitions, parts } = this.replica
     const isCompared = (): boolean => !comparison.isPendingFor(commands)
     await abortable(local.waitFor(isCompared, local.now() + backupComparisonMs), signal)
     if (isCompared()) return
+
     signal?.throwIfAborted()
     if (local.refusal !== undefined) throw local.refusal
     if (state.isDoubted) throw new Rejected(transitions.obstacle ?? state.name, { code: 'no-leader' })

@@ -1,3 +1,8 @@
+/**
+ * The Ed25519 keys with which PBFT members sign their messages, and the member IDs that are derived from them.
+ *
+ * @module
+ */
 import { createPublicKey, type KeyObject } from 'node:crypto'
 import { encodeUtf8, sha256, type NodeId } from '../core/index.ts'
 import { mergeContact, writeContact, writeContactWithKey } from '../member/index.ts'
@@ -6,12 +11,13 @@ import { readPrivateKey, readPublicKey, readPublicKeys } from './key-texts.ts'
 import type { JoiningMember } from './names.ts'
 import type { ReplicateSigning } from './options.ts'
 
-/** Returns the public keys by member name. Throws a `TypeError` if a key is missing or unsuitable. */
+/** Parses the `signing` option of member `node`. Throws a `TypeError` if a key is missing or unsuitable. */
 export function readKeys({ key, publicKeys: given }: ReplicateSigning, node: string): SigningKeys {
   const publicKeys = readPublicKeys(given)
   const privateKey = readPrivateKey(key)
   if (publicKeys[node]?.equals(createPublicKey(privateKey)) !== true)
     throw new TypeError(`signing.key does not match signing.publicKeys.${node}`)
+
   // The constructor rejects keys that are not Ed25519.
   void new Ed25519Signatures(privateKey, publicKeys)
   return { privateKey, publicKeys }
@@ -35,9 +41,11 @@ export function joiningMemberWithKey(
   initialKeys: readonly KeyObject[],
 ): JoiningMember {
   if (publicKey === undefined) throw new TypeError('publicKey: pbft requires the public key of the new member')
+
   const key = signerOf(publicKey)
   const problem = addedKeyProblem(key, contacts, initialKeys)
   if (problem !== undefined) throw new TypeError(`publicKey: ${problem}`)
+
   return {
     id: idWithKey(name, publicKey),
     contact: mergeContact(writeContactWithKey([url], key), writeContact({ name })),

@@ -11,7 +11,7 @@ import { MachineCode } from '../machine/index.ts'
 import { defaultMemberOptions, type MemberOptions } from '../member/index.ts'
 import { withResolvers } from '../platform/with-resolvers.ts'
 import { dataDirectories, HaltedAtStart, launchMember, StartFailed } from '../runtime/index.ts'
-import type { LaunchedMember, PeerTls } from '../runtime/index.ts'
+import type { LaunchedMember, PeerTls, SigningKeys } from '../runtime/index.ts'
 import { guardedLogger } from '../runtime/guarded-logger.ts'
 import { certificatesIn, type Addresses } from '../runtime/member-addresses.ts'
 import { OwnCredentials } from '../runtime/tls/own-credentials.ts'
@@ -29,6 +29,7 @@ import { refuseFrozenTimers } from './fake-timers.ts'
 import { identify } from './identity.ts'
 import { checkKind, markKind } from './kind-marker.ts'
 import { restoredMarker } from './lineage.ts'
+import type { JoiningMember } from './names.ts'
 import { checkOptions, silent, type ReplicateOptions } from './options.ts'
 import { checkOwnCertificate, expiryOf } from './own-certificate.ts'
 import { processHost } from './process-host.ts'
@@ -36,18 +37,22 @@ import { Replica } from './replica.ts'
 import { Replicated, type HostCounters } from './replicated.ts'
 import { joiningMemberWithKey, keysOfMember, readKeys } from './signing.ts'
 
-/** Runs a member in this process. See `replicate`. */
+/**
+ * Implements `replicate`: checks the options, launches the member with its `Replica`, opens the port for clients, and
+ * returns the user's handle.
+ */
 export async function startReplicated<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
 ): Promise<Replicated<State, Command, Result>> {
   await refuseFrozenTimers()
   const checked = check(options)
-  const { urls, clients, log, keys, credentials, tls } = checked
+  const { clients, log, keys, credentials, tls } = checked
   if (credentials !== undefined) checkOwnCertificate(credentials, options.node, log)
+
   const halted = withResolvers<Halt>()
   const running = await launch(options, checked, halted.resolve).catch(throwWithCode)
   const { assembled: replica, identity } = running
-  const initialKeys = Object.keys(urls).flatMap((name) => keys?.publicKeys[name] ?? [])
+
   let listener: ClientListener | undefined
   const close = async (): Promise<void> => {
     credentials?.close()
@@ -57,11 +62,11 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
       await listener?.close()
     }
   }
+
   const replicated = new Replicated<State, Command, Result>(replica, {
     writeBackup: queuedBackups(options.data),
     scheme: tls === undefined ? 'http' : 'https',
-    withKey:
-      keys && ((...given) => joiningMemberWithKey(...given, replica.member.status.membership.contacts, initialKeys)),
+    withKey: keys && joiningWithKey(replica, keys, checked.urls),
     counters: () => countersOf(running),
     figures: {
       certificateExpiry: () => credentials && expiryOf(credentials),
@@ -77,6 +82,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
       }
     },
   })
+
   if (clients !== undefined) {
     const { cluster } = identity
     const admin = adminHandlers(replicated, replica, options.data)
@@ -86,16 +92,26 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
     await listener.listen(clients.listen).catch(async (error: unknown) => close().then(() => throwWithCode(error)))
     log.info('serving clients', { url: clients.url, cluster })
   }
+
   credentials?.watch()
   void supervise(replica, halted.promise, options.data, close)
   await closeOnAbort(replicated, options.signal)
   return replicated
 }
 
+/** Returns the function that describes a new PBFT member for `addMember`. */
+function joiningWithKey(replica: Replica, keys: SigningKeys, urls: Addresses['urls']) {
+  const initialKeys = Object.keys(urls).flatMap((name) => keys.publicKeys[name] ?? [])
+
+  return (name: string, url: string, publicKey: string | undefined): JoiningMember =>
+    joiningMemberWithKey(name, url, publicKey, replica.member.status.membership.contacts, initialKeys)
+}
+
+/** The options, with their addresses, keys and certificates parsed. */
 interface Checked extends Addresses {
   readonly clients: ReturnType<typeof checkClients> | undefined
   readonly log: Logger
-  readonly keys: ReturnType<typeof readKeys> | undefined
+  readonly keys: SigningKeys | undefined
   readonly credentials: OwnCredentials | undefined
   readonly tls: PeerTls | undefined
 }
@@ -108,6 +124,7 @@ function check<State, Command, Result, Piece, Effect>(
   const log = guardedLogger(options.log ?? silent)
   const certificates = certificatesIn(options)
   const credentials = certificates === undefined ? undefined : new OwnCredentials(certificates, log, options.node)
+
   return {
     ...addresses,
     clients: options.clients === undefined ? undefined : checkClients(options.clients, options),
@@ -118,6 +135,7 @@ function check<State, Command, Result, Piece, Effect>(
   }
 }
 
+/** Opens the data directory and the port for peers, and builds the replica. `halted` is called if the member halts. */
 async function launch<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
   { urls, listen, clients, log, keys, tls }: Checked,
@@ -126,6 +144,7 @@ async function launch<State, Command, Result, Piece, Effect>(
   const { node, data, engine = defaultEngine, electionTimeout = 1000, timeout = 30_000 } = options
   const code = new MachineCode(options.machine)
   let replica: Replica | undefined
+
   return launchMember({
     directory: data,
     listen,
@@ -147,6 +166,7 @@ async function launch<State, Command, Result, Piece, Effect>(
       const names = await new Promise<readonly string[] | DiskError>((done) => parts.ports.disk.list(done))
       if (isError(names)) throw names
       checkKind(data, names, code)
+
       wrapPlatform({ crypto, syncBuiltinESMExports })
       replica = new Replica({
         ...parts,
@@ -174,6 +194,7 @@ async function launch<State, Command, Result, Piece, Effect>(
           peerUrls: [urls[node] ?? ''],
         },
       })
+
       while (replica.machine.loadMore()) await nextTick()
       return replica
     },
@@ -200,6 +221,7 @@ async function supervise(
 ): Promise<void> {
   const reason = await Promise.race([halted, replica.closed])
   if (reason === undefined) return
+
   await keepDiverged(replica, data, replica.parts.log)
   await close()
   replica.stopped(reason)

@@ -7,7 +7,7 @@ interface Wait {
   readonly resolve: (holds: boolean) => void
 }
 
-/** Promises that resolve when a condition holds, or at a deadline. */
+/** Promises that resolve when a condition holds, or at a deadline. It implements `LocalMember.waitFor`. */
 export class Waits {
   private readonly waiting = new Set<Wait>()
   private readonly now: () => number

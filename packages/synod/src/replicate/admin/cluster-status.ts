@@ -36,11 +36,13 @@ export interface ClusterStatus {
   }[]
 }
 
+/** Responds to an administrator's `status` request, from what this member knows. */
 export function clusterStatus({ member, machine, events, levelRaiser, versionSwitch, parts }: Replica): ClusterStatus {
   const { membership, leader } = member.status
   const { tolerance, members } = member.health.view()
   const blocked = versionSwitch.blockedSwitch
   const { pending, waiting, failed } = machine.state.system.timers
+
   return {
     cluster: member.options.cluster,
     engine: parts.engine,

@@ -1,3 +1,8 @@
+/**
+ * Lists, retries and drops the timers that do not fire, for `Replicated` and for `synod replicate timers`.
+ *
+ * @module
+ */
 import { isError, Unknown } from '../../core/index.ts'
 import { commandNameIn, decodeValue, errorOfFailed, isName } from '../../machine/index.ts'
 import type { Replica } from '../replica.ts'
@@ -18,7 +23,7 @@ export interface FailedTimer {
 /** `synod replicate timers --json` prints these, so fields may only be added. It omits the input, which may be large. */
 export type ListedTimer = Omit<FailedTimer, 'command'> & { readonly command: string | null }
 
-/** For each of the two states. */
+/** Maximum number of timers that are listed for each of the two states. */
 const listedMax = 1000
 const namesMax = 2 * listedMax
 
@@ -39,6 +44,7 @@ async function listWith<Command>(
     const error = `it waits until all members have the command ${commandNameIn(value)}`
     return { name, state: 'waiting', time, command: describe(value), error } as const
   })
+
   return [...failed, ...waiting]
 }
 

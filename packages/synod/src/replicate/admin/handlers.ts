@@ -12,38 +12,44 @@ type Operations = Pick<
 >
 type Fields = Readonly<Record<string, unknown>>
 
-/** The member's side of `synod replicate`. */
+/**
+ * The member's side of `synod replicate`: one handler for each request that an administrator can send to the client
+ * port. `data` is the member's data directory.
+ */
 export function adminHandlers(member: Operations, replica: Replica, data: string): AdminHandlers {
   const { log } = replica.parts
   const backup = new OutgoingBackup(data, async (file, options) => member.backup(file, options))
-  const change =
-    (what: string, make: (fields: Fields) => Promise<unknown>) =>
-    async (input: unknown): Promise<unknown> => {
-      const fields: Fields = { ...(typeof input === 'object' && input) }
-      log.info(
-        `an administrator asks to ${what}`,
-        typeof fields['name'] === 'string' ? { name: fields['name'].slice(0, 200) } : {},
-      )
+
+  /** Returns a handler that logs the request, catches up with the cluster, and then calls `perform`. */
+  function change(description: string, perform: (fields: Fields) => Promise<unknown>) {
+    return async (input: unknown): Promise<unknown> => {
+      const fields: Fields = typeof input === 'object' ? { ...input } : {}
+      const details = typeof fields['name'] === 'string' ? { name: fields['name'].slice(0, 200) } : {}
+      log.info(`an administrator asks to ${description}`, details)
+
       // The previous command may have gone to another member. This also rejects the change if there is no quorum.
       const read = await replica.local.read(() => undefined)
       if (isError(read)) throw new Rejected(`no quorum responds: ${read.message}`, { code: 'no-leader' })
+
       try {
-        return await make(fields)
+        return await perform(fields)
       } catch (error) {
         // Arguments are checked before anything is proposed.
         throw isInstance(error, TypeError) ? new Rejected(error.message, { code: 'malformed' }) : error
       }
     }
+  }
+
   return {
     status: () => clusterStatus(replica),
     add: change('add a member', async (fields) =>
-      member.addMember(text(fields, 'name'), text(fields, 'address'), {
+      member.addMember(stringField(fields, 'name'), stringField(fields, 'address'), {
         votes: fields['votes'] !== false,
-        ...('publicKey' in fields && { publicKey: text(fields, 'publicKey') }),
+        ...('publicKey' in fields && { publicKey: stringField(fields, 'publicKey') }),
       }),
     ),
-    promote: change('promote a member', async (fields) => member.promoteMember(text(fields, 'name'))),
-    remove: change('remove a member', async (fields) => member.removeMember(text(fields, 'name'))),
+    promote: change('promote a member', async (fields) => member.promoteMember(stringField(fields, 'name'))),
+    remove: change('remove a member', async (fields) => member.removeMember(stringField(fields, 'name'))),
     finalize: change('finalize the upgrade', async () => member.finalizeUpgrade()),
     timers: async () => listedTimers(replica),
     retryTimers: change('retry timers', async (fields) => changeTimers(replica, 'retryTimers', fields['names'])),
@@ -55,7 +61,7 @@ export function adminHandlers(member: Operations, replica: Replica, data: string
   }
 }
 
-function text(fields: Fields, name: string): string {
+function stringField(fields: Fields, name: string): string {
   const value = fields[name]
   if (typeof value !== 'string') throw new TypeError(`${name} must be a string`)
   return value

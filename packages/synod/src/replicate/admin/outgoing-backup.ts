@@ -3,9 +3,9 @@ import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Rejected } from '../../core/index.ts'
 
-const mebi = 2 ** 20
+const mebibyte = 2 ** 20
 /** Left free for the journal. */
-const reserveBytes = 64 * mebi
+const reserveBytes = 64 * mebibyte
 
 type Backup = (file: string, options: { readonly signal: AbortSignal }) => Promise<void>
 
@@ -27,16 +27,19 @@ export class OutgoingBackup {
     if (existsSync(this.folder)) rmSync(this.folder, { recursive: true, force: true })
   }
 
+  /** Writes a backup, and yields its bytes. Throws `Rejected` if another one is in progress, or the disk is too full. */
   async *send(signal: AbortSignal): AsyncGenerator<Uint8Array> {
     if (this.isBusy)
       throw new Rejected('this member is already sending a backup: try again later', { code: 'overloaded' })
     this.checkSpace()
+
     this.isBusy = true
     try {
       const file = join(this.folder, 'backup')
       await mkdir(this.folder, { recursive: true })
       await this.backup(file, { signal })
-      for await (const chunk of createReadStream(file, { highWaterMark: mebi / 4 }))
+
+      for await (const chunk of createReadStream(file, { highWaterMark: mebibyte / 4 }))
         yield new Uint8Array(chunk as Buffer)
     } finally {
       await rm(this.folder, { recursive: true, force: true }).finally(() => (this.isBusy = false))
@@ -49,10 +52,13 @@ export class OutgoingBackup {
       (name) => statSync(join(this.data, name), { throwIfNoEntry: false })?.size ?? 0,
     )
     const needed = sizes.reduce((sum, size) => sum + 2 * size, reserveBytes)
+
     const { bavail, bsize } = statfsSync(this.data)
-    if (bavail * bsize >= needed) return
+    const free = bavail * bsize
+    if (free >= needed) return
+
     throw new Rejected(
-      `a backup needs up to ${Math.ceil(needed / mebi)} MiB in ${this.data}, but ${Math.floor((bavail * bsize) / mebi)} MiB ` +
+      `a backup needs up to ${Math.ceil(needed / mebibyte)} MiB in ${this.data}, but ${Math.floor(free / mebibyte)} MiB ` +
         'are free: free some space, or use another member',
       { code: 'overloaded' },
     )

@@ -30,13 +30,13 @@ interface ComparisonParts {
   readonly log: Logger
 }
 
-/** A verdict names the command and lets a restart repair the member, so it is worth a short wait. */
+/** How long a member that differs waits for a verdict on a command, which names it and lets a restart repair it. */
 const verdictTimeoutMs = 3000
 /** How long the leader leaves a state uncompared, at most. The others wait longer, so that usually only one asks. */
 const intervalMs = 1000
 /** A digest that reads the whole state adds a millisecond to the interval for this many characters. */
 const lengthPerMs = 250
-/** The same while this member serves no calls. Its peers then compute their digests at full speed. */
+/** Replaces `lengthPerMs` while this member serves no calls. Its peers then compute their digests at full speed. */
 const urgentLengthPerMs = 10_000
 /**
  * A Byzantine member can displace the others' reports with its own. Under PBFT, a restarted member therefore waits only
@@ -58,7 +58,13 @@ const rollbackRemedy =
  * Compares this member's state with those of the others, and halts the member if it differs from the majority. That
  * happens if `apply` is not deterministic, mutates a state, or is a version that treats commands differently.
  *
- * A member asks for comparisons until a majority has taken part in one of its current state, so an idle cluster is silent.
+ * 1. Asking. A member puts a `compare` note into the log. It keeps asking until a majority has taken part in a
+ *    comparison of its current state, so an idle cluster is silent.
+ * 2. Reporting. Each member's `Reporter` computes a digest of the state at that index, and logs it as a _report_.
+ * 3. Judging. This class counts the reports (tally.ts), and confirms, disputes or stops this member.
+ *
+ * A _doubt_ keeps the member from serving calls until a majority confirms its state. A _copy_ is a state that came from
+ * a peer's snapshot, and so agrees with that peer even if both are wrong. `Quarantine` keeps both across restarts.
  */
 export class Comparison {
   /** The number of commands in the newest state that a majority is known to share, and when that became known. */
@@ -68,9 +74,11 @@ export class Comparison {
   private readonly reports: LoggedReports
   private readonly asking: Alarm
   private readonly judging: Alarm
+  /** The reports that `judge` has seen last. */
   private judged: readonly Digest[] | undefined
   /** Since when a majority that rests on a copy has had this member's state, without an objection. */
   private likelySince: number | undefined
+  /** When this member first found that its state differs. */
   private differsSince: number | undefined
   /** The newest comparison without a majority, and when this member learned of it. */
   private split: { readonly index: Index; readonly since: number } | undefined
@@ -79,8 +87,9 @@ export class Comparison {
   /** Since when this member has needed a comparison without asking for one. */
   private neededSince: number | undefined
   private isAsking = false
-  /** Whether it has yet to serve with the state that it started with, or that a snapshot has given it. */
+  /** Whether this member has not served yet with the state that it started with, or that a snapshot has given it. */
   private isUnproven = true
+  /** When the replica entered the state `comparing`. Infinity in any other state. */
   private comparingSince = Infinity
   /** Only a comparison after this index can end a doubt. It is unknown until the member has caught up. */
   private doubtedThrough: Index = Infinity
@@ -96,7 +105,7 @@ export class Comparison {
       if (note.type === 'compare') machine.digests.request(index, note.isUrgent)
     })
     signals.applied.on(() => this.applied())
-    // Before that, the member loads its own snapshot.
+    // Snapshots count only after `opened`. Before that, the member loads its own.
     signals.opened.on(() => {
       signals.ticked.on(() => this.noteAdoptedSnapshot())
       signals.replaced.on(() => this.receivedSnapshot())
@@ -126,6 +135,7 @@ export class Comparison {
     return this.isUnproven && rules.comparisonOnRequest && commands > 0 ? 'comparing' : undefined
   }
 
+  /** Returns likely causes, to append to a message about a divergence. */
   hint(): string {
     return this.parts.hints.text()
   }
@@ -160,6 +170,7 @@ export class Comparison {
 
     this.comparingSince = state.name === 'comparing' ? member.now() : Infinity
     if (state.name !== 'comparing') return
+
     this.neededSince = atOnce
     this.asking.soon()
     this.judging.soon()
@@ -172,7 +183,7 @@ export class Comparison {
     if (isAdopted && !faultModel.isByzantine) quarantine.markCopy()
   }
 
-  /** Under PBFT, several members vouch for a snapshot, so it is not one member's word. */
+  /** Treats a peer's snapshot as an unconfirmed copy. Under PBFT that is needless, as several members vouch for it. */
   private receivedSnapshot(): void {
     const { machine, quarantine, faultModel, signals } = this.parts
     const { rules, commands } = machine.state
@@ -185,6 +196,7 @@ export class Comparison {
       this.settledCommands = undefined
       this.neededSince = atOnce
     }
+
     this.asking.soon()
     this.judging.soon()
     signals.progressed.emit()
@@ -203,6 +215,7 @@ export class Comparison {
     if (hasAgreedMajority(later, committedMembership.voters)) quarantine.unmarkCopy()
   }
 
+  /** Makes this member ask for another comparison, even if its state has not changed. */
   private unsettle(): void {
     this.settledCommands = undefined
     this.asking.soon()
@@ -238,10 +251,14 @@ export class Comparison {
   private askIfDue(): void {
     const { member, machine, reporter, catchUp, state } = this.parts
     if (this.isAsking) return
-    if (!catchUp.isComplete || !this.needsComparison) return void (this.neededSince = undefined)
+    if (!catchUp.isComplete || !this.needsComparison) {
+      this.neededSince = undefined
+      return
+    }
 
     const now = member.now()
     this.neededSince ??= now
+
     // A new request would discard the digest in progress.
     if (machine.digests.isComputing) return
 
@@ -267,6 +284,7 @@ export class Comparison {
 
   // Judging the reports
 
+  /** Compares the reports in the log with this member's digest. Runs whenever either of them changes. */
   private judge(): void {
     const { member, machine, guard, quarantine, reporter } = this.parts
     const { self, status } = member
@@ -283,6 +301,7 @@ export class Comparison {
       if (!this.waitsBeforeStop(difference, tally)) return member.enter(() => this.stop(difference, tally))
       this.judging.after(retryMs)
     }
+
     if (own !== undefined && tally !== undefined) member.enter(() => this.follow(own, tally))
     this.limitByzantineWait()
   }
@@ -306,6 +325,7 @@ export class Comparison {
     this.asking.soon()
   }
 
+  /** Whether the voters that have not reported have had an election timeout to object. If not, sets the alarm. */
   private hasWaitedForObjections(): boolean {
     const { member } = this.parts
     this.likelySince ??= member.now()
@@ -320,6 +340,7 @@ export class Comparison {
     const { member, machine, guard, quarantine, signals, log } = this.parts
     this.sharedCommands = commands
     this.sharedAt = member.now()
+
     // The repair of the others must get this state, and not the commands that they could not reproduce.
     if (different.length > 0) machine.requestSnapshot(index)
 
@@ -332,6 +353,7 @@ export class Comparison {
     signals.progressed.emit()
   }
 
+  /** Suspends calls, because a peer has another state and no majority has decided between the two. */
   private dispute({ index, isCopy }: ComputedReport, { different }: Tally): void {
     const { quarantine, signals, log } = this.parts
     // The objection may have come only after this member had stopped waiting for one.
@@ -348,6 +370,7 @@ export class Comparison {
     )
   }
 
+  /** Under PBFT, lets the member serve if its confirmation takes longer than `byzantineTimeout`. */
   private limitByzantineWait(): void {
     const { member, reporter, faultModel, signals, log } = this.parts
     if (!faultModel.isByzantine) return
@@ -363,7 +386,10 @@ export class Comparison {
 
   // Stopping
 
-  /** The peers prepare a snapshot for the repair only if they see this member's report. It serves nothing meanwhile. */
+  /**
+   * Whether a member that differs must keep running for now, without serving calls. For example, the peers prepare a
+   * snapshot for its repair only if they see its report.
+   */
   private waitsBeforeStop({ type, index }: Difference, tally: Tally | undefined): boolean {
     const { member, guard, quarantine } = this.parts
     const now = member.now()
@@ -389,6 +415,7 @@ export class Comparison {
     const { member, machine, guard, quarantine } = this.parts
     const message = differenceMessage(difference) + this.hint()
 
+    // If this member's own report in the log differs from its digest, the state has changed in the restart.
     const isOnlyReplay = tally?.logged === 'different'
     const hasNeverServed = this.isUnproven && difference.type === 'outvoted' && quarantine.doubt !== 'repairing'
     if (machine.hasSaved || !(isOnlyReplay || hasNeverServed)) return quarantine.stop({ code: 'diverged', message })

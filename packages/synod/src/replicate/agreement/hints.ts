@@ -15,7 +15,10 @@ interface HintsParts {
   readonly signals: Signals
 }
 
-/** Names the likely causes of a divergence, and the option that would prevent it. */
+/**
+ * Names the likely causes of a divergence, and the option that would prevent it. It compares what the members have
+ * published about their libraries, code and runtimes. `Comparison` appends the text to its messages.
+ */
 export class Hints {
   private readonly parts: HintsParts
   /** What this member had published before this start. A replay may contradict what that runtime has computed. */
@@ -30,10 +33,9 @@ export class Hints {
 
   /** Returns sentences to append to a report of divergence, or '' if there is nothing to add. */
   text(): string {
-    const causes = [this.library(), this.deployment() ?? this.changedCode(), this.runtime()].filter(
-      (cause) => cause !== undefined,
-    )
-    return causes.map((cause) => `. A likely cause is ${cause}`).join('') + this.prevention()
+    const causes = [this.library(), this.deployment() ?? this.changedCode(), this.runtime()]
+    const sentences = causes.filter((cause) => cause !== undefined).map((cause) => `. A likely cause is ${cause}`)
+    return sentences.join('') + this.prevention()
   }
 
   private prevention(): string {
@@ -42,8 +44,8 @@ export class Hints {
     if (isByzantine || handlers?.runsOnLeader === true) return ''
 
     const hasOption = handlers !== undefined && machine.recorder !== undefined
-    const first = hasOption ? '' : 'declare `commands` with `collections` or `sqlite`, and '
-    return `. To let commands use any library and change in a deployment, ${first}set \`execution: 'leader'\``
+    const prerequisite = hasOption ? '' : 'declare `commands` with `collections` or `sqlite`, and '
+    return `. To let commands use any library and change in a deployment, ${prerequisite}set \`execution: 'leader'\``
   }
 
   private library(): string | undefined {
@@ -54,6 +56,7 @@ export class Hints {
       .filter((member) => member !== self && libraryOf(status.membership, member) !== own)
       .map((member) => `${nameIn(member)} has ${libraryOf(status.membership, member) ?? 'an unknown version'}`)
     if (own === undefined || others.length === 0) return undefined
+
     return `that this member has ${own}, but ${others.join(' and ')}: use one version on all members`
   }
 

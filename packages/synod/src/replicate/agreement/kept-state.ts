@@ -12,7 +12,7 @@ import type { Index, SnapshotSink } from '../../core/index.ts'
 import type { ReplicatedMachine } from '../../machine/index.ts'
 import { readBackup, writeBackup } from '../backup/backup-file.ts'
 
-/** The machine has the state after the entry at `index`. */
+/** Saves the machine's state, which must be the one after the entry at `index`. */
 export async function keepState(directory: string, index: Index, machine: ReplicatedMachine): Promise<void> {
   const { stored } = machine
   const { files } = machine.state.storage
@@ -29,9 +29,10 @@ export async function loadKeptState(directory: string, loaded: Index, install: (
   const indexes = (await readdir(directory)).map((name) => Number(/^diverged-(\d+)$/.exec(name)?.[1] ?? 0))
   const index = Math.max(loaded, ...indexes)
   if (index === loaded) return index
+
   const sink = install()
   await readBackup(join(directory, `diverged-${index}`), (bytes) => sink.write(bytes))
-  while (sink.prepare?.() === true);
+  while (sink.prepare?.() === true) continue
   sink.finish()
   return index
 }

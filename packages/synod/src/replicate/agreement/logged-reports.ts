@@ -14,7 +14,10 @@ import type { Report } from './tally.ts'
 /** Reports of two indexes are kept, and a member that restarts may repeat both. */
 const notesPerMember = 4
 
-/** The reports in the replicated state. A digest without details gets its further checksums from a `ContentNote`. */
+/**
+ * Gives `Comparison` the members' reports, from the digests in the replicated state. At a low cluster level a digest has
+ * no `details`, and its member sends the further checksums in a separate `ContentNote`. This class joins the two.
+ */
 export class LoggedReports {
   private readonly member: Pick<LocalMember, 'status' | 'peersRespondTo'>
   private readonly machine: Pick<MachineState, 'schedule' | 'storage'>
@@ -40,7 +43,7 @@ export class LoggedReports {
     if (details !== undefined) return { member, index, sum, ...details }
 
     const report = { member, index, sum, isCopy: false, isDisputed: false }
-    const note = this.notes.get(member)?.find((one) => one.index === index && one.sum === sum)
+    const note = this.notes.get(member)?.find((candidate) => candidate.index === index && candidate.sum === sum)
     if (note !== undefined) return { ...report, content: note.content, extra: note.extra }
 
     // A note is missing if a snapshot has passed over it, or if the report dates from before its member's upgrade.

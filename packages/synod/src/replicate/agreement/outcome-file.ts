@@ -18,13 +18,20 @@ const syncEvery: Milliseconds = 1000
 
 export type OutcomePorts = Pick<Ports, 'disk' | 'checksum' | 'log'> & { readonly clock: Pick<Ports['clock'], 'now'> }
 
-type FileRecord =
-  | { readonly disk: string; readonly after: number; readonly code?: CodeSums | undefined }
-  | ({ readonly command: number } & Omit<Thrown, 'type'>)
-  | { readonly through: number; readonly overruled: number; readonly overruledAt: Index }
+/** The first record: the member's disk ID, and the command after which outcomes are known. */
+type HeadRecord = { readonly disk: string; readonly after: number; readonly code?: CodeSums | undefined }
+type RejectionRecord = { readonly command: number } & Omit<Thrown, 'type'>
+/** The last record. */
+type ProgressRecord = { readonly through: number; readonly overruled: number; readonly overruledAt: Index }
+type FileRecord = HeadRecord | RejectionRecord | ProgressRecord
+
+/** The checksum and the length before a record's JSON text. */
+const recordHeaderBytes = 8
 
 /**
  * Remembers which commands this member has applied and which it has rejected, for as long as a restart may replay them.
+ * `OutcomeGuard` owns it, and identifies a command by its number in the order of application.
+ *
  * The file lists the rejected commands, and ends with a record of the member's progress. Each write replaces that last
  * record. Checksums are chained, so after a power loss the file either is an earlier version or has no last record.
  *
@@ -42,16 +49,19 @@ export class OutcomeFile {
   /** The code that has last applied new commands here. Earlier releases do not record it. */
   code: CodeSums | undefined
   private readonly rejected = new Map<number, Thrown>()
+  /** The disk ID of the member to which the outcomes belong. */
   private disk: string | undefined
   private readonly ports: OutcomePorts
   private readonly halt: (reason: Halt) => void
   private readonly out = new Writer(256)
   /** Where the last record begins, and the checksum before it. Undefined if the whole file must be written. */
   private end: { readonly offset: number; readonly checksum: number } | undefined
+  /** The rejected commands that the next write must append. */
   private unwritten: number[] = []
   private isWritten = true
   private isSynced = true
   private isSyncing = false
+  /** Whether the directory has been synced since the file was created. */
   private hasDurableName = false
   private hasFailed = false
   private nextSync: Milliseconds = 0
@@ -67,8 +77,10 @@ export class OutcomeFile {
     const loaded = (bytes: Uint8Array | DiskError): void => {
       if (!(bytes instanceof DiskError)) return done(this.parse(bytes))
       if (bytes.code === 'unreadable') this.warnOfDamage(bytes)
-      done(bytes.code === 'not-found' || bytes.code === 'unreadable' ? undefined : diskFailure(bytes))
+      const canStart = bytes.code === 'not-found' || bytes.code === 'unreadable'
+      done(canStart ? undefined : diskFailure(bytes))
     }
+
     disk.size(fileName, (size) => (size instanceof DiskError ? loaded(size) : disk.read(fileName, 0, size, loaded)))
   }
 
@@ -76,16 +88,23 @@ export class OutcomeFile {
     const input = new Reader(bytes)
     try {
       if (!input.skip(magic)) throw new Malformed('it does not begin with SYNODOUT')
-      const found = input.u32()
-      for (let checksum = 0; ;) {
-        const [expected, body] = [input.u32(), input.bytes()]
+      const foundVersion = input.u32()
+
+      let checksum = 0
+      for (;;) {
+        const expected = input.u32()
+        const body = input.bytes()
         checksum = this.ports.checksum(body, checksum)
         if (checksum !== expected || body.length === 0) throw new Malformed('a record has the wrong checksum')
-        if (found !== version) {
-          const message = `the file ${fileName} has version ${found}, but this release supports version ${version}`
+        if (foundVersion !== version) {
+          const message = `the file ${fileName} has version ${foundVersion}, but this release supports version ${version}`
           return { code: 'incompatible', message }
         }
-        if (this.take(readRecord(body)) === 'last') return undefined
+
+        const record = readRecord(body)
+        this.restore(record)
+        const isLast = 'through' in record
+        if (isLast) return undefined
       }
     } catch (error) {
       if (!(error instanceof Malformed)) throw error
@@ -94,15 +113,21 @@ export class OutcomeFile {
     }
   }
 
-  private take(record: FileRecord): 'last' | 'more' {
-    if ('disk' in record)
-      [this.disk, this.after, this.through, this.code] = [record.disk, record.after, record.after, record.code]
-    else if ('command' in record) {
+  private restore(record: FileRecord): void {
+    if ('disk' in record) {
+      this.disk = record.disk
+      this.after = record.after
+      this.through = record.after
+      this.code = record.code
+    } else if ('command' in record) {
       const { command, ...error } = record
       this.rejected.set(command, { type: 'thrown', ...error })
       this.through = record.command
-    } else [this.through, this.overruled, this.overruledAt] = [record.through, record.overruled, record.overruledAt]
-    return 'through' in record ? 'last' : 'more'
+    } else {
+      this.through = record.through
+      this.overruled = record.overruled
+      this.overruledAt = record.overruledAt
+    }
   }
 
   private warnOfDamage({ message }: Error): void {
@@ -114,6 +139,7 @@ export class OutcomeFile {
   /** Discards what was read if it belongs to an earlier member in the same directory. */
   belongTo(disk: string): void {
     if (this.disk === disk) return
+
     this.disk = disk
     this.code = undefined
     this.markOverruled(0, 0)
@@ -130,8 +156,10 @@ export class OutcomeFile {
   set(command: number, outcome: Thrown | 'applied'): void {
     if (command <= this.after || command > this.through + 1) this.restartAfter(command - 1)
     else if (command <= this.through) this.forget((known) => known >= command)
+
     this.through = command
     this.isWritten = false
+
     if (outcome === 'applied') return
     this.rejected.set(command, outcome)
     this.unwritten.push(command)
@@ -139,7 +167,12 @@ export class OutcomeFile {
 
   setCode(code: CodeSums): void {
     if (code === this.code) return
-    if (JSON.stringify(code) !== JSON.stringify(this.code)) [this.end, this.isWritten] = [undefined, false]
+
+    if (JSON.stringify(code) !== JSON.stringify(this.code)) {
+      // The code is in the first record, so the whole file must be written again.
+      this.end = undefined
+      this.isWritten = false
+    }
     this.code = code
   }
 
@@ -151,6 +184,7 @@ export class OutcomeFile {
 
   forgetThrough(command: number): void {
     if (command <= this.after || command > this.through) return
+
     this.after = command
     this.isWritten = false
     this.forget((known) => known <= command)
@@ -170,21 +204,24 @@ export class OutcomeFile {
   /** Writes the changes to the page cache. Without disk space, `maintain` tries again. */
   write(): void {
     if (this.isWritten || this.hasFailed) return
+
     const { out, end, after, through, overruled, overruledAt } = this
     let checksum = end?.checksum ?? 0
     const add = (record: FileRecord): void => {
       const at = out.length
       out.u32(0)
       out.text(JSON.stringify(record))
-      checksum = this.ports.checksum(out.control, checksum, at + 8, out.length)
+      checksum = this.ports.checksum(out.control, checksum, at + recordHeaderBytes, out.length)
       out.view.setUint32(at, checksum, true)
     }
+
     out.reset()
     if (end === undefined) {
       out.raw(magic)
       out.u32(version)
       add({ disk: this.disk ?? '', after, code: this.code })
     }
+
     for (const command of end === undefined ? this.rejected.keys() : this.unwritten) {
       const thrown = this.rejected.get(command)
       if (thrown === undefined) continue
@@ -192,9 +229,12 @@ export class OutcomeFile {
       add({ command, ...error })
     }
     this.unwritten = []
+
+    // The next write begins here, and so replaces the progress record.
     const offset = end?.offset ?? 0
     this.end = { offset: offset + out.length, checksum }
     add({ through, overruled, overruledAt })
+
     const error = this.ports.disk.write(fileName, offset, out.control.subarray(0, out.length))
     if (error !== undefined) return this.failed(error)
     this.isWritten = true
@@ -205,6 +245,7 @@ export class OutcomeFile {
   flush(): void {
     this.write()
     if (!this.isWritten) return
+
     const synced = (error: DiskError | undefined): void => error && this.failed(error)
     this.ports.disk.sync(fileName, synced)
     this.ports.disk.syncDirectory(synced)
@@ -218,12 +259,15 @@ export class OutcomeFile {
   maintain(): void {
     const { disk, clock } = this.ports
     if (this.isSyncing || clock.now() < this.nextSync) return
+
     this.hasFailed = false
     this.write()
     if (this.isSynced) return
+
     this.nextSync = clock.now() + syncEvery
     this.isSynced = true
     this.isSyncing = true
+
     const synced = (error: DiskError | undefined): void => {
       this.isSyncing = false
       if (error === undefined) this.hasDurableName = true
@@ -239,6 +283,7 @@ export class OutcomeFile {
     this.isWritten = false
     this.hasFailed = true
     this.nextSync = this.ports.clock.now() + syncEvery
+
     if (error.lacks === undefined) return this.halt(diskFailure(error))
     this.ports.log.warn(`cannot write the file ${fileName} (no ${error.lacks} available): will retry`, {
       error: error.message,

@@ -54,6 +54,9 @@ const verdictTimeout: Milliseconds = 5000
  *   binds everyone, including members that first see the command with different code (`Verdicts`).
  * - A member does not vote against a command that its previous code may have applied. It waits for the others' verdict,
  *   and halts if there is none.
+ *
+ * The guard runs inside the member, where the machine calls `outcomeOf` for each command. A command is identified by its
+ * number in the order of application. A member is _overruled_ if its own outcome contradicts the verdict.
  */
 export class OutcomeGuard implements Guard {
   private readonly parts: OutcomeGuardParts
@@ -64,6 +67,7 @@ export class OutcomeGuard implements Guard {
   private openedMember: GuardedMember | undefined
   /** The end of the log at startup. */
   private inheritedThrough: Index = 0
+  /** The number of the command that has thrown each error. */
   private readonly numbers = new WeakMap<Thrown, number>()
   /** Commands on which this member may have to vote. */
   private readonly unvoted = new Set<number>()
@@ -138,14 +142,22 @@ export class OutcomeGuard implements Guard {
     if (stage.type === 'waiting' && this.verdicts.get(stage.command) !== undefined) this.resume(stage)
   }
 
+  /**
+   * Runs a command with `attempt`, unless it was rejected before a restart. Returns the error that rejects it, or
+   * undefined if it is applied. It may instead stop the member, or begin to wait for a verdict.
+   */
   outcomeOf(command: number, attempt: () => Thrown | undefined, place: Place): Thrown | undefined {
     if (this.hasStopped) return stopped
+
     const { file } = this
     file.belongTo(this.member.diskId ?? '')
     if (command === file.overruled) file.markOverruled(0)
-    const [before, verdict] = [file.get(command), this.verdicts.get(command)]
+
+    const before = file.get(command)
+    const verdict = this.verdicts.get(command)
     if (this.isOverruled(command)) return stopped
-    if (typeof before === 'object') return this.rejected(command, before)
+    if (typeof before === 'object') return this.noteRejection(command, before)
+
     const thrown = attempt()
     if (thrown !== undefined && (before ?? verdict) === 'applied') {
       this.stop(
@@ -155,14 +167,16 @@ export class OutcomeGuard implements Guard {
       )
       return stopped
     }
+
     if (place.index > this.inheritedThrough) file.setCode(this.parts.code)
     else if (thrown !== undefined && (before ?? verdict) === undefined && this.mayHaveBeenApplied(place)) {
       this.stage = { type: 'waiting', command, index: place.index, thrown, since: this.parts.ports.clock.now() }
       return thrown
     }
+
     const outcome = thrown ?? (verdict === 'rejected' ? rejectedByMajority() : undefined)
     if (before === undefined) file.set(command, outcome ?? 'applied')
-    return outcome && this.rejected(command, outcome)
+    return outcome && this.noteRejection(command, outcome)
   }
 
   /**
@@ -188,6 +202,7 @@ export class OutcomeGuard implements Guard {
   /** Ends a wait for which no verdict comes. The timeout runs only while there is a leader to commit votes. */
   private reviewWait(waiting: Waiting): void {
     if (this.isReplaced(waiting.index)) return this.resume(waiting)
+
     const now = this.parts.ports.clock.now()
     if (this.member.status.leader === undefined) waiting.since = now
     if (now - waiting.since >= verdictTimeout) this.stop(noVerdictMessage(waiting.command, waiting.thrown))
@@ -203,20 +218,28 @@ export class OutcomeGuard implements Guard {
     return (this.verdicts.get(command) ?? this.ownVote(command)) === 'rejected'
   }
 
-  private rejected(command: number, thrown: Thrown): Thrown {
+  private noteRejection(command: number, thrown: Thrown): Thrown {
     this.numbers.set(thrown, command)
     this.unvoted.add(command)
     this.parts.votesChanged?.()
     return thrown
   }
 
+  /** Called after the entry at `index`, when the state has `commands` commands. Acts on the votes up to that entry. */
   applied(index: Index, commands: number): void {
     if (this.hasStopped) return
     this.appliedIndex = index
+
     for (;;) {
       const next = this.upcoming[this.passed]
       if (next === undefined || next.index > index) break
-      if (++this.passed === this.upcoming.length) [this.upcoming, this.passed] = [[], 0]
+
+      this.passed++
+      if (this.passed === this.upcoming.length) {
+        this.upcoming = []
+        this.passed = 0
+      }
+
       for (const command of [...next.note.rejected, ...next.note.applied]) {
         if (command < 1 || command > commands) this.verdicts.discard(command, next.author)
         else if (this.isOverruled(command)) return
@@ -224,6 +247,7 @@ export class OutcomeGuard implements Guard {
       }
       this.parts.votesChanged?.()
     }
+
     this.file.write()
   }
 
@@ -231,9 +255,11 @@ export class OutcomeGuard implements Guard {
   private isOverruled(command: number): boolean {
     const verdict = this.verdicts.get(command)
     if (verdict === undefined || (this.ownVote(command) ?? verdict) === verdict) return false
+
     this.file.set(command, verdict === 'applied' ? verdict : rejectedByMajority())
     this.file.markOverruled(command, this.upcoming.at(-1)?.index ?? this.appliedIndex)
     this.file.flush()
+
     const isSaved = command <= this.savedCommands
     this.stop(overruledMessage(command, verdict, isSaved), isSaved)
     return true
@@ -249,9 +275,11 @@ export class OutcomeGuard implements Guard {
     this.parts.contradicted(message, isSaved)
   }
 
+  /** Called when a snapshot or a saved database holds the state after this number of commands. */
   snapshotAt(commands: number): void {
     this.snapshots.push({ index: this.appliedIndex, commands })
     this.savedCommands = commands
+
     const { overruled } = this.file
     if (overruled === 0 || commands < overruled || this.hasStopped) return
     // At startup it is the member's own snapshot, and later a peer's.
@@ -269,16 +297,21 @@ export class OutcomeGuard implements Guard {
   /** The votes that this member still has to put into the log, if any. */
   votes(): VotesNote | undefined {
     if (this.unvoted.size === 0 || this.hasStopped) return undefined
+
     const { voters, parts } = this
     const isVoter = voters.includes(parts.self)
     const votes: Record<Verdict, number[]> = { applied: [], rejected: [] }
     let count = 0
+
     for (const command of this.unvoted) {
       const vote = isVoter && this.verdicts.needsVote(command, parts.self) ? this.ownVote(command) : undefined
       if (vote === undefined) this.unvoted.delete(command)
-      else if (count++ < votesPerNoteMax) votes[vote].push(command)
-      else break
+      else if (count < votesPerNoteMax) {
+        votes[vote].push(command)
+        count++
+      } else break
     }
+
     return count === 0 ? undefined : { type: 'votes', voters: voters.length, ...votes }
   }
 
@@ -289,6 +322,7 @@ export class OutcomeGuard implements Guard {
   /** Called inside the member. Reviews a wait, forgets the commands that no restart will replay, and syncs the file. */
   maintain(): void {
     if (this.stage.type === 'waiting') this.reviewWait(this.stage)
+
     const relied = this.member.status.snapshot?.index ?? -1
     const newest = this.snapshots.findLast(({ index }) => index <= relied)
     if (newest !== undefined) {
@@ -296,6 +330,7 @@ export class OutcomeGuard implements Guard {
       this.file.forgetThrough(newest.commands - commandsKept)
       this.verdicts.forgetThrough(newest.commands - commandsKept)
     }
+
     this.file.maintain()
   }
 }

@@ -16,7 +16,10 @@ const remedy =
   'restore a backup, which `backupFromDirectory` can write from the member of your choice'
 const reasonBytesMax = 4096
 
-/** Remembers across restarts that a member's state is wrong, or may be. A supervisor restarts every member that stops. */
+/**
+ * Remembers across restarts that a member's state is wrong, or may be, because a supervisor restarts every member that
+ * stops. Each fact is a marker file in the data directory. `Comparison` sets and clears them.
+ */
 export class Quarantine {
   /** Set until a majority of the voters has confirmed the state. */
   doubt: Doubt | undefined
@@ -41,7 +44,7 @@ export class Quarantine {
       this.doubt = (['repairing', 'unconfirmed'] as const).find((name) => names.includes(name))
       this.isCopy = names.includes(copyFile)
 
-      const code = (['diverged', 'corrupt'] as const).find((one) => names.includes(verdictFiles[one]))
+      const code = (['diverged', 'corrupt'] as const).find((candidate) => names.includes(verdictFiles[candidate]))
       if (code === undefined) return done(names)
       disk.read(verdictFiles[code], 0, reasonBytesMax, (bytes) => {
         const reason = reasonIn(bytes) || 'the reason is unreadable'
@@ -64,6 +67,7 @@ export class Quarantine {
     this.haltMember({ ...verdict, message: `${verdict.message}. ${remedy}` })
   }
 
+  /** Keeps the member from serving calls until `confirm`. */
   suspect(): void {
     if (this.doubt !== undefined) return
     this.doubt = 'unconfirmed'
@@ -82,6 +86,7 @@ export class Quarantine {
     this.remove(copyFile, () => this.isCopy)
   }
 
+  /** Called when a majority has the same state. */
   confirm(): void {
     const { doubt } = this
     this.doubt = undefined

@@ -16,8 +16,8 @@ interface RejectionsParts {
 const maintainEveryMs = 100
 
 /**
- * Does for the `OutcomeGuard` what must happen outside the member: sends its votes on rejected commands, keeps its time,
- * and lets callers wait until a rejection is final.
+ * Does for the `OutcomeGuard` what must happen outside the member: sends its votes on rejected commands, calls its
+ * periodic maintenance, and lets callers wait until a rejection is final.
  */
 export class Rejections {
   private readonly parts: RejectionsParts
@@ -60,9 +60,11 @@ export class Rejections {
 
     this.isSending = true
     for (let votes = guard.votes(); votes !== undefined; votes = guard.votes()) {
-      if (!isError(await member.submit(votes))) continue
-      this.voting.after(retryMs)
-      break
+      const submitted = await member.submit(votes)
+      if (isError(submitted)) {
+        this.voting.after(retryMs)
+        break
+      }
     }
     this.isSending = false
   }

@@ -23,7 +23,12 @@ const moved = /^(?:snapshot-|increment-|state\.sqlite|diverged-|outcomes$|unconf
 /** With copies of these, `backupFromDirectory` can read the moved files. */
 const copied = /^(?:journal-|kind-|(?:identity|peers|openings|watermarks|diverged|damaged)$)/
 
-/** See `repairFromPeers`. If it is interrupted, the member does not start, and the next call continues. */
+/**
+ * Implements `repairFromPeers`. It moves a stopped member's state to a subdirectory, and leaves the marker `repairing`,
+ * so that the next start gets the state from a peer. Returns the subdirectory's path.
+ *
+ * If it is interrupted, the member does not start, and the next call continues.
+ */
 export async function repair<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
 ): Promise<string> {
@@ -33,13 +38,17 @@ export async function repair<State, Command, Result, Piece, Effect>(
   const member = await memberIn(data)
   if (nameIn(member.self) !== node)
     throw new TypeError(`data: ${data} belongs to member ${nameIn(member.self)}, not to ${node}`)
+
   const lock = await lockDirectory(data)
   try {
     checkKind(data, await readdir(data), code)
     const certificates = certificatesIn(options)
     const tls = certificates && peerTls(new OwnCredentials(certificates, silent), Object.keys(urls))
     await checkQuorum(member, urls, tls)
+
     const partial = await setAside(data)
+
+    // `setAside` knows only the files of the built-in storages, so ask the storage whether it still has a state.
     const { isByzantine } = faultModels[member.protocol]
     const storage = code.machine.open({ directory: data, isByzantine, checksum: nativeChecksum })
     try {
@@ -48,6 +57,7 @@ export async function repair<State, Command, Result, Piece, Effect>(
     } finally {
       storage.close()
     }
+
     return await finish(data, partial)
   } finally {
     lock.release()
@@ -64,18 +74,20 @@ async function checkQuorum(
   const responses = await Promise.all(
     others.map(async ([name, url]) => {
       const address = present(addressIn(url), 'the options have valid addresses')
-      return {
-        name,
-        response: await askForIntroduction(address, responseTimeoutMs, tls).catch((error: Error) => error),
-      }
+      const response = await askForIntroduction(address, responseTimeoutMs, tls).catch((error: Error) => error)
+      return { name, response }
     }),
   )
+
   const running = responses.flatMap(({ name, response }) =>
     isError(response) || response.cluster !== cluster ? [] : { name, ...response },
   )
-  const voters = running.toSorted((a, b) => b.decided - a.decided)[0]?.membership.voters.map(nameIn) ?? []
+  const mostRecent = running.toSorted((a, b) => b.decided - a.decided)[0]
+  const voters = mostRecent?.membership.voters.map(nameIn) ?? []
+  const runningVoters = running.filter(({ name }) => voters.includes(name))
   const faulty = faultModels[engine].witnesses(voters.length) - 1
-  if (2 * running.filter(({ name }) => voters.includes(name)).length > voters.length + faulty) return
+  if (2 * runningVoters.length > voters.length + faulty) return
+
   const failures = responses.flatMap(({ name, response }) =>
     isError(response) ? `; ${name}: ${response.message}` : [],
   )
@@ -89,15 +101,20 @@ async function checkQuorum(
 async function setAside(data: string): Promise<string> {
   const names = await readdir(data)
   const partial = join(data, 'before-repair.partial')
+
+  // A verdict file keeps the member from starting with half of its state.
   if (!Object.values(verdictFiles).some((name) => names.includes(name)))
     await writeFile(join(data, verdictFiles.corrupt), 'its repair was interrupted\n', { mode: 0o600 })
   await mkdir(partial, { recursive: true, mode: 0o700 })
   syncDirectory(data)
-  for (const name of names.filter((one) => copied.test(one))) await copyDurably(join(data, name), join(partial, name))
+
+  for (const name of names.filter((file) => copied.test(file))) await copyDurably(join(data, name), join(partial, name))
+
   // A start after an interrupted call may have created an empty database, which must not replace the kept one.
   const kept = await readdir(partial)
-  for (const name of names.filter((one) => moved.test(one)))
+  for (const name of names.filter((file) => moved.test(file)))
     await (kept.includes(name) ? rm(join(data, name)) : rename(join(data, name), join(partial, name)))
+
   syncDirectory(partial)
   return partial
 }
@@ -117,6 +134,7 @@ async function finish(data: string, partial: string): Promise<string> {
   const earlier = (await readdir(data)).map((name) => Number(/^before-repair-(\d+)$/.exec(name)?.[1] ?? 0))
   const kept = join(data, `before-repair-${Math.max(...earlier) + 1}`)
   await rename(partial, kept)
+
   await writeFile(join(data, 'repairing'), '', { mode: 0o600 })
   syncDirectory(data)
   for (const name of Object.values(verdictFiles)) await rm(join(data, name), { force: true })

@@ -22,7 +22,10 @@ const stepEveryMs = 50
 /** While a member serves no calls for lack of a comparison, this many steps are taken at a time. */
 const urgentSteps = 32
 
-/** Computes this member's digests, and reports them in the log. */
+/**
+ * Computes this member's digest of the state when the log asks for one, and reports it in the log. The computation runs
+ * in small steps between other work. `Comparison` judges the result.
+ */
 export class Reporter {
   /** The newest digest that this process has computed. */
   own: ComputedReport | undefined
@@ -80,7 +83,7 @@ export class Reporter {
     return undefined
   }
 
-  /** Returns false if no quorum responds. */
+  /** Waits until this member has applied everything that is committed. Returns false if no quorum responds. */
   async catchUp(): Promise<boolean> {
     const { member } = this.parts
     const read = await member.read(() => member.applied)
@@ -105,6 +108,7 @@ export class Reporter {
       return !isError(await member.submit({ type: 'digest', digest: { ...digest, details } }))
     }
 
+    // At a lower cluster level, the further checksums travel in a note of their own.
     if (content !== undefined) void member.submit({ type: 'content', index, sum, content, extra })
     return !isError(await member.submit({ type: 'digest', digest }))
   }

@@ -28,11 +28,15 @@ export interface Difference {
   readonly index: Index
 }
 
+/** Not the opposite of `isSame`: while a content checksum is unknown, two reports may be neither. */
 function isDifferent(a: Sums, b: Sums): boolean {
   return !isSame(a, b) && a.content !== undefined && b.content !== undefined
 }
 
-/** At an index for which there is no `own` digest, this member's report in the log is used. */
+/**
+ * Returns why this member must halt, if it must. At an index for which there is no `own` digest, this member's report in
+ * the log is used.
+ */
 export function findDifference(
   reports: readonly Report[],
   self: NodeId,
@@ -49,10 +53,10 @@ export function findDifference(
 
     const votes = reported.filter(({ member }) => voters.includes(member))
     const against = votes.filter((vote) => !vote.isCopy && isDifferent(mine, vote))
-    const isOutvoted = against.some((one) => isMajority(against.filter((other) => isSame(one, other))))
+    const isOutvoted = against.some((report) => isMajority(against.filter((other) => isSame(report, other))))
     if (isOutvoted) return { type: 'outvoted', index }
 
-    const mayAgree = votes.some((one) => isMajority(votes.filter((other) => !isDifferent(one, other))))
+    const mayAgree = votes.some((report) => isMajority(votes.filter((other) => !isDifferent(report, other))))
     const haveAllVoted = voters.length > 0 && votes.length === voters.length
     if (isFresh && haveAllVoted && !mayAgree) return { type: 'split', index }
   }
@@ -62,8 +66,8 @@ export function findDifference(
 /** Whether a majority of the voters has computed the same state at one of the indexes. */
 export function hasAgreedMajority(reports: readonly Report[], voters: readonly NodeId[]): boolean {
   const votes = reports.filter(({ member, isCopy }) => !isCopy && voters.includes(member))
-  const agreeingWith = (one: Report): Report[] =>
-    votes.filter((other) => other.index === one.index && isSame(one, other))
+  const agreeingWith = (report: Report): Report[] =>
+    votes.filter((other) => other.index === report.index && isSame(report, other))
   return votes.some((vote) => 2 * agreeingWith(vote).length > voters.length)
 }
 
@@ -101,7 +105,7 @@ function relationOf(a: Sums, b: Sums): Tally['logged'] {
  */
 export type Finding = 'confirmed' | 'likely' | 'disputed' | 'open'
 
-/** `faultyMax` is the number of voters that may lie. */
+/** `faultyMax` is the number of voters that may be Byzantine. */
 export function findingOf({ voters, same, different }: Tally, faultyMax: number): Finding {
   const originals = same.filter(({ isCopy }) => !isCopy)
   if (2 * originals.length > voters) return 'confirmed'

@@ -28,6 +28,7 @@ export class Verdicts {
   add(author: NodeId, { voters, rejected, applied }: VotesNote): void {
     const trusted = this.trustedVoters?.()
     if (trusted?.includes(author) === false) return
+
     for (const command of rejected) this.count(command, author, 'rejected', trusted?.length ?? voters)
     for (const command of applied) this.count(command, author, 'applied', trusted?.length ?? voters)
   }
@@ -35,8 +36,10 @@ export class Verdicts {
   private count(command: number, author: NodeId, vote: Verdict, voters: number): void {
     const tally = this.commands.get(command) ?? { votes: new Map<NodeId, Verdict>(), voters }
     if (typeof tally === 'string' || tally.votes.has(author)) return
+
     tally.votes.set(author, vote)
     tally.voters = Math.max(tally.voters, voters)
+
     const equal = [...tally.votes.values()].filter((other) => other === vote).length
     const isFinal = vote === 'rejected' ? 2 * equal > tally.voters : 2 * equal >= tally.voters
     this.commands.set(command, isFinal ? vote : tally)

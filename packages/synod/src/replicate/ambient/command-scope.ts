@@ -1,17 +1,19 @@
 /**
  * Makes `Date` and `Math.random` return the same values on every member while `apply` runs. They are replaced only while
- * the member applies entries, so the rest of the program keeps the originals and their speed.
+ * the member applies entries, so the rest of the program keeps the originals and their speed. A replacement is called a
+ * _stand-in_.
  *
  * @module
  */
 import type { CommandInputs } from '../../machine/index.ts'
 import { Draws } from './draws.ts'
 
+/** The values of the running command. */
 let current: Draws | undefined
 let areInstalled = false
 /** A test's fake timers may replace the originals at any time. */
 let standIns = standInsFor(Date, Math.random)
-/** With `--frozen-intrinsics`, only the comparison of states remains. */
+/** With `--frozen-intrinsics` nothing can be replaced, so only the comparison of states can catch their use. */
 const isFrozen = Object.isFrozen(Math)
 
 /** The time of the running command, or undefined outside of one. */
@@ -29,7 +31,7 @@ export function rewindCommand(): void {
   current &&= new Draws(current.inputs)
 }
 
-/** Runs `apply` or a migration. */
+/** Runs `apply` or a migration, with the time and the random values that `inputs` determine. */
 export function withInputs(inputs: CommandInputs, change: () => unknown): unknown {
   if (isFrozen) return change()
   if (!areInstalled) return withStandIns(() => withInputs(inputs, change))

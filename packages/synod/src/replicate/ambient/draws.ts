@@ -4,6 +4,7 @@ import type { CommandInputs } from '../../machine/index.ts'
 
 /** The clock advances by a millisecond after this many readings, so that a loop that waits for it ends. */
 const readingsPerMs = 1000
+const sha256Bytes = 32
 
 /**
  * The times and random values of one command. They become part of the replicated state, so they must never change. Each
@@ -13,6 +14,7 @@ export class Draws {
   readonly inputs: CommandInputs
   private readings = 0
   private numbers: RandomState | undefined
+  /** How many blocks each named sequence has used. */
   private blocks: Map<string, number> | undefined
 
   constructor(inputs: CommandInputs) {
@@ -34,18 +36,22 @@ export class Draws {
       const [x = 0, y = 0, z = 0, w = 0] = this.block('number')
       this.numbers = { x, y, z, w: w | 1 }
     }
+
     return (Math.floor(random(this.numbers) * 2 ** 21) + random(this.numbers)) / 2 ** 21
   }
 
   /** These bytes cannot be predicted without the seed, and do not reveal it. */
   fill(sequence: string, bytes: Uint8Array): Uint8Array {
-    for (let at = 0; at < bytes.length; at += 32) {
+    for (let at = 0; at < bytes.length; at += sha256Bytes) {
+      // Copy the block's words, each with its highest byte first.
       const words = this.block(sequence)
-      for (let i = 0; i < 32 && at + i < bytes.length; i++) bytes[at + i] = (words[i >> 2] ?? 0) >>> (24 - 8 * (i % 4))
+      for (let i = 0; i < sha256Bytes && at + i < bytes.length; i++)
+        bytes[at + i] = (words[i >> 2] ?? 0) >>> (24 - 8 * (i % 4))
     }
     return bytes
   }
 
+  /** Returns the next 256 bits of a sequence: a hash of the seed, the command, the sequence's name and a counter. */
   private block(sequence: string): Int32Array {
     this.blocks ??= new Map()
     const count = this.blocks.get(sequence) ?? 0

@@ -22,7 +22,10 @@ export interface NodeModules {
 const poolBytesMin = 65
 
 const wrappers = new WeakSet<object>()
-/** If other code wraps a wrapper, the next member wraps the function again. Only the outermost may draw a value. */
+/**
+ * Number of wrapped calls on the stack. If other code wraps a wrapper, the next member wraps the function again, and
+ * only the outermost wrapper may draw a value.
+ */
 let depth = 0
 
 /** Wraps the functions that are not wrapped yet. */
@@ -31,6 +34,7 @@ export function wrapPlatform(node: NodeModules | undefined): void {
   wrapRandom(web, 'randomUUID', (draws) => uuid(draws, 4))
   wrapRandom(web, 'getRandomValues', fillUnlessPool)
   wrapTemporal()
+
   if (node === undefined || wrappers.has(Reflect.get(node.crypto, 'randomUUID') as object)) return
   wrapRandom(node.crypto, 'randomUUID', (draws) => uuid(draws, 4))
   wrapRandom(node.crypto, 'randomUUIDv7', (draws) => uuid(draws, 7))
@@ -40,9 +44,11 @@ export function wrapPlatform(node: NodeModules | undefined): void {
   node.syncBuiltinESMExports()
 }
 
+/** Wraps the function `owner[name]`, so that `replace` gets its result and its arguments, and returns a new result. */
 function wrap(owner: object, name: string, replace: (result: never, values: never) => unknown): void {
   const original: unknown = Reflect.get(owner, name)
   if (typeof original !== 'function' || wrappers.has(original)) return
+
   const wrapper = new Proxy(original, {
     apply: (target, self, values): unknown => {
       let result: unknown
@@ -69,21 +75,24 @@ function wrapRandom(owner: object, name: string, draw: (draws: Draws, result: ne
 
 function uuid(draws: Draws, version: 4 | 7): string {
   const bytes = draws.fill('uuid', new Uint8Array(16))
+  // Set the version and variant bits of RFC 9562.
   bytes[6] = ((bytes[6] ?? 0) & 0x0f) | (version << 4)
   bytes[8] = ((bytes[8] ?? 0) & 0x3f) | 0x80
+
   const digits = Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('')
+  // Version 7 begins with the time.
   const time = version === 7 ? Date.now().toString(16).padStart(12, '0') : ''
   return (time + digits.slice(time.length)).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 }
 
-/** The range has at most 48 bits, so reducing 128 bits leaves no measurable bias. */
+/** Replaces `randomInt`. Its range has at most 48 bits, so reducing 128 bits leaves no measurable bias. */
 function integer(draws: Draws, _result: number, [first, second]: readonly [number, number?]): number {
   const [min, max] = second === undefined ? [0, first] : [first, second]
   const drawn = draws.fill('integer', new Uint8Array(16)).reduce((sum, byte) => (sum << 8n) | BigInt(byte), 0n)
   return min + Number(drawn % BigInt(max - min))
 }
 
-/** `offset` and `size` count elements. */
+/** Replaces `getRandomValues` and `randomFillSync`. `offset` and `size` count elements. */
 function fillUnlessPool(
   draws: Draws,
   target: ArrayBufferView | ArrayBuffer,
@@ -106,12 +115,14 @@ type Zoned = Record<'toInstant' | 'toPlainDateTime' | 'toPlainDate' | 'toPlainTi
 function wrapTemporal(): void {
   const temporal = Reflect.get(globalThis, 'Temporal') as TemporalApi | undefined
   if (temporal === undefined) return
+
   const wrapNow = (name: string, convert: (now: Zoned) => unknown): void =>
     wrap(temporal.Now, name, (result, [zone]: readonly unknown[]) => {
       const time = commandTime()
       if (time === undefined) return result
       return convert(temporal.Instant.fromEpochMilliseconds(time).toZonedDateTimeISO(zone ?? temporal.Now.timeZoneId()))
     })
+
   wrapNow('instant', (now) => now.toInstant())
   wrapNow('zonedDateTimeISO', (now) => now)
   wrapNow('plainDateTimeISO', (now) => now.toPlainDateTime())
@@ -119,7 +130,7 @@ function wrapTemporal(): void {
   wrapNow('plainTimeISO', (now) => now.toPlainTime())
 }
 
-/** For code that cannot import them. Returns undefined in a browser, and before Node.js 20.16. */
+/** Loads the Node.js modules without an import. Returns undefined in a browser, and before Node.js 20.16. */
 export function nodeModules(): NodeModules | undefined {
   const load = (globalThis as { process?: Partial<NodeJS.Process> }).process?.getBuiltinModule
   return load && { crypto: load('node:crypto'), syncBuiltinESMExports: load('node:module').syncBuiltinESMExports }

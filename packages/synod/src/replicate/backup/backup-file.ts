@@ -1,3 +1,8 @@
+/**
+ * Writes and reads backup files. A backup has the format of a member's snapshot file.
+ *
+ * @module
+ */
 import { createReadStream, lstatSync } from 'node:fs'
 import { mkdtemp, open as openFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
@@ -13,7 +18,9 @@ import { nativeChecksum, nativeDigest, ReadOnlyDisk, syncDirectoryAsync } from '
 const noPosition: SnapshotId = { index: 0, term: 0, membership: simpleMembership([]) }
 /** One large sync would delay those of the journal. */
 const bytesPerSync = 4 * 1024 * 1024
+/** The name of the unfinished backup in its scratch directory. */
 const partialName = 'backup'
+/** The files of a data directory, which a backup must never replace. */
 const memberFile =
   /^(?:identity|peers|openings|watermarks|removed|outcomes|diverged|damaged|state\.sqlite(?:-wal|-shm)?|journal-\d{10}|snapshot-\d+-\d+)$/
 
@@ -44,6 +51,7 @@ export async function saveBackup(file: string, bytes: AsyncIterable<Uint8Array>,
   const existing = lstatSync(file, { throwIfNoEntry: false })
   if (existing?.isFile() === false)
     throw new Error(`${file} is ${existing.isDirectory() ? 'a directory' : 'not a regular file'}: choose another path`)
+
   await replaceFile(file, async (scratch) => {
     await writeFile(join(scratch, partialName), bytes, { mode: 0o600, flush: true })
     await readBackup(join(scratch, partialName), () => undefined)
@@ -52,13 +60,16 @@ export async function saveBackup(file: string, bytes: AsyncIterable<Uint8Array>,
   return (await stat(file)).size
 }
 
+/** Calls `write` with a new scratch directory, and then moves the file `partialName` from there to `file`. */
 async function replaceFile(file: string, write: (scratch: string) => Promise<void>): Promise<void> {
   if (memberFile.test(basename(file)) && (await exists(join(dirname(file), 'identity'))))
     throw new Error(`cannot write the backup ${file}: it would replace a member's own file. Choose another path`)
+
   const scratch = await mkdtemp(`${file}.partial-`).catch((error: NodeJS.ErrnoException) => {
     const why = error.code === 'ENOENT' ? `the directory ${dirname(file)} does not exist` : error.message
     throw new Error(`cannot write the backup ${file}: ${why}`, { cause: error })
   })
+
   try {
     await write(scratch)
     await rename(join(scratch, partialName), file)
@@ -88,6 +99,7 @@ async function writeSource(source: SnapshotSource, directory: string, signal: Ab
     let synced = 0
     for (let chunk = source.next(true); chunk !== undefined; chunk = source.next(true)) {
       writer.piece(chunk)
+      // After an empty chunk there is nothing to write, so pause before asking the source again.
       await (chunk.length === 0 ? sleep(1) : writeFile(file, frames.splice(0)))
 
       if (writer.length - synced >= bytesPerSync) {
@@ -117,10 +129,12 @@ export async function readBackup(file: string, chunk: (bytes: Uint8Array) => voi
     digest.add(bytes)
     chunk(bytes)
   }
+
   const disk = new ReadOnlyDisk(dirname(file))
   const read = await new Promise<SnapshotId | Error>((done) =>
     readSnapshot(disk, basename(file), nativeChecksum, add, done),
   )
+
   if (read instanceof Malformed)
     throw new Error(`${file} is damaged, or is not a backup: ${(await hintFor(file)) ?? read.message}`)
   if (isError(read)) throw new Error(`cannot read the backup: ${read.message}`, { cause: read })

@@ -16,6 +16,7 @@ export function queuedBackups(dataDirectory: string): typeof writeBackup {
   return async (file, open, signal, approve) => {
     if (resolve(file).startsWith(ownPrefix)) return writeBackup(file, open, signal, approve)
 
+    // Hold the queue from this backup's turn until it has ended, or has been aborted while waiting.
     const turn = withResolvers<void>()
     const ended = withResolvers<void>()
     void queue.run(async () => {

@@ -44,10 +44,14 @@ type Member = Identity & { readonly protocol: EngineName }
 /** These files are read where they are. All others may be the machine's, which writes to them. */
 const readInPlace = /^(?:\.|lost\+found$|journal-|snapshot-|increment-|diverged-|before-repair)/
 
+/** The replay yields to the event loop after this long. */
 const sliceMs = 15
 const enter = (call: () => void): void => call()
 
-/** See `backupFromDirectory`. */
+/**
+ * Implements `backupFromDirectory`: replays a stopped member's snapshot and log into a machine that works on copies of
+ * its files, and writes that machine's state as a backup.
+ */
 export async function recover<State, Command, Result, Piece, Effect>(
   options: DirectoryBackupOptions<State, Command, Result, Piece, Effect>,
   file: string,
@@ -55,6 +59,7 @@ export async function recover<State, Command, Result, Piece, Effect>(
   const member = await memberIn(options.data)
   const code = new MachineCode(options.machine)
   checkKind(options.data, await readdir(options.data), code)
+
   const lock = await lockDirectory(options.data)
   let recovery: Recovery | undefined
   let result: DirectoryBackup | undefined
@@ -79,9 +84,11 @@ export async function recover<State, Command, Result, Piece, Effect>(
   } finally {
     lock.release()
   }
+
   return present(result, 'the state was rebuilt')
 }
 
+/** Reads the identity of the member that owns a data directory. Throws if there is none. */
 export async function memberIn(data: string): Promise<Member> {
   const directory = new Directory(new ReadOnlyDisk(data), nativeChecksum)
   const identity = await new Promise<Identity | Error | undefined>((done) => directory.readIdentity(done))
@@ -118,13 +125,16 @@ class Recovery {
     const { self, diskId, protocol, cluster } = member
     const { isByzantine } = engines[protocol].faultModel
     const halt = (reason: Halt): void => void (this.halted ??= reason)
+
     this.data = data
     this.protocol = protocol
+    this.diskId = diskId
+
     const ports = { disk, checksum: nativeChecksum, log: silent, clock: performance }
     const contradicted = (message: string): void => halt({ code: 'diverged', message })
-    this.diskId = diskId
     this.guard = new OutcomeGuard({ self, ports, isByzantine, code: code.sums, halt, contradicted })
     this.filter = isByzantine ? new ByzantineFilter() : undefined
+
     const options = { directory: copy, isByzantine, checksum: nativeChecksum }
     const { guard, filter } = this
     const verifyBatch = batchVerifier(cluster)
@@ -142,16 +152,20 @@ class Recovery {
     wrapPlatform({ crypto, syncBuiltinESMExports })
     const log = await this.readLog()
     this.checkRunning()
+
     if (log.damage.length > 0 && !skipDamaged)
       throw new Error(
         `${data} is damaged: ${log.damage.join('; ')}. Use another member's directory, or set \`skipDamaged\` to save what is left`,
       )
+
     const loaded = await loadKeptState(data, log.snapshotIndex, this.install)
     this.halted ??= await new Promise<Halt | undefined>((done) => guard.load(done))
     guard.snapshotAt(machine.state.commands)
     if (this.engine !== undefined) guard.opened({ status: this.engine.status, diskId: this.diskId })
+
     await this.replay(log, loaded)
     this.checkRunning()
+
     const uncommittedEntries = log.snapshotIndex + log.commands.length - log.decided
     return { commands: machine.state.commands, uncommittedEntries, damage: log.damage }
   }
@@ -172,24 +186,30 @@ class Recovery {
     const { codec, create } = engines[this.protocol]
     const parts = { disk: new ReadOnlyDisk(data), checksum: nativeChecksum, codec, install, stored: machine.stored }
     const settings = neverStarted({ digest: nativeDigest })
+
     const log = await new Promise<Salvaged | Error>((done) =>
       salvageMember({ ...parts, engine: (env) => (this.engine = create(env, settings)) }, done),
     )
+
     if (isError(log)) throw new Error(`${data} cannot be recovered: ${log.message}`, { cause: log })
     if (log.snapshotIndex + log.commands.length === 0)
       throw new Error(`${data} has no data to recover: ${log.damage.join('; ') || 'its member never received any'}`)
     return log
   }
 
+  /** Applies the entries after the index `loaded`. */
   private async replay(log: Salvaged, loaded: number): Promise<void> {
     const { machine, guard, engine, filter } = this
     const entries = log.commands.flatMap((command, i) =>
       command === undefined ? [] : { ...command, index: log.snapshotIndex + 1 + i },
     )
+
+    // The guard and the filter must see each entry before it is applied, as they do when a member decides it.
     for (const { index, origin, bytes } of entries) {
       for (const note of notesIn(bytes)) if (note.type === 'votes') guard.decided(index, origin, note)
       if (engine !== undefined && isByzantineEngine(engine)) filter?.decided(index, origin, engine.membershipAt(index))
     }
+
     let pauseAt = 0
     const control = {
       get isSliceOver() {
@@ -198,6 +218,7 @@ class Recovery {
       // The loop below continues in each tick, so it needs no wake-up.
       block: () => () => undefined,
     }
+
     for (const { index, bytes } of entries.filter((entry) => entry.index > loaded)) {
       this.checkRunning()
       let isUnfinished = machine.applyInSteps(index, bytes, undefined, control)

@@ -14,7 +14,10 @@ import { restoredMarker } from '../lineage.ts'
 import { checkOptions, type ReplicateOptions } from '../options.ts'
 import { check, readBackup, reportingErrors } from './backup-file.ts'
 
-/** See `restoreFromBackup`. */
+/**
+ * Implements `restoreFromBackup`. It checks that the machine can load the backup, copies it into the empty directory as
+ * a snapshot, and formats a journal that begins after that snapshot.
+ */
 export async function restore<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
   file: string,
@@ -23,12 +26,14 @@ export async function restore<State, Command, Result, Piece, Effect>(
   const { node, data, engine = defaultEngine } = options
   if (options.join === true)
     throw new TypeError('join: a joining member gets its data from its peers, not from a backup')
+
   const digest = await readBackup(file, () => undefined)
   const initial = initialIdentity({ node, engine, urls, publicKeys: options.signing?.publicKeys })
   // Members of the old cluster, and members that were restored from another backup, are refused as peers.
   const cluster = sha256(encodeUtf8(`${initial.cluster} ${digest}`)).slice(0, 16)
   const { codec, restored, faultModel } = engines[engine]
   const beginning = restored(restoredSnapshot(present(initial.membership, 'there are members')), () => digest)
+
   await inEmptyDirectory(data, async (disk) => {
     await checkLoadable(file, new MachineCode(options.machine), join(data, 'trial'), faultModel.isByzantine)
 
@@ -41,6 +46,7 @@ export async function restore<State, Command, Result, Piece, Effect>(
     if (copied !== digest) throw new Error(`${file} was replaced during the restore: try again`)
     check(failure ?? writer.end())
     check(await new Promise<DiskError | undefined>((done) => disk.sync(writer.name, done)))
+
     const identity = { cluster, self: node, diskId: randomBytes(16).toString('hex'), protocol: codec.protocol }
     const journal = { codec, segmentBytes: defaultMemberOptions.segmentBytes, random: Math.random }
     const member = { ...beginning, ...journal, disk, checksum: nativeChecksum, identity }
@@ -56,6 +62,7 @@ async function checkLoadable(file: string, code: MachineCode, directory: string,
   }
   const explain = (error: unknown): string =>
     `${file} cannot be restored with this machine: ${isError(error) ? error.message : String(error)}`
+
   let machine: ReplicatedMachine | undefined
   await mkdir(directory)
   try {
@@ -64,6 +71,7 @@ async function checkLoadable(file: string, code: MachineCode, directory: string,
     await readBackup(file, (bytes) => sink.write(bytes))
     while (sink.prepare?.() === true) await sleep(0)
     sink.finish()
+
     // A cluster that cannot run the backup's version would be unable to serve if the migration failed.
     const { state } = machine
     const failure = state.awaitsMigration ? state.tryMigration(Date.now()) : undefined
@@ -82,6 +90,7 @@ async function inEmptyDirectory(directory: string, write: (disk: NodeDisk) => Pr
     const [found] = await filesIn(directory)
     if (found !== undefined)
       throw new TypeError(`data: ${directory} contains ${found}, but a restore needs an empty directory: move it away`)
+
     const disk = new NodeDisk(
       directory,
       (call) => call(),

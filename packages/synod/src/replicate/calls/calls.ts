@@ -41,7 +41,10 @@ interface CallTarget {
   read(select: (state: unknown, context: ReadContext) => unknown, options?: ReadOptions): Promise<unknown>
 }
 
-/** Calls declared commands and queries by name, for this member and for its clients. */
+/**
+ * Calls declared commands and queries by name, for this member and for its clients. It finds the handler and validates
+ * the input. Then it passes a command to the target's `propose`, and a query to its `read`.
+ */
 export class Calls {
   private readonly handlers: Handlers | undefined
   private readonly target: CallTarget
@@ -99,6 +102,7 @@ export class Calls {
       : this.onceRunnable(name, checked.value)
   }
 
+  /** Returns the command once the cluster has a version of the machine that allows it. */
   private onceRunnable(name: string, input: unknown): NamedCommand | Promise<NamedCommand> {
     const command: NamedCommand = input === undefined ? [name] : [name, input]
     const allows = (version: number): boolean => {
@@ -108,6 +112,7 @@ export class Calls {
         throw new Rejected(`rollout.commands.${name} threw an error: ${String(error)}`, { code: 'malformed' }, error)
       }
     }
+
     return allows(this.target.version) ? command : this.untilVersion(allows).then(() => command)
   }
 
@@ -132,6 +137,7 @@ export class Calls {
     const { version } = this.target
     const handler = this.handlers?.at(version)?.[kind].get(name)
     if (handler !== undefined) return handler
+
     throw new Rejected(
       `the cluster still runs version ${version} of the machine, which has no ${nouns[kind]} named ${name}: upgrade all members first`,
       { code: 'undeclared' },

@@ -5,7 +5,9 @@ import { membersWithout } from '../upgrade/features.ts'
 import { hasDialects } from '../upgrade/libraries.ts'
 import { perMembership } from '../upgrade/per-membership.ts'
 
+/** For a cluster whose members run different versions of SQLite. */
 const amongDialects: CommandRules = { isStrict: true, isAmongDialects: true }
+/** For a cluster with a member that does not know strict commands. */
 const lenient: CommandRules = { isStrict: false, isAmongDialects: false }
 
 const peersOf = perMembership((membership) => ({

@@ -13,10 +13,13 @@ export function operationBytesFor(isByzantine: boolean): number {
 /** Throws `Rejected` if an encoded command is too large. Earlier releases and PBFT do not allow large ones. */
 export function checkCommandSize(text: string, allowsLarge: boolean): void {
   const limit = allowsLarge ? largeCommandBytes : defaultOperationBytes
+
   // A UTF-16 code unit takes at most three bytes.
   if (3 * text.length <= limit) return
+
   const bytes = encodeUtf8(text).length
   if (bytes <= limit) return
+
   throw new Rejected(
     `the encoded command has ${bytes} bytes, but the limit is ${limit}: split it into smaller ones. Binary data grows by a third when it is encoded`,
     { code: 'too-large' },

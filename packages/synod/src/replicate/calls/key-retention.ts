@@ -24,6 +24,7 @@ export class KeyRetention {
   private readonly alarm: Alarm
   private isProposing = false
   private nextAttempt = -Infinity
+  /** Caches the longest retention that the members of one membership have published. */
   private published: { readonly membership: Membership; readonly longest: number | undefined } | undefined
 
   constructor(parts: KeyRetentionParts) {

@@ -1,3 +1,9 @@
+/**
+ * The errors with which the `Proposer` fails a command. `Rejected` means that it was not applied, and `Unknown` that it
+ * may have been.
+ *
+ * @module
+ */
 import { Rejected, Unknown } from '../../core/index.ts'
 import type { Outcome, Thrown } from '../../machine/index.ts'
 

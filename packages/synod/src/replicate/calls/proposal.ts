@@ -9,10 +9,13 @@ export class Proposal implements Caller {
   readonly text: string
   /** The command is not sent, or sent again, after this time. */
   readonly until: number
+  /** The idempotency key, with a hash of the command. */
   key: { readonly name: string; readonly fingerprint: number } | undefined
-  /** See `SentCommand`. */
+  /** The encoded command before its schema has validated it. See `SentCommand`. */
   unvalidated: string | undefined
+  /** Identifies the call of a client, which may repeat it at another member. */
   client: ClientCall | undefined
+  /** The client in another process that waits for the result. */
   remote: Caller | undefined
   /** Set once the member has the command. */
   sentAs: { readonly mayBeApplied: boolean } | undefined

@@ -51,6 +51,7 @@ const bytesInFlightMax = 32 * 1024 * 1024
 /** The proposer's view of its session. */
 interface Session {
   readonly number: number
+  /** The last sequence number that was used. */
   last: number
 }
 
@@ -111,6 +112,9 @@ class Numbered implements SentCommand {
  * number within a session that all members remember. Commands are sent in the order of their calls, and wait here while
  * too many are in flight.
  *
+ * A command goes from `propose` to the queue `unsent`, and from there through `sendUnsent` to an `Execution`. That calls
+ * `applied` with the outcome, or `failed`, after which the command is sent again with the same number or given up.
+ *
  * Every command passes through this class, so the usual path creates no promise but the caller's.
  */
 export class Proposer {
@@ -121,6 +125,7 @@ export class Proposer {
   private readonly unsent = new Queue<Proposal>()
   /** In the order of their sequence numbers. The first one is never retired. */
   private readonly sent = new Queue<Numbered>()
+  /** Attempts that have failed inside the member. `advance` retries them outside it. */
   private readonly failures: (readonly [Numbered, Failure])[] = []
   private inFlight = 0
   private bytesInFlight = 0
@@ -181,11 +186,13 @@ export class Proposer {
         resolve,
         reject,
       )
+
       if (key !== undefined) proposal.key = { name: key, fingerprint: fingerprintOf(unvalidated ?? proposal.text) }
       proposal.unvalidated = unvalidated
       proposal.client = client
       proposal.remote = remote
       if (signal !== undefined) proposal.abortWith(signal)
+
       this.unsent.push(proposal)
       this.alarm.soon()
     })
@@ -254,6 +261,7 @@ export class Proposer {
       const proposal = this.unsent.shift()
       if (proposal === undefined) return
       if (proposal.isSettled) continue
+
       const rules = this.rulesFor(proposal)
       if (rules === undefined) continue
 
@@ -281,6 +289,7 @@ export class Proposer {
     }
   }
 
+  /** Starts an attempt, and returns the size of its operation. */
   private send(numbered: Numbered): number {
     const { machine, clock, execution, keyRetention } = this.parts
     const { proposal, session, sequence } = numbered
@@ -310,16 +319,21 @@ export class Proposer {
       return proposal.resolve(outcome.answer, this.appliedAt)
     }
 
-    if (outcome?.type === 'thrown') return void this.rejectOnceFinal(proposal, outcome)
+    if (outcome?.type === 'thrown') {
+      void this.rejectOnceFinal(proposal, outcome)
+      return
+    }
     if (outcome?.type === 'refused') return proposal.reject(refused(outcome.code))
     if (outcome !== undefined || numbered.unknown !== undefined) return proposal.reject(forgotten(outcome))
-    // The command was not applied. Its next attempt has a new session.
+
+    // The session has expired, and the command was not applied. Its next attempt has a new session.
     if (this.session?.number === numbered.session) this.session = undefined
     proposal.sentAs = undefined
     this.unsent.push(proposal)
     this.alarm.soon()
   }
 
+  /** Reports an error of `apply` as a rejection only once a majority agrees. Otherwise the outcome is unknown. */
   private async rejectOnceFinal(proposal: Proposal, thrown: Thrown): Promise<void> {
     const isFinal = thrown.isLogged === true || (await this.parts.rejections.isFinal(thrown, proposal.until))
     proposal.reject(isFinal ? rejectionOf(thrown) : unconfirmed(thrown))
@@ -337,10 +351,12 @@ export class Proposer {
       const { proposal } = numbered
       const failure = this.member.explained(reported)
       if (failure instanceof Unknown) numbered.unknown = failure
+
       if (isRetryable(failure) && now < proposal.until && !hasGivenUp(proposal)) {
         this.member.enter(() => this.send(numbered))
         continue
       }
+
       this.retire(numbered)
       // Whatever became of this attempt, an earlier one may still be applied.
       proposal.reject(numbered.unknown ?? failure)
@@ -360,7 +376,7 @@ export class Proposer {
     while (this.unsent.first !== undefined && this.unsent.first.until <= time) this.unsent.shift()?.reject(failure())
   }
 
-  /** The member has stopped, perhaps without responding. */
+  /** Fails all commands, because the member has stopped, perhaps without responding to them. */
   private end(refusal: Rejected): void {
     this.rejectUnsent(Infinity, () => refusal)
     for (let oldest = this.sent.first; oldest !== undefined; oldest = this.sent.first) {

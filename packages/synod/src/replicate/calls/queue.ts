@@ -1,3 +1,6 @@
+/** Empty slots are removed once there are this many, and they are at least half of the array. */
+const emptySlotsMin = 1024
+
 /** A first-in, first-out queue. `Array.shift` would copy a long array on each call. */
 export class Queue<Item> {
   private items: (Item | undefined)[] = []
@@ -22,9 +25,12 @@ export class Queue<Item> {
 
   shift(): Item | undefined {
     if (this.length === 0) return undefined
+
     const item = this.items[this.start]
-    this.items[this.start++] = undefined
-    if (this.start >= 1024 && this.start >= this.length) {
+    this.items[this.start] = undefined
+    this.start++
+
+    if (this.start >= emptySlotsMin && this.start >= this.length) {
       this.items = this.items.slice(this.start)
       this.start = 0
     }

@@ -14,7 +14,10 @@ interface ReadsParts {
   readonly timeout: number
 }
 
-/** Waits until the machine's state may be read. */
+/**
+ * Waits until the machine's state may be read, for `Replicated.read` and for queries. The methods return a failure
+ * instead of throwing it.
+ */
 export class Reads {
   readonly stats: CallStats
   private readonly parts: ReadsParts
@@ -30,7 +33,7 @@ export class Reads {
     return replay.isComplete && state.allows.localReads && !machine.awaitsMigration
   }
 
-  /** If the member cannot tell from its own disk which commands it had applied, it must ask the leader. */
+  /** Waits for the replay. If the member cannot tell from its disk which commands it had applied, it asks the leader. */
   async untilLocal(): Promise<Failure | undefined> {
     const { replay, member } = this.parts
     await new Promise<void>((resolve) => replay.whenSettled(resolve))
@@ -38,6 +41,7 @@ export class Reads {
     return member.refusal ?? (this.servesLocally ? undefined : this.untilLinearizable())
   }
 
+  /** Waits until the state includes every command that was committed before the call. */
   async untilLinearizable(): Promise<Failure | undefined> {
     const began = this.parts.member.now()
     const read = await this.linearizable(() => undefined)

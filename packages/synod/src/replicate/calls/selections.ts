@@ -24,6 +24,7 @@ export class Selections {
     this.parts = parts
   }
 
+  /** Returns what `select` returns. `version` is the version of the machine whose state it reads. */
   run(select: () => unknown, version: number, signal: AbortSignal | undefined): unknown {
     const { code, host, log } = this.parts
     const began = host.now()
@@ -33,6 +34,7 @@ export class Selections {
       log.warn('a read has blocked this member, and cannot be interrupted: add an index, or read in pages', {
         milliseconds,
       })
+
     if (!isThenable(result)) return result
     if (code.kinds.get(version) !== plainKind) this.reportAsync(result)
     return unlessAborted(Promise.resolve(result), signal)

@@ -38,6 +38,7 @@ export async function connectAdmin(address: string, options: AdminOptions = {}):
         ),
     })
   })
+
   return {
     cluster: link.cluster,
     get status() {

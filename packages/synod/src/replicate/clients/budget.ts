@@ -7,7 +7,7 @@ export interface Limits {
   readonly calls: number
   /** The calls in flight. Beyond this, a call is refused as `overloaded`, and its client repeats it. */
   readonly input: number
-  /** The same for messages that have not arrived completely. */
+  /** Messages that have not arrived completely. Beyond this, a long one is refused as `overloaded`. */
   readonly partialInput: number
   /** The heap size of the decoded inputs. Beyond this, a call waits. */
   readonly decodedInput: number
@@ -15,7 +15,7 @@ export interface Limits {
   readonly oneDecodedInput: number
   /** Unsent and expected responses. Beyond this, a call waits. */
   readonly output: number
-  /** The same for one connection, so that a slow reader does not hold up the others. */
+  /** Like `output`, but for one connection, so that a slow reader does not hold up the others. */
   readonly connectionOutput: number
   /** Unsent output and partial input. Only unexpected results get this far, and connections are then closed. */
   readonly buffered: number
@@ -33,7 +33,7 @@ export function limitsFor(heapBytes: number): Limits {
     oneDecodedInput: heapBytes / 4,
     output,
     connectionOutput: output / 16,
-    // Each of the two can be exceeded by one value.
+    // `partialInput` and `output` can each be exceeded by one value.
     buffered: partialInput + output + 2 * valueLengthMax,
   }
 }
@@ -51,8 +51,9 @@ export interface Waiter {
 const stalledTicksMax = 50
 
 /**
- * The memory that a member spends on its clients. Each connection keeps these counts current through its `Share`. A
- * call is admitted while a count is below its limit, so that even the largest one gets its turn.
+ * The memory that a member spends on its clients. The `ClientListener` has one budget, and each connection keeps its
+ * counts current through a `Share`. A call is admitted while a count is below its limit, so that even the largest one
+ * gets its turn.
  */
 export class Budget {
   readonly limits: Limits
@@ -93,6 +94,7 @@ export class Budget {
     queueMicrotask(() => this.admit())
   }
 
+  /** Called periodically by the listener. Counts how long slow readers have held up the other clients. */
   tick(): void {
     const isHeldUp = this.unsent >= this.limits.output && [...this.waiters].some((waiter) => waiter.isHeldUp)
     this.stalledTicks = isHeldUp ? this.stalledTicks + 1 : 0

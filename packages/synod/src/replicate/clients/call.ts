@@ -1,3 +1,8 @@
+/**
+ * What the `Dispatcher` of a client remembers about its calls.
+ *
+ * @module
+ */
 import { Rejected, Unknown, type Failure } from '../../core/index.ts'
 import type { Link } from './link.ts'
 import { sequenceWindow, type CommandRequest, type Request } from './messages.ts'
@@ -9,6 +14,7 @@ export type Intent = Extract<Request, { type: 'position' | 'query' }> | Pick<Com
 export class Sequences {
   lowest = 1
   private next = 1
+  /** The finished commands after `lowest`. */
   private readonly finished = new Set<number>()
 
   get isFull(): boolean {
@@ -19,11 +25,15 @@ export class Sequences {
     return this.next++
   }
 
-  /** The command will never be sent again. */
+  /** Called when a command will never be sent again. */
   finish(sequence: number): void {
-    if (sequence !== this.lowest) return void this.finished.add(sequence)
-    do this.lowest++
-    while (this.finished.delete(this.lowest))
+    if (sequence !== this.lowest) {
+      this.finished.add(sequence)
+      return
+    }
+
+    this.lowest++
+    while (this.finished.delete(this.lowest)) this.lowest++
   }
 }
 
@@ -38,11 +48,13 @@ export interface Call {
   readonly intent: Intent
   /** The encoded input. */
   readonly input: string
+  /** The deadline, by `performance.now()`. */
   readonly until: number
   readonly resolve: (result: unknown) => void
   readonly reject: (failure: Failure) => void
   /** A command gets its number when it is first sent, and keeps it for all attempts. Until then, it is 0. */
   sequence: number
+  /** How many commands the cluster had applied before this one was first sent. See `ClientCall`. */
   since: number
   /** The connection and the ID of the attempt in flight. */
   link: Link | undefined
@@ -56,6 +68,7 @@ export interface Call {
   /** Whether an earlier attempt may have been applied, or may still be. */
   isInDoubt: boolean
   lastFailure: Failure | undefined
+  /** Removes the listener from the caller's signal. */
   stopListening: (() => void) | undefined
 }
 
@@ -65,14 +78,19 @@ const recordedCodes = new Set(['thrown', 'key-reused', 'too-many-keys'])
 /** Returns the error for the caller of a call that ends with this failure. */
 export function finalFailure(call: Call, failure: Failure): Failure {
   const { message, detail, cause } = failure
+
+  // A read changes nothing, so its outcome is never unknown.
   if (call.intent.type !== 'command')
     return failure instanceof Rejected ? failure : new Rejected(message, { code: 'unreachable' })
+
   const mayBeApplied = call.isInDoubt || call.link !== undefined
   if (!mayBeApplied || detail.code === 'forgotten' || recordedCodes.has(detail.code)) return failure
+
   const code = unknownCodes[detail.code] ?? 'disconnected'
   return new Unknown(`the command may have been applied, or may still be: ${message}`, { code }, cause)
 }
 
+/** The code of the `Unknown` error that replaces a failure, by the failure's code. */
 const unknownCodes: Readonly<Record<string, Unknown['detail']['code']>> = {
   aborted: 'aborted',
   abandoned: 'abandoned',

@@ -19,21 +19,27 @@ export interface Receiver {
  */
 const firstCharacter = '{'
 
-/** Sends and receives messages on a socket. The messages of one tick cost one write. */
+/**
+ * Sends and receives the messages of messages.ts on a socket, for both the client and the member. A message is one line:
+ * a JSON head, and optionally a tab and a value. The messages of one tick cost one write.
+ */
 export class Channel<Outgoing> {
   /** Set whenever bytes arrive, even a part of a message. The owner resets it. */
   hasReceived = false
   private readonly socket: Socket
   private readonly receiver: Receiver
+  /** The beginning of a message whose end has not arrived. */
   private input = ''
   private output = ''
   private isFirstLine = true
+  /** Whether the rest of the current message is discarded. */
   private isSkipping = false
   private hasEnded = false
 
   constructor(socket: Socket, receiver: Receiver) {
     this.socket = socket
     this.receiver = receiver
+
     socket.setEncoding('utf8').on('data', (chunk: string) => {
       try {
         if (this.isOpen) this.receive(chunk)
@@ -78,25 +84,39 @@ export class Channel<Outgoing> {
     this.hasReceived = true
     if (this.isFirstLine && this.input === '' && !chunk.startsWith(firstCharacter))
       throw new Malformed('it does not speak the protocol of `connect`')
-    for (let start = this.skip(chunk); start < chunk.length && this.isOpen;) {
+
+    let start = this.skip(chunk)
+    while (start < chunk.length && this.isOpen) {
       const end = chunk.indexOf('\n', start)
-      const line = this.input + chunk.slice(start, end < 0 ? chunk.length : end)
+      const isComplete = end >= 0
+      const line = this.input + chunk.slice(start, isComplete ? end : chunk.length)
       if (line.length > headLengthMax + (this.isFirstLine ? 0 : valueLengthMax))
         throw new Malformed('a message is too long')
-      this.input = end < 0 ? line : ''
-      if (end < 0) return
-      start = end + 1
+
+      if (!isComplete) {
+        this.input = line
+        return
+      }
+
+      this.input = ''
       this.isFirstLine = false
-      const tab = line.indexOf('\t')
-      if ((tab < 0 ? line.length : tab) > headLengthMax) throw new Malformed('the head of a message is too long')
-      if (tab < 0) this.receiver.message(line, '')
-      else this.receiver.message(line.slice(0, tab), line.slice(tab + 1))
+      start = end + 1
+      this.deliver(line)
     }
+  }
+
+  private deliver(line: string): void {
+    const tab = line.indexOf('\t')
+    if ((tab < 0 ? line.length : tab) > headLengthMax) throw new Malformed('the head of a message is too long')
+
+    if (tab < 0) this.receiver.message(line, '')
+    else this.receiver.message(line.slice(0, tab), line.slice(tab + 1))
   }
 
   /** Returns how much of the chunk belongs to a discarded message. */
   private skip(chunk: string): number {
     if (!this.isSkipping) return 0
+
     const end = chunk.indexOf('\n')
     this.isSkipping = end < 0
     return end < 0 ? chunk.length : end + 1

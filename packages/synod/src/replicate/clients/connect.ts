@@ -84,6 +84,7 @@ export function connect<Machine extends Declares>(
   options: ConnectOptions = {},
 ): MachineClient<Machine> {
   checkArguments(addresses, options)
+
   const certificates = certificatesIn(options)
   const credentials = certificates && clientCredentials(certificates, guardedLogger(options.log ?? silent))
   const transport = createTransport(addresses, options, credentials?.context)
@@ -95,6 +96,7 @@ export function connect<Machine extends Declares>(
     transport.close()
     credentials?.close()
   }
+
   const client = {
     commands: methods(transport, commandRules, commandIntent),
     queries: methods(transport, queryRules, (name, given) => ({
@@ -153,8 +155,10 @@ function methods(
       const text = writeValue(input, 'input')
       if (text.length > valueLengthMax)
         throw new Rejected(`the input of ${name} exceeds ${valueLengthMax / 2 ** 20} MiB`, { code: 'too-large' })
+
       transport.start(intentOf(name, options), text, resolve, reject, options?.signal)
     })
+
   // `await` and `JSON.stringify` look for these two, so no machine may declare them.
   const isName = (name: string): boolean => name !== 'then' && name !== 'toJSON' && name.length <= 1024
   return new Proxy({}, { get: (_, name) => (typeof name === 'string' && isName(name) ? method(name) : undefined) })

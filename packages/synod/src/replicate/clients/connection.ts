@@ -33,7 +33,9 @@ interface Stream {
   wake: (() => void) | undefined
 }
 
+/** The interval at which the listener calls `Connection.tick`. */
 export const tickMs = 100
+/** Limits for one connection. */
 const callsMax = 2048
 const streamsMax = 256
 /** What a waiting stream reserves for its next item. */
@@ -41,14 +43,22 @@ const itemSize = 64 * 1024
 /** How long a client may stay silent. It pings twice a second while it has calls, and otherwise every ten seconds. */
 const silenceMs = { busy: 15_000, idle: 60_000, ending: 1000 }
 
-/** A member's connection to one client. */
+/**
+ * A member's connection to one client. The `ClientListener` creates it for an authenticated socket.
+ *
+ * The client sends a hello, and then requests with increasing IDs. For each request, this class checks the limits, waits
+ * for memory in its `Share` of the budget, calls the `Service`, and sends back a result or an error. A stream sends items
+ * before that.
+ */
 export class Connection {
   readonly channel: Channel<MemberMessage>
   private readonly socket: Socket
   private readonly parts: ConnectionParts
   private readonly share: Share
   private readonly streams = new Map<number, Stream>()
+  /** Cancels each `vouch` request in flight, by its ID. */
   private readonly questions = new Map<number, AbortController>()
+  /** All requests in flight, including streams and questions. */
   private readonly calls = new Map<number, IncomingCall>()
   /** The client's ID, once it has sent its hello. */
   private client: string | undefined
@@ -65,6 +75,7 @@ export class Connection {
       received: () => this.checkPartialInput(),
       written: () => this.countBuffers(),
     })
+
     socket.on('close', () => {
       for (const id of this.calls.keys()) this.cancel(id)
       this.share.close()
@@ -82,6 +93,7 @@ export class Connection {
     if (call !== undefined) call.cancelled = true
   }
 
+  /** Ends the connection, and tells the client that another attempt is useless. */
   private refuse(reason: string): void {
     this.parts.warn(reason)
     this.channel.send({ type: 'refused', reason, permanent: true })
@@ -94,6 +106,7 @@ export class Connection {
     this.channel.end()
   }
 
+  /** Closes the connection at once, and discards its output. */
   drop(reason: string): void {
     this.parts.warn(reason)
     this.socket.destroy()
@@ -103,29 +116,38 @@ export class Connection {
     if (this.client !== undefined) this.channel.send({ type: 'status', ...this.parts.service.status() })
   }
 
-  /** Any input is acknowledged, because on a slow link a ping may wait for long behind a large command. */
+  /**
+   * Acknowledges input, or closes the connection of a silent client. Any input counts, because on a slow link a ping may
+   * wait for long behind a large command.
+   */
   tick(): void {
     const { channel } = this
     const isIdle = this.client !== undefined && this.calls.size === 0
     const limit = channel.isOpen ? silenceMs[isIdle ? 'idle' : 'busy'] : silenceMs.ending
+
     if (channel.hasReceived && this.client !== undefined) {
       channel.hasReceived = false
       this.silentTicks = 0
       channel.send({ type: 'alive', commands: this.parts.service.commands })
-    } else if (++this.silentTicks * tickMs >= limit) this.socket.destroy()
+    } else {
+      this.silentTicks++
+      if (this.silentTicks * tickMs >= limit) this.socket.destroy()
+    }
+
     this.share.tick()
   }
 
   private receive(head: string, value: string): void {
     const message = readClientMessage(head)
     const { client } = this
+
     if (message.type === 'hello') return this.welcome(message.version, message.client)
     if (client === undefined) throw new Malformed('the first message must be a hello')
     if (message.type === 'ping') return
     if (message.type === 'cancel') return this.cancel(message.id)
-    if (message.type === 'consumed') return consumed(this.streams.get(message.id), message.length)
-    this.takeId(message.id)
+    if (message.type === 'consumed') return noteConsumed(this.streams.get(message.id), message.length)
 
+    this.takeId(message.id)
     const call = new IncomingCall(message, client, head.length, value)
     const refusal = this.refusalOf(call)
     if (refusal === undefined) void this.serve(call)
@@ -163,12 +185,14 @@ export class Connection {
     if (this.client !== undefined) throw new Malformed('the client sent a second hello')
     if (version !== protocolVersion)
       throw new Malformed(`the client speaks protocol version ${version}, but the member speaks ${protocolVersion}`)
+
     const { service } = this.parts
     const { cluster, electionTimeout, commands } = service
     this.client = client
     this.channel.send({ type: 'welcome', cluster, electionTimeout, commands, ...service.status() })
   }
 
+  /** Returns why a call must not begin, if anything is against it. */
   private refusalOf({ request: { type }, inputSize }: IncomingCall): Rejected | undefined {
     const { budget, isAdmin } = this.parts
     if (type === 'admin' && !isAdmin) {
@@ -194,23 +218,32 @@ export class Connection {
     )
   }
 
+  /** Runs a call from its admission to its response. */
   private async serve(call: IncomingCall): Promise<void> {
     const { request } = call
     this.calls.set(request.id, call)
+
     try {
       const turn = this.share.begin(call)
       if (turn !== undefined) await turn
       await this.perform(call)
     } catch (error) {
-      const text = writeFailure(isFailure(error) ? error : failureOf(request, error))
-      const isShort = text.length <= valueLengthMax
-      if (request.type === 'command' && error instanceof Rejected && error.detail.code === 'thrown')
-        this.parts.budget.commandResults.record(request.name, heapSizeOf(text))
-      this.respond('error', request.id, isShort ? text : writeFailure(failureOf(request, new TooLong())))
+      this.sendError(request, error)
     } finally {
       this.calls.delete(request.id)
       this.share.finish(call)
     }
+  }
+
+  private sendError(request: IncomingCall['request'], error: unknown): void {
+    const text = writeFailure(isFailure(error) ? error : failureOf(request, error))
+    const isShort = text.length <= valueLengthMax
+
+    // The error of a command takes the place of its result, so it counts for the prediction too.
+    if (request.type === 'command' && error instanceof Rejected && error.detail.code === 'thrown')
+      this.parts.budget.commandResults.record(request.name, heapSizeOf(text))
+
+    this.respond('error', request.id, isShort ? text : writeFailure(failureOf(request, new TooLong())))
   }
 
   /** Sends the result, or throws. */
@@ -250,7 +283,8 @@ export class Connection {
       return this.share.reserveResult(call, budget.commandResults.expected(request.name))
     }
 
-    const text = writeValue(await service.command(request, call.client, this.inputOf(call), call, admit), 'result')
+    const result = await service.command(request, call.client, this.inputOf(call), call, admit)
+    const text = writeValue(result, 'result')
     budget.commandResults.record(request.name, heapSizeOf(text))
     this.sendResult(call, text)
   }
@@ -261,6 +295,8 @@ export class Connection {
    */
   private async query(call: IncomingCall, { name, local }: Extract<Request, { type: 'query' }>): Promise<void> {
     const { service, budget } = this.parts
+
+    /** Returns false if the query must wait. */
     const step = (run: () => unknown): boolean => {
       call.throwIfCancelled()
       if (!this.share.mayRunQuery) return false
@@ -305,12 +341,14 @@ export class Connection {
     const stream: Stream = { controller: new AbortController(), unconsumed: 0, wake: undefined }
     const { signal } = stream.controller
     this.streams.set(id, stream)
+
     try {
       const items = await open(signal)
       if (typeof items !== 'object' || items === null || !(Symbol.asyncIterator in items))
         return this.sendResult(call, writeValue(items, 'result'))
 
       for await (const item of items as AsyncIterable<unknown>) {
+        // Wait until the client has consumed earlier items, and until the budget has space for another.
         while (!signal.aborted && stream.unconsumed >= streamWindow)
           await new Promise<void>((resolve) => (stream.wake = resolve))
         while (!signal.aborted && this.share.isCongested) await this.share.readTurn(call, itemSize)
@@ -359,7 +397,7 @@ function writeEvent(item: unknown): string {
   return writeItem({ position, event: readValue(event) })
 }
 
-function consumed(stream: Stream | undefined, length: number): void {
+function noteConsumed(stream: Stream | undefined, length: number): void {
   if (stream === undefined) return
   stream.unconsumed -= length
   stream.wake?.()
@@ -374,7 +412,7 @@ function withinLimit(text: string): string {
   return text
 }
 
-/** An unexpected error, or a result that cannot be sent, does not show that a change was not made. */
+/** Wraps an unexpected error, or a result that cannot be sent. Neither shows that a change was not made. */
 function failureOf({ type }: Request, error: unknown): Failure {
   const message = isError(error) ? error.message : String(error)
   if (type === 'command' || type === 'admin') return new Unknown(message, { code: 'forgotten' }, error)

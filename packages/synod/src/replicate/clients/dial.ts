@@ -44,6 +44,7 @@ export function dial(address: string, tls: SecureContext | undefined, done: (pro
   const { host, port } = checkAddress('address', address)
   const target = { host, port, lookup: lookupName }
   if (tls === undefined) return connect({ ...target, noDelay: true }, () => done())
+
   const socket = process.getBuiltinModule('node:tls').connect({
     ...target,
     servername: isIP(host) === 0 ? host : '',

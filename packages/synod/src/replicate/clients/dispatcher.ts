@@ -22,19 +22,32 @@ const tickMs = 50
 const overdueMax = 2
 /** For the same reason, a call fails once it has lost this many connections. */
 const lossesMax = 5
+/** The timer keeps running this long after the last call. */
+const lingerMs = 200
 const noAttempts: Call['overdue'] = []
 const noLeaders: Call['lostLeaders'] = []
 
-/** Sends a client's calls, and repeats them until they have an outcome or time out. */
+/**
+ * The transport of an ordinary `connect()` client. It sends the calls to the member that its `Router` has chosen, and
+ * repeats them until they have an outcome or time out. A command keeps its sequence number in all attempts, so it is
+ * applied at most once.
+ *
+ * A call waits in one of the `queues` until `advance` sends it. After a transient failure it goes to `retries`, and from
+ * there back to its queue at the next `tick`.
+ */
 export class Dispatcher implements Transport {
   private readonly router: Router
   private readonly timeout: number
   /** All unfinished calls, in the order of their deadlines. */
   private readonly calls = new Set<Call>()
-  /** Calls that wait to be sent. Each queue has its own obstacles, which must not hold up the others. */
+  /**
+   * Calls that wait to be sent. Each queue has its own obstacles, which must not hold up the others. `urgent` has the
+   * repeated commands, and the requests for a position.
+   */
   private readonly queues = { urgent: new Set<Call>(), queries: new Set<Call>(), commands: new Set<Call>() }
   /** Calls that are queued again at the next tick. */
   private readonly retries = new Set<Call>()
+  /** Subscriptions that wait for a connection. */
   private readonly linkWaiters = new Set<(link: Link | Rejected | undefined) => void>()
   /** Calls for a subscription's first position. Later calls wait for them, so that it misses none of their events. */
   private readonly barriers = new Set<Call>()
@@ -69,9 +82,11 @@ export class Dispatcher implements Transport {
       lastFailure: undefined,
       stopListening: undefined,
     }
+
     this.calls.add(call)
     if (intent.type === 'position') this.barriers.add(call)
     this.queueOf(call).add(call)
+
     if (this.isClosed) this.fail(call, closed())
     else if (signal !== undefined) this.abortWith(call, signal)
     this.schedule()
@@ -81,6 +96,7 @@ export class Dispatcher implements Transport {
     const abort = (): void =>
       this.fail(call, new Rejected('the signal was aborted', { code: 'aborted' }, signal.reason))
     if (signal.aborted) return abort()
+
     signal.addEventListener('abort', abort)
     call.stopListening = () => signal.removeEventListener('abort', abort)
   }
@@ -99,6 +115,7 @@ export class Dispatcher implements Transport {
         resolve(link)
         this.schedule()
       }
+
       this.linkWaiters.add(done)
       signal.addEventListener('abort', abort)
       this.schedule()
@@ -123,23 +140,35 @@ export class Dispatcher implements Transport {
   private readonly advance = (): void => {
     this.isScheduled = false
     if (this.isClosed) return
-    const { router, queues } = this
+
+    const { router } = this
     router.advance(this.isBusy)
     const { link } = router
     if (link !== undefined) {
       for (const done of this.linkWaiters) done(link)
-      // A command that is held back from a member without a quorum can still be rejected with certainty.
-      const isReady = link.status.problem === undefined
-      if (isReady) this.sendFrom(queues.urgent, link)
-      // The queue with the oldest call goes first, so that neither starves the other.
-      if (isReady && queues.queries.size > 0 && firstDeadline(queues.commands) < firstDeadline(queues.queries))
-        this.sendFrom(queues.commands, link)
-      this.sendFrom(queues.queries, link)
-      if (isReady) this.sendFrom(queues.commands, link)
+      this.sendQueued(link)
     }
-    if (!this.isBusy) return void this.timer?.unref()
+
+    if (!this.isBusy) {
+      this.timer?.unref()
+      return
+    }
     this.idleTicks = 0
     this.timer = this.timer?.ref() ?? setInterval(() => this.tick(), tickMs)
+  }
+
+  private sendQueued(link: Link): void {
+    const { queues } = this
+
+    // A command that is held back from a member without a quorum can still be rejected with certainty.
+    const isReady = link.status.problem === undefined
+    if (isReady) this.sendFrom(queues.urgent, link)
+
+    // The queue with the oldest call goes first, so that neither starves the other.
+    if (isReady && queues.queries.size > 0 && firstDeadline(queues.commands) < firstDeadline(queues.queries))
+      this.sendFrom(queues.commands, link)
+    this.sendFrom(queues.queries, link)
+    if (isReady) this.sendFrom(queues.commands, link)
   }
 
   private tick(): void {
@@ -148,16 +177,22 @@ export class Dispatcher implements Transport {
       if (call.until > now) break
       this.fail(call, this.timedOut(call))
     }
+
     for (const call of this.retries) this.queueOf(call).add(call)
     this.retries.clear()
     this.advance()
+
     // A connection to the leader gets some time to complete, even if the call that prompted it has finished.
-    if (this.isBusy || ++this.idleTicks * tickMs < 200 + (this.router.link?.handshakeMs ?? 0)) return
+    if (this.isBusy) return
+    this.idleTicks++
+    if (this.idleTicks * tickMs < lingerMs + (this.router.link?.handshakeMs ?? 0)) return
+
     clearInterval(this.timer)
     this.timer = undefined
     this.router.rest()
   }
 
+  /** Returns the most specific explanation for a call's timeout. */
   private timedOut({ link, overdue, lastFailure }: Call): Rejected {
     const prefix = `timed out after ${this.timeout} ms`
     if (overdue.length >= overdueMax) {
@@ -168,9 +203,11 @@ export class Dispatcher implements Transport {
 
     const known = this.router.obstacle ?? (lastFailure instanceof Rejected ? lastFailure : undefined)
     if (known !== undefined) return new Rejected(`${prefix}: ${known.message}`, known.detail)
+
     const waitsFor = link ?? overdue[0]?.link
     if (waitsFor === undefined && lastFailure === undefined)
       return new Rejected(`${prefix} while earlier calls were in flight`, { code: 'overloaded' })
+
     const reason = lastFailure?.message ?? `member ${waitsFor?.status.member} has not completed the call`
     return new Rejected(`${prefix}: ${reason}`, { code: 'no-leader' })
   }
@@ -180,8 +217,10 @@ export class Dispatcher implements Transport {
       if (this.inFlight >= inFlightMax || this.lengthInFlight >= lengthInFlightMax) return
       if (link.channel.unsent >= unsentMax) return
       if (this.barriers.size > 0 && queue !== this.queues.urgent && call.until >= firstDeadline(this.barriers)) return
+
       const request = this.requestFor(call, link)
       if (request === undefined) return
+
       queue.delete(call)
       this.inFlight++
       this.lengthInFlight += call.input.length
@@ -201,18 +240,22 @@ export class Dispatcher implements Transport {
   private requestFor(call: Call, link: Link): Request | undefined {
     const { intent } = call
     if (intent.type !== 'command') return intent
+
     if (call.sequence === 0) {
       if (this.sequences.isFull) return undefined
       call.sequence = this.sequences.begin()
     }
+
     // With a later count, members that have forgotten this client would apply the command a second time.
     if (!call.isInDoubt) call.since = link.commands
+
     const { sequence, since } = call
     const { lowest } = this.sequences
     const timeLeft = Math.min(Math.max(0, Math.ceil(call.until - performance.now())), Number.MAX_SAFE_INTEGER)
     return { type: 'command', name: intent.name, key: intent.key, sequence, lowest, since, timeLeft }
   }
 
+  /** The member has fallen silent. The call is repeated elsewhere, but this attempt may still get a response. */
   private attemptOverdue(call: Call, link: Link): void {
     call.overdue = [...call.overdue, { link, id: call.id }]
     call.isInDoubt = true
@@ -245,6 +288,7 @@ export class Dispatcher implements Transport {
     this.schedule()
   }
 
+  /** Forgets a call, and cancels its attempts. */
   private finish(call: Call): void {
     if (call.link !== undefined) {
       call.link.cancel(call.id)
@@ -282,6 +326,7 @@ export function closed(): Rejected {
   return new Rejected('the client was closed', { code: 'stopping' })
 }
 
+/** Counts a lost connection against a call. */
 function noteLoss(call: Call, { status }: Link): void {
   const { member, leader, runsOnLeader } = status
   call.losses++

@@ -1,3 +1,8 @@
+/**
+ * How `Rejected` and `Unknown` errors travel from a member to its client.
+ *
+ * @module
+ */
 import { isError, isPlainObject, Malformed, Rejected, Unknown } from '../../core/index.ts'
 import type { Failure, RejectedDetail } from '../../core/index.ts'
 import { isEncodable } from '../../machine/values.ts'
@@ -22,6 +27,7 @@ export function writeFailure({ name, message, detail, cause }: Failure): string 
   return writeValue({ name, message, detail: fieldsOf(detail), cause: thrown }, 'error')
 }
 
+/** Returns the fields that can be sent. */
 function fieldsOf(object: object): object {
   return Object.fromEntries(Object.entries(object).filter(([name, value]) => name !== 'stack' && isEncodable(value)))
 }

@@ -6,13 +6,17 @@ import { stream } from './stream.ts'
 
 const retryMs = 100
 
-/** Yields one member's events, and resumes after the last one whenever the connection changes. */
+/**
+ * Yields the events after the position `start`, and resumes after the last one whenever the connection changes.
+ * `connected` waits for a connection to a member.
+ */
 export async function* followEvents(
   connected: (signal: AbortSignal) => Promise<Link | Rejected | undefined>,
   start: string,
   signal: AbortSignal,
 ): AsyncGenerator<Emitted<unknown>> {
-  for (let after = start; !signal.aborted;) {
+  let after = start
+  while (!signal.aborted) {
     const link = await connected(signal)
     if (link === undefined) return
     if (isError(link)) throw link

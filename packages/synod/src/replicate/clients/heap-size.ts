@@ -21,6 +21,7 @@ export function heapSizeOf(text: string): number {
 /** Returns the index of the quote that closes the string at `start`, or the text's length if none does. */
 function endOfString(text: string, start: number): number {
   for (let end = text.indexOf('"', start + 1); end >= 0; end = text.indexOf('"', end + 1)) {
+    // A quote is escaped if an odd number of backslashes precedes it.
     let backslashes = 0
     while (text[end - backslashes - 1] === '\\') backslashes++
     if (backslashes % 2 === 0) return end

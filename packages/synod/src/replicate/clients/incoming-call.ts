@@ -3,7 +3,7 @@ import { heapSizeOf } from './heap-size.ts'
 import type { Request } from './messages.ts'
 import { cancelled, type Claim } from './share.ts'
 
-/** A client's call that is in flight on a member. */
+/** A client's call that is in flight on a member. `Claim` describes the fields with which the budget counts it. */
 export class IncomingCall implements Caller, Claim {
   readonly request: Request & { readonly id: number }
   readonly client: string

@@ -43,10 +43,17 @@ const tickMs = 250
 const busyPingTicks = 2
 /** Keeps an idle connection open through load balancers, so that the client hears of membership changes. */
 const idlePingTicks = 40
+/** A slow handshake lengthens the tolerated silence by at most this much. */
+const handshakeAllowanceMaxMs = 5000
 /** How long a silent member may keep calls waiting for their responses. */
 const overdueMs = 60_000
 
-/** A client's connection to one member. It keeps the process alive only while it connects or has calls in flight. */
+/**
+ * A client's connection to one member. It performs the handshake (a hello, and the member's welcome), matches responses
+ * to requests by ID, and pings the member to notice when it falls silent. It never retries.
+ *
+ * It keeps the process alive only while it connects or has calls in flight.
+ */
 export class Link {
   readonly address: string
   readonly channel: Channel<ClientMessage>
@@ -79,6 +86,7 @@ export class Link {
     this.options = options
     this.address = address
     this.silenceMs = options.silenceMs
+
     this.socket = dial(address, tls, (problem) => {
       this.silentTicks = 0
       if (problem === undefined) this.channel.send({ type: 'hello', version: protocolVersion, client })
@@ -89,6 +97,7 @@ export class Link {
       malformed: ({ message }) =>
         this.isWelcomed ? this.close(message) : this.close(`${message}: ${addressAdvice}`, 'denied'),
     })
+
     this.socket.on('error', (error) => this.failed(error))
     this.socket.on('end', () => this.lose(`it closed the connection${this.isWelcomed ? '' : `: ${addressAdvice}`}`))
     this.socket.on('drain', () => options.changed?.(this))
@@ -110,6 +119,7 @@ export class Link {
       responses.failed(this.disconnected(this.end.reason))
       return id
     }
+
     if (this.isIdle) this.timer.ref()
     this.calls.set(id, responses)
     this.channel.send(Object.assign(request, { id }), value)
@@ -130,6 +140,7 @@ export class Link {
     }
   }
 
+  /** Removes a call, and returns its receiver. */
   private take(id: number): Responses | undefined {
     const responses = this.calls.get(id)
     if (this.calls.delete(id) && this.isIdle) this.timer.unref()
@@ -140,6 +151,7 @@ export class Link {
     const message = readMemberMessage(head)
     if (message.type === 'refused') return this.close(message.reason, message.permanent ? 'denied' : 'closed')
     if (this.isWelcomed === (message.type === 'welcome')) throw new Malformed(`it sent an unexpected ${message.type}`)
+
     switch (message.type) {
       // Values are decoded first, so that a call with a malformed response fails with the connection.
       case 'result': {
@@ -161,7 +173,8 @@ export class Link {
         this.cluster = message.cluster
         this.status = message
         this.handshakeMs = performance.now() - this.startedAt
-        this.silenceMs = Math.max(this.silenceMs, 2 * message.electionTimeout) + Math.min(this.handshakeMs, 5000)
+        this.silenceMs =
+          Math.max(this.silenceMs, 2 * message.electionTimeout) + Math.min(this.handshakeMs, handshakeAllowanceMaxMs)
         this.socket.unref()
         this.timer.unref()
         return this.options.welcomed(this)
@@ -179,14 +192,24 @@ export class Link {
       channel.hasReceived = false
       this.awaitsResponse = false
       this.silentTicks = 0
-    } else if ((this.awaitsResponse || !this.isIdle) && ++this.silentTicks * tickMs >= this.silenceMs)
-      return this.fallSilent()
-    if (!this.isWelcomed || ++this.ticksSincePing < (this.isIdle ? idlePingTicks : busyPingTicks)) return
-    this.ticksSincePing = 0
-    this.awaitsResponse = true
-    channel.send({ type: 'ping' })
+    } else if (this.awaitsResponse || !this.isIdle) {
+      this.silentTicks++
+      if (this.silentTicks * tickMs >= this.silenceMs) return this.fallSilent()
+    }
+
+    if (this.isWelcomed) this.pingIfDue()
   }
 
+  private pingIfDue(): void {
+    this.ticksSincePing++
+    if (this.ticksSincePing < (this.isIdle ? idlePingTicks : busyPingTicks)) return
+
+    this.ticksSincePing = 0
+    this.awaitsResponse = true
+    this.channel.send({ type: 'ping' })
+  }
+
+  /** Closes the connection, unless its owner wants to keep it open for the calls in flight. */
   private fallSilent(): void {
     const { options } = this
     const reason = `it has not responded for ${this.silentTicks * tickMs} ms`
@@ -202,6 +225,7 @@ export class Link {
     const reason = this.isWelcomed ? undefined : tlsFailure(error)
     // The error of a host with several addresses has no message.
     if (reason === undefined) return this.lose(error.message === '' ? String(error.code) : error.message)
+
     const isPlaintext = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/.test(reason)
     this.close(isPlaintext ? 'it does not use TLS, but this client has the `tls` option' : reason, 'denied')
   }
@@ -210,6 +234,7 @@ export class Link {
     return new Unknown(`lost the connection to ${this.address}: ${reason}`, { code: 'disconnected' })
   }
 
+  /** Closes a connection that the member or the network has ended. */
   private lose(reason: string, kind?: LinkEnd['kind']): void {
     if (this.end !== undefined) return
     this.isLost = true
@@ -218,10 +243,12 @@ export class Link {
 
   close(reason: string, kind: LinkEnd['kind'] = 'closed'): void {
     if (this.end !== undefined) return
+
     this.end = { kind, reason }
     clearInterval(this.timer)
     this.socket.destroy()
     this.options.ended(this, this.end)
+
     const failure = this.disconnected(reason)
     for (const id of this.calls.keys()) this.take(id)?.failed(failure)
   }

@@ -22,7 +22,10 @@ const warningPeriodTicks = 60_000 / tickMs
 /** The first byte of a TLS handshake (RFC 8446 §5.1). */
 const tlsHandshake = 22
 
-/** Accepts and authenticates a member's clients. */
+/**
+ * A member's port for clients. It accepts sockets, authenticates them if the member has TLS, and gives each to a
+ * `Connection`. Its timer drives the connections' timeouts, and closes connections that buffer too much.
+ */
 export class ClientListener {
   private readonly server: Server = createServer({ noDelay: true }, (socket) => this.accept(socket))
   private readonly tlsServer: TlsServer | undefined
@@ -50,9 +53,11 @@ export class ClientListener {
     const server = createTlsServer({ requestCert: true, rejectUnauthorized: false }, (socket) =>
       this.authenticate(socket),
     )
+
     const setCertificates = (): void => setServerCertificates(server, tls.options(), true)
     setCertificates()
     tls.onRenewed(setCertificates)
+
     return server.on('tlsClientError', (error, socket) => {
       this.warn({ remoteAddress: clientAddressOf(socket) }, tlsFailure(error) ?? error.message)
       socket.destroy()
@@ -69,13 +74,21 @@ export class ClientListener {
   private accept(socket: Socket): void {
     const { tlsServer, handshakes } = this
     socket.on('error', this.lost)
+
     const key = keyOf(socket)
     const [oldest] = handshakes.keys()
     if (oldest !== undefined && handshakes.size >= handshakesMax) this.dropHandshake(oldest)
     handshakes.set(key, { socket, tick: this.ticks })
-    socket.on('close', () => handshakes.get(key)?.socket === socket && handshakes.delete(key))
-    if (tlsServer === undefined)
-      return this.admit(socket, isLoopback(socket.remoteAddress?.replace(/^::ffff:/, '') ?? ''))
+    socket.on('close', () => {
+      if (handshakes.get(key)?.socket === socket) handshakes.delete(key)
+    })
+
+    if (tlsServer === undefined) {
+      const host = socket.remoteAddress?.replace(/^::ffff:/, '') ?? ''
+      return this.admit(socket, isLoopback(host))
+    }
+
+    // Look at the first byte, so that a client without TLS gets a refusal that it can read.
     socket.once('data', (first: Buffer) => {
       if (first[0] !== tlsHandshake)
         return this.refuse(socket, 'the member requires TLS and a client certificate', true)
@@ -89,6 +102,7 @@ export class ClientListener {
   private authenticate(socket: TLSSocket): void {
     socket.on('error', this.lost)
     if (socket.authorized) return this.admit(socket, isMember(socket))
+
     const code = String(socket.authorizationError)
     const reason = socket.getPeerX509Certificate() === undefined ? 'it has no certificate' : (tlsReason(code) ?? code)
     this.refuse(socket, `the member does not accept this client: ${reason}`, true)
@@ -96,9 +110,13 @@ export class ClientListener {
 
   private admit(socket: Socket, isAdmin: boolean): void {
     const { service, budget, connections } = this
-    if (this.closing !== undefined) return void socket.destroy()
+    if (this.closing !== undefined) {
+      socket.destroy()
+      return
+    }
     if (connections.size >= connectionsMax)
       return this.refuse(socket, `the member has reached its limit of ${connectionsMax} clients`, false)
+
     this.handshakes.delete(keyOf(socket))
     const connection = new Connection(socket, { service, budget, isAdmin, warn: (reason) => this.warn(socket, reason) })
     connections.add(connection)
@@ -121,9 +139,11 @@ export class ClientListener {
   }
 
   private tick(): void {
-    if (++this.ticks % warningPeriodTicks === 0) this.warnings.beginPeriod()
+    this.ticks++
+    if (this.ticks % warningPeriodTicks === 0) this.warnings.beginPeriod()
     for (const [key, { tick }] of this.handshakes)
       if ((this.ticks - tick) * tickMs > handshakeMs) this.dropHandshake(key)
+
     this.announce()
     this.budget.tick()
 
@@ -138,7 +158,8 @@ export class ClientListener {
   /** Closes the connection with the fullest buffers, and further ones until the rest is within the limit. */
   private dropLargest(total: number): void {
     let buffered = total
-    for (const largest of [...this.connections].toSorted((a, b) => b.channel.buffered - a.channel.buffered)) {
+    const fullestFirst = [...this.connections].toSorted((a, b) => b.channel.buffered - a.channel.buffered)
+    for (const largest of fullestFirst) {
       buffered -= largest.channel.buffered
       largest.drop("the member's buffers for clients are full, and this client has the largest part of them")
       if (buffered <= this.budget.limits.buffered) return
@@ -148,8 +169,10 @@ export class ClientListener {
   /** Tells the clients if the member's status has changed. */
   announce(): void {
     if (this.connections.size === 0) return
+
     const status = this.service.status()
     if (status === this.status) return
+
     this.status = status
     for (const connection of this.connections) connection.sendStatus()
   }
@@ -164,7 +187,7 @@ export class ClientListener {
   }
 }
 
-/** The same for a TCP socket and the TLS socket around it. */
+/** Identifies a connection. A TCP socket and the TLS socket around it have the same key. */
 function keyOf({ localAddress, remoteAddress, remotePort }: Socket): string {
   return `${localAddress} ${remoteAddress} ${remotePort}`
 }

@@ -160,7 +160,7 @@ function isStatus({ member, leader, problem, generation, addresses }: Head): boo
   return isText(member) && isOptionalText(leader) && isOptionalText(problem)
 }
 
-/** Undefined is the empty text. Throws `NotPlain`. */
+/** Encodes undefined as the empty text. `what` names the value in an error. Throws `NotPlain`. */
 export function writeValue(value: unknown, what: string): string {
   return value === undefined ? '' : encodeValue(value, what)
 }

@@ -29,6 +29,7 @@ export function checkClients(
 ): { readonly listen: Address; readonly url: string } {
   checkOptions('clients', clients, rules, { tls: "clients are served with the member's own `tls` option" })
   const listen = checkAddress('clients.listen', clients.listen)
+
   const { insecure = false } = clients
   const usesTls = (tls ?? tlsFiles) !== undefined
   if (usesTls && insecure)
@@ -40,11 +41,13 @@ export function checkClients(
       `clients.listen: ${clients.listen} is not a loopback address: give the members certificates with \`tls\`, ` +
         'or set `clients.insecure` in a network that you trust',
     )
-  const { advertise = isWildcard(listen) ? members[node]?.replace(/\d+$/, String(listen.port)) : clients.listen } =
-    clients
+
+  const defaultAdvertise = isWildcard(listen) ? members[node]?.replace(/\d+$/, String(listen.port)) : clients.listen
+  const { advertise = defaultAdvertise } = clients
   if (isWildcard(checkAddress('clients.advertise', advertise)))
     throw new TypeError(`clients.advertise: clients cannot connect to ${advertise}: name this member's host`)
   if (Object.values(members).includes(advertise ?? ''))
     throw new TypeError(`clients: ${advertise} is an address in \`members\`: clients need a port of their own`)
+
   return { listen, url: `${usesTls ? 'https' : 'http'}://${advertise}` }
 }

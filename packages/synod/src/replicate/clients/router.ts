@@ -25,6 +25,7 @@ interface RouterEvents {
 class Target {
   /** A connection that the router has not accepted yet. */
   dialing: Link | undefined
+  /** Why the last connection has ended. */
   end: LinkEnd | undefined
   attempts = 0
   triedAt = -Infinity
@@ -32,11 +33,12 @@ class Target {
   timeouts = 0
 }
 
-/** How useful a member is. */
+/** How useful a member is to a client. Higher is better. */
 const ranks = { none: 0, unready: 1, leaderless: 2, follower: 3, leader: 4 }
 
 function rankOf(link: Link | undefined): number {
   if (link === undefined) return ranks.none
+
   const { member, leader, problem } = link.status
   if (problem !== undefined) return ranks.unready
   if (leader === undefined) return ranks.leaderless
@@ -46,10 +48,18 @@ function rankOf(link: Link | undefined): number {
 /** How long an address that does not respond delays the use of another one. */
 const staggerMs = 200
 const silenceMs = 2000
+/** The pause before an address is tried again doubles with each attempt, up to a maximum. */
+const pauseMinMs = 25
+const pauseMaxMs = 1000
+/** The maximum while a follower serves the client, and only the leader is missing. */
+const pauseForLeaderMaxMs = 30_000
 
 /**
- * Keeps a connection to the most useful member that it can reach. Every member serves all calls, so the leader is only
- * preferred: a connection is replaced once a better one is established.
+ * Chooses the member to which a client's `Dispatcher` sends its calls, and keeps a connection to it. Every member serves
+ * all calls, so the leader is only preferred: a connection is replaced once a better one is established.
+ *
+ * `advance` dials addresses (`search`), takes the best of the connections that members have welcomed (`choose`), and
+ * learns further addresses from the chosen member (`learn`).
  */
 export class Router {
   /** The connection for new calls. */
@@ -59,6 +69,7 @@ export class Router {
   private readonly targets = new Map<string, Target>()
   /** Replaced and silent connections, which stay open for their calls in flight. */
   private readonly draining = new Set<Link>()
+  /** Connections that have completed their handshake, and wait for `choose`. */
   private readonly welcomed = new Set<Link>()
   /** Spreads the attempts of many clients. */
   private readonly jitter = 0.5 + Math.random() / 2
@@ -67,7 +78,9 @@ export class Router {
   private mixedClusters: Rejected | undefined
   /** The generation of the first member that was ready. */
   private generation: number | undefined
+  /** The status from which the addresses were last learned. */
   private known: Link['status'] | undefined
+  /** Since when the client has been looking for a connection, or for a better one. */
   private neededSince: number | undefined
   private firstWelcomeAt = 0
   private dialedAt = -Infinity
@@ -98,6 +111,7 @@ export class Router {
     if (this.link !== undefined && this.link.status !== this.known) this.learn(this.link)
     for (const link of this.draining)
       if (link.isIdle || rankOf(link) < ranks.follower) link.close(link.status.problem ?? 'it is not the leader')
+
     if (!isNeeded || rankOf(this.link) === ranks.leader) return
     this.neededSince ??= now
     const failure = this.link === undefined ? this.finalFailure(now - this.neededSince) : undefined
@@ -111,8 +125,10 @@ export class Router {
 
   private choose(now: number): void {
     if (this.cluster === undefined) {
-      // Otherwise a list with a wrong address would send commands to whichever cluster responds first.
+      // Wait for more responses. Otherwise a list with a wrong address would send commands to whichever cluster responds
+      // first.
       if (this.isDialing && now < this.firstWelcomeAt + staggerMs) return
+
       const links = [...this.welcomed]
       if (links.some(({ cluster }) => cluster !== links[0]?.cluster)) {
         const found = links.map(({ address, cluster }) => `${address}: ${cluster}`).join('; ')
@@ -121,6 +137,7 @@ export class Router {
       }
       this.cluster = links[0]?.cluster
     }
+
     for (const link of this.welcomed) {
       if (link.cluster !== this.cluster)
         link.close(
@@ -136,6 +153,7 @@ export class Router {
     const replaced = this.link
     this.link = link
     this.welcomed.delete(link)
+
     const target = this.targets.get(link.address)
     if (target !== undefined) Object.assign(target, { dialing: undefined, end: undefined })
     if (replaced !== undefined) this.drain(replaced)
@@ -151,6 +169,7 @@ export class Router {
     const { status } = link
     const addresses = new Set([...this.options.addresses, ...usableAddresses(link)])
     for (const address of addresses) if (!this.targets.has(address)) this.targets.set(address, new Target())
+
     for (const [address, target] of this.targets) {
       if (status.leader !== this.known?.leader) target.attempts = 0
       // A member that is not ready may have an outdated membership.
@@ -158,15 +177,18 @@ export class Router {
       target.dialing?.close('it is no longer a member')
       this.targets.delete(address)
     }
+
     this.known = status
   }
 
-  /** A client that has never reached a member is probably misconfigured, so it gives up sooner. */
+  /** Returns why it is useless to keep trying. A client that has never reached a member gives up sooner. */
   private finalFailure(waitedMs: number): Rejected | undefined {
     if (this.mixedClusters !== undefined) return this.mixedClusters
+
     const kinds = [...this.targets.values()].map(({ end }) => end?.kind)
     if (this.welcomed.size > 0 || kinds.includes(undefined)) return undefined
     if (kinds.every((kind) => kind === 'denied')) return this.unreachable('denied')
+
     if (this.known !== undefined || waitedMs < this.options.firstContactMs) return undefined
     return this.unreachable(kinds.includes('denied') ? 'denied' : 'unreachable')
   }
@@ -176,13 +198,15 @@ export class Router {
     this.events.failed(failure)
   }
 
+  /** Dials the addresses that are due, one after another. If a follower is connected, that is only the leader's. */
   private search(now: number): void {
-    const status = rankOf(this.link) === ranks.follower ? this.link?.status : undefined
-    const pauseMax = status === undefined ? 1000 : 30_000
+    const follower = rankOf(this.link) === ranks.follower ? this.link?.status : undefined
+    const pauseMax = follower === undefined ? pauseMaxMs : pauseForLeaderMaxMs
     const due = [...this.targets].filter(([address, { dialing, triedAt, attempts }]) => {
-      if (status !== undefined && address !== status.addresses[status.leader ?? '']) return false
-      return dialing === undefined && now >= triedAt + this.jitter * Math.min(pauseMax, 25 * 2 ** attempts)
+      if (follower !== undefined && address !== follower.addresses[follower.leader ?? '']) return false
+      return dialing === undefined && now >= triedAt + this.jitter * Math.min(pauseMax, pauseMinMs * 2 ** attempts)
     })
+
     for (const [address, target] of due.toSorted(([, a], [, b]) => a.triedAt - b.triedAt)) {
       if (this.cluster !== undefined && this.isDialing && now < this.dialedAt + staggerMs) return
       this.dialedAt = now
@@ -255,11 +279,15 @@ export class Router {
   }
 }
 
-/** The members' loopback addresses mean something else on another host, or at this end of a forwarded port. */
+/**
+ * Returns the addresses from a member's status that this client can dial. Loopback addresses mean something else on
+ * another host, or at this end of a forwarded port.
+ */
 function usableAddresses({ address, status: { member, addresses } }: Link): string[] {
   const dialed = parseAddress(address)
   const isLocal =
     dialed !== undefined && isLoopback(dialed.host) && dialed.port === parseAddress(addresses[member])?.port
+
   return Object.values(addresses).filter((text) => {
     const host = parseAddress(text)?.host
     return host !== undefined && (isLocal || !isLoopback(host))

@@ -44,6 +44,7 @@ export interface Service {
   vouch(request: VouchRequest, question: string, signal: AbortSignal): Promise<string>
 }
 
+/** Connects the requests of clients to the parts of a replica. Each `Connection` calls the result. */
 export function createService({ cluster, replica, calls, admin, witness }: ServiceParts): Service {
   return {
     cluster,
@@ -76,16 +77,19 @@ function rejectUnencodable(error: unknown): never {
   throw error instanceof NotPlain ? new Rejected(error.message, { code: 'malformed' }, error) : error
 }
 
+/** Returns `Service.status`, which keeps its last result until something changes. */
 function statusReader({ local, events, execution }: Replica): () => MemberStatus {
   let status: MemberStatus = { member: nameIn(local.self), addresses: {} }
   let membership: Membership | undefined
+
   return () => {
     const { committedMembership, leader: id, term } = local.status
     const leader = id === undefined ? undefined : nameIn(id)
     const { problem } = events
     const generation = generationOf(term)
-    const isSame = leader === status.leader && problem === status.problem && generation === status.generation
     const runsOnLeader = execution.isOnLeader || undefined
+    const isSame = leader === status.leader && problem === status.problem && generation === status.generation
+
     if (!isSame || committedMembership !== membership || runsOnLeader !== status.runsOnLeader) {
       const addresses = addressesIn(committedMembership)
       status = { member: status.member, leader, problem, generation, runsOnLeader, addresses }

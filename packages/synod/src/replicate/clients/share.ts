@@ -19,6 +19,7 @@ interface Buffers {
   readonly partialInput: number
 }
 
+/** A call that waits for the budget. */
 interface Turn {
   readonly claim: Claim
   /** The size of the expected response. */
@@ -77,6 +78,7 @@ export class Share implements Waiter {
 
     const isSmallRead = !claim.isCommand && claim.inputSize <= smallSize
     if (!isSmallRead && (queues.inputs.length > 0 || !this.hasInputSpace)) return this.wait(queues.inputs, claim, 0)
+
     this.takeInput(claim)
     return undefined
   }
@@ -85,6 +87,7 @@ export class Share implements Waiter {
   reserveResult(claim: Claim, size: number): Promise<void> | undefined {
     const { commands } = this.queues
     if (commands.length > 0 || !this.fitsResult(size)) return this.wait(commands, claim, size)
+
     this.reserve(claim, size)
     return undefined
   }
@@ -135,6 +138,7 @@ export class Share implements Waiter {
     for (const queue of Object.values(this.queues)) for (const turn of queue.splice(0)) wake(turn)
   }
 
+  /** Wakes one waiting call, and returns false if none fits. Responses go before new inputs. */
   admitNext(): boolean {
     const turn = this.nextResponse()
     if (turn !== undefined) {
@@ -145,6 +149,7 @@ export class Share implements Waiter {
 
     const input = this.hasInputSpace ? this.queues.inputs.shift() : undefined
     if (input === undefined) return false
+
     this.takeInput(input.claim)
     wake(input)
     return true

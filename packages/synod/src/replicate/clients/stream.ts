@@ -5,10 +5,12 @@ import { readValue, streamWindow, type Request } from './messages.ts'
 /** Yields the items of a call, and lets the member send more as they are consumed. It ends if `signal` is aborted. */
 export async function* stream(link: Link, request: Request, value: string, signal: AbortSignal): AsyncGenerator {
   const items: string[] = []
+  /** Set once the member has sent the call's result or its error. */
   let end: { readonly failure?: Failure } | undefined
   let waiting: (() => void) | undefined
   const wake = (): void => waiting?.()
   const isAborted = (): boolean => signal.aborted
+
   const id = link.request(request, value, {
     item: (text) => {
       items.push(text)
@@ -23,26 +25,33 @@ export async function* stream(link: Link, request: Request, value: string, signa
       wake()
     },
   })
+
   const cancel = (): void => {
     link.cancel(id)
     wake()
   }
   const next = async (): Promise<void> => new Promise((resolve) => (waiting = resolve))
+
   signal.addEventListener('abort', cancel)
   try {
-    for (let consumed = 0; !isAborted();) {
+    // The length of the items that the member does not know to be consumed.
+    let consumed = 0
+    while (!isAborted()) {
       if (items.length === 0) {
         if (end?.failure !== undefined) throw end.failure
         if (end !== undefined) return
         await next()
       }
+
       for (const text of items.splice(0)) {
         if (isAborted()) return
         yield readValue(text)
+
         consumed += text.length
-        if (consumed < streamWindow / 4) continue
-        link.channel.send({ type: 'consumed', id, length: consumed })
-        consumed = 0
+        if (consumed >= streamWindow / 4) {
+          link.channel.send({ type: 'consumed', id, length: consumed })
+          consumed = 0
+        }
       }
     }
   } finally {

@@ -4,7 +4,7 @@ import type { Emitted, SubscribeOptions } from '../streams/subscriptions.ts'
 import { closed } from './dispatcher.ts'
 import type { Transport } from './transport.ts'
 
-/** A client's subscriptions. */
+/** Implements a client's `subscribe`: finds the first position, follows the transport's events, and ends with `close`. */
 export class RemoteSubscriptions {
   private readonly transport: Transport
   private readonly stops = new Set<() => void>()
@@ -19,7 +19,8 @@ export class RemoteSubscriptions {
     if (this.isClosed) throw closed()
     if (after !== undefined && (typeof after !== 'string' || after.length > 256))
       throw new Rejected('`after` must be the position of an event or a read', { code: 'position-unknown' })
-    return closable(signal, (left) => this.untilStopped(after ?? this.currentPosition(left), left))
+
+    return closable(signal, (ended) => this.untilStopped(after ?? this.currentPosition(ended), ended))
   }
 
   private async currentPosition(signal: AbortSignal): Promise<string | Failure> {
@@ -35,10 +36,12 @@ export class RemoteSubscriptions {
     const after = await start
     if (this.isClosed || signal.aborted) return
     if (isError(after)) throw after
+
     const controller = new AbortController()
     const stop = (): void => controller.abort()
     this.stops.add(stop)
     signal.addEventListener('abort', stop)
+
     try {
       yield* this.transport.follow(after, controller.signal)
     } finally {

@@ -11,6 +11,7 @@ export interface Attempt {
   readonly until: number
 }
 
+/** The `Intake`, which keeps the jobs and tells their origins of refusals. */
 export interface CallOwner {
   finished(command: CommandOperation): void
   refuse(attempt: Attempt, reason: Rejected): void
@@ -19,7 +20,7 @@ export interface CallOwner {
 /** A command that takes less time than this is not the reason why its leader was replaced. */
 const slowMs = 10
 
-/** A call that the leader has accepted. */
+/** A call that the leader's `Intake` has accepted, and whose command the `Executor` runs. */
 export class CallJob implements Job {
   readonly until: number
   private readonly owner: CallOwner
@@ -41,6 +42,7 @@ export class CallJob implements Job {
 
   start({ state, uncommitted, speculation, member }: Turn): JobOperation {
     const { command } = this
+    // A call that has an outcome, or is about to get one, must not run again.
     if (!state.isNew(command) || uncommitted.repeats(command)) return { type: 'repeat', command }
 
     const began = member.now()

@@ -2,7 +2,7 @@ import type { CallIdentity } from '../../machine/index.ts'
 
 type Key = Pick<CallIdentity, 'session' | 'sequence'>
 
-/** Values by session and sequence number. The values of a session keep the order in which they were added. */
+/** Maps a call, by its session and sequence number, to a value. The values of a session stay in insertion order. */
 export class CallMap<Value> {
   private readonly sessions = new Map<number, Map<number, Value>>()
 

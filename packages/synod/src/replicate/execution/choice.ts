@@ -6,6 +6,7 @@ import type { LocalMember } from '../local-member.ts'
 import { perMembership } from '../upgrade/per-membership.ts'
 import type { Execution } from './execution.ts'
 
+/** Whether any member has published that its machine has `execution: 'leader'`. */
 const isPublished = perMembership((membership: Membership) =>
   membersOf(membership).some((id) => readContact(membership.contacts[id]).features.includes(leaderExecutionFeature)),
 )
@@ -21,7 +22,10 @@ interface ChoiceParts {
   readonly onLeader: Execution | undefined
 }
 
-/** Chooses where the next command runs. Safety does not depend on all members choosing alike. */
+/**
+ * Chooses where the next command or timer runs: on the leader, or on every member. The proposer and the timers ask it
+ * each time. Safety does not depend on all members choosing alike.
+ */
 export class ExecutionChoice {
   private readonly parts: ChoiceParts
   private hasWarned = false
@@ -34,8 +38,10 @@ export class ExecutionChoice {
     const { machine, handlers, holdUpgrade, onEveryMember, onLeader } = this.parts
     if (onLeader === undefined || !this.isOnLeader || !this.isPossible) return onEveryMember
 
-    // A deployment may bring this release together with the option. Commands have run on every member until now, and
-    // continue to while it lasts. Any other cluster may have commands that cannot, so they wait for the level.
+    // Running on the leader needs a cluster level with `runs`. One deployment may bring both this release and the option.
+    // Commands have then run on every member so far, and keep doing so until the level is raised. In a new cluster, or
+    // one whose upgrade is held, they may be unfit for that, so they wait for the level instead.
+    //
     // A member that lacks the option has not been deployed yet, so its `holdUpgrade` may be about to end.
     const isHeld = holdUpgrade && handlers?.runsOnLeader === true
     const isUpgrading = !machine.rules.runs && machine.commands > 0 && !isHeld

@@ -1,5 +1,7 @@
 /**
- * Finds out whether the leader's code can run a command that a member with other code has accepted.
+ * Finds out whether the leader's code can run a command that a member with other code has accepted, as happens during a
+ * deployment. The sender describes what its code does with the input's fields (`ownUseOf`). The leader validates the
+ * input again, and refuses the command if its own code would ignore one of those fields (`checkedCommand`).
  *
  * @module
  */
@@ -14,7 +16,7 @@ import type { Request } from './messages.ts'
 
 type NamedCommand = readonly [name: string, input?: unknown]
 
-/** On the member that has accepted the command. Returns undefined if its code does not declare it. */
+/** Called on the member that has accepted the command. Returns undefined if its code does not declare the command. */
 export function ownUseOf(handlers: Handlers, text: string, unvalidated: string | undefined): FieldUse | undefined {
   const command = decodeValue(text)
   const handler = Array.isArray(command) ? handlers.commands.get(command[0] as string) : undefined
@@ -31,13 +33,13 @@ export interface Comparison {
   readonly handlers: Handlers
   /** The name of the leader. */
   readonly leader: string
-  /** See `Requests`. */
+  /** The newest version of the machine that the sender's code has. */
   readonly codeVersion: number
 }
 
 /**
- * On the leader. Returns the command to run, with the output of this code's schema, as a promise only if that is async.
- * Throws `Rejected`.
+ * Called on the leader. Returns the command to run, with the output of this code's schema as its input. The result is a
+ * promise only if that schema is async. Throws `Rejected`.
  */
 export function checkedCommand(request: Request, comparison: Comparison): Eventually<CommandOperation> {
   const { command, unvalidated, use } = request
@@ -83,7 +85,10 @@ function andThen<Value, Next>(value: Eventually<Value>, step: (value: Value) => 
   return isInstance(value, Promise) ? value.then(step) : step(value)
 }
 
-/** A Standard Schema does not list its fields, and may keep unknown ones. But it declares those whose value it checks. */
+/**
+ * Returns the first of these fields that the schema does not declare. A Standard Schema does not list its fields, and may
+ * keep unknown ones, so each field is given an invalid value. The schema declares it if it then rejects the input.
+ */
 function firstUndeclared(
   fields: readonly string[],
   schema: InputSchema | undefined,

@@ -10,7 +10,7 @@ export interface SentCommand extends MachineContext {
   readonly unvalidated: string | undefined
 }
 
-/** A way to get commands into the state. README.md compares the two. */
+/** A way to get commands into the state: `OnEveryMember` or `OnLeader`. README.md compares the two. */
 export interface Execution {
   /** Returns about how many bytes the command takes. Call it inside the member. */
   send(command: CommandOperation, sent: SentCommand): number

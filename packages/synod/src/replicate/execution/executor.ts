@@ -29,10 +29,10 @@ interface ExecutorParts {
 const sliceMs = 10
 /** Each speculation first repeats the runs in flight. The next one waits this many times as long as that took. */
 const pauseFactor = 3
-/** They leave capacity within the member's own limits for all other operations. */
+/** These limits leave capacity within the member's own limits for all other operations. */
 const inFlightMax = 8192
 const bytesInFlightMax = 32 * 2 ** 20
-/** How often to look whether a busy storage has become ready. */
+/** How often to check whether a busy storage has become ready. */
 const busyMs = 2
 
 /** A job whose operation is in flight. */
@@ -40,6 +40,7 @@ class Flight implements MachineContext {
   readonly job: Job
   readonly operation: JobOperation
   bytes = 0
+  /** Whether the operation has been applied, or has failed. */
   hasLanded = false
   private readonly executor: Executor
 
@@ -61,14 +62,18 @@ class Flight implements MachineContext {
 }
 
 /**
- * On the leader: runs the commands of jobs, and proposes their runs. It does not wait for one run before it starts the
- * next, so the runs in flight form a chain in which each has the stamp of the previous one as its basis.
+ * On the leader: runs the commands of jobs, and proposes the results.
  *
- * If one of them is not applied, the chain is broken, and the later ones will be void. The executor then lets them all
- * land, and starts their jobs again in the same order.
+ * A command runs in a _speculation_, a transaction that is rolled back. Its _run_ records its writes and its outcome, and
+ * is what all members apply from the log. Each run has a unique _stamp_, and names the stamp of the state on which it ran.
+ * If the state has another stamp when the run is applied, the run is _void_, and has no effect.
+ *
+ * The executor does not wait for one run before it starts the next, so the runs in flight form a chain. If one of them is
+ * not applied, the chain is broken, and the later ones will be void. The executor then waits until all have ended, and
+ * starts their jobs again in the same order.
  */
 export class Executor {
-  /** Tells this process from other executors. */
+  /** Distinguishes this process from other executors. */
   readonly id: number
   private readonly parts: ExecutorParts
   private readonly member: ExecutorParts['member']
@@ -125,7 +130,7 @@ export class Executor {
     if (delay > 0) this.alarm.after(delay)
   }
 
-  /** Returns 0 if commands may run now, and otherwise when to look again at the latest. */
+  /** Returns 0 if commands may run now, and otherwise the longest time to wait before the next check. */
   private delay(): number {
     const { machine, clock } = this.parts
     if (!this.mayRun || !clock.read()) return retryMs
@@ -137,10 +142,10 @@ export class Executor {
   private get mayRun(): boolean {
     const { state, machine } = this.parts
     const isReady = state.allows.calls && machine.state.rules.runs && machine.state.recorder !== undefined
-    return isReady && this.member.status.leading && !this.isChainBroken && this.hasRoom
+    return isReady && this.member.status.leading && !this.isChainBroken && this.hasCapacity
   }
 
-  private get hasRoom(): boolean {
+  private get hasCapacity(): boolean {
     return this.flights.length < inFlightMax && this.bytesInFlight < bytesInFlightMax
   }
 
@@ -164,6 +169,7 @@ export class Executor {
 
   private readonly nextStamp = (): number => ++this.lastStamp
 
+  /** Starts waiting jobs on top of the runs in flight, until the time slice ends. */
   private run(speculation: Speculation): void {
     const { member } = this
     const uncommitted = new Uncommitted()
@@ -178,7 +184,7 @@ export class Executor {
     const sliceEnd = now + Math.max(sliceMs, followingMs)
 
     this.dropOverdue(now)
-    while (this.hasRoom && now < sliceEnd) {
+    while (this.hasCapacity && now < sliceEnd) {
       const job = this.waiting.shift()
       if (job === undefined) break
 
@@ -193,7 +199,7 @@ export class Executor {
     this.pausedUntil = now + pauseFactor * followingMs
   }
 
-  /** Returns false if one of the runs in flight will not be applied. */
+  /** Replays the runs in flight in the speculation. Returns false if one of them will not be applied. */
   private followFlights(speculation: Speculation, uncommitted: Uncommitted): boolean {
     for (const { operation, hasLanded } of this.flights) {
       if (hasLanded || operation.type !== 'run') continue

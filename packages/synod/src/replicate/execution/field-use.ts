@@ -27,7 +27,7 @@ export function fieldUseOf(handler: Handler, given: unknown, validated: unknown)
   return { dropped: [...dropped], named: [...named] }
 }
 
-/** Returns the path of a field that only the own schema removes. */
+/** Returns the path of a field that this member's schema removes, but the other member's keeps. */
 export function droppedField(own: FieldUse, other: FieldUse): string | undefined {
   const droppedByOther = new Set(other.dropped)
   return own.dropped.find((path) => !isWithin(path, droppedByOther))
@@ -45,7 +45,10 @@ function isWithin(path: string, paths: ReadonlySet<string>): boolean {
   return false
 }
 
-/** A schema may turn a value into anything, so only objects and lists that have stayed such are compared. */
+/**
+ * Adds to `dropped` the path of each field that `given` has and `validated` lacks. A schema may turn a value into
+ * anything, so only objects and lists that are still objects and lists are compared.
+ */
 function findDropped(given: unknown, validated: unknown, prefix: string, dropped: Set<string>): void {
   const items = itemsOf(given)
   if (items !== undefined) {
@@ -67,6 +70,7 @@ interface Search {
   readonly words: ReadonlySet<string>
 }
 
+/** Adds to `named` the name of each field that is not dropped, and that occurs among the words of the function. */
 function findNamed(value: unknown, prefix: string, search: Search, named: Set<string>): void {
   const items = itemsOf(value)
   if (items !== undefined) {
@@ -92,7 +96,7 @@ function itemsOf(value: unknown): readonly unknown[] | undefined {
 
 const wordsByHandler = new WeakMap<Handler, ReadonlySet<string>>()
 
-/** Compilers and minifiers keep the names of fields. */
+/** Returns the identifiers in the source of a command's function. Compilers and minifiers keep the names of fields. */
 function wordsOf(handler: Handler): ReadonlySet<string> {
   const known = wordsByHandler.get(handler)
   if (known !== undefined) return known

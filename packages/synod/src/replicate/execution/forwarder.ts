@@ -1,4 +1,13 @@
-import { hasGivenUp, Rejected, Unknown, Writer, type Failure, type NodeId, type Term } from '../../core/index.ts'
+import {
+  hasGivenUp,
+  present,
+  Rejected,
+  Unknown,
+  Writer,
+  type Failure,
+  type NodeId,
+  type Term,
+} from '../../core/index.ts'
 import type { CallIdentity, CommandOperation, Handlers, MachineState, Outcome } from '../../machine/index.ts'
 import { retryMs, type Alarm } from '../alarm.ts'
 import { largeCommandBytes } from '../calls/command-size.ts'
@@ -31,6 +40,7 @@ interface Call {
   resendAt: number
   /** When to give up, once it has reached `lostLeadersMax`. */
   abandonAt: number
+  /** Whether it is in `waiting`. */
   isWaiting: boolean
   /** Why the last attempt was refused. */
   refusal: Rejected | undefined
@@ -43,7 +53,13 @@ const messageBytes = 256 * 1024
 /** A large command takes long to arrive. It gets one more interval for each of these before it is sent again. */
 const bytesPerInterval = 256 * 1024
 
-/** Takes this member's commands to the leader, and waits until their outcomes arrive through the log. */
+/**
+ * Takes this member's commands to the leader's `Intake`, and waits until their outcomes arrive through the log.
+ *
+ * Each time that a command is sent is an _attempt_. An attempt ends with an outcome, with a refusal by the leader, or not
+ * at all, so `review` sends a command again after a pause and to each new leader. A command fails as `Rejected` only if all
+ * of its attempts were refused.
+ */
 export class Forwarder {
   private readonly parts: ForwarderParts
   private readonly member: ForwarderParts['member']
@@ -109,10 +125,11 @@ export class Forwarder {
 
     const { leader, term } = this.member.status
     const isPossible = leader !== undefined && this.parts.machine.rules.runs
-    const calls = this.waiting.filter((call) => {
+    const calls: Call[] = []
+    for (const call of this.waiting) {
       call.isWaiting = false
-      return isPossible && this.maySend(call, term)
-    })
+      if (isPossible && this.maySend(call, term)) calls.push(call)
+    }
     this.waiting = []
     if (leader === undefined) return
 
@@ -126,6 +143,7 @@ export class Forwarder {
     return call.attempts.length < lostLeadersMax || lostLeaders(call, term) < lostLeadersMax
   }
 
+  /** Passes a call directly to the intake, because this member leads. */
   private handOver(call: Call, term: Term): void {
     const attempt = ++this.lastAttempt
     const now = this.member.now()
@@ -135,22 +153,27 @@ export class Forwarder {
     this.parts.intake.accept({ origin: this.member.self, attempt, command: call.command, until })
   }
 
+  /** Sends calls to another member, in as many messages as they need. */
   private transmit(calls: readonly Call[], leader: NodeId, term: Term): void {
     const { out } = this
     const now = this.member.now()
 
-    for (let next = 0; next < calls.length;) {
+    let next = 0
+    while (next < calls.length) {
       const attempt = ++this.lastAttempt
       out.reset()
       beginRequests(out, { term, attempt, codeVersion: this.parts.handlers.version })
 
       const included: Call[] = []
-      for (let call = calls[next]; call !== undefined && out.length < messageBytes; call = calls[++next])
+      while (next < calls.length && out.length < messageBytes) {
+        const call = present(calls[next], 'the index is within the array')
         if (this.addToMessage(call, now)) included.push(call)
+        next++
+      }
 
-      const hasLeft = included.length > 0 && this.member.sendToPeer(leader, out.control.subarray(0, out.length))
+      const isSent = included.length > 0 && this.member.sendToPeer(leader, out.control.subarray(0, out.length))
       for (const call of included) {
-        if (hasLeft) this.noteAttempt(call, attempt, term, now)
+        if (isSent) this.noteAttempt(call, attempt, term, now)
         else call.resendAt = now + retryMs
       }
     }
@@ -202,11 +225,11 @@ export class Forwarder {
     call.attempts = call.attempts.filter(({ number }) => number !== refusal.attempt)
     call.refusal = reason
 
-    // Otherwise the call is sent again to the next leader, or to this one after a pause.
-    if (!passingCodes.has(reason.detail.code)) this.end(call, reason)
+    // After a transient refusal, the call is sent again to the next leader, or to this one after a pause.
+    if (!transientCodes.has(reason.detail.code)) this.end(call, reason)
   }
 
-  /** `reason` holds for the last attempt. */
+  /** Fails a call. `reason` holds only for the last attempt, so an earlier one may still leave the outcome unknown. */
   private end(call: Call, reason: Failure): void {
     const isInDoubt = reason instanceof Rejected && call.attempts.length > 0
 
@@ -238,6 +261,7 @@ export class Forwarder {
     this.alarm.after(retryMs)
   }
 
+  /** Runs periodically while there are calls. Ends those that are overdue, and sends others again. */
   private review(): void {
     const now = this.member.now()
     const { term } = this.member.status
@@ -280,7 +304,7 @@ export class Forwarder {
 }
 
 /** The refusals that another leader, or the same one later, may not repeat. */
-const passingCodes = new Set(['no-leader', 'overloaded', 'stopping', 'version-pending'])
+const transientCodes = new Set(['no-leader', 'overloaded', 'stopping', 'version-pending'])
 
 /** Counts the leaders before `term` that have had the call, and have not refused it. */
 function lostLeaders({ attempts }: Call, term: Term): number {

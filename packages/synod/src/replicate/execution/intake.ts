@@ -17,7 +17,8 @@ interface IntakeParts {
 }
 
 /**
- * On the leader: accepts the calls of all members for the executor, and tells them of those that it refuses.
+ * On the leader: accepts the calls that the members' `Forwarder`s send, and gives them to the `Executor` as jobs. It tells
+ * a member of each attempt that it refuses.
  *
  * A refusal is a promise that the attempt will never be applied. So only the process that has led the attempt's term may
  * refuse it, and only the first time that it sees it.
@@ -63,6 +64,7 @@ export class Intake implements CallOwner {
     }
   }
 
+  /** Accepts or refuses a peer's call, depending on whether the leader's code can run it. */
   private check(attempt: Attempt, request: Request, comparison: Comparison): void {
     const { member } = this.parts
     if (this.jobs.get(attempt.command) !== undefined) return this.accept(attempt)

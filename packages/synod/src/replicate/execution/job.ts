@@ -2,13 +2,13 @@ import type { Failure } from '../../core/index.ts'
 import type { MachineState, Operation, Speculation } from '../../machine/index.ts'
 import type { Uncommitted } from './uncommitted.ts'
 
-/** What a job gets when its turn has come. */
+/** What the `Executor` gives to a job when it starts it. */
 export interface Turn {
   /** The committed state, except that its storage has the writes of the runs before this job. */
   readonly state: MachineState
   readonly uncommitted: Uncommitted
   readonly speculation: Speculation
-  /** Tells how long a command takes. */
+  /** Provides the clock with which a job measures its command. */
   readonly member: { now(): number }
 }
 
@@ -21,8 +21,8 @@ export interface Job {
   readonly until: number
   /** Runs its command, unless that is not needed. Returns undefined if there is nothing to propose. */
   start(turn: Turn): JobOperation | undefined
-  /** Its operation has taken effect, or it had none. */
+  /** Called when its operation has taken effect, or if it had none. */
   applied(): void
-  /** The executor gives it up. It starts again instead if its operation was void. */
+  /** Called when the executor gives it up. A job whose operation was void is started again instead. */
   dropped(reason: Failure): void
 }

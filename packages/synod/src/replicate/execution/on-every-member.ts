@@ -28,8 +28,8 @@ export class OnEveryMember implements Execution {
   }
 
   /**
-   * The operation names no timer. Each member takes the earliest one that is due at the operation's time, so a repeated or
-   * late operation is harmless.
+   * Fires due timers. The operation names no timer: each member takes the earliest one that is due at the operation's
+   * time, so a repeated or late operation is harmless.
    */
   async fire(count: number): Promise<boolean> {
     const operation = this.fireOperation()

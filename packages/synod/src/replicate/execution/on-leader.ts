@@ -24,7 +24,11 @@ export interface OnLeaderParts {
   readonly log: Logger
 }
 
-/** Lets the leader run the commands, and puts their writes into the log. README.md describes the parts. */
+/**
+ * Lets the leader run the commands, and puts their writes into the log. Every member has all parts, since any may lead:
+ * the `Forwarder` sends this member's commands to the leader, whose `Intake` accepts them for its `Executor`. `TimerJobs`
+ * gives the executor the timers that are due. See README.md.
+ */
 export class OnLeader implements Execution {
   private readonly log: Logger
   private readonly intake: Intake

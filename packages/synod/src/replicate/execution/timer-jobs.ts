@@ -14,7 +14,10 @@ interface TimerJobsParts {
   readonly executor: Pick<Executor, 'id' | 'add'>
 }
 
-/** A timer fails once this many leaders were lost with it. Two could be bad luck, and the first may have had many. */
+/**
+ * A timer fails once this many leaders were lost with it. Two could be bad luck, and the first may have had many timers
+ * at once.
+ */
 const attemptsMax = 3
 
 /**
@@ -28,6 +31,7 @@ export class TimerJobs {
     this.parts = parts
   }
 
+  /** See `Execution.fire`. */
   async fire(count: number): Promise<boolean> {
     const { member, machine, executor } = this.parts
     if (!machine.rules.runs) return false
@@ -40,7 +44,7 @@ export class TimerJobs {
     return !results.includes(false)
   }
 
-  /** A timer with which a leader was lost runs alone, so that another loss counts against no other. */
+  /** Returns the due timers. One with which a leader was lost runs alone, so another loss counts against no other timer. */
   private nextTimers(count: number): TimedRow[] {
     const { machine, clock, executor } = this.parts
     const due = machine.system.timers.pending.earliest(Math.max(machine.clock, clock.reading), count)

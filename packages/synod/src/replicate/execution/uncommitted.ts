@@ -1,8 +1,9 @@
 import type { CallIdentity, RunOperation, TimedRow } from '../../machine/index.ts'
 
 /**
- * What the runs in flight will do to keys, clients and timers. A speculation changes only the storage, so jobs look here.
- * A mistake would only make a run void, because members check each run's subject when they apply it.
+ * What the leader's runs in flight will do to idempotency keys, clients' calls and timers. A speculation changes only the
+ * storage, so the `Executor`'s jobs check this to avoid running something twice. A mistake would only make a run void,
+ * because members check each run's call or timer when they apply it.
  */
 export class Uncommitted {
   private readonly keys = new Set<string>()

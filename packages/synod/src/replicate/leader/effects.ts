@@ -51,12 +51,16 @@ const sliceMs = 10
 /**
  * Performs the state machine's effects on the leader, and starts them in order. The log records which effects are done,
  * so the next leader continues with the rest. It may repeat those that were performed but not yet recorded.
+ *
+ * `advance` begins effects until `concurrency` calls of `perform` are in progress. `begin` takes one effect through its
+ * call and its record in the log. If either fails, the effect is paused, for longer after each failure.
  */
 export class Effects<Effect> {
   private readonly parts: EffectsParts<Effect>
   private readonly alarm: Alarm
   /** The newest effect that has woken this part. */
   private lastSeen = 0
+  /** The effects that are being performed or recorded. */
   private readonly begun = new Set<number>()
   /** Performed here, and not recorded in the log yet. */
   private readonly performed = new Set<number>()
@@ -109,6 +113,7 @@ export class Effects<Effect> {
 
     const { leading, term } = member.status
     if (!leading || !state.allows.leaderWork || machine.effects.size === 0) return this.setAlarm()
+
     if (this.leadership === undefined) {
       this.leadership = { term, ready: false }
       void this.prepare(this.leadership)
@@ -121,7 +126,7 @@ export class Effects<Effect> {
     this.beginMore()
   }
 
-  /** Whatever else lets an effect begin is the end of a call, of a record, or of a tick. */
+  /** Sets the alarm for the next timeout or retry. Anything else that lets an effect begin wakes this part by itself. */
   private setAlarm(): void {
     const { timeout } = this.parts
     const [oldestCall] = this.calls.values()
@@ -131,10 +136,12 @@ export class Effects<Effect> {
     this.alarm.at(Math.min(...times.filter((time) => time > this.advancedAt)))
   }
 
+  /** Fails and aborts the calls that have exceeded their timeout. */
   private expireCalls(): void {
     const { member, timeout } = this.parts
     for (const call of this.calls.values()) {
       if (member.now() - call.began < timeout) return
+
       const error = new DOMException(
         `\`perform\` took longer than the \`effectTimeout\` of ${timeout} ms`,
         'TimeoutError',
@@ -148,6 +155,7 @@ export class Effects<Effect> {
     const { member, machine, concurrency, log, events } = this.parts
     const waiting = machine.effects.size - this.begun.size
     if (this.calls.size < concurrency || waiting <= 0 || member.now() < this.blockedAt) return
+
     this.blockedAt = Infinity
     const ids = [...this.calls.keys()]
     log.warn('slow effects are blocking the others: lower `effectTimeout`, or raise `concurrentEffects`', {
@@ -174,13 +182,14 @@ export class Effects<Effect> {
     this.alarm.after(retryMs)
   }
 
+  /** Begins effects until a limit is reached, or the time slice ends. */
   private beginMore(): void {
     const { member, machine } = this.parts
     while (this.mayBegin) {
       const now = member.now()
       if (now >= this.sliceEnd) return this.alarm.after(0)
 
-      const id = this.next(now)
+      const id = this.nextRetry(now) ?? this.nextInPass()
       if (id === undefined) break
       if (machine.effects.has(id)) void this.begin(id, machine.effects.get(id) as Effect)
       else this.forget(id)
@@ -190,20 +199,29 @@ export class Effects<Effect> {
 
   private get mayBegin(): boolean {
     const { state, concurrency } = this.parts
-    const hasRoom = this.calls.size + this.failures < concurrency && this.begun.size < unrecordedMax
-    return hasRoom && state.allows.leaderWork && this.leadership?.ready === true && this.leads
+    const hasCapacity = this.calls.size + this.failures < concurrency && this.begun.size < unrecordedMax
+    return hasCapacity && state.allows.leaderWork && this.leadership?.ready === true && this.leads
   }
 
-  private next(now: number): number | undefined {
+  /** Takes an effect whose pause has ended, if there is one. */
+  private nextRetry(now: number): number | undefined {
     for (const { until } of this.paused) {
       if (until.size === 0) continue
-      const [retry] = until
-      if (retry === undefined || retry[1] > now) continue
-      until.delete(retry[0])
-      return retry[0]
+      const [earliest] = until
+      const [id, retryAt] = present(earliest, 'the map is not empty')
+      if (retryAt > now) continue
+
+      until.delete(id)
+      return id
     }
+    return undefined
+  }
+
+  /** Continues the pass to the next effect that is neither in progress nor paused. */
+  private nextInPass(): number | undefined {
     for (let next = this.pass?.next(); next?.done === false; next = this.pass?.next())
       if (!this.begun.has(next.value) && !this.attempts.has(next.value)) return next.value
+
     this.pass = undefined
     return undefined
   }
@@ -211,6 +229,7 @@ export class Effects<Effect> {
   private async begin(id: number, effect: Effect): Promise<void> {
     const { leadership } = this
     this.begun.add(id)
+
     try {
       if (!this.performed.has(id)) await this.performOne(id, effect)
       await this.record(id)
@@ -232,8 +251,10 @@ export class Effects<Effect> {
     const { member, events } = this.parts
     const attempts = (this.attempts.get(id) ?? 0) + 1
     this.attempts.set(id, attempts)
+
     const { pause, until } = present(this.paused[attempts - 1] ?? this.paused.at(-1), 'there are pauses')
     until.set(id, member.now() + pause)
+
     if (attempts >= reportedFailure)
       events.report({ type: 'effect-failing', id, effect: structuredClone(effect), attempts, error })
   }
@@ -248,6 +269,7 @@ export class Effects<Effect> {
     const began = this.parts.member.now()
     const abort = new AbortController()
     this.blockedAt = began + blockedMs
+
     try {
       await new Promise<void>((resolve, fail) => {
         this.calls.set(id, { began, abort, fail })
@@ -260,6 +282,7 @@ export class Effects<Effect> {
     } finally {
       this.calls.delete(id)
     }
+
     this.beginMore()
   }
 
@@ -297,6 +320,7 @@ export class Effects<Effect> {
   /** Called when this member loses leadership, stops, or finds that its state may be wrong. */
   private end(): void {
     if (this.leadership === undefined) return
+
     for (const { abort } of this.calls.values()) abort.abort()
     for (const { until } of this.paused) until.clear()
     this.attempts.clear()

@@ -1,6 +1,6 @@
 /**
- * What members publish for the leader's work: the commands that their code declares, where those run, and their
- * `keyRetention`.
+ * What members publish in their metadata for the leader's work: the commands that their code declares, where those run,
+ * and their `keyRetention`. Each is a _feature_, which is a short text such as `key-retention:86400000`.
  *
  * @module
  */

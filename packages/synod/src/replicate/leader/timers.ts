@@ -26,7 +26,7 @@ interface TimersParts {
 const batch = { min: 8, max: 1024 }
 /** A batch shrinks if it takes this much longer than the fastest one, since callers' commands wait behind it. */
 const delayMs = 25
-/** An alarm follows the monotonic clock, so the leader looks this often whether its wall clock has jumped. */
+/** An alarm follows the monotonic clock, so the leader checks this often whether its wall clock has jumped. */
 const sleepMaxMs = 1000
 
 /**
@@ -39,7 +39,7 @@ export class Timers {
   private isFiring = false
   /** The time of the earliest timer when the alarm was last set. */
   private awaited = Infinity
-  /** The version and the number of waiting timers at that time. */
+  /** The machine's version and the number of waiting timers when the alarm was last set. */
   private readonly seen = { version: 0, waiting: 0 }
 
   constructor(parts: TimersParts) {
@@ -52,7 +52,7 @@ export class Timers {
     for (const signal of [state.changed, signals.statusChanged, signals.clockChecked]) signal.on(this.alarm.soon)
 
     signals.applied.on(() => {
-      if (this.hasNews && this.mayFire) this.alarm.soon()
+      if (this.hasChanges && this.mayFire) this.alarm.soon()
     })
     signals.healthChanged.on(() => {
       if (machine.system.timers.waiting.size > 0) this.alarm.soon()
@@ -63,7 +63,8 @@ export class Timers {
     signals.timerRejected.on(({ name, command, error }) => this.rejected(name, command, error))
   }
 
-  private get hasNews(): boolean {
+  /** Whether the timers have changed in a way that the alarm does not cover. */
+  private get hasChanges(): boolean {
     const { system, version } = this.parts.machine
     const { pending, waiting } = system.timers
     return pending.firstTime < this.awaited || version !== this.seen.version || waiting.size !== this.seen.waiting
@@ -83,7 +84,10 @@ export class Timers {
     this.seen.waiting = waiting.size
     this.awaited = this.mayFire ? pending.firstTime : Infinity
 
-    if (this.nextMove() !== undefined || this.countDue(1) > 0) return void this.fire()
+    if (this.suspendOrResume() !== undefined || this.countDue(1) > 0) {
+      void this.fire()
+      return
+    }
     if (this.awaited === Infinity) return
 
     // If the clock is being checked, the end of that check wakes this part.
@@ -92,7 +96,7 @@ export class Timers {
   }
 
   /** Returns the operation that suspends or resumes timers, if one is needed. */
-  private nextMove(): Operation | undefined {
+  private suspendOrResume(): Operation | undefined {
     const { machine, code } = this.parts
     if (!machine.rules.keptTimers || !this.mayFire) return undefined
 
@@ -118,6 +122,7 @@ export class Timers {
     return others.every((other) => !committedMembership.voters.includes(other) && member.isUnreachable(other))
   }
 
+  /** Returns the number of timers that can be fired now, up to `limit`. */
   private countDue(limit: number): number {
     const { machine, clock } = this.parts
     const timers = machine.system.timers.pending
@@ -129,20 +134,22 @@ export class Timers {
 
   private async fire(): Promise<void> {
     this.isFiring = true
-    const move = this.nextMove()
-    const hasSucceeded = move === undefined ? await this.fireBatches() : !isError(await this.parts.member.submit(move))
+    const operation = this.suspendOrResume()
+    const hasSucceeded =
+      operation === undefined ? await this.fireBatches() : !isError(await this.parts.member.submit(operation))
     this.isFiring = false
 
     if (hasSucceeded) this.alarm.soon()
     else this.alarm.after(retryMs)
   }
 
-  /** Returns false if an operation has failed. */
+  /** Fires the due timers in batches, whose size doubles while they stay fast. Returns false if an operation has failed. */
   private async fireBatches(): Promise<boolean> {
     const { member, execution } = this.parts
     let fastest = Infinity
 
-    for (let count = this.countDue(batch.min); count > 0 && this.nextMove() === undefined;) {
+    let count = this.countDue(batch.min)
+    while (count > 0 && this.suspendOrResume() === undefined) {
       const began = member.now()
       const hasFired = await execution.current.fire(count)
       if (!hasFired) return false

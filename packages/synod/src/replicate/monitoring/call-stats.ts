@@ -7,7 +7,7 @@ const bounds = doublingBounds(0.000_125, 19)
 export class CallStats {
   /** In seconds, of the calls that succeeded. */
   readonly durations: Histogram = new Histogram(bounds)
-  /** By the failure's code. The one for a lost quorum starts at 0, because Prometheus sees no increase in a new series. */
+  /** By the failure's code. `no-leader` starts at 0, because Prometheus sees no increase in a new series. */
   readonly rejected: Map<string, number> = new Map([['no-leader', 0]])
   unknown = 0
 

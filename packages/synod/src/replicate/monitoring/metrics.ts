@@ -1,3 +1,9 @@
+/**
+ * The metrics of `Replicated.prometheusMetrics`. Each has a name, a help text, and a function that reads its value when
+ * the metrics are requested.
+ *
+ * @module
+ */
 import type { Histogram } from '../../core/index.ts'
 import { systemLimits } from '../../machine/system/limits.ts'
 import { isHealthy, type ClusterHealth } from '../../member/index.ts'
@@ -27,7 +33,9 @@ function ofType(type: Metric<Sources>['type']): Define {
   return (name, help, read, label) => ({ name: `synod_replicate_${name}`, type, help, read, label })
 }
 
-const [gauge, counter, histogram] = [ofType('gauge'), ofType('counter'), ofType('histogram')]
+const gauge = ofType('gauge')
+const counter = ofType('counter')
+const histogram = ofType('histogram')
 
 /** The help texts also appear in docs/reference/metrics.md. */
 export const replicateMetrics: readonly Metric<Sources>[] = [
@@ -112,10 +120,12 @@ export const replicateMetrics: readonly Metric<Sources>[] = [
   gauge(
     'last_comparison_timestamp_seconds',
     "When a majority last confirmed this member's state, or 0 if none has since it started. An idle cluster does not compare.",
-    ({ replica: { comparison, local, parts } }) =>
-      comparison.sharedAt === undefined
-        ? 0
-        : Math.round((parts.host.wallClock() - local.now() + comparison.sharedAt) / 1000),
+    ({ replica: { comparison, local, parts } }) => {
+      if (comparison.sharedAt === undefined) return 0
+
+      const monotonicToWallClock = parts.host.wallClock() - local.now()
+      return Math.round((monotonicToWallClock + comparison.sharedAt) / 1000)
+    },
   ),
   gauge(
     'uncompared_commands',

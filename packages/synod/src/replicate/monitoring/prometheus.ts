@@ -25,12 +25,19 @@ export function exposition<Sources>(metrics: readonly Metric<Sources>[], sources
 
 function samples(name: string, label: string | undefined, value: Value): string[] {
   if (typeof value !== 'object') return [`${name} ${Number(value)}`]
-  if (!(value instanceof Histogram)) return [...value].map(([key, one]) => `${name}{${label}="${escaped(key)}"} ${one}`)
-  let count = 0
-  const buckets = [...value.counts].map(
-    (more, i) => `${name}_bucket{le="${value.bounds[i] ?? '+Inf'}"} ${(count += more)}`,
-  )
-  return [...buckets, `${name}_sum ${value.sum}`, `${name}_count ${count}`]
+  if (value instanceof Histogram) return histogramSamples(name, value)
+  return [...value].map(([key, sample]) => `${name}{${label}="${escaped(key)}"} ${sample}`)
+}
+
+/** In Prometheus, each bucket also counts the values of all lower ones. */
+function histogramSamples(name: string, { counts, bounds, sum }: Histogram): string[] {
+  const buckets: string[] = []
+  let total = 0
+  for (const [index, count] of counts.entries()) {
+    total += count
+    buckets.push(`${name}_bucket{le="${bounds[index] ?? '+Inf'}"} ${total}`)
+  }
+  return [...buckets, `${name}_sum ${sum}`, `${name}_count ${total}`]
 }
 
 function escaped(text: string): string {

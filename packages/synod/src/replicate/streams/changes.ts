@@ -13,6 +13,8 @@ interface ChangesParts {
 }
 
 /**
+ * Implements `Replicated.changes`.
+ *
  * Streams a machine's states, but not the history through which a starting member passes. Readers get one state when
  * the member has replayed its own log, another when it has caught up with the cluster, and every state after that.
  * They get none while the state is in doubt.
@@ -48,10 +50,10 @@ export class Changes {
     return this.isReadable && this.parts.replay.hasRestoredData
   }
 
-  private readonly present = (): unknown => this.parts.machine.storage.state
+  private readonly currentState = (): unknown => this.parts.machine.storage.state
 
   private changed(): void {
-    if (this.isCurrent) this.feed.add(this.present())
+    if (this.isCurrent) this.feed.add(this.currentState())
     else this.feed.skip()
   }
 
@@ -60,7 +62,7 @@ export class Changes {
     if (!this.isCurrent && !showsReplay) return
 
     this.hasShownReplay = true
-    this.feed.refresh(this.present)
+    this.feed.refresh(this.currentState)
   }
 
   end(why: string | undefined): void {
@@ -68,6 +70,6 @@ export class Changes {
   }
 
   from(signal: AbortSignal | undefined): AsyncGenerator<unknown, void, void> {
-    return this.feed.from(() => (this.isCurrent || this.hasReplayed ? [this.present()] : []), signal)
+    return this.feed.from(() => (this.isCurrent || this.hasReplayed ? [this.currentState()] : []), signal)
   }
 }

@@ -23,7 +23,10 @@ interface EventsParts {
 
 type Condition = Exclude<ReplicatedEvent, { type: 'leader' }>
 
-/** Turns changes of a replica's state, and of its member's leader and health, into events. It also decides readiness. */
+/**
+ * Implements `Replicated.events` and `Replicated.ready`. It turns changes of the replica's state, and of its member's
+ * leader and health, into events. A _condition_ is the last `ready`, `quorum-lost` or `unhealthy` event.
+ */
 export class Events {
   private readonly parts: EventsParts
   private readonly alarm: Alarm
@@ -35,7 +38,10 @@ export class Events {
   private leader: NodeId | undefined
   /** Undefined while the member starts, and once it has stopped. */
   private condition: Condition | undefined
-  /** The first commit index that a quorum has confirmed after it was lost. Undefined until then. */
+  /**
+   * The first commit index that a quorum has confirmed after it was lost, or undefined until then. The member is ready
+   * again once it has applied that index.
+   */
   private target: Index | undefined = 0
   private hasEnded = false
 
@@ -97,6 +103,7 @@ export class Events {
     this.fullFeed.add(event)
   }
 
+  /** Replaces the events that describe the cluster's state, and reports those that are new. */
   private follow(events: readonly ClusterEvent[]): void {
     const before = this.current
     this.current = new Map(events.map((event) => [JSON.stringify(event), event]))
@@ -147,7 +154,7 @@ export class Events {
     return { type: 'leader', leader: this.leader === undefined ? undefined : nameIn(this.leader) }
   }
 
-  /** The member no longer accepts calls. */
+  /** Called when the member no longer accepts calls. */
   stop(): void {
     this.hasEnded = true
     this.condition = undefined
@@ -162,16 +169,18 @@ export class Events {
   }
 
   from(signal: AbortSignal | undefined): AsyncGenerator<ReplicatedEvent, void, void> {
-    return this.feed.from(() => this.present(), signal)
+    return this.feed.from(() => this.initialEvents(), signal)
   }
 
   all(signal: AbortSignal | undefined): AsyncGenerator<ClusterEvent, void, void> {
-    return this.fullFeed.from(() => [...this.present(), ...this.current.values()], signal)
+    return this.fullFeed.from(() => [...this.initialEvents(), ...this.current.values()], signal)
   }
 
-  private present(): ReplicatedEvent[] {
-    return [this.leader === undefined ? undefined : this.leaderEvent(), this.condition].filter(
-      (event) => event !== undefined,
-    )
+  /** What a new reader gets first: the current leader and condition, if they are known. */
+  private initialEvents(): ReplicatedEvent[] {
+    const events: ReplicatedEvent[] = []
+    if (this.leader !== undefined) events.push(this.leaderEvent())
+    if (this.condition !== undefined) events.push(this.condition)
+    return events
   }
 }

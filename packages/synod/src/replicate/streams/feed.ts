@@ -11,7 +11,7 @@ interface Reader<Item> {
   wake: (() => void) | undefined
 }
 
-/** Streams items to any number of readers. */
+/** Streams items to any number of readers, each with a buffer of its own. `Changes` and `Events` use it. */
 export class Feed<Item> {
   private readonly readers = new Set<Reader<Item>>()
   private ended: { readonly why: string | undefined } | undefined
@@ -45,6 +45,7 @@ export class Feed<Item> {
     const items = first()
     const reader: Reader<Item> = { items, isStale: items.length === 0, wake: undefined }
     const abort = (): void => reader.wake?.()
+
     this.readers.add(reader)
     signal.addEventListener('abort', abort)
     try {
@@ -64,8 +65,10 @@ export class Feed<Item> {
 
 function deliver<Item>(reader: Reader<Item>, item: Item): void {
   reader.isStale = false
+
   // An object that is changed in place would show its latest contents each time.
   if (reader.items.at(-1) === item) return
+
   reader.items.push(item)
   if (reader.items.length > waitingMax) reader.items.shift()
   reader.wake?.()

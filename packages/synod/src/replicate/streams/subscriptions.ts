@@ -35,10 +35,13 @@ interface SubscriptionsParts {
 /** A subscriber with a backlog pauses once it has blocked the event loop for this long. */
 const sliceMs = 25
 
-/** Streams the emitted events. A subscriber is only a position in the replicated state, so nothing is buffered for it. */
+/**
+ * Implements `subscribe` on a member, for its own callers and for its clients. The replicated state keeps the recent
+ * events, so a subscriber is only a position among them, and nothing is buffered for it.
+ */
 export class Subscriptions {
   private readonly parts: SubscriptionsParts
-  /** Each is called until it removes itself. */
+  /** The checks of the pending `until` calls. Each is called after every change, until it removes itself. */
   private readonly waits = new Set<() => void>()
   private ended: { readonly why: string | undefined } | undefined
   /** The subscriptions that wait for their first position. */
@@ -97,6 +100,7 @@ export class Subscriptions {
   ): AsyncGenerator<Emitted<unknown>, void, void> {
     if (after !== undefined && !isPosition(after))
       throw new Rejected('`after` must be the position of an event or a read', { code: 'position-unknown' })
+
     const start = after === undefined ? this.currentPosition() : Promise.resolve(after)
     return closable(signal, (closed) => this.follow(start, closed, decode))
   }
@@ -114,6 +118,7 @@ export class Subscriptions {
     const first = await abortable(start, signal)
     let position = typeof first === 'string' ? first : ''
     let pausedAt = member.now()
+
     while (!this.isOver(signal)) {
       for (const next of await this.eventsAfter(position, signal)) {
         if (this.isOver(signal)) break
@@ -121,11 +126,14 @@ export class Subscriptions {
         yield { position, event: decode(next.text) }
       }
 
+      // A backlog needs no waiting, so give the event loop a turn after each time slice.
       const hasBacklog = machine.position !== position
       if (hasBacklog && member.now() - pausedAt < sliceMs) continue
       if (hasBacklog) await this.sleep(0, signal)
       pausedAt = member.now()
     }
+
+    // If the member has stopped, wait for `end`, which tells whether that is an error.
     await this.until(() => false, signal)
     if (signal?.aborted !== true && this.ended?.why !== undefined)
       throw new Rejected(this.ended.why, { code: 'stopping' })
@@ -139,12 +147,14 @@ export class Subscriptions {
   private async eventsAfter(position: string, signal: AbortSignal | undefined): Promise<readonly LoggedEvent[]> {
     const { machine, state } = this.parts
     await this.until(() => machine.position !== position && state.allows.localReads, signal)
+
     let events = machine.system.events.after(position)
     if (events === 'ahead') {
       // The position may come from a member that has applied more than this one.
       await abortable(this.caughtUp(signal), signal)
       events = machine.system.events.after(position)
     }
+
     if (this.isOver(signal) || !state.allows.localReads) return []
     if (typeof events === 'string') throw events === 'expired' ? expired(position) : unknown(position)
     return events
@@ -176,6 +186,7 @@ export class Subscriptions {
   private async until(condition: () => boolean, signal: AbortSignal | undefined): Promise<void> {
     const isDone = (): boolean => condition() || signal?.aborted === true || this.ended !== undefined
     if (isDone()) return
+
     await new Promise<void>((resolve) => {
       const check = (): void => {
         if (!isDone()) return

@@ -16,13 +16,18 @@ interface AdvertisementParts {
   readonly holdUpgrade: boolean
 }
 
-/** Publishes in this member's metadata what its release and its code support, and what it consents to. */
+/**
+ * Publishes in this member's metadata what its Synod release and its code support, and which upgrades it consents to.
+ * `LevelRaiser` and `VersionSwitch` decide from what all members have published.
+ */
 export class Advertisement {
   /** The versions of the machine to which this member would switch. */
   versions: readonly number[]
+  /** Whether this member withholds its consent to a higher cluster level. */
   private isHolding: boolean
   private readonly parts: AdvertisementParts
   private readonly alarm: Alarm
+  /** The features that were published last, joined by commas. */
   private published = ''
 
   constructor(parts: AdvertisementParts) {

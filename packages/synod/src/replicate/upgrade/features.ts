@@ -1,6 +1,6 @@
 /**
- * Each member advertises in its metadata what its Synod release and its machine support. This module lists those
- * features, and reads the ones that tell the builds of level 0 apart.
+ * Each member advertises in its metadata what its Synod release and its machine support, as short texts called _features_.
+ * This module lists them, and reads the ones that tell the builds of cluster level 0 apart.
  *
  * @module
  */
@@ -29,6 +29,7 @@ interface Offer {
   readonly keyRetention: number
 }
 
+/** Returns everything that a member with this code publishes. */
 export function featuresOf(code: MachineCode, { versions, consentedLevel, runtime, keyRetention }: Offer): string[] {
   const { library } = code.machine
   return [

@@ -37,6 +37,8 @@ const unknownTimeout = 2
 /**
  * Raises the cluster level to the highest that all members support, unless the operator holds it. The manual calls that
  * finalizing the upgrade. Every member proposes the raise, and only the first one counts.
+ *
+ * The _cluster level_ says which formats and rules are in force. Once it is raised, releases without it can no longer run.
  */
 export class LevelRaiser {
   private readonly parts: LevelRaiserParts
@@ -95,10 +97,11 @@ export class LevelRaiser {
     if (member.greetedAsEarliest(id)) return 0
 
     const { membership, committedMembership } = member.status
-    const levels = [membership, committedMembership].flatMap((one) => levelSupport.of(one, id) ?? [])
+    const levels = [membership, committedMembership].flatMap((known) => levelSupport.of(known, id) ?? [])
     return levels.length === 0 ? undefined : Math.min(...levels)
   }
 
+  /** Describes the members that run an earlier release, if there are any. */
   private get outdated(): string | undefined {
     const outdated = this.members.filter((id) => (this.levelOf(id) ?? newestLevel) < newestLevel)
     if (outdated.length === 0) return undefined
@@ -171,7 +174,9 @@ export class LevelRaiser {
     this.requests++
     advertisement.setHolding(false)
     const isAgreed = (): boolean => this.isFinished || mayRaise(member.status.committedMembership, this.target)
-    const failure = (await member.waitFor(isAgreed, until)) ? await this.raiseToNewest() : noMajority()
+
+    const hasConsent = await member.waitFor(isAgreed, until)
+    const failure = hasConsent ? await this.raiseToNewest() : noMajority()
 
     this.requests--
     advertisement.setHolding(holdUpgrade && this.requests === 0)
@@ -208,7 +213,7 @@ export class LevelRaiser {
     log.info(`the Synod upgrade is not finalized: ${obstacle}`)
   }
 
-  /** Programs written for d088bcb2 may read the clock for their logs, so this cannot reject the command. */
+  /** Only warns, because programs written for build d088bcb2 may read the clock for their logs. */
   private warnOfInputs(): void {
     if (this.hasWarned || this.parts.machine.level > 0) return
 
@@ -220,7 +225,7 @@ export class LevelRaiser {
   }
 }
 
-/** Another member may still act on this member's consent, before it is withdrawn. */
+/** The outcome is unknown, because another member may still act on this member's consent before it is withdrawn. */
 function noMajority(): Unknown {
   return new Unknown('the upgrade was not finalized in time: with pbft, most voters must ask for it at the same time', {
     code: 'timeout',

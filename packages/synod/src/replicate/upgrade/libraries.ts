@@ -1,5 +1,6 @@
 /**
- * What each member's results depend on: its code, its runtime, and a library such as SQLite.
+ * Reads what each member has published about the things on which its results depend: its code, its runtime, and a library
+ * such as SQLite.
  *
  * @module
  */
@@ -21,19 +22,19 @@ export function libraryOf(membership: Membership, member: NodeId): string | unde
   return featureAfter(libraryPrefix, membership, member)
 }
 
-/** Like `libraryOf`. */
+/** Returns undefined if the member has not published its runtime. */
 export function runtimeOf(membership: Membership, member: NodeId): string | undefined {
   return featureAfter(runtimePrefix, membership, member)
 }
 
-/** The checksum of a member's code for a version of the machine. Like `libraryOf`. */
+/** The checksum of a member's code for a version of the machine. Returns undefined if it has not published one. */
 export function codeSumOf(membership: Membership, member: NodeId, version: number): string | undefined {
   return featureAfter(codePrefix(version), membership, member)
 }
 
 function featureAfter(prefix: string, { contacts }: Membership, member: NodeId): string | undefined {
   const { features } = readContact(contacts[member])
-  return features.find((one) => one.startsWith(prefix))?.slice(prefix.length)
+  return features.find((feature) => feature.startsWith(prefix))?.slice(prefix.length)
 }
 
 /** Lists each member's library, or returns undefined if no two are known to differ. */
@@ -43,7 +44,10 @@ export const differingLibraries: (membership: Membership) => string | undefined 
   return members.map((member) => `${nameIn(member)} has ${libraryOf(membership, member)}`).join('; ')
 })
 
-/** Whether the members' libraries differ in known behavior, and no member runs a release that would ignore this. */
+/**
+ * Whether the members' libraries differ in known behavior, and no member runs a release that would ignore this. That
+ * behavior, the _dialect_, is the part of a library's name from the first parenthesis on.
+ */
 export const hasDialects: (membership: Membership) => boolean = perMembership((membership) => {
   const started = membersOf(membership).filter((member) => hasStarted(membership, member))
   const dialects = new Set(started.map((member) => libraryOf(membership, member)?.replace(/^[^(]*/, '')))

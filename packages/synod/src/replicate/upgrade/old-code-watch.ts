@@ -28,6 +28,7 @@ const publishTimeout = 10
 export class OldCodeWatch {
   private readonly parts: OldCodeWatchParts
   private readonly alarm: Alarm
+  /** Since when there have been peers with the old code. */
   private seenSince: number | undefined
   private isConfirming = false
 
@@ -56,7 +57,10 @@ export class OldCodeWatch {
   private advance(): void {
     const { member } = this.parts
     if (this.isConfirming) return
-    if (this.peersWithOldCode.length === 0) return void (this.seenSince = undefined)
+    if (this.peersWithOldCode.length === 0) {
+      this.seenSince = undefined
+      return
+    }
 
     this.seenSince ??= member.now()
     const due = this.seenSince + publishTimeout * member.electionTimeout

@@ -56,15 +56,21 @@ function notDeployed(version: number, members: readonly string[]): string {
   return `version ${version} is not deployed on ${members.join(', ')}`
 }
 
-/** Proposes the switch to the newest version that all voters support. Every member does; only the first one counts. */
+/**
+ * Switches the cluster to the newest version of the user's machine that all voters support, which runs its migration.
+ * Every member proposes the switch, and only the first proposal counts. This class also explains why a switch is waiting,
+ * for events, logs and errors.
+ */
 export class VersionSwitch {
   private readonly parts: VersionSwitchParts
   /** Why the last attempt to switch was given up, if the members have different migrations. */
   private conflict: string | undefined
   private readonly alarm: Alarm
   private nextAttempt = -Infinity
+  /** The members' differing libraries, as they were last logged. */
   private libraries: string | undefined
   private isProposing = false
+  /** Set once a migration has failed. */
   private failure: Obstacle | undefined
   private loggedReason: string | undefined
   /** When each outdated non-voting member was last reachable, or first found to be outdated. */
@@ -142,6 +148,7 @@ export class VersionSwitch {
     const { membership } = this.parts.member.status
     const version = newestVersionOf(membership)
     if (obstacle !== undefined || version <= this.parts.machine.version) return obstacle
+
     const members = [...blockersOf(membership, version), ...outdatedLearners(membership, version)].map(nameIn)
     if (members.length === 0) return undefined
     return { type: 'switch-blocked', version, members, reason: notDeployed(version, members) }
@@ -153,10 +160,12 @@ export class VersionSwitch {
     const version = code.versions.at(-1) ?? 0
     if (machine.version >= version) return undefined
     if (this.failure !== undefined) return this.failure
+
     const { membership } = member.status
     const members = [...blockersOf(membership, version), ...this.awaitedLearners(version)]
-      .filter((one) => one !== member.self)
+      .filter((candidate) => candidate !== member.self)
       .map(nameIn)
+
     const libraries = hasDialects(membership) ? differingLibraries(membership) : undefined
     const reason =
       members.length > 0
@@ -165,7 +174,10 @@ export class VersionSwitch {
     return reason === undefined ? undefined : { type: 'switch-blocked', version, members, reason }
   }
 
-  /** A member must be able to go back to the earlier release, unless the cluster has yet to serve its first call. */
+  /**
+   * Returns why a migration must wait for a higher cluster level. A member must be able to go back to the earlier release,
+   * unless the cluster has yet to serve its first call.
+   */
   private whyNotAtThisLevel(version: number): string | undefined {
     const { rules, isSupported, sessions, commands, storage } = this.parts.machine
     const isRestored = !isSupported && sessions.count === 0
@@ -174,6 +186,7 @@ export class VersionSwitch {
     return 'build d088bcb2 of Synod refuses its migration, so it waits until the Synod upgrade is finalized'
   }
 
+  /** Returns the non-voting members that lack the version, except those that have been unreachable for long. */
   private awaitedLearners(version: number): NodeId[] {
     const { member } = this.parts
     const now = member.now()
@@ -187,6 +200,7 @@ export class VersionSwitch {
   private logObstacle(): void {
     const { obstacle } = this
     if (obstacle?.type !== 'switch-blocked' || obstacle.reason === this.loggedReason) return
+
     this.loggedReason = obstacle.reason
     this.parts.log.info(`the cluster stays on version ${this.parts.machine.version} for now: ${obstacle.reason}`)
   }
@@ -199,7 +213,8 @@ export class VersionSwitch {
 
     const { membership, committedMembership } = member.status
     const version = advertisement.versions.findLast(
-      (one) => one > machine.version && maySwitch(membership, one) && maySwitch(committedMembership, one),
+      (candidate) =>
+        candidate > machine.version && maySwitch(membership, candidate) && maySwitch(committedMembership, candidate),
     )
     if (version === undefined) return
 
@@ -213,6 +228,7 @@ export class VersionSwitch {
     const differing = differingLibraries(membership)
     this.libraries = differing
     if (differing === undefined || differing === before) return
+
     const also = hasDialects(membership) ? '. Migrations wait until then' : ''
     this.parts.log.warn(`the members may compute different results until all are updated: ${differing}${also}`)
   }
@@ -220,8 +236,10 @@ export class VersionSwitch {
   private async propose(version: number): Promise<void> {
     const { member, machine, code, clock } = this.parts
     this.isProposing = true
+
     // A member that lags has an outdated membership, and may not know that the switch has happened or failed.
     const read = await member.read(() => undefined)
+
     const isDue = version > machine.version && this.parts.advertisement.versions.includes(version)
     const { membership } = member.status
     const kind = present(code.kinds.get(version), 'each version has a kind')
@@ -234,15 +252,18 @@ export class VersionSwitch {
       maySwitch(membership, version) &&
       isMajorityKind(membership, version, kind) &&
       !this.hasConflict(version)
+
     const awaitsClock = isAllowed && !clock.read()
     if (isAllowed && !awaitsClock) await member.submit({ type: 'upgrade', version, time: clock.reading, kind })
 
     this.isProposing = false
+    // The end of the clock's check wakes this part.
     if (awaitsClock) return
     this.nextAttempt = member.now() + retryMs
     this.alarm.at(this.nextAttempt)
   }
 
+  /** Whether another voter has a different migration. Logs each new conflict. */
   private hasConflict(version: number): boolean {
     const { member, machine, code, log } = this.parts
     const conflict = migrationConflict(member.status.membership, member.self, code, machine.version, version)
@@ -252,6 +273,7 @@ export class VersionSwitch {
     return conflict !== undefined
   }
 
+  /** Explains why a new cluster does not start at a version, although no member lacks it. */
   private whyWithoutBlockers(version: number): string {
     if (this.conflict !== undefined) return this.conflict
     const { committedMembership: membership } = this.parts.member.status

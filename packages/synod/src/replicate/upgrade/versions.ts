@@ -35,7 +35,7 @@ export function migrationFeatures({ migrations, kinds }: MachineCode): string[] 
 
 /** Returns undefined if the features list no versions. */
 export function versionsAmong(features: readonly string[]): number[] | undefined {
-  const feature = features.find((one) => one.startsWith(prefix))
+  const feature = features.find((candidate) => candidate.startsWith(prefix))
   return feature === undefined ? undefined : (feature.match(/\d+/g) ?? []).map(Number)
 }
 
@@ -48,7 +48,9 @@ export function isMajorityKind({ voters, contacts }: Membership, version: number
     const [name, advertisedKind, versions = ''] = feature.split(':')
     return name === 'kind' && advertisedKind === kind && versions.split(',').includes(String(version))
   }
-  return 2 * voters.filter((voter) => readContact(contacts[voter]).features.some(isListed)).length > voters.length
+
+  const supporters = voters.filter((voter) => readContact(contacts[voter]).features.some(isListed))
+  return 2 * supporters.length > voters.length
 }
 
 /**
@@ -68,15 +70,18 @@ export function hasStarted(membership: Membership, member: NodeId): boolean {
 export function newestVersionOf(membership: Membership): number {
   const versions = membersOf(membership)
     .flatMap<number | string>((member) => advertised(membership, member))
-    .filter((one) => typeof one === 'number')
-  return versions.reduce((newest, one) => (one === reservedVersion ? newest : Math.max(newest, one)), 0)
+    .filter((version) => typeof version === 'number')
+
+  // The reserved version stands for a cluster level, and not for the user's machine.
+  return versions.reduce((newest, version) => (version === reservedVersion ? newest : Math.max(newest, version)), 0)
 }
 
 /** Returns the voters that are known to support a version. */
 export function supportersOf(membership: Membership, version: number): NodeId[] {
   return membership.voters.filter((voter) => {
     const versions = advertised(membership, voter)
-    return versions === 'old-release' ? version === 0 : versions !== 'unknown' && versions.includes(version)
+    if (versions === 'old-release') return version === 0
+    return versions !== 'unknown' && versions.includes(version)
   })
 }
 
@@ -93,6 +98,7 @@ export function blockersOf(membership: Membership, version: number): NodeId[] {
   return membersOf(membership).filter((member) => {
     const versions = advertised(membership, member)
     if (typeof versions === 'string') return versions === 'old-release'
+
     const isVoter = membership.voters.includes(member) || membership.outgoing.includes(member)
     return isVoter && !versions.includes(version)
   })
@@ -120,10 +126,12 @@ export function migrationConflict(
 ): string | undefined {
   for (const [version, sum] of code.migrations) {
     if (version <= current || version > target) continue
+
     const name = `migration:${code.kinds.get(version)}:${version}:`
     const isOther = (feature: string): boolean => feature.startsWith(name) && feature !== `${name}${sum}`
     const others = voters.filter((voter) => voter !== self && readContact(contacts[voter]).features.some(isOther))
     if (others.length === 0) continue
+
     const names = others.map(nameIn).join(', ')
     return `the migration to version ${version} differs between ${nameIn(self)} and ${names}: deploy the same build to all members`
   }

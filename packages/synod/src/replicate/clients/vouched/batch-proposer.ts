@@ -10,14 +10,17 @@ export interface Proposable {
   readonly text: string
   /** False once it has its outcomes, or its client has stopped waiting. */
   isWanted(): boolean
-  /** Its operation was applied or has failed. */
+  /** Called when its operation was applied or has failed. */
   done(failure: Failure | undefined): void
 }
 
-/** They leave capacity within the member's own limits for all other operations. */
+/** Leaves capacity within the member's own limits for all other operations. */
 const lengthInFlightMax = 16 * 2 ** 20
 
-/** Proposes batches once the replica serves. It needs no session, because a batch has its client's numbers. */
+/**
+ * Proposes the signed batches of PBFT clients for this member's `Witness`, once the replica serves. It needs no session,
+ * because a batch has its client's sequence numbers.
+ */
 export class BatchProposer {
   private readonly replica: Replica
   private readonly alarm: Alarm
@@ -41,7 +44,9 @@ export class BatchProposer {
     for (let batch = this.waiting.first; batch !== undefined; batch = this.waiting.first) {
       if (batch.isWanted()) {
         if (this.inFlight >= batchesPerEntryMax || this.lengthInFlight >= lengthInFlightMax) return
-        if (!state.allows.calls || (batch.about === 'commands' && !clock.read())) return this.alarm.after(retryMs)
+        // Commands carry the time, so the clock must have been checked.
+        const isReady = state.allows.calls && (batch.about !== 'commands' || clock.read())
+        if (!isReady) return this.alarm.after(retryMs)
         void this.propose(batch)
       }
       this.waiting.shift()

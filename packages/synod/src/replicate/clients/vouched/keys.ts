@@ -15,13 +15,14 @@ export interface ClientSigning {
 
 export interface ClientKeys {
   readonly privateKey: KeyObject
+  /** The client's public key, as a result of `keyTextOf`. */
   readonly signer: string
   readonly voters: Voters
 }
 
 const rules: Rules<ClientSigning> = { key: aString, publicKeys: anObject }
 
-/** Throws a `TypeError` that says what to change. */
+/** Parses and checks the `signing` option of `connect`. Throws a `TypeError` that says what to change. */
 export function readClientKeys(signing: ClientSigning, addresses: readonly string[]): ClientKeys {
   checkOptions('signing', signing, rules)
   const privateKey = readPrivateKey(signing.key)

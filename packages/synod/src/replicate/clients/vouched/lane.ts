@@ -5,7 +5,7 @@ import type { Link } from '../link.ts'
 import type { Panel } from './panel.ts'
 import type { PendingCall } from './pending-call.ts'
 import { Poll } from './poll.ts'
-import { patienceWith, type ProposerChoice } from './proposer-choice.ts'
+import { batchTimeoutMs, type ProposerChoice } from './proposer-choice.ts'
 import { fullBatchLength } from './questions.ts'
 import type { Question } from './statements.ts'
 
@@ -30,12 +30,18 @@ interface Batch {
 
 /** With this many batches in flight, further ones are spaced out, so that the window lasts for a whole round trip. */
 const unpacedBatches = 4
-/** No batch is added to this much. The panel would take a member that has far more to read for one that does not read. */
+/** Limits the length of the batches in flight. The panel disconnects a member that has far more than this to read. */
 const lengthInFlightMax = 8 * 2 ** 20
 /** A query is given up once correct members have disagreed this often. They may differ briefly about the membership. */
 const splitsMax = 3
 
-/** Sends a client's commands, or its queries, in batches, and concludes each call once enough members agree. */
+/**
+ * Sends the calls of a `VouchedClient` in batches. The client has one lane for commands, and one for queries.
+ *
+ * Each batch goes to all members, and one of them is asked to propose it. If the batch is _late_, all are asked to. Its
+ * `Poll` collects the members' signed answers, and a call is concluded once f + 1 members report the same outcome. A
+ * query without such an outcome goes into another batch. A command never does, because it could be applied twice.
+ */
 export class Lane {
   /** When members last agreed on an outcome, when they last lacked one, and when a batch was last late. */
   agreedAt: number = -Infinity
@@ -43,12 +49,13 @@ export class Lane {
   lateAt: number = -Infinity
   private readonly parts: LaneParts
   private readonly waiting = new Queue<PendingCall>()
-  /** Queries that go into the next batch once more. */
-  private again: PendingCall[] = []
+  /** Queries that got no outcome, and go into the next batch. */
+  private repeated: PendingCall[] = []
   /** In the order of their numbers. */
   private readonly batches = new Set<Batch>()
   private lengthInFlight = 0
   private lastSequence = 0
+  /** How long the last batch took. */
   private latencyMs = 0
   private nextSendAt = 0
 
@@ -58,14 +65,14 @@ export class Lane {
 
   get hasUnsent(): boolean {
     while (this.waiting.first?.isSettled === true) this.waiting.shift()
-    return this.waiting.length > 0 || this.again.length > 0
+    return this.waiting.length > 0 || this.repeated.length > 0
   }
 
   /** Whether any call but this one still waits for its response. */
   hasCallsBeside(other: PendingCall | undefined): boolean {
     const inBatches = Array.from(this.batches, ({ calls }) => calls)
 
-    for (const calls of [this.waiting, this.again, ...inBatches])
+    for (const calls of [this.waiting, this.repeated, ...inBatches])
       for (const call of calls) if (call !== other && !call.isSettled) return true
     return false
   }
@@ -76,11 +83,11 @@ export class Lane {
 
   // Sending
 
-  /** Returns when it should be called again if only the spacing holds calls back. */
+  /** Sends as many batches as possible. Returns when to call it again, if only the spacing holds calls back. */
   send(links: readonly Link[], now: number): number | undefined {
     const { panel, proposers, write } = this.parts
 
-    while (this.hasUnsent && this.hasRoom) {
+    while (this.hasUnsent && this.hasCapacity) {
       const isFull = this.waiting.length >= batchCallsMax
       if (this.batches.size >= unpacedBatches && !isFull && now < this.nextSendAt) return this.nextSendAt
 
@@ -101,10 +108,11 @@ export class Lane {
     return undefined
   }
 
-  private get hasRoom(): boolean {
+  private get hasCapacity(): boolean {
     return this.lastSequence + 1 < this.lowest + batchWindow && this.lengthInFlight < lengthInFlightMax
   }
 
+  /** The number of the oldest unfinished batch. */
   private get lowest(): number {
     const [oldest] = this.batches
     return oldest?.sequence ?? this.lastSequence + 1
@@ -113,8 +121,9 @@ export class Lane {
   private takeCalls(): PendingCall[] {
     const calls: PendingCall[] = []
 
-    for (let length = 0; length < fullBatchLength && calls.length < batchCallsMax;) {
-      const call = this.again.shift() ?? this.waiting.shift()
+    let length = 0
+    while (length < fullBatchLength && calls.length < batchCallsMax) {
+      const call = this.repeated.shift() ?? this.waiting.shift()
       if (call === undefined) break
       if (call.isSettled) continue
 
@@ -133,7 +142,7 @@ export class Lane {
   review(links: readonly Link[], now: number, timedOut: () => Failure): void {
     for (const batch of this.batches) {
       const { poll, proposer, calls } = batch
-      const isLate = now >= batch.sentAt + patienceWith(links, poll.question.text.length)
+      const isLate = now >= batch.sentAt + batchTimeoutMs(links, poll.question.text.length)
 
       if (proposer !== undefined && (isLate || poll.hasFailedAt(proposer))) {
         this.parts.proposers.wasLate(proposer, now)
@@ -149,13 +158,14 @@ export class Lane {
       else this.ask(batch, links, now)
     }
 
-    for (const call of this.again) if (now >= call.until) call.fail(timedOut())
-    this.again = this.again.filter(({ isSettled }) => !isSettled)
+    for (const call of this.repeated) if (now >= call.until) call.fail(timedOut())
+    this.repeated = this.repeated.filter(({ isSettled }) => !isSettled)
     while (this.waiting.first !== undefined && now >= this.waiting.first.until) this.waiting.shift()?.fail(timedOut())
   }
 
   // Answers
 
+  /** Called after each answer. Concludes the calls whose outcomes are proven, and finishes the batch if none is open. */
   private count(batch: Batch): void {
     const now = performance.now()
     let hasOpen = false
@@ -173,14 +183,18 @@ export class Lane {
     }
     if (hasOpen) return
 
-    this.latencyMs = Math.min(now - batch.sentAt, patienceWith(this.parts.panel.links, 0))
+    this.latencyMs = Math.min(now - batch.sentAt, batchTimeoutMs(this.parts.panel.links, 0))
     this.finish(batch)
   }
 
-  /** A query that stays unsettled is asked again. */
+  /** Handles a call on whose outcome the members cannot agree. A query that stays unsettled is asked again. */
   private endWithout(call: PendingCall, reason: 'missing' | 'split'): void {
-    if (this.parts.about === 'commands') call.fail(reason === 'missing' ? forgotten() : differentOutcomes())
-    else if (reason === 'split' && ++call.splits >= splitsMax) call.fail(differentResults())
+    if (this.parts.about === 'commands') {
+      call.fail(reason === 'missing' ? forgotten() : differentOutcomes())
+    } else if (reason === 'split') {
+      call.splits++
+      if (call.splits >= splitsMax) call.fail(differentResults())
+    }
   }
 
   private finish(batch: Batch): void {
@@ -193,7 +207,7 @@ export class Lane {
     for (const call of batch.calls) {
       if (call.isSettled) continue
       assert(!call.isSigned, 'a command is signed only once')
-      this.again.push(call)
+      this.repeated.push(call)
     }
     this.parts.changed()
   }
@@ -207,7 +221,7 @@ export class Lane {
   }
 
   failUnsent(failure: Failure): void {
-    for (const call of this.again.splice(0)) call.fail(failure)
+    for (const call of this.repeated.splice(0)) call.fail(failure)
     for (let call = this.waiting.shift(); call !== undefined; call = this.waiting.shift()) call.fail(failure)
   }
 }

@@ -10,7 +10,10 @@ import { overviewQuery, type Overview, type Voter } from './overview.ts'
 /** Once a batch's results have this length, its other queries do not run. The client asks for them again. */
 const resultsLengthMax = 2 ** 20
 
-/** Runs a batch of queries at its place in the log, where all correct members have the same state. */
+/**
+ * Runs the queries of a PBFT client at their batch's place in the log. All correct members have the same state there, so
+ * their `Witness`es sign the same results.
+ */
 export class OrderedQueries {
   private readonly replica: Replica
   /** The keys of the initial members, by name. Those of the others are in the membership. */
@@ -21,14 +24,14 @@ export class OrderedQueries {
     this.initialKeys = initialKeys
   }
 
-  /** Called inside the member. */
+  /** Returns the encoded outcome of each query. Called inside the member. */
   run(batch: string, index: Index): string[] {
     // A member that replays its log skips them, so a query that has crashed it does not do so again.
-    let room = this.replica.state.allows.calls ? resultsLengthMax : 0
+    let lengthLeft = this.replica.state.allows.calls ? resultsLengthMax : 0
 
     return readQueryBatch(batch).map((query) => {
-      const outcome = room > 0 ? this.outcomeOf(query, index) : missingOutcome
-      room -= outcome.length
+      const outcome = lengthLeft > 0 ? this.outcomeOf(query, index) : missingOutcome
+      lengthLeft -= outcome.length
       return outcome
     })
   }

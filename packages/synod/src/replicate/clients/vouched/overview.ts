@@ -1,7 +1,10 @@
-/** What the members know of their cluster at one place in the log. A client asks for it with `overviewQuery`. */
+/**
+ * What the members know of their cluster at one place in the log. A `VouchedClient` asks for it with `overviewQuery`
+ * before it signs commands, and to follow changes of the membership.
+ */
 export interface Overview {
   readonly cluster: string
-  /** That place. */
+  /** The log index at which the query has run. */
   readonly index: number
   /** How many commands were applied until then. */
   readonly commands: number
@@ -17,5 +20,5 @@ export interface Voter {
   readonly address?: string | undefined
 }
 
-/** A query without a name. */
+/** The encoded `[name, input]` of the built-in query. It has no name, so no declared query can clash with it. */
 export const overviewQuery = '[]'

@@ -16,7 +16,7 @@ export interface Asker {
   /** Whether it still needs an answer. Otherwise the signature is not verified. */
   isWaiting(): boolean
   answered(answer: Answer): void
-  /** Anyone could have said this, so it proves nothing. */
+  /** Errors are not signed, so a failure proves nothing. */
   failed(failure: Failure): void
 }
 
@@ -31,11 +31,16 @@ interface Target {
 }
 
 const silenceMs = 2000
+/** The pause before an address is dialed again doubles with each failure, between these limits. */
+const pauseMinMs = 25
 const pauseMaxMs = 2000
 /** A member that does not read must not make the client keep everything that it sends. */
 const unsentMax = 64 * 2 ** 20
 
-/** Keeps a connection to every member, and knows whose signatures count. It believes nothing that is not signed. */
+/**
+ * The connections of a `VouchedClient`: one to every member. It sends questions, and passes on only the answers that a
+ * current voter has signed for this cluster. See README.md for the terms.
+ */
 export class Panel {
   voters: Voters
   /** Undefined until the first overview, unless it is given. */
@@ -44,7 +49,7 @@ export class Panel {
   private readonly changed: () => void
   private readonly targets = new Map<string, Target>()
   private neededSince: number | undefined
-  private hasReachedOne = false
+  private hasReachedMember = false
 
   /** `changed` is called when a connection has become usable, or has ended. */
   constructor(options: PanelOptions, changed: () => void) {
@@ -78,7 +83,7 @@ export class Panel {
         const answer = readAnswer(question, text, this.voters)
         if (answer === undefined) return failed(unsigned())
 
-        const { cluster = answer.cluster } = this
+        const cluster = this.cluster ?? answer.cluster
         if (answer.cluster !== cluster) return failed(ofOtherCluster(answer.cluster, cluster))
 
         if (target !== undefined) Object.assign(target, { problem: undefined, failures: 0 })
@@ -128,30 +133,31 @@ export class Panel {
       silenceMs: silenceMs * (target.problem?.kind === 'silent' ? Math.min(1 + target.failures, 8) : 1),
       welcomed: () => {
         target.isWelcomed = true
-        this.hasReachedOne = true
+        this.hasReachedMember = true
         this.changed()
       },
       ended: (_, end) => {
         const problem = target.isWelcomed ? explained(end) : end
-        const pause = Math.min(pauseMaxMs, 25 * 2 ** target.failures++)
+        const pause = Math.min(pauseMaxMs, pauseMinMs * 2 ** target.failures)
+        target.failures++
         Object.assign(target, { link: undefined, isWelcomed: false, problem, dialAt: performance.now() + pause })
         this.changed()
       },
     })
   }
 
-  /** Returns why it is useless to wait for answers. The faulty members alone cannot bring that about. */
+  /** Returns why it is useless to wait for answers, if it is. The faulty members alone cannot cause such a failure. */
   finalFailure(now: number): Rejected | undefined {
     const denials = [...this.targets.values()].filter(({ problem }) => problem?.kind === 'denied')
     const others = this.targets.size - denials.length
     if (others < witnessesOf(this.voters)) return this.failure('too few members accept this client', 'denied')
 
     // A client that has never reached a member is probably misconfigured, so it gives up sooner.
-    const isHopeless = !this.hasReachedOne && now >= (this.neededSince ?? now) + this.options.firstContactMs
+    const isHopeless = !this.hasReachedMember && now >= (this.neededSince ?? now) + this.options.firstContactMs
     return isHopeless ? this.failure('cannot connect to any member', 'unreachable') : undefined
   }
 
-  /** Adds what is known about each address that does not work. */
+  /** Returns an error with this message, and with what is known about each address that does not work. */
   failure(message: string, code: 'denied' | 'unreachable' | 'no-leader'): Rejected {
     const reasons = [...this.targets].flatMap(([address, { isWelcomed, problem, link }]) => {
       const reason = problem?.reason ?? (isWelcomed ? link?.status.problem : 'no response yet')

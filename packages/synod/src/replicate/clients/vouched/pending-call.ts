@@ -3,12 +3,12 @@ import { rejectionOfCall } from '../../../machine/signed/outcomes.ts'
 import { parseOutcome } from '../../../machine/system/outcome-text.ts'
 import type { Call } from '../call.ts'
 
-/** A command or a query, until its caller has a response. */
+/** A command or a query of a `VouchedClient`, until its caller has a response. */
 export class PendingCall {
   /** The encoded `[name, input]`. */
   readonly text: string
   readonly until: number
-  /** Set for a command that has left in a batch. Any member can have it applied from then on. */
+  /** Set once a command has been sent in a signed batch. From then on, any member can have it applied. */
   isSigned = false
   isSettled = false
   /** How often correct members have given different results for this query. */
@@ -32,7 +32,7 @@ export class PendingCall {
     this.stopListening = () => signal.removeEventListener('abort', abort)
   }
 
-  /** Enough members have vouched for this outcome. It is the only way in which a signed command is `Rejected`. */
+  /** Settles the call with an outcome that f + 1 members have signed. Only this can make a signed command `Rejected`. */
   conclude(text: string): void {
     const outcome = parseOutcome(text)
 

@@ -17,12 +17,15 @@ export type Finding =
 /** The pause before a member is asked again after an error. */
 const retryMs = 200
 
-/** Asks all members for the outcomes of one batch, and counts their answers. */
+/**
+ * Asks all members for the outcomes of one batch, and counts their signed answers. Its `Lane` is told of each answer, and
+ * then checks each call with `findingOf`.
+ */
 export class Poll {
   readonly question: Question
   private readonly panel: Panel
   private readonly answered: () => void
-  /** By key. */
+  /** Each member's outcomes, one for each call of the batch, by the member's public key. */
   private readonly answers = new Map<string, readonly string[]>()
   /** The questions in flight. */
   private readonly asked = new Map<Link, { readonly id: number; readonly proposes: boolean }>()
@@ -41,7 +44,9 @@ export class Poll {
     for (const link of links) {
       const earlier = this.asked.get(link)
       const proposes = shouldPropose(link)
-      if (now < (this.pauses.get(link) ?? 0) || (earlier !== undefined && (earlier.proposes || !proposes))) continue
+      const isPaused = now < (this.pauses.get(link) ?? 0)
+      const isAlreadyAsked = earlier !== undefined && (earlier.proposes || !proposes)
+      if (isPaused || isAlreadyAsked) continue
 
       if (earlier !== undefined) link.cancel(earlier.id)
       this.askOne(link, proposes)
@@ -78,6 +83,7 @@ export class Poll {
     return count > voters.size - witnessesOf(voters)
   }
 
+  /** `call` is the call's position in the batch. */
   findingOf(call: number): Finding {
     const { voters } = this.panel
     const witnesses = witnessesOf(voters)
@@ -91,6 +97,8 @@ export class Poll {
     const outcome = agreedIn(counts, voters)
     if (outcome !== undefined) return { type: 'agreed', outcome }
     if (!this.hasHeardEnough) return { type: 'open' }
+
+    // At most f of the different outcomes are those of faulty members, so more than f + 1 include two correct ones.
     if (counts.size > witnesses) return { type: 'split' }
     return { type: missing >= witnesses ? 'missing' : 'open' }
   }

@@ -23,7 +23,7 @@ export class ProposerChoice {
   /** By address. */
   private readonly lateness = new Map<string, Lateness>()
 
-  /** The primary saves a message delay. */
+  /** Prefers the primary, which saves a message delay. */
   choose(links: readonly Link[], voters: Voters, now: number): Link | undefined {
     const isPrimary = ({ status }: Link): boolean =>
       links.filter((other) => other.status.leader === status.member).length >= witnessesOf(voters)
@@ -56,10 +56,11 @@ export class ProposerChoice {
 
 /** Characters of a batch per extra millisecond of waiting. All members propose a batch once it is late. */
 const lengthPerMs = 4000
+const batchTimeoutMinMs = 300
 
 /** How long a batch may take before it is late. A faulty member cannot stretch that, because the median counts. */
-export function patienceWith(links: readonly Link[], batchLength: number): number {
+export function batchTimeoutMs(links: readonly Link[], batchLength: number): number {
   const handshakes = links.map(({ handshakeMs }) => handshakeMs).toSorted((a, b) => a - b)
   const median = handshakes[Math.floor((handshakes.length - 1) / 2)] ?? 0
-  return 300 + 3 * median + batchLength / lengthPerMs
+  return batchTimeoutMinMs + 3 * median + batchLength / lengthPerMs
 }

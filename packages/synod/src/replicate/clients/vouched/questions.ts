@@ -1,5 +1,6 @@
 /**
- * What a client and a member must agree on beside the format of batches.
+ * The size limits of batches, and the encoding of questions about events. A `VouchedClient` and the members' `Witness`es
+ * must agree on both.
  *
  * @module
  */
@@ -9,7 +10,7 @@ import type { LoggedEvent } from '../../../machine/index.ts'
 export const inputBytesMax: number = 12 * 2 ** 20
 /** A batch is sent once its calls have this length. */
 export const fullBatchLength: number = 256 * 1024
-/** It fits into an operation of PBFT. */
+/** A batch of this size still fits into an operation of PBFT. */
 export const batchBytesMax: number = inputBytesMax + 2 ** 20
 
 /** A question about events is a result of `newNonce`, a tab, and the position after which they begin. */

@@ -3,8 +3,8 @@ const batchesMax = 16_384
 const lengthMax = 32 * 2 ** 20
 
 /**
- * The outcomes of the latest batches, by digest. A batch may be applied before its client's request has reached this
- * member, and the replicated table keeps neither queries nor long results.
+ * A `Witness`'s cache of the outcomes of the latest batches, by digest. A batch may be applied before its client's request
+ * has reached this member, and the replicated table keeps neither queries nor long results.
  */
 export class RecentOutcomes {
   private readonly outcomes = new Map<string, readonly string[]>()
@@ -24,7 +24,8 @@ export class RecentOutcomes {
     while (this.outcomes.size === batchesMax || (this.outcomes.size > 0 && this.length + length > lengthMax))
       this.removeOldest()
 
-    this.digests[this.added++ % batchesMax] = digest
+    this.digests[this.added % batchesMax] = digest
+    this.added++
     this.outcomes.set(digest, outcomes)
     this.length += length
   }

@@ -1,5 +1,6 @@
 /**
- * What clients and members sign. A key is the base64 body of its PEM file, and a signature is in base64.
+ * What PBFT clients and members sign: a client signs its batches of commands, and a member signs its answers to the
+ * client's questions. A key is the base64 body of its PEM file, and a signature is in base64.
  *
  * @module
  */
@@ -9,7 +10,7 @@ import { Recent } from '../../../runtime/recent.ts'
 import { Ed25519Verifier } from '../../../runtime/signatures.ts'
 import type { Subject } from '../messages.ts'
 
-/** A request for which a member is to vouch. */
+/** A request that a member answers with its signature: a batch of commands or queries, or a request for events. */
 export interface Question {
   readonly about: Subject
   readonly text: string
@@ -30,7 +31,10 @@ export function digestOf(text: string): string {
   return hash('sha256', text, 'base64')
 }
 
-/** A faulty member that could guess a query would have it ordered early, and the others would vouch for stale results. */
+/**
+ * Makes a question unique. A faulty member that could guess a query would have it ordered early, and the others would
+ * sign stale results.
+ */
 export function newNonce(): string {
   return Buffer.from(crypto.getRandomValues(new Uint8Array(18))).toString('base64url')
 }
@@ -83,7 +87,7 @@ export function readAnswer(
   return { key, cluster, fields }
 }
 
-/** Reading a key costs about as much as a verification. */
+/** Caches the parsed keys, because parsing one costs about as much as a verification. */
 const verifiers = new Recent<string, Ed25519Verifier>(1024)
 
 function isSigned(key: string, statement: Uint8Array, signature: string): boolean {

@@ -1,17 +1,22 @@
+/**
+ * Counts the members' signed answers for a `VouchedClient`, which accepts only what f + 1 voters report.
+ *
+ * @module
+ */
 import { byzantineFaults } from '../../../core/index.ts'
 
-/** The members whose word counts, by key. */
+/** The name of each voting member, by its public key. */
 export type Voters = ReadonlyMap<string, string>
 
-/** Any f + 1 members include a correct one. */
+/** Returns f + 1, because that many members include a correct one. */
 export function witnessesOf(voters: Voters): number {
   return byzantineFaults.witnesses(voters.size)
 }
 
-/** What each member has said about one thing, by key. A member that has said nothing is left out. */
+/** What each member has reported about one call or event, by its public key. An undefined text does not count. */
 export type Statements = Iterable<readonly [key: string, text: string | undefined]>
 
-/** Counts how many of the current voters have said each text. */
+/** Counts how many of the current voters have reported each text. */
 export function tally(statements: Statements, voters: Voters): Map<string, number> {
   const counts = new Map<string, number>()
 
@@ -20,7 +25,7 @@ export function tally(statements: Statements, voters: Voters): Map<string, numbe
   return counts
 }
 
-/** Returns the text for which enough members vouch, if any. */
+/** Returns the text that f + 1 voters have reported, if any. */
 export function agreedIn(counts: ReadonlyMap<string, number>, voters: Voters): string | undefined {
   for (const [text, count] of counts) if (count >= witnessesOf(voters)) return text
   return undefined

@@ -32,7 +32,13 @@ const overviewWhileLateMs = 2000
 /** The connections that are being established get this long to complete after the last call. */
 const lingerMs = 500
 
-/** A client that trusts no single member: it signs its commands, and believes only what f + 1 members have signed. */
+/**
+ * The transport of a `connect()` client with `signing`. It trusts no single member: it signs its commands, and accepts
+ * only what f + 1 members have signed. README.md describes the protocol.
+ *
+ * Its `Panel` holds the connections, and two `Lane`s send the commands and the queries in batches. This class drives
+ * them, and keeps a recent _overview_: the cluster's ID, its voters and its count of commands, which a signed batch needs.
+ */
 export class VouchedClient implements Transport {
   private readonly options: RouterOptions
   private readonly keys: ClientKeys
@@ -50,6 +56,7 @@ export class VouchedClient implements Transport {
   /** The subscriptions that wait for their first position. Commands wait for them, so that they miss no event. */
   private barriers = 0
   private timer: NodeJS.Timeout | undefined
+  /** Calls `advance` when a lane may send its next batch. */
   private pacer: NodeJS.Timeout | undefined
   private busyAt = 0
   private isScheduled = false
@@ -151,7 +158,10 @@ export class VouchedClient implements Transport {
     this.add(queries, this.refresh)
   }
 
-  /** A batch without outcomes may have been too old for the table of signers, and the next one would be too. */
+  /**
+   * Whether the overview is recent enough for another batch of commands. If a batch got no outcomes, it may have been too
+   * old for the members' table of signers, and the next one would be too.
+   */
   private maySign(now: number): boolean {
     const { agreedAt, missedAt } = this.commands
     return this.overviewAt > missedAt && now - Math.max(this.overviewAt, agreedAt) < forgottenAfterMs
@@ -210,7 +220,10 @@ export class VouchedClient implements Transport {
     const now = performance.now()
     this.isScheduled = false
     if (this.isClosed) return
-    if (!this.isBusy) return void this.timer?.unref()
+    if (!this.isBusy) {
+      this.timer?.unref()
+      return
+    }
 
     this.busyAt = now
     this.timer = this.timer?.ref() ?? setInterval(() => this.tick(), tickMs)

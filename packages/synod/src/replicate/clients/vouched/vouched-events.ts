@@ -9,7 +9,7 @@ import { eventIn, writeEventsQuestion } from './questions.ts'
 import { newNonce, questionOf, type Answer } from './statements.ts'
 import { agreedIn, tally } from './tally.ts'
 
-/** What one member says follows the subscription's position. */
+/** The events that follow the subscription's position, according to one member. Each field is an event or a rejection. */
 interface Claim {
   readonly fields: readonly string[]
   /** The first field that the subscription has not passed. */
@@ -20,14 +20,15 @@ interface Claim {
 const retryMs = 200
 
 /**
- * One subscription. It asks every member for the events after its position, and passes an event once enough of them have
- * it next. Each member is asked again as soon as its own events are used up, so a slow one delays nothing.
+ * One subscription of a `VouchedClient`. It asks every member for the events after its position, and yields an event once
+ * f + 1 of them report it as the next one. Each member is asked again as soon as its own events are used up, so a slow
+ * one delays nothing.
  */
 export class VouchedEvents {
   private readonly panel: Panel
   private readonly changed: () => void
   private position: string
-  /** By key. */
+  /** By the member's public key. */
   private readonly claims = new Map<string, Claim>()
   /** The ID of the question in flight on each link. */
   private readonly asked = new Map<Link, number>()
@@ -50,7 +51,8 @@ export class VouchedEvents {
     if (isRejection(field)) throw rejectionIn(field)
 
     for (const [key, claim] of this.claims) {
-      const isRight = claim.fields[claim.next++] === field
+      const isRight = claim.fields[claim.next] === field
+      claim.next++
       if (!isRight || claim.next === claim.fields.length) this.claims.delete(key)
     }
 
@@ -59,7 +61,7 @@ export class VouchedEvents {
     return { position, event: decodeValue(text) }
   }
 
-  /** Asks the members of which no claim is left. */
+  /** Asks the members whose events are used up. */
   ask(now: number): void {
     for (const link of this.panel.links) {
       const { key = '', askAt = 0 } = this.sources.get(link) ?? {}
@@ -96,7 +98,7 @@ export class VouchedEvents {
     if (isOpen) this.asked.set(link, id)
   }
 
-  /** Returns whether the member should be asked again without a pause. */
+  /** Stores the events that the subscription has not passed. Returns whether to ask the member again without a pause. */
   private take({ key, fields }: Answer, after: string): boolean {
     const hasMoved = after !== this.position
     const passed = hasMoved ? fields.findIndex((field) => field.startsWith(`${this.position} `)) + 1 : 0
@@ -112,7 +114,7 @@ export class VouchedEvents {
   }
 }
 
-/** An event begins with a digit. */
+/** A rejection begins with "!", and an event with a digit. */
 function isRejection(field: string): boolean {
   return field.startsWith('!')
 }

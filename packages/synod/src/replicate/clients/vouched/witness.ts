@@ -25,7 +25,11 @@ interface Waiter {
 /** An answer ends with the event that takes it beyond this length. */
 const eventsLengthMax = 256 * 1024
 
-/** A member's side of the clients that trust no single member. It signs what it has seen in the log. */
+/**
+ * A member's side of the PBFT clients that trust no single member. Such a client asks every member the same _question_:
+ * a batch of commands or queries, or a request for events. The witness waits until the log has the outcomes or events, and
+ * returns them with its signature. If the client asks for it, the witness also proposes the batch. See README.md.
+ */
 export class Witness {
   private readonly replica: Replica
   private readonly privateKey: KeyObject
@@ -75,7 +79,10 @@ export class Witness {
 
     return new Promise((resolve, reject) => {
       const waiter = { digest, commands, resolve, reject }
-      this.waiters.set(digest, (this.waiters.get(digest) ?? new Set<Waiter>()).add(waiter))
+      const waiters = this.waiters.get(digest) ?? new Set<Waiter>()
+      waiters.add(waiter)
+      this.waiters.set(digest, waiters)
+
       signal.addEventListener('abort', () => this.fail(waiter, cancelled()))
       this.review(waiter)
       if (!proposes) return
@@ -89,7 +96,10 @@ export class Witness {
     })
   }
 
-  /** The other members would skip a whole entry of this one if a batch in it were invalid. Throws `Rejected`. */
+  /**
+   * Returns the parsed batch if it has commands. Throws `Rejected` if it is invalid, because the other members would skip
+   * the whole entry in which this member proposed it.
+   */
   private checkedBatch({ about, text }: Question): CommandBatch | undefined {
     const { machine, state, transitions } = this.replica
     if (!machine.state.rules.signedBatches) {
@@ -109,6 +119,7 @@ export class Witness {
     }
   }
 
+  /** Called once the proposal has ended. A batch that was applied without outcomes had an invalid signature. */
   private proposed(waiter: Waiter, failure: Failure | undefined): void {
     this.review(waiter)
     if (failure !== undefined) return this.fail(waiter, failure)
@@ -127,7 +138,7 @@ export class Witness {
     for (const waiters of this.waiters.values()) for (const waiter of waiters) this.review(waiter)
   }
 
-  /** A member whose state is not confirmed vouches for nothing. */
+  /** Resolves a waiter if its outcomes are known. A member whose state is not confirmed signs nothing. */
   private review(waiter: Waiter): void {
     const { machine, state } = this.replica
     const { digest, commands } = waiter
@@ -152,12 +163,13 @@ export class Witness {
 
   // Events
 
-  /** Waits until there are some. A position that is expired or unknown gets a signed rejection. */
+  /** Waits for the events after a position. A position that is expired or unknown gets a signed rejection. */
   private async events(question: string, signal: AbortSignal): Promise<readonly string[]> {
     const { subscriptions, machine } = this.replica
     const after = readEventsQuestion(question)
 
     try {
+      // The subscription only waits for the first event.
       for await (const _ of subscriptions.from({ after, signal }, (text) => text)) break
     } catch (error) {
       const isFinal = error instanceof Rejected && error.detail.code.startsWith('position-')
@@ -166,7 +178,8 @@ export class Witness {
     }
 
     const events: LoggedEvent[] = []
-    for (let length = 0; length < eventsLengthMax;) {
+    let length = 0
+    while (length < eventsLengthMax) {
       const next = machine.state.system.events.after(events.at(-1)?.position ?? after)
       if (typeof next === 'string' || next.length === 0) break
 
