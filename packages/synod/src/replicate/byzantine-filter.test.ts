@@ -20,14 +20,15 @@ import { kindFeatures, versionsFeature } from './upgrade/versions.ts'
 
 const adder = { initial: () => 0, apply: (sum: number, add: number) => sum + add }
 
+/** A machine behind a filter, to which a test appends entries. */
 class Log {
-  readonly counter: ReplicatedMachine
+  readonly machine: ReplicatedMachine
   membership: Membership | undefined
   readonly filter = new ByzantineFilter()
   private index = 0
 
   constructor(machine: AnyMachine<number, number, number> = adder) {
-    this.counter = standaloneMachine(machine, { filter: this.filter })
+    this.machine = standaloneMachine(machine, { filter: this.filter })
   }
 
   /** Applies a member's entry, and returns whether its operations had an effect. */
@@ -38,8 +39,10 @@ class Log {
       readable: () => undefined,
       failed: () => undefined,
     }))
-    this.filter.decided(++this.index, proposer, this.membership)
-    this.counter.apply(this.index, framed(operations), contexts)
+
+    this.index++
+    this.filter.decided(this.index, proposer, this.membership)
+    this.machine.apply(this.index, framed(operations), contexts)
     return isApplied
   }
 }
@@ -48,12 +51,14 @@ function bytesOf(operation: Operation): Uint8Array {
   return bytesAt(1, operation)
 }
 
+/** Returns a log entry, in which each operation follows its length. */
 function framed(operations: readonly Uint8Array[]): Uint8Array {
-  const parts = operations.flatMap((one) => [Buffer.from(new Uint32Array([one.length]).buffer), one])
+  const parts = operations.flatMap((operation) => [Buffer.from(new Uint32Array([operation.length]).buffer), operation])
   return new Uint8Array(Buffer.concat(parts))
 }
 
 const open = (member: string, opening = 1): Uint8Array => bytesOf({ type: 'open', member, opening })
+/** A command. Sessions are numbered from 1, in the order in which they were opened. */
 const add = (session: number, sequence: number, text = '1'): Uint8Array =>
   bytesOf(commandWith({ session, sequence, text }))
 
@@ -61,40 +66,55 @@ test('pitfall G1: a Byzantine member cannot use up the sequence numbers of anoth
   const log = new Log()
   expect(log.decide('a', open('a'))).toBe(true)
   expect(log.decide('b', open('b'))).toBe(true)
+
+  // Session 1 belongs to a. An entry that uses it is skipped as a whole.
   expect(log.decide('b', add(1, 1, '100'))).toBe(false)
   expect(log.decide('b', add(2, 1), add(1, 1, '100'))).toBe(false)
+
   expect(log.decide('a', add(1, 1))).toBe(true)
   expect(log.decide('b', add(2, 1))).toBe(true)
-  expect(log.counter.state.storage.state).toBe(2)
+  expect(log.machine.state.storage.state).toBe(2)
 })
 
 test('a Byzantine member can neither impersonate others nor close their sessions', () => {
   const log = new Log()
   log.decide('a', open('a'))
+
+  // Member b cannot open a session for a.
   expect(log.decide('b', open('a', 2))).toBe(false)
+
+  // It can report a digest only in its own name, and only for an earlier index.
   const digest = { index: 1, sum: 1, length: 1 }
   expect(log.decide('b', bytesOf({ type: 'digest', digest: { member: 'a', ...digest } }))).toBe(false)
   expect(log.decide('b', bytesOf({ type: 'digest', digest: { member: 'b', ...digest } }))).toBe(true)
   expect(log.decide('b', bytesOf({ type: 'digest', digest: { member: 'b', ...digest, index: 99 } }))).toBe(false)
+
+  // It cannot record an effect as performed.
   expect(log.decide('b', bytesOf({ type: 'performed', effect: 1 }))).toBe(false)
+
+  // It cannot evict a's session by opening many of its own, in many entries or in one.
   for (let i = 0; i < 1100; i++) log.decide('b', open('b'))
   expect(log.decide('b', ...Array.from({ length: 1100 }, () => open('b', 2)))).toBe(false)
   expect(log.decide('a', add(1, 1))).toBe(true)
-  // After a restart it has a session again.
+
+  // After a restart it gets a session again.
   expect(log.decide('b', open('b', 3))).toBe(true)
 })
 
 test('malformed operations halt no member', () => {
   const log = new Log()
   log.decide('a', open('a'))
-  for (const bytes of [Uint8Array.of(), Uint8Array.of(99), add(1, 1).subarray(0, 5), add(1, 1, '{')])
-    expect(log.decide('b', bytes)).toBe(false)
-  const { counter: machine, filter } = log
-  for (const entry of [Uint8Array.of(1), Uint8Array.of(255, 255, 255, 255, 1)]) {
-    filter.decided(9, 'b')
-    machine.apply(9, entry, undefined)
+
+  const malformedOperations = [Uint8Array.of(), Uint8Array.of(99), add(1, 1).subarray(0, 5), add(1, 1, '{')]
+  for (const bytes of malformedOperations) expect(log.decide('b', bytes)).toBe(false)
+
+  const malformedEntries = [Uint8Array.of(1), Uint8Array.of(255, 255, 255, 255, 1)]
+  for (const entry of malformedEntries) {
+    log.filter.decided(9, 'b')
+    log.machine.apply(9, entry, undefined)
   }
-  expect(log.counter.state.storage.state).toBe(0)
+
+  expect(log.machine.state.storage.state).toBe(0)
 })
 
 test('a command with effects fails on every member, since none can prove that it has performed them', () => {
@@ -113,18 +133,24 @@ test('a command with effects fails on every member, since none can prove that it
   )
   const outcomes: unknown[] = []
   const context = { applied: (outcome: unknown) => outcomes.push(outcome), readable: () => 0, failed: () => 0 }
+
+  // The first command requests one effect, and the second none.
   for (const [i, operation] of [open('a'), add(1, 1, '1'), add(1, 2, '0')].entries()) {
     filter.decided(i + 1, 'a')
     machine.apply(i + 1, framed([operation]), [context])
   }
+
   expect(outcomes).toMatchObject([undefined, { type: 'thrown', name: 'TypeError' }, { type: 'answer', answer: 0 }])
   expect(machine.state.effects.size).toBe(0)
 })
 
 /** Four voters that advertise these versions. */
 function supporting(...versions: readonly (readonly number[])[]): Membership {
-  const contacts = versions.map((own, i) => {
-    const features = [versionsFeature(own), ...kindFeatures(new Map(own.map((version) => [version, 'plain'])))]
+  const contacts = versions.map((advertised, i) => {
+    const features = [
+      versionsFeature(advertised),
+      ...kindFeatures(new Map(advertised.map((version) => [version, 'plain']))),
+    ]
     return ['abcd'[i], writeContact({ disk: '5f', features })]
   })
   return simpleMembership(['a', 'b', 'c', 'd'], Object.fromEntries(contacts))
@@ -137,18 +163,30 @@ test('a Byzantine member cannot switch the version, or send a time, before all v
   log.membership = supporting([0, 1], [0, 1, 9], [0, 1], [0])
   log.decide('b', open('b'), add(1, 1))
   const timed = bytesOf(commandWith({ sequence: 2, text: '1', time: 5 }))
-  expect([upgrade(1), upgrade(9), timed].map((one) => log.decide('b', one))).toEqual([false, false, false])
+
+  // Member d lacks version 1, and only b has version 9.
+  expect(log.decide('b', upgrade(1))).toBe(false)
+  expect(log.decide('b', upgrade(9))).toBe(false)
+  expect(log.decide('b', timed)).toBe(false)
+
+  // Now all have version 1, but only of the plain kind.
   log.membership = supporting([0, 1], [0, 1, 9], [0, 1], [0, 1])
   expect(log.decide('b', upgrade(1, 'sqlite'))).toBe(false)
-  expect([upgrade(9), upgrade(1), timed].map((one) => log.decide('b', one))).toEqual([false, true, true])
-  expect([log.counter.state.version, log.counter.state.storage.state]).toEqual([1, 2])
+  expect(log.decide('b', upgrade(9))).toBe(false)
+  expect(log.decide('b', upgrade(1))).toBe(true)
+  expect(log.decide('b', timed)).toBe(true)
+
+  expect(log.machine.state.version).toBe(1)
+  expect(log.machine.state.storage.state).toBe(2)
 })
 
 test('a Byzantine member cannot halt a new cluster with a command before its first version', () => {
   const log = new Log(versioned({ ...adder, version: 1 }))
   log.membership = supporting([1], [0], [1], [1])
+
   log.decide('b', open('b'))
   expect(log.decide('b', add(1, 1))).toBe(false)
+
   // If correct voters run version 0, the commands are real, and this member must not skip them.
   log.membership = supporting([1], [0], [0], [0])
   expect(() => log.decide('b', add(1, 1))).toThrow('supports only version 1')
@@ -160,15 +198,20 @@ test('a Byzantine member cannot split two releases with a strict command', () =>
     simpleMembership(['a', 'b', 'c', 'd'], { d: writeContact({ disk: '5f', features }) })
   log.membership = withFeatures()
   log.decide('b', open('b'))
-  // An earlier release skips what is not JSON, and accepts a state of -0.
+
+  // A command's text begins with "~" if it is rich, and with a space if it is strict. While d runs an earlier release, all
+  // members act as it does: they skip what is not JSON, and accept a state of -0.
   expect(log.decide('b', add(1, 1, '~5'))).toBe(false)
   log.decide('b', add(1, 2, '7'), add(1, 3, ' -0'))
-  expect(log.counter.state.storage.state).toBe(-0)
+  expect(log.machine.state.storage.state).toBe(-0)
+
+  // Once d knows strict commands, the rich command is applied, and the strict one is rejected.
   log.membership = withFeatures('strict')
   log.decide('b', add(1, 4, '~5'), add(1, 5, ' -0'))
-  expect(log.counter.state.storage.state).toBe(5)
+  expect(log.machine.state.storage.state).toBe(5)
 })
 
+// The features that members of each kind publish.
 const offer = { versions: [0], consentedLevel: 2, runtime: 'Node.js', keyRetention: 1 }
 const upgraded = featuresOf(new MachineCode(adder), offer)
 const holding = featuresOf(new MachineCode(adder), { ...offer, consentedLevel: 0 })
@@ -182,7 +225,7 @@ function levelAfterRaise(level: number, ...voters: string[][]): number {
   log.membership = simpleMembership(Object.keys(contacts), contacts)
 
   log.decide('m0', bytesOf({ type: 'raise', level }))
-  return log.counter.state.level
+  return log.machine.state.level
 }
 
 test.each([1, 2])('a Byzantine member cannot finalize level %i while it is held, or a voter has left', (level) => {
@@ -198,9 +241,10 @@ test('a Byzantine member cannot raise the level beyond what a voter supports', (
 
 test('a Byzantine member cannot halt the others with a level that none of them knows', () => {
   const log = new Log()
-  const features = (own: string[]): string => writeContact({ disk: 'd', features: own })
+  const features = (published: string[]): string => writeContact({ disk: 'd', features: published })
   const contacts = { a: features(upgraded), b: features(upgraded), c: features(upgraded) }
   log.membership = simpleMembership(['a', 'b', 'c', 'd'], { ...contacts, d: features(['level:99', ...upgraded]) })
+
   log.decide('d', bytesOf({ type: 'raise', level: 2 }))
 
   expect(log.decide('d', bytesAt(2, { type: 'raise', level: 99 }))).toBe(false)
@@ -209,15 +253,25 @@ test('a Byzantine member cannot halt the others with a level that none of them k
 test('keys and clients are refused before the upgrade is finalized, and if they are malformed', () => {
   const log = new Log()
   let sequence = 0
-  const accepts = (fields: object): boolean =>
-    log.decide('a', bytesOf(commandWith({ sequence: ++sequence, text: '1', ...fields })))
-  const withName = (name: string): boolean[] => [
-    accepts({ key: { name, fingerprint: 0, time: 0, retention: 1 } }),
-    accepts({ client: { id: name, sequence: 1, lowest: 1, since: 0 } }),
-  ]
+  const accepts = (fields: object): boolean => {
+    sequence++
+    return log.decide('a', bytesOf(commandWith({ sequence, text: '1', ...fields })))
+  }
+  const acceptsKey = (name: string): boolean => accepts({ key: { name, fingerprint: 0, time: 0, retention: 1 } })
+  const acceptsClient = (id: string): boolean => accepts({ client: { id, sequence: 1, lowest: 1, since: 0 } })
   log.decide('a', open('a'))
-  expect(withName('x')).toEqual([false, false])
-  log.counter.state.perform({ type: 'raise', level: 1 }, { index: 0, done: 0, inputs: undefined })
-  expect([...withName('x'), ...withName('\t'.repeat(300))]).toEqual([true, true, false, false])
+
+  expect(acceptsKey('x')).toBe(false)
+  expect(acceptsClient('x')).toBe(false)
+
+  log.machine.state.perform({ type: 'raise', level: 1 }, { index: 0, done: 0, inputs: undefined })
+  expect(acceptsKey('x')).toBe(true)
+  expect(acceptsClient('x')).toBe(true)
+
+  const malformedName = '\t'.repeat(300)
+  expect(acceptsKey(malformedName)).toBe(false)
+  expect(acceptsClient(malformedName)).toBe(false)
+
+  // Timers stay forbidden at any level.
   expect(log.decide('a', bytesOf({ type: 'fire', time: 1, isAmongDialects: false }))).toBe(false)
 })

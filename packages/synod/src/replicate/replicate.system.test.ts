@@ -35,11 +35,12 @@ beforeEach(async () => {
 })
 
 afterEach(async () => {
-  await Promise.all([...running].map(async (one) => one.close()))
+  await Promise.all([...running].map(async (member) => member.close()))
   running.clear()
   rmSync(root, { recursive: true })
 })
 
+/** Starts member `node`. `among` lists the members in its options, one letter each. */
 async function start(node: string, among: string, more: Partial<Options> = {}): Promise<Counter> {
   const listed = Object.fromEntries(among.split('').map((name) => [name, members[name] ?? '']))
   const options = { node, data: join(root, node), members: listed, machine, ...more }
@@ -50,13 +51,17 @@ async function start(node: string, among: string, more: Partial<Options> = {}): 
 
 test('leadership moves to a new member with a higher priority', async () => {
   const a = await start('a', 'a')
+
   await a.addMember('b', members['b'] ?? '')
   const b = await start('b', 'ab', { join: true, leaderPriority: 1 })
+
   await expect.poll(() => b.leads, { timeout: 30_000 }).toBe(true)
 })
 
 test('three members count together, one joins, one leaves, and one comes back', async () => {
   const [a, b, c] = await Promise.all([start('a', 'abc'), start('b', 'abc'), start('c', 'abc')])
+
+  // Commands, reads and rejections work on every member.
   expect(await a.propose({ add: 1 })).toEqual({ hits: 1 })
   expect(await b.read((state) => state.hits)).toBe(1)
   await expect(c.propose({ add: -1 })).rejects.toMatchObject({
@@ -67,6 +72,7 @@ test('three members count together, one joins, one leaves, and one comes back', 
   })
   await expect(c.propose({ add: Number.NaN })).rejects.toThrow('command.add is NaN, which JSON cannot carry')
 
+  // A reader of `changes` sees every state.
   const seen: number[] = []
   const reader = (async () => {
     for await (const { hits } of b.changes()) {
@@ -78,6 +84,7 @@ test('three members count together, one joins, one leaves, and one comes back', 
   await reader
   expect(seen).toEqual([1, 2, 3, 4])
 
+  // Member d joins, and c is removed.
   await a.addMember('d', members['d'] ?? '')
   const d = await start('d', 'abcd', { join: true })
   expect(await d.read()).toEqual({ hits: 4 })
@@ -86,10 +93,11 @@ test('three members count together, one joins, one leaves, and one comes back', 
   expect(await c.closed).toMatchObject({ code: 'removed' })
   await expect(c.propose({ add: 1 })).rejects.toBeInstanceOf(Rejected)
 
+  // Member b restarts, and catches up.
   await b.close()
   expect(await a.propose({ add: 1 })).toEqual({ hits: 5 })
-  const again = await start('b', 'abcd')
-  expect(await again.read()).toEqual({ hits: 5 })
+  const restarted = await start('b', 'abcd')
+  expect(await restarted.read()).toEqual({ hits: 5 })
 })
 
 /** Signing keys for PBFT members. */
@@ -109,23 +117,33 @@ test('four PBFT members count together, also while one is down, and change their
     start(name, among, { engine: 'pbft', signing: signing(name), ...more })
   const first = await Promise.all(['a', 'b', 'c', 'd'].map(async (name) => startOne(name)))
   const [a, b, c, d] = first as [Counter, Counter, Counter, Counter]
+
   expect(await a.propose({ add: 1 })).toEqual({ hits: 1 })
+
+  // Commands continue while d is down, and d catches up afterward.
   await d.close()
   expect(await b.propose({ add: 1 })).toEqual({ hits: 2 })
-  const again = await startOne('d')
-  expect(await again.read()).toEqual({ hits: 2 })
+  const restarted = await startOne('d')
+  expect(await restarted.read()).toEqual({ hits: 2 })
 
+  // A new member needs a key of its own.
   const { publicKeys } = signing('e')
-  const [address = '', publicKey = ''] = [members['e'], publicKeys['e']]
+  const address = members['e'] ?? ''
+  const publicKey = publicKeys['e'] ?? ''
   await expect(a.addMember('e', address)).rejects.toThrow('publicKey: pbft requires')
   const taken = a.addMember('e', address, { publicKey: publicKeys['b'] ?? '' })
   await expect(taken).rejects.toThrow('another member already uses this key')
-  await Promise.all([a, b, c].map(async (one) => one.addMember('e', address, { publicKey })))
+
+  // A quorum adds member e.
+  await Promise.all([a, b, c].map(async (member) => member.addMember('e', address, { publicKey })))
   const e = await startOne('e', 'abcde', { join: true })
   expect(await e.read()).toEqual({ hits: 2 })
+
+  // It restarts only with the key with which it was added.
   await e.close()
   await expect(startOne('e', 'abcde', { signing: keysOf('abcde')('e') })).rejects.toThrow('added with a different key')
-  expect(await (await startOne('e', 'abcde')).read()).toEqual({ hits: 2 })
+  const restartedE = await startOne('e', 'abcde')
+  expect(await restartedE.read()).toEqual({ hits: 2 })
 })
 
 test('a quorum of PBFT members can remove a member, but one alone cannot', async () => {
@@ -141,7 +159,7 @@ test('a quorum of PBFT members can remove a member, but one alone cannot', async
   await expect.poll(async () => alone.read()).toEqual({ hits: 1 })
 
   await expect(alone.removeMember('d')).rejects.toMatchObject({ name: 'Unknown', detail: { code: 'timeout' } })
-  await Promise.all(all.map(async (one) => one.removeMember('e')))
+  await Promise.all(all.map(async (member) => member.removeMember('e')))
 
   expect(all[0]?.members.find(({ name }) => name === 'd')?.votes).toBe(true)
   expect(all[0]?.members.find(({ name }) => name === 'e')?.votes).not.toBe(true)
@@ -150,24 +168,29 @@ test('a quorum of PBFT members can remove a member, but one alone cannot', async
 
 test('invalid PBFT options are explained', async () => {
   const signing = keysOf('abcd')
-  const wrongs: [Partial<Options>, string][] = [
+  const invalidOptions: [Partial<Options>, string][] = [
     [{}, "signing: pbft needs every member's public key, but the key for a is missing"],
     [{ signing: { ...signing('a'), key: signing('b').key } }, 'signing.key does not match'],
     [{ signing: { ...signing('a'), key: 'secret' } }, 'signing.key is not a valid key'],
     [{ signing: signing('a'), join: true }, 'pbft needs 5 to 13 members, including the joining one, but 4 are listed'],
     [{ signing: signing('a'), perform: async () => undefined }, 'perform: with pbft there are no effects'],
   ]
-  for (const [wrong, message] of wrongs)
-    await expect(start('a', 'abcd', { engine: 'pbft', ...wrong })).rejects.toThrow(message)
+
+  for (const [options, message] of invalidOptions)
+    await expect(start('a', 'abcd', { engine: 'pbft', ...options })).rejects.toThrow(message)
+
   await expect(start('a', 'abc', { engine: 'pbft' })).rejects.toThrow('pbft needs 4 to 13')
   await expect(start('a', 'abc', { signing: signing('a') })).rejects.toThrow('only the pbft engine')
 })
 
 test('a member whose directory was emptied is refused, and its callers are told why', async () => {
   const [, , c] = await Promise.all([start('a', 'abc'), start('b', 'abc'), start('c', 'abc')])
+
   await c.propose({ add: 1 })
+
   await c.close()
   rmSync(join(root, 'c'), { recursive: true })
+
   const wiped = await start('c', 'abc')
   await expect(wiped.read()).rejects.toThrow(/^this member has stopped: member c has lost its disk/)
 })
@@ -177,21 +200,26 @@ test('an added member cannot join again with an empty directory', async () => {
   await a.addMember('b', members['b'] ?? '')
   const b = await start('b', 'ab', { join: true })
   await expect.poll(() => a.members.filter(({ votes }) => votes)).toHaveLength(2)
+
   await b.close()
   rmSync(join(root, 'b'), { recursive: true })
+
   await expect(start('b', 'ab', { join: true })).rejects.toThrow('member b has already run with another directory')
 })
 
 test('a command that is too large for a message is rejected, and the member keeps running', async () => {
   const a = await start('a', 'a')
   const large = { add: 1, padding: 'x'.repeat(19 * 1024 * 1024) }
+
   await expect(a.propose(large)).rejects.toMatchObject({ name: 'Rejected', detail: { code: 'too-large' } })
+
   expect(await a.propose({ add: 1 })).toEqual({ hits: 1 })
 })
 
 test('a stopped member serves no local reads', async () => {
   const a = await start('a', 'a')
   await a.close()
+
   await expect(a.read((state) => state, { consistency: 'local' })).rejects.toThrow(Rejected)
 })
 
@@ -199,6 +227,7 @@ test('a member that restarts without its peers serves local reads from the state
   const all = await Promise.all(['a', 'b'].map(async (node) => start(node, 'ab')))
   for (let i = 0; i < 3; i++) await all[0]?.propose({ add: 1 })
   await Promise.all(all.map(async (member) => member.close()))
+
   await using alone = await start('a', 'ab')
   expect(await alone.read((state) => state.hits, { consistency: 'local' })).toBe(3)
 })
@@ -207,6 +236,8 @@ test('a long replay lets the event loop run, and a local read waits for its end'
   const first = await start('a', 'a')
   for (let i = 0; i < 6; i++) await first.propose({ add: 1 })
   await crash(first, join(root, 'a'))
+
+  // The replay blocks for 12 ms in each command. A timer counts ticks, which it can only do if the replay yields.
   const ticks = new Set<number>()
   let tick = 0
   const timer = setInterval(() => tick++, 1)
@@ -215,8 +246,10 @@ test('a long replay lets the event loop run, and a local read waits for its end'
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 12)
     return machine.apply(state, command)
   }
-  await using again = await start('a', 'a', { machine: { ...machine, apply } })
-  expect(await again.read((state) => state.hits, { consistency: 'local' })).toBe(6)
+
+  await using restarted = await start('a', 'a', { machine: { ...machine, apply } })
+
+  expect(await restarted.read((state) => state.hits, { consistency: 'local' })).toBe(6)
   clearInterval(timer)
   expect(ticks.size).toBeGreaterThan(2)
 })
@@ -233,14 +266,17 @@ test('a signal aborts one call, or closes the member', async () => {
   const stop = new AbortController()
   // Without the others there is no leader.
   const counter = await start('a', 'abc', { signal: stop.signal })
+
   const call = new AbortController()
   const waiting = counter.propose({ add: 1 }, { signal: call.signal })
   call.abort(new Error('too late'))
   await expect(waiting).rejects.toMatchObject({ name: 'Rejected', detail: { code: 'aborted' } })
   expect(await counter.read((state) => state.hits, { consistency: 'local' })).toBe(0)
+
   const second = counter.propose({ add: 1 })
   stop.abort()
   await expect(second).rejects.toMatchObject({ name: 'Rejected', detail: { code: 'stopping' } })
+
   expect(await counter.closed).toBeUndefined()
 })
 
@@ -279,6 +315,7 @@ test('the types of command, response, state and effect are inferred from the mac
     },
   })
   const mails = Promise.withResolvers<string>()
+
   const answer: string = await queue.propose({ title: 'sweep' })
   expect(answer).toBe('job 0')
   expect(await mails.promise).toBe('SWEEP')
@@ -287,27 +324,34 @@ test('the types of command, response, state and effect are inferred from the mac
 
 test('a burst of 12,345 proposals waits instead of being rejected, and is applied in order', async () => {
   const a = await start('a', 'a')
+
   const results = await Promise.all(Array.from({ length: 12_345 }, async () => a.propose({ add: 1 })))
+
   expect(results.findIndex(({ hits }, i) => hits !== i + 1)).toBe(-1)
   expect(a.metrics().commands).toBe(12_345)
 })
 
 test('a slow `apply` yields to the event loop, in a large batch and during the replay', async () => {
+  // Each command blocks for 2 ms. Count how many run in one tick of the event loop.
   const cell = new Int32Array(new SharedArrayBuffer(4))
-  let [inTick, most] = [0, 0]
+  let inTick = 0
+  let mostInOneTick = 0
   const apply = ({ hits }: State): State => {
-    if (inTick++ === 0) setImmediate(() => (inTick = 0))
-    most = Math.max(most, inTick)
+    if (inTick === 0) setImmediate(() => (inTick = 0))
+    inTick++
+    mostInOneTick = Math.max(mostInOneTick, inTick)
     Atomics.wait(cell, 0, 0, 2)
     return { hits: hits + 1 }
   }
+
   const first = await start('a', 'a', { machine: { ...machine, apply } })
   await Promise.all(Array.from({ length: 100 }, async () => first.propose({ add: 1 })))
   await crash(first, join(root, 'a'))
   const second = await start('a', 'a', { machine: { ...machine, apply } })
+
   expect(await second.read()).toEqual({ hits: 100 })
   // A busy machine applies fewer commands in a time slice, never more.
-  expect(most).toBeLessThanOrEqual(25)
+  expect(mostInOneTick).toBeLessThanOrEqual(25)
 })
 
 test('a member migrates its state once when it starts with a new version', async () => {
@@ -315,9 +359,12 @@ test('a member migrates its state once when it starts with a new version', async
   const old = await start('a', 'a')
   await old.propose({ add: 3 })
   await old.close()
+
   const upgraded = await start('a', 'a', { machine: next })
   await expect.poll(() => upgraded.version, { timeout: 20_000 }).toBe(1)
   expect(await upgraded.propose({ add: 1 })).toEqual({ hits: 7 })
+
   await upgraded.close()
-  expect(await (await start('a', 'a', { machine: next })).read()).toEqual({ hits: 7 })
+  const restarted = await start('a', 'a', { machine: next })
+  expect(await restarted.read()).toEqual({ hits: 7 })
 })

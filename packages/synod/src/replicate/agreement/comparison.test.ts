@@ -10,12 +10,12 @@ import { Comparison } from './comparison.ts'
 import { Quarantine } from './quarantine.ts'
 import { Reporter } from './reporter.ts'
 
-// Goal: the waits of a comparison that a simulated cluster does not reach. Method: member a, whose operations are applied
-// at once. Member b reports the same digests, and c is down.
+// Checks when `Comparison` asks and confirms, in cases that a simulated cluster does not reach. Member a runs in manual
+// time, and its operations are applied at once. Member b reports the same digests, and c is down.
 
 const disk = { write: () => undefined, sync() {}, syncDirectory() {}, remove() {} } as unknown as Ports['disk']
 
-class Scripted extends ManualTime {
+class ScriptedMember extends ManualTime {
   readonly self = 'a'
   readonly electionTimeout = 5000
   readonly status = { committedMembership: simpleMembership(['a', 'b', 'c']) } as EngineStatus
@@ -27,10 +27,11 @@ class Scripted extends ManualTime {
   readonly enter = (call: () => void): void => call()
   readonly read = async <State>(take: () => State) => ({ state: take() })
   losesOperations = false
+  /** How many comparisons the member has asked for. */
   requests = 0
   applied = 0
 
-  /** Applies one command. */
+  /** Builds the comparison, raises the cluster level to 2, and applies one command. */
   async start(): Promise<Comparison> {
     const { machine, signals, quarantine, state } = this
     const parts = { member: this, machine, signals, quarantine, state }
@@ -57,6 +58,8 @@ class Scripted extends ManualTime {
 
     if (operation.type === 'compare') this.machine.digests.request(this.applied + 1, operation.isUrgent)
     this.apply(operation)
+
+    // Member b reports the same digest.
     if (operation.type === 'digest') {
       const details = { content: null, extra: [], isCopy: false, isDisputed: false }
       this.apply({ type: 'digest', digest: { ...operation.digest, member: 'b', details } })
@@ -71,12 +74,13 @@ class Scripted extends ManualTime {
 }
 
 test('a member whose report is lost asks for another comparison, even if its state was compared before', async () => {
-  const member = new Scripted()
+  const member = new ScriptedMember()
   await member.start()
   member.state.enter('serving')
   await member.runUntil(3000)
   expect(member.requests).toBe(0)
 
+  // Let the member compute a digest, whose report is then lost.
   member.losesOperations = true
   member.machine.digests.begin(member.applied)
   member.signals.applied.emit()
@@ -86,7 +90,7 @@ test('a member whose report is lost asks for another comparison, even if its sta
 })
 
 test('a copy is confirmed after one election timeout without objection, although it is compared again meanwhile', async () => {
-  const member = new Scripted()
+  const member = new ScriptedMember()
   member.quarantine.markCopy()
   const comparison = await member.start()
   member.state.enter('comparing')
@@ -100,7 +104,7 @@ test('a copy is confirmed after one election timeout without objection, although
 })
 
 test('a state counts as a copy as soon as the engine has adopted a snapshot, before that is installed', async () => {
-  const member = new Scripted()
+  const member = new ScriptedMember()
   await member.start()
   member.signals.ticked.emit()
   expect(member.quarantine.isCopy).toBe(false)
@@ -112,7 +116,7 @@ test('a state counts as a copy as soon as the engine has adopted a snapshot, bef
 })
 
 test('at level 2, a member asks for its comparison whatever a peer has published', async () => {
-  const member = Object.assign(new Scripted(), { peersRespondTo: () => false })
+  const member = Object.assign(new ScriptedMember(), { peersRespondTo: () => false })
   const comparison = await member.start()
 
   member.state.enter('comparing')

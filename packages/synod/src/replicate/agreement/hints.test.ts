@@ -10,6 +10,7 @@ import { Hints } from './hints.ts'
 const schema = { rows: table() }
 const commands = { add: () => 0 }
 
+/** Returns what a member with this machine appends to its report of a divergence. */
 function hintFor(machine: AnyMachine<unknown, never, unknown, unknown, unknown>, isByzantine = false): string {
   const { state } = standaloneMachine(machine)
   const member = { self: 'a', status: { membership: simpleMembership(['a']) } } as LocalMember

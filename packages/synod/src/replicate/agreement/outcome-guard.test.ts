@@ -5,11 +5,13 @@ import { notesIn, type Thrown, type VotesNote } from '../../machine/index.ts'
 import { parseNote } from '../../machine/log/earlier-notes.ts'
 import { OutcomeGuard } from './outcome-guard.ts'
 
-// Goal: the guard's file and votes in the cases that a simulated cluster rarely reaches. Method: one member, a file in
-// memory, and one command per log entry.
+// Checks the guard's file and votes in the cases that a simulated cluster rarely reaches. Each `Process` is one run of
+// member a, with its outcome file in memory. A restart is a new `Process` with the previous one's file.
 
 const refusal: Thrown = { type: 'thrown', name: 'RangeError', message: 'no' }
-const votes = (rejected: number[], voters = 3): VotesNote => ({ type: 'votes', voters, rejected, applied: [] })
+
+const votesToReject = (rejected: number[], voters = 3): VotesNote => ({ type: 'votes', voters, rejected, applied: [] })
+const votesToApply = (applied: number[]): VotesNote => ({ type: 'votes', voters: 3, rejected: [], applied })
 
 class Process {
   file: Uint8Array | undefined
@@ -22,8 +24,10 @@ class Process {
     status: { committedMembership: simpleMembership(['a', 'b', 'c', 'd']), lastIndex: 0 } as EngineStatus,
   }
 
+  /** `code` is the checksum of the machine's code. */
   constructor(file?: Uint8Array, { isByzantine = false, isOpen = true, code = 1 } = {}) {
     this.file = file
+
     const disk: Partial<Ports['disk']> = {
       size: (_, done) => done(this.file?.length ?? new DiskError('not-found', 'no file')),
       read: (_name, _offset, _length, done) => done(this.file ?? new Uint8Array()),
@@ -38,6 +42,7 @@ class Process {
       sync: (_, done) => done(undefined),
       syncDirectory: (done) => done(undefined),
     }
+
     const ports = { disk, checksum: crc32, log: { warn: () => undefined }, clock: { now: () => this.now } }
     this.guard = new OutcomeGuard({
       self: 'a',
@@ -48,10 +53,12 @@ class Process {
       contradicted: (message, isSaved) =>
         (this.halted = { code: 'diverged', message: isSaved ? 'quarantined' : message }),
     })
+
     this.guard.load((failure) => (this.halted = failure))
     if (isOpen) this.guard.opened(this.member)
   }
 
+  /** Applies a command in an entry of its own, and returns its outcome. `thrown` is what `apply` throws, if anything. */
   run(command: number, thrown?: Thrown): Thrown | undefined {
     const outcome = this.guard.outcomeOf(command, () => thrown, { index: command, version: 0 })
     this.guard.applied(command, command)
@@ -59,50 +66,66 @@ class Process {
   }
 }
 
-function history(): Uint8Array {
-  const first = new Process()
-  for (const [i, thrown] of [undefined, refusal, undefined, refusal].entries()) first.run(i + 1, thrown)
-  return first.file ?? new Uint8Array()
+/** Runs four commands, of which the second and the fourth throw. */
+function runHistory(process: Process): void {
+  for (const [i, thrown] of [undefined, refusal, undefined, refusal].entries()) process.run(i + 1, thrown)
+}
+
+function fileAfterHistory(): Uint8Array {
+  const process = new Process()
+  runHistory(process)
+  return process.file ?? new Uint8Array()
 }
 
 test('a truncated or damaged file never stops a member whose code is unchanged', () => {
-  const whole = history()
-  const files = [...whole.keys()].flatMap((at) => [whole.slice(0, at), whole.with(at, (whole[at] ?? 0) ^ 1)])
-  const reasons = files.map((file) => {
-    const again = new Process(file)
-    for (const [i, thrown] of [undefined, refusal, undefined, refusal].entries()) again.run(i + 1, thrown)
-    return again.halted?.code
+  const whole = fileAfterHistory()
+  const truncated = Array.from(whole, (_, at) => whole.slice(0, at))
+  const damaged = Array.from(whole, (byte, at) => whole.with(at, byte ^ 1))
+
+  const reasons = [...truncated, ...damaged].map((file) => {
+    const restarted = new Process(file)
+    runHistory(restarted)
+    return restarted.halted?.code
   })
-  // The four bytes of the version.
+
+  // The exception is damage to the four bytes of the version, which looks like the file of another release.
   expect(reasons.filter((code) => code !== undefined)).toEqual(Array.from({ length: 4 }, () => 'incompatible'))
 })
 
 test('the file of another disk is ignored', () => {
-  const [same, other] = [new Process(history()), new Process(history())]
-  other.member.diskId = 'another'
-  expect([same.run(1), same.run(2)]).toEqual([undefined, refusal])
-  expect([other.run(1), other.run(2)]).toEqual([undefined, undefined])
+  const sameDisk = new Process(fileAfterHistory())
+  const otherDisk = new Process(fileAfterHistory())
+  otherDisk.member.diskId = 'another'
+
+  // Command 2 no longer throws, so only the file can reject it.
+  expect([sameDisk.run(1), sameDisk.run(2)]).toEqual([undefined, refusal])
+  expect([otherDisk.run(1), otherDisk.run(2)]).toEqual([undefined, undefined])
 })
 
 test('a write that failed for lack of space is repeated', () => {
   const full = new Process()
   full.isFull = true
   full.run(1, refusal)
+
   full.isFull = false
   full.now += 1000
   full.guard.maintain()
+
   expect(new Process(full.file).run(1)).toEqual(refusal)
 })
 
 test('commands long before the snapshot are forgotten', () => {
   const process = new Process()
+  // The guard keeps the outcomes of 20,000 commands before its snapshot.
   process.run(1, refusal)
   for (let command = 2; command <= 20_002; command++)
     process.guard.outcomeOf(command, () => undefined, { index: command, version: 0 })
   process.run(20_003, refusal)
+
   process.guard.snapshotAt(20_002)
   Object.assign(process.member.status, { snapshot: { index: 20_003 } })
   process.guard.maintain()
+
   expect(new Process(process.file).run(1)).toBeUndefined()
   expect(new Process(process.file).run(20_003)).toEqual(refusal)
 })
@@ -110,12 +133,14 @@ test('commands long before the snapshot are forgotten', () => {
 test('a member whose snapshot contains an overruled command does not start', () => {
   const process = new Process()
   process.run(1)
-  for (const author of ['b', 'c']) process.guard.decided(2, author, votes([1]))
+
+  for (const author of ['b', 'c']) process.guard.decided(2, author, votesToReject([1]))
   process.guard.applied(2, 1)
   expect(process.halted?.message).toContain('this member applied command 1, but a majority rejected it')
-  const again = new Process(process.file, { isOpen: false })
-  again.guard.snapshotAt(1)
-  expect(again.halted?.message).toContain('quarantined')
+
+  const restarted = new Process(process.file, { isOpen: false })
+  restarted.guard.snapshotAt(1)
+  expect(restarted.halted?.message).toContain('quarantined')
 })
 
 test.each([
@@ -125,15 +150,20 @@ test.each([
   const process = new Process()
   process.run(1, refusal)
   process.guard.snapshotAt(saved)
-  for (const author of ['b', 'c']) process.guard.decided(2, author, { ...votes([]), applied: [1] })
+
+  for (const author of ['b', 'c']) process.guard.decided(2, author, votesToApply([1]))
   process.guard.applied(2, 1)
+
   expect(process.halted?.message).toContain(advice)
 })
 
 test('a Byzantine member cannot reject a command by itself, and the others vote against it', () => {
   const process = new Process(undefined, { isByzantine: true })
-  for (const author of ['b', 'b', 'b', 'x', 'y']) process.guard.decided(2, author, votes([1], 1))
+
+  // Member b votes three times and claims to be the only voter. x and y are not members.
+  for (const author of ['b', 'b', 'b', 'x', 'y']) process.guard.decided(2, author, votesToReject([1], 1))
   expect(process.run(1)).toBeUndefined()
+
   process.guard.applied(2, 1)
   expect(process.halted).toBeUndefined()
   expect(process.guard.votes()).toEqual({ type: 'votes', voters: 4, rejected: [], applied: [1] })
@@ -142,25 +172,34 @@ test('a Byzantine member cannot reject a command by itself, and the others vote 
 test('notes leave the snapshot unchanged, and malformed ones are skipped', () => {
   const malformed = ['{', 'null', '{"type":"votes","rejected":1}', '{"type":"later"}']
   const others = malformed.map((text) => commandWith({ session: 0, sequence: 0, lowest: 0, text }))
-  const entry = entryOf(...others, votes([1]))
-  expect(notesIn(entry)).toEqual([votes([1])])
+  const entry = entryOf(...others, votesToReject([1]))
+
+  expect(notesIn(entry)).toEqual([votesToReject([1])])
   expect(notesIn(entry.subarray(0, -1))).toEqual([])
+
   const machine = standaloneMachine({ initial: () => 0, apply: (count: number) => count + 1 })
   const before = machine.snapshot().next()
+
   machine.apply(1, entry, undefined)
+
   expect(machine.snapshot().next()).toEqual(before)
 })
 
 test.each(['5f-0a', '', 'a "b"'])('the inputs with the seed %j are read as they were written', (seed) => {
   const note = { type: 'inputs', time: 1_893_456_000_000, seed }
+
   expect(parseNote(JSON.stringify(note))).toEqual(note)
 })
 
-/** A member whose changed code throws at a command that was in its log at startup. */
+/**
+ * Returns a member that waits for a verdict: its changed code throws at command 2, which was in its log at startup. The
+ * entry has three commands, and the state counts those that are applied.
+ */
 function blockedMember() {
   const previous = new Process()
   previous.run(1)
   const process = new Process(previous.file, { code: 2, isOpen: false })
+
   const { guard, member } = process
   Object.assign(member.status, { lastIndex: 2, leader: 'b' })
   guard.opened(member)
@@ -168,61 +207,87 @@ function blockedMember() {
     if (sequence === 2) throw new RangeError('no')
     return count + 1
   }
+
   const machine = standaloneMachine({ initial: () => 0, apply }, { guard })
   const command = (sequence: number) => commandWith({ sequence, text: `${sequence}` })
   const wake = vi.fn<() => void>()
   const control = { isSliceOver: false, block: vi.fn<() => () => void>(() => wake) }
   const entry = entryOf({ type: 'open', member: 'b', opening: 1 }, command(1), command(2), command(3))
+
   expect(machine.applyInSteps(2, entry, undefined, control)).toBe(true)
   expect(control.block.mock.calls).toEqual([['verdict']])
-  const wait = (duration: number, status: object = {}): void => {
+
+  /** Lets time pass, with a changed status of the member. */
+  const passTime = (duration: number, status: object = {}): void => {
     Object.assign(member.status, status)
     process.now += duration
     guard.maintain()
   }
-  return { process, guard, machine, control, wake, wait }
+
+  return { process, guard, machine, control, wake, passTime }
 }
 
 test('only the deciding vote wakes a blocked member, also after the membership has changed', () => {
-  const { guard, machine, control, wake, wait } = blockedMember()
-  guard.decided(3, 'b', votes([2]))
-  wait(1000, { committedMembership: simpleMembership(['a', 'c', 'e']) })
+  const { guard, machine, control, wake, passTime } = blockedMember()
+
+  guard.decided(3, 'b', votesToReject([2]))
+  passTime(1000, { committedMembership: simpleMembership(['a', 'c', 'e']) })
   expect(wake).not.toHaveBeenCalled()
-  for (const author of ['e', 'c']) guard.decided(4, author, votes([2]))
+
+  for (const author of ['e', 'c']) guard.decided(4, author, votesToReject([2]))
   expect(wake).toHaveBeenCalledOnce()
-  expect([machine.proceed(control), machine.state.commands, machine.state.storage.state]).toEqual([false, 3, 2])
+
+  const isUnfinished = machine.proceed(control)
+  expect(isUnfinished).toBe(false)
+  expect(machine.state.commands).toBe(3)
+  expect(machine.state.storage.state).toBe(2)
 })
 
 test('a verdict against the blocked member wakes it, and it halts', () => {
   const { process, guard, machine, control, wake } = blockedMember()
-  for (const author of ['b', 'c']) guard.decided(3, author, { ...votes([]), applied: [2] })
-  expect([wake.mock.calls.length, machine.proceed(control), machine.state.storage.state]).toEqual([1, false, 1])
+
+  for (const author of ['b', 'c']) guard.decided(3, author, votesToApply([2]))
+  expect(wake).toHaveBeenCalledOnce()
+
+  const isUnfinished = machine.proceed(control)
+  expect(isUnfinished).toBe(false)
+  expect(machine.state.storage.state).toBe(1)
   expect(process.halted?.message).toContain('was applied by the other members')
 })
 
 test('a peer’s snapshot that replaces the command wakes a blocked member', () => {
-  const { process, machine, control, wake, wait } = blockedMember()
-  wait(9000, { snapshot: { index: 2 } })
-  expect([wake.mock.calls.length, machine.proceed(control), process.halted]).toEqual([1, false, undefined])
+  const { process, machine, control, wake, passTime } = blockedMember()
+
+  passTime(9000, { snapshot: { index: 2 } })
+
+  expect(wake).toHaveBeenCalledOnce()
+  expect(machine.proceed(control)).toBe(false)
+  expect(process.halted).toBeUndefined()
 })
 
 test('a blocked member halts after five seconds with a leader, and a late verdict does not wake it', () => {
-  const { process, guard, machine, wake, wait } = blockedMember()
-  wait(60_000, { leader: undefined })
-  wait(4999, { leader: 'b' })
+  const { process, guard, machine, wake, passTime } = blockedMember()
+
+  passTime(60_000, { leader: undefined })
+  passTime(4999, { leader: 'b' })
   expect(process.halted).toBeUndefined()
-  wait(1)
+
+  passTime(1)
   expect(process.halted?.message).toContain('`apply` has changed')
-  for (const author of ['b', 'c']) guard.decided(3, author, votes([2]))
-  expect([wake.mock.calls.length, machine.hasHalted]).toEqual([0, true])
+
+  for (const author of ['b', 'c']) guard.decided(3, author, votesToReject([2]))
+  expect(wake).not.toHaveBeenCalled()
+  expect(machine.hasHalted).toBe(true)
 })
 
 test('a vote on a command that does not exist yet is discarded', () => {
   const { guard } = new Process()
-  guard.decided(1, 'b', votes([5]))
+
+  guard.decided(1, 'b', votesToReject([5]))
   guard.applied(1, 0)
-  guard.decided(2, 'c', votes([5]))
+  guard.decided(2, 'c', votesToReject([5]))
   expect(guard.isRejected(5)).toBe(false)
-  guard.decided(3, 'b', votes([5]))
+
+  guard.decided(3, 'b', votesToReject([5]))
   expect(guard.isRejected(5)).toBe(true)
 })

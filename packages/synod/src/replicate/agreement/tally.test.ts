@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest'
 import { findDifference, findingOf, tallyOf, type Finding, type Report } from './tally.ts'
 
+// Checks how a member judges the digests that the members have reported for one index. Members a, b and c vote, and d is
+// a learner.
+
 const voters = ['a', 'b', 'c']
 
 /** The reports of a, b, c and d, in this order. A number is the checksum of a state that its member has computed. */
@@ -12,6 +15,7 @@ function reportOf(member: string, fields: Partial<Report>): Report {
   return { member, index: 9, sum: 0, content: null, isCopy: false, isDisputed: false, ...fields }
 }
 
+/** Returns why the member `self` must halt, if it must. `ownSum` is its newly computed checksum, if it has one. */
 function differenceAt(self: string, reports: Report[], ownSum?: number): string | undefined {
   const own = ownSum === undefined ? undefined : { index: 9, sum: ownSum, length: 1 }
   return findDifference(reports, self, own, voters)?.type
@@ -20,11 +24,14 @@ function differenceAt(self: string, reports: Report[], ownSum?: number): string 
 test('pitfall G9: the first difference from the majority is found, and none between equal states', () => {
   expect(differenceAt('a', reportsOf(1, 1, 2))).toBeUndefined()
   expect(differenceAt('c', reportsOf(1, 1, 2))).toBe('outvoted')
+
   // After a restart, a member has another state than it had reported.
   expect(differenceAt('a', reportsOf(1, 1, 1), 2)).toBe('outvoted')
+
   // One report is not enough to tell which one is wrong.
   expect(differenceAt('b', reportsOf(1, 2))).toBeUndefined()
   expect(differenceAt('b', reportsOf(1, 2, 3), 2)).toBe('split')
+
   // A learner has no vote, but must match the majority.
   expect(differenceAt('d', reportsOf(1, 1, 1, 2))).toBe('outvoted')
 })
@@ -41,6 +48,7 @@ test.each([
   expect(differenceAt('c', reports) !== undefined).toBe(differs)
 })
 
+/** A report of a state that came from a peer's snapshot. */
 const copy = { sum: 1, isCopy: true }
 
 test('a copy does not help to outvote a member', () => {

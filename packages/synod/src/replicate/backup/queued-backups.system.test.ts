@@ -14,6 +14,7 @@ test('a backup waits for one that hangs, unless it is aborted or goes to the dat
   mkdirSync(data)
   const write = queuedBackups(data)
 
+  // The first backup hangs, and two more queue behind it.
   const hanging = Promise.withResolvers<SnapshotSource>()
   const first = write(join(root, 'first'), async () => hanging.promise)
   const openSecond = vi.fn<() => Promise<SnapshotSource>>().mockResolvedValue(empty)
@@ -21,9 +22,11 @@ test('a backup waits for one that hangs, unless it is aborted or goes to the dat
   const aborting = new AbortController()
   const third = write(join(root, 'third'), async () => empty, aborting.signal)
 
+  // A backup to the data directory skips the queue, and an aborted one leaves it.
   await write(join(data, 'outgoing'), async () => empty)
   aborting.abort(new Error('no longer wanted'))
   await expect(third).rejects.toThrow('no longer wanted')
+
   expect(openSecond).not.toHaveBeenCalled()
 
   hanging.resolve(empty)

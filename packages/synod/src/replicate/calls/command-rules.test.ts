@@ -4,8 +4,12 @@ import { encodeValue } from '../../machine/index.ts'
 import { writeContact } from '../../member/index.ts'
 import { commandRulesFor } from './command-rules.ts'
 
+// Checks how the rules of a command depend on the features that the members have published.
+
+/** A command is rich if it contains a value that JSON lacks, such as a BigInt. */
 const rich = encodeValue(1n, 'command')
 
+/** Members a and b have published these features, and c has never started. */
 function membersWith(a: string[], b: string[]): Membership {
   const contacts = { a: writeContact({ disk: '5f', features: a }), b: writeContact({ disk: '5f', features: b }) }
   return simpleMembership(['a', 'b', 'c'], contacts)
@@ -32,6 +36,7 @@ test('a command is marked while the members’ libraries behave differently', ()
     return commandRulesFor('1', membership, 0).isAmongDialects
   }
 
+  // The part in parentheses names a library's behavior.
   expect(isMarkedBeside('2 (x)')).toBe(false)
   expect(isMarkedBeside('2 (y)')).toBe(true)
 })

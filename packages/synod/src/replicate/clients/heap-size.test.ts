@@ -2,10 +2,12 @@ import { expect, test } from 'vitest'
 import { heapSizeOf } from './heap-size.ts'
 
 test('punctuation counts only outside of strings', () => {
-  const document = JSON.stringify(JSON.stringify([{ path: 'C:\\' }, {}, {}]))
-  const objects = JSON.stringify(['\\', {}, {}])
+  const stringWithJson = JSON.stringify(JSON.stringify([{ path: 'C:\\' }, {}, {}]))
+  const threeContainers = JSON.stringify(['\\', {}, {}])
+  const unterminatedString = '"{{{'
 
-  expect(heapSizeOf(document)).toBe(2 * document.length)
-  expect(heapSizeOf(objects)).toBeGreaterThan(3 * 64)
-  expect(heapSizeOf('"{{{')).toBe(8)
+  // A character takes 2 bytes, and an array or an object 64 more.
+  expect(heapSizeOf(stringWithJson)).toBe(2 * stringWithJson.length)
+  expect(heapSizeOf(threeContainers)).toBeGreaterThan(3 * 64)
+  expect(heapSizeOf(unterminatedString)).toBe(2 * unterminatedString.length)
 })

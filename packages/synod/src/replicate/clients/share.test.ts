@@ -3,7 +3,10 @@ import { expect, test } from 'vitest'
 import { Budget, limitsFor } from './budget.ts'
 import { Share } from './share.ts'
 
+// Checks how the calls of several connections wait for a member's memory budget. Each connection has one `Share`.
+
 const mebibyte = 2 ** 20
+/** It allows 32 MiB of decoded input, so one input of 40 MiB makes the others wait. */
 const newBudget = (): Budget => new Budget(limitsFor(256 * mebibyte))
 
 function claimOf(inputSize: number, isCommand = true) {
@@ -15,6 +18,7 @@ test('connections take turns to decode their inputs, and a small read does not w
   const shares = { a: new Share(budget), b: new Share(budget) }
   const first = claimOf(40 * mebibyte)
   expect(shares.a.begin(first)).toBeUndefined()
+
   const admitted: string[] = []
   const serve = async (name: 'a' | 'b'): Promise<void> => {
     const claim = claimOf(40 * mebibyte)
@@ -27,6 +31,7 @@ test('connections take turns to decode their inputs, and a small read does not w
   await nextTick()
   expect(admitted).toEqual([])
   expect(shares.a.begin(claimOf(0, false))).toBeUndefined()
+
   shares.a.finish(first)
   await Promise.all(calls)
 

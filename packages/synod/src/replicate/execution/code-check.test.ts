@@ -7,7 +7,8 @@ import { decodeValue, encodeValue, type CommandOperation, type InputSchema } fro
 import { validated } from '../calls/validation.ts'
 import { checkedCommand, ownUseOf } from './code-check.ts'
 
-// Goal: a leader refuses a forwarded call if its code would ignore a field, and runs it if only the logic differs.
+// Checks that a leader refuses a forwarded call if its code would ignore a field, and runs it if only the logic differs.
+// `forward` passes one call from a sender to a leader, each with its own code, as during a deployment.
 
 type Order = Record<string, never>
 
@@ -24,17 +25,17 @@ function handlersOf({ schema, run = (_, order) => order, version = 1 }: Code): H
 
 /** Returns the input with which the leader runs the call, or the message of its refusal. */
 async function forward(input: unknown, sender: Code, leader: Code | Handlers): Promise<unknown> {
-  const own = handlersOf(sender)
+  const senderHandlers = handlersOf(sender)
   const { value } = await validated('order', sender.schema, input)
   const text = encodeValue(['order', value], 'command')
   const unvalidated = encodeValue(['order', input], 'command')
 
   const command = { text } as CommandOperation
-  const request = { command, timeLeft: 1, unvalidated, use: ownUseOf(own, text, unvalidated) }
+  const request = { command, timeLeft: 1, unvalidated, use: ownUseOf(senderHandlers, text, unvalidated) }
   const handlers = leader instanceof Handlers ? leader : handlersOf(leader)
 
   try {
-    const checked = await checkedCommand(request, { handlers, leader: 'a', codeVersion: own.version })
+    const checked = await checkedCommand(request, { handlers, leader: 'a', codeVersion: senderHandlers.version })
     return (decodeValue(checked.text) as unknown[])[1]
   } catch (error) {
     if (!(error instanceof Rejected)) throw error
@@ -42,7 +43,7 @@ async function forward(input: unknown, sender: Code, leader: Code | Handlers): P
   }
 }
 
-function ignoring(field: string): string {
+function refusalForIgnoring(field: string): string {
   return (
     `version-pending: the code of the leader, member a, would ignore the field ${field} of order: finish the ` +
     'deployment, or make an updated member the leader'
@@ -65,7 +66,7 @@ test.each<[string, unknown, InputSchema, InputSchema, string]>([
   ['a set', new Set([order]), z.set(noted), z.set(item), 'note'],
   ['a map', new Map([[1, order]]), z.map(z.number(), noted), z.map(z.number(), item), 'note'],
 ])('a field that only the schema of the sender keeps is refused, with %s', async (_, input, newer, older, field) => {
-  expect(await forward(input, { schema: newer }, { schema: older })).toBe(ignoring(field))
+  expect(await forward(input, { schema: newer }, { schema: older })).toBe(refusalForIgnoring(field))
   expect(await forward(input, { schema: older }, { schema: newer })).toEqual(input)
 })
 
@@ -77,7 +78,7 @@ test.each<[string, InputSchema | undefined, InputSchema | undefined]>([
   const sender = { run: readsNote, ...(newer && { schema: newer }) }
   const leader = { run: readsSku, ...(older && { schema: older }) }
 
-  expect(await forward(order, sender, leader)).toBe(ignoring('note'))
+  expect(await forward(order, sender, leader)).toBe(refusalForIgnoring('note'))
   expect(await forward({ sku: 'tea' }, sender, leader)).toEqual({ sku: 'tea' })
 })
 

@@ -67,7 +67,7 @@ class Process {
   }
 }
 
-/** Returns once a has sent the first attempt of its call. */
+/** Starts a call on member a, and returns once its first attempt is in a's outbox. `responses` has what its caller gets. */
 async function startCall() {
   const time = new ManualTime()
   const a = new Process('a', time)

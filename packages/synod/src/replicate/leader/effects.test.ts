@@ -7,6 +7,8 @@ import { Signals } from '../signals.ts'
 import type { ClusterEvent } from '../streams/event-types.ts'
 import { Effects, type Perform } from './effects.ts'
 
+// Checks when a leader begins, retries and gives up its effects. It runs in manual time, with a scripted member.
+
 interface Script<Effect> {
   readonly effects: readonly Effect[]
   readonly perform: Perform<Effect>
@@ -97,6 +99,7 @@ test('failures hold back the later effects only briefly', async () => {
 
   await leaderWith({ effects: thousand, perform }).time.runUntil(100)
 
+  // Sixteen effects begin at once, and sixteen more after 50 and after 100 ms.
   expect(perform).toHaveBeenCalledTimes(3 * 16)
 })
 
@@ -133,6 +136,7 @@ test('an effect that outlives one leadership and then fails is begun again', asy
   const perform = async (): Promise<void> => new Promise((_resolve, reject) => void failures.push(reject))
   const { time, state } = leaderWith({ effects: ['mail'], perform })
   await time.runUntil(0)
+
   state.enter('disputed')
   await time.runUntil(60_000)
   state.enter('serving')
@@ -144,7 +148,10 @@ test('an effect that outlives one leadership and then fails is begun again', asy
   expect(failures).toHaveLength(2)
 })
 
-/** Runs a leader with two effects, one call at a time and a timeout of 20 s. Returns when each call began, in seconds. */
+/**
+ * Runs a leader with the effects "first" and "second", one call at a time, and a timeout of 20 s. `calls` lists each call
+ * of `perform` with the second in which it began.
+ */
 async function runFor(seconds: number, performFirst: Perform<string>) {
   const calls: string[] = []
   const perform: Perform<string> = (effect, details) => {

@@ -13,7 +13,10 @@ import { Timers } from './timers.ts'
 
 const minute = 60_000
 
-/** Returns what a leader writes in which minute, with a timer for minute 15. */
+/**
+ * Runs a leader for 30 minutes in this state, with a timer that is due in minute 15. Returns the type of each operation
+ * that it submits, with the minute.
+ */
 async function writtenWhile(stateName: StateName): Promise<string[]> {
   const time = new ManualTime()
   const signals = new Signals()
@@ -31,10 +34,14 @@ async function writtenWhile(stateName: StateName): Promise<string[]> {
     peersRespondTo: () => true,
     async submit(operation: Operation) {
       written.push(`${operation.type} ${time.now() / minute}`)
-      if (operation.type !== 'clock') return machine.system.timers.pending.deleteFirst()
-      signals.noteDecided.emit({ index: 1, origin: 'b', note: { ...operation, time: time.now() } })
+
+      // A `fire` operation removes the timer. A `clock` request gets the same time from member b.
+      if (operation.type === 'clock')
+        signals.noteDecided.emit({ index: 1, origin: 'b', note: { ...operation, time: time.now() } })
+      else machine.system.timers.pending.deleteFirst()
     },
   } as unknown as LocalMember
+
   const host = { now: time.now, wallClock: time.now, random: () => 0 }
   const parts = { member, machine, code: new MachineCode(definition), signals, log: silent }
   const state = new ReplicaState()
@@ -43,6 +50,7 @@ async function writtenWhile(stateName: StateName): Promise<string[]> {
   new Timers({ ...parts, state, clock, execution, events: { report() {} } }).start()
 
   machine.system.timers.schedule({ name: 't', time: 15 * minute, value: '0', unchecked: '' })
+
   state.enter(stateName)
   await time.runUntil(30 * minute)
   return written

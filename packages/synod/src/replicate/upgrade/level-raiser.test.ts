@@ -18,6 +18,7 @@ const contactWith = (features: string[]): string => writeContact({ disk: 'd', fe
 const upgraded = contactWith(
   featuresOf(code, { versions: [0], consentedLevel: newestLevel, runtime: 'Node.js', keyRetention: 1 }),
 )
+// The metadata that earlier releases publish.
 const atLevel0 = contactWith([versionsFeature([0])])
 const atLevel1 = contactWith([
   versionsFeature([0, reservedVersion]),
@@ -30,13 +31,15 @@ function statusWith(c: string): EngineStatus {
   return { membership, committedMembership: membership } as unknown as EngineStatus
 }
 
-class Scripted extends ManualTime {
+/** Member a, whose operations are applied at once. */
+class ScriptedMember extends ManualTime {
   readonly self = 'a'
   readonly electionTimeout = 1000
   readonly machine = { level: 0, commands: 0 }
   status = statusWith(upgraded)
   /** What the member learns when it catches up. */
   latest: EngineStatus | undefined
+  /** Whether c's handshake shows a build of level 0. */
   isGreetedByEarliest = false
   readonly signals = new Signals()
   readonly raiser: LevelRaiser = new LevelRaiser({
@@ -77,13 +80,13 @@ class Scripted extends ManualTime {
   }
 }
 
-function started(script: Partial<Scripted>): Scripted {
-  const member = Object.assign(new Scripted(), script)
+function started(script: Partial<ScriptedMember>): ScriptedMember {
+  const member = Object.assign(new ScriptedMember(), script)
   member.signals.statusChanged.emit()
   return member
 }
 
-test.each<[string, Partial<Scripted>]>([
+test.each<[string, Partial<ScriptedMember>]>([
   ['its metadata', { status: statusWith(atLevel0) }],
   ['its handshake', { isGreetedByEarliest: true }],
   ['an entry that this member lacks', { latest: statusWith(atLevel0) }],

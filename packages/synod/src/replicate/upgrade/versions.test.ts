@@ -3,12 +3,16 @@ import { simpleMembership, type Membership } from '../../core/index.ts'
 import { writeContact } from '../../member/index.ts'
 import { maySwitch, versionsFeature } from './versions.ts'
 
+// Checks when the cluster may switch to version 1 of the machine, given what each member has published.
+
 const supporting = (...versions: number[]): string =>
   writeContact({ disk: '5f', features: [versionsFeature(versions)] })
 const old = supporting(0)
 const upgraded = supporting(0, 1)
+/** A Synod release that knows no versions. */
 const lastRelease = writeContact({ disk: '5f', features: ['notes'] })
 
+/** Returns the voters a, b and c, and optionally the learner d. Each argument is that member's metadata. */
 function cluster(c: string, learner?: string, b = upgraded): Membership {
   const contacts = { a: upgraded, b, c, ...(learner !== undefined && { d: learner }) }
   return { ...simpleMembership(['a', 'b', 'c']), contacts, learners: learner === undefined ? [] : ['d'] }

@@ -6,6 +6,8 @@ import { Poll } from './poll.ts'
 import { ProposerChoice } from './proposer-choice.ts'
 import { questionOf } from './statements.ts'
 
+// Checks which member a PBFT client asks to propose its batches. All four members report that b is the primary.
+
 const names = ['a', 'b', 'c', 'd']
 const voters = new Map(names.map((name) => [`key of ${name}`, name]))
 const links = names.map((member) => ({ address: member, status: { member, leader: 'b' } }) as Link)

@@ -29,6 +29,7 @@ const adder = versioned({
 const { publicKey, privateKey } = generateKeyPairSync('ed25519')
 const signer = keyTextOf(publicKey)
 
+/** Returns a signed batch with one `add` command for each amount. */
 function batchOf(amounts: readonly number[], fields: Partial<BatchHead> = {}): string {
   const head = { cluster: 'own', signer, id: 'client', sequence: 1, lowest: 1, since: 0, ...fields }
   const commands = amounts.map((amount) => JSON.stringify(['add', amount]))
@@ -70,11 +71,12 @@ class Log {
     return this.machine.state.storage.state
   }
 
-  /** Returns whether the entry is unfinished. */
+  /** Applies an entry with these batches. Returns whether the entry is unfinished. */
   decide(...batches: readonly string[]): boolean {
     const operations = batches.map((text): Operation => ({ type: 'signedCommands', text, time: 0 }))
 
-    this.filter.decided(++this.index, 'a')
+    this.index++
+    this.filter.decided(this.index, 'a')
     return this.machine.applyInSteps(this.index, entryAt(newestLevel, ...operations), undefined)
   }
 
@@ -87,7 +89,9 @@ test('only the first true copy of a batch is applied', () => {
   const log = new Log()
   const batch = batchOf([1, 2])
 
-  log.decide(batch.replace('["add",2]', '["add",200]'), batchOf([1000], { cluster: 'another' }))
+  const altered = batch.replace('["add",2]', '["add",200]')
+  const ofOtherCluster = batchOf([1000], { cluster: 'another' })
+  log.decide(altered, ofOtherCluster)
   expect(log.outcomesOf(batch)).toBeUndefined()
 
   log.decide(batch, batch)
@@ -99,6 +103,8 @@ test('only the first true copy of a batch is applied', () => {
 
 test('a signature has only one spelling', () => {
   const batch = batchOf([1])
+
+  // Node.js would decode each of these to the same signature. The last base64 digit has unused bits.
   const lastDigit = batch.indexOf('==') - 1
   const withUnusedBit = String.fromCodePoint((batch.codePointAt(lastDigit) ?? 0) + 1)
 
