@@ -23,6 +23,10 @@ import {
 // Not in the paper. With more than f faulty replicas, honest replicas may decide differently. The certificates in their
 // journals then prove that at least f + 1 replicas signed contradictory messages. An honest replica never does that, so
 // it is never accused.
+//
+// `synod audit` looks for two kinds of contradiction:
+// - two votes for different digests, in the same phase, view and sequence number, or for the same checkpoint;
+// - a commit, and a later view-change message that omits the committed request.
 
 /** Two messages signed by the same replica. An honest replica would never sign both. */
 export interface Contradiction {
@@ -39,16 +43,23 @@ export interface Auditor extends Verifying {
   readonly groups: ReadonlyMap<number, Group>
 }
 
+/** One side of a contradiction. */
+interface Evidence {
+  readonly description: string
+  readonly signature: Signature
+}
+
 /** A vote for a digest. An honest replica casts only one vote for each value of `about`. */
 interface Vote {
   readonly signer: NodeId
   readonly about: string
   readonly digest: Digest
   readonly signature: Signature
+  /** Verifies the signature. This is costly, so it is put off until the result matters. */
   isSigned(): boolean
 }
 
-interface Commitment extends Proposal {
+interface SignedCommit extends Proposal {
   readonly signer: NodeId
   readonly signature: Signature
 }
@@ -57,7 +68,7 @@ interface Commitment extends Proposal {
 export class Audit {
   private readonly auditor: Auditor
   private readonly votes = new Map<string, Vote>()
-  private readonly commits: Commitment[] = []
+  private readonly commits: SignedCommit[] = []
   private readonly viewChanges = new Map<string, ViewChange>()
   private readonly found = new Map<NodeId, Contradiction>()
 
@@ -84,6 +95,7 @@ export class Audit {
         if (changing !== undefined) this.addViewChange(changing)
         if (newView !== undefined) this.addNewView(newView)
         this.addStable(stable)
+
         for (const { accepted, prepared } of slots) {
           if (accepted !== undefined) this.addPrePrepare(accepted)
           if (prepared !== undefined) this.addPrepared(prepared)
@@ -102,21 +114,25 @@ export class Audit {
 
   /** One contradiction for each faulty replica, sorted by name. */
   get contradictions(): readonly Contradiction[] {
-    for (const viewChange of this.viewChanges.values()) this.findHidden(viewChange)
+    for (const viewChange of this.viewChanges.values()) this.findConcealedCommit(viewChange)
     return [...this.found.values()].toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
   }
 
   /** For each signer, whether its first vote has a valid signature. If not, the auditor may be missing its key. */
   get voters(): ReadonlyMap<NodeId, boolean> {
     const voters = new Map<NodeId, boolean>()
-    for (const vote of this.votes.values()) if (!voters.has(vote.signer)) voters.set(vote.signer, vote.isSigned())
+
+    for (const vote of this.votes.values()) {
+      if (!voters.has(vote.signer)) voters.set(vote.signer, vote.isSigned())
+    }
     return voters
   }
 
   private addPrePrepare(prePrepare: Proposal & { readonly signature: Signature }): void {
     const group = this.auditor.groups.get(configurationOf(prePrepare.view))
-    if (group !== undefined)
-      this.addPhase('prePrepare', prePrepare, primaryOf(group, prePrepare.view), prePrepare.signature)
+    if (group === undefined) return
+
+    this.addPhase('prePrepare', prePrepare, primaryOf(group, prePrepare.view), prePrepare.signature)
   }
 
   private addPrepared(certificate: PreparedCertificate): void {
@@ -134,7 +150,7 @@ export class Audit {
 
   private addPhase(phase: Phase, proposal: Proposal, signer: NodeId, signature: Signature): void {
     const { view, sequence, digest } = proposal
-    const about = `${names[phase]} for sequence number ${sequence} in view ${view}`
+    const about = `${phaseNames[phase]} for sequence number ${sequence} in view ${view}`
     const isSigned = (): boolean => isPhaseSignedBy(this.auditor, phase, proposal, signer, signature)
     this.addVote({ signer, about, digest, signature, isSigned })
   }
@@ -142,23 +158,33 @@ export class Audit {
   private addStable({ sequence, digest, votes }: StableCheckpoint): void {
     const { env, options } = this.auditor
     const statement = checkpointStatement(options.instance, { sequence, digest } satisfies Partial<Checkpoint>)
+
     for (const { signer, signature } of votes) {
       const isSigned = (): boolean => env.verify(signer, statement, signature)
       this.addVote({ signer, about: `checkpoint at sequence number ${sequence}`, digest, signature, isSigned })
     }
   }
 
+  /** Remembers the signer's first vote on each subject, and reports a later one for another digest. */
   private addVote(vote: Vote): void {
     const key = `${vote.signer} ${vote.about}`
     const known = this.votes.get(key)
-    if (known === undefined) return void this.votes.set(key, vote)
+    if (known === undefined) {
+      this.votes.set(key, vote)
+      return
+    }
+
     const isSame = known.digest === vote.digest
     if (isSame && known.signature.join() === vote.signature.join()) return
+
     // A faulty replica's journal may contain forged votes, which must not hide the real ones in other journals.
-    if (!known.isSigned()) return void this.votes.set(key, vote)
+    if (!known.isSigned()) {
+      this.votes.set(key, vote)
+      return
+    }
     if (isSame || !vote.isSigned()) return
-    const inWords = ({ about, digest }: Vote): string => `${about}: ${digest.slice(0, 16)}`
-    this.report(vote.signer, [inWords(known), known.signature], [inWords(vote), vote.signature])
+
+    this.report(vote.signer, evidenceOf(known), evidenceOf(vote))
   }
 
   private addNewView({ viewChanges, prePrepares }: NewView): void {
@@ -171,6 +197,7 @@ export class Audit {
     // A faulty replica's journal may attach the same signature to different content.
     const claims = env.digest(viewChangeStatement(options.instance, viewChange))
     this.viewChanges.set(`${viewChange.signer} ${claims} ${viewChange.signature.join()}`, viewChange)
+
     this.addStable(viewChange.stable)
     for (const certificate of viewChange.prepared) this.addPrepared(certificate)
   }
@@ -179,7 +206,7 @@ export class Audit {
    * Finds a commit that the view-change message conceals. A replica must report every request that it committed earlier
    * in the same configuration, unless a stable checkpoint covers it.
    */
-  private findHidden(viewChange: ViewChange): void {
+  private findConcealedCommit(viewChange: ViewChange): void {
     const { signer, view, stable, prepared, signature } = viewChange
     const hidden = this.commits.find(
       (commit) =>
@@ -187,24 +214,34 @@ export class Audit {
         commit.view < view &&
         configurationOf(commit.view) === configurationOf(view) &&
         commit.sequence > stable.sequence &&
-        !prepared.some((one) => one.sequence === commit.sequence && one.view >= commit.view) &&
+        !prepared.some((certificate) => certificate.sequence === commit.sequence && certificate.view >= commit.view) &&
         isPhaseSignedBy(this.auditor, 'commit', commit, signer, commit.signature),
     )
     if (hidden === undefined || !isViewChangeSigned(this.auditor, viewChange)) return
-    this.report(
-      signer,
-      [
-        `commit for sequence number ${hidden.sequence} in view ${hidden.view}: ${hidden.digest.slice(0, 16)}`,
-        hidden.signature,
-      ],
-      [`view-change for view ${view}, which does not report that request as prepared`, signature],
-    )
+
+    const digestPrefix = hidden.digest.slice(0, shownDigits)
+    const commit = `commit for sequence number ${hidden.sequence} in view ${hidden.view}: ${digestPrefix}`
+    const omission = `view-change for view ${view}, which does not report that request as prepared`
+    this.report(signer, { description: commit, signature: hidden.signature }, { description: omission, signature })
   }
 
-  private report(signer: NodeId, first: readonly [string, Signature], second: readonly [string, Signature]): void {
+  private report(signer: NodeId, first: Evidence, second: Evidence): void {
     if (this.found.has(signer)) return
-    this.found.set(signer, { signer, first: first[0], second: second[0], signatures: [first[1], second[1]] })
+
+    this.found.set(signer, {
+      signer,
+      first: first.description,
+      second: second.description,
+      signatures: [first.signature, second.signature],
+    })
   }
 }
 
-const names: Readonly<Record<Phase, string>> = { prePrepare: 'pre-prepare', prepare: 'prepare', commit: 'commit' }
+/** Number of a digest's hexadecimal digits that a description shows. */
+const shownDigits = 16
+
+function evidenceOf({ about, digest, signature }: Vote): Evidence {
+  return { description: `${about}: ${digest.slice(0, shownDigits)}`, signature }
+}
+
+const phaseNames: Readonly<Record<Phase, string>> = { prePrepare: 'pre-prepare', prepare: 'prepare', commit: 'commit' }

@@ -41,16 +41,22 @@ export function isPreparedCertificate(pbft: PbftContext, certificate: PreparedCe
   )
 }
 
+/** Checks for the commits of a quorum, all from the same view of the current configuration. */
 export function isCommitCertificate(pbft: PbftContext, certificate: CommitCertificate): boolean {
   if (configurationOf(certificate.view) !== pbft.state.configuration) return false
+
   return areSignedBy(pbft, certificate.commits, quorumOf(pbft.state), ({ signer, signature }) =>
     isPhaseSignedBy(pbft, 'commit', certificate, signer, signature),
   )
 }
 
+/** Checks for the checkpoint votes of a quorum. */
 export function isStableCheckpoint(pbft: PbftContext, { sequence, digest, votes }: StableCheckpoint): boolean {
   const { state, env, options } = pbft
+
+  // The checkpoint at which the configuration began needs no votes, because this replica has reached it itself.
   if (sequence === state.since.sequence) return digest === state.since.digest && votes.length === 0
+
   const statement = checkpointStatement(options.instance, { sequence, digest })
   return areSignedBy(pbft, votes, quorumOf(state), ({ signer, signature }) => env.verify(signer, statement, signature))
 }
@@ -61,12 +67,15 @@ export function isStableCheckpoint(pbft: PbftContext, { sequence, digest, votes 
  */
 export function isViewChange(pbft: PbftContext, message: ViewChange): boolean {
   const { signer, view, stable, prepared } = message
+
+  // The certificates must be in ascending order, within the sender's window, and from earlier views.
   let last = stable.sequence
   const highWaterMark = stable.sequence + pbft.options.window
   for (const { sequence, view: preparedIn } of prepared) {
     if (sequence <= last || sequence > highWaterMark || preparedIn >= view) return false
     last = sequence
   }
+
   return (
     pbft.state.replicas.includes(signer) &&
     isViewChangeSigned(pbft, message) &&

@@ -14,6 +14,7 @@ import { checkpointStatement, stateDigest } from './statements.ts'
 export function voteForCheckpoint(pbft: PbftContext, sequence: Sequence): void {
   const { state, env, options } = pbft
   if (sequence <= state.since.sequence) return
+
   const digest = stateDigest(env, sequence, state)
   const { stable } = state
   // A replica that is catching up verifies a certificate for each request. Execution is deterministic, so it must reach
@@ -21,6 +22,7 @@ export function voteForCheckpoint(pbft: PbftContext, sequence: Sequence): void {
   if (sequence === stable.sequence)
     assert(digest === stable.digest, 'the state digest must match the stable checkpoint')
   if (sequence <= stable.sequence || !mayVote(state, env.self)) return
+
   const signature = env.sign(checkpointStatement(options.instance, { sequence, digest }))
   const checkpoint = { type: 'checkpoint', sequence, digest, signature } as const
   record(pbft, { type: 'checkpoint', checkpoint })
@@ -32,14 +34,18 @@ export function onCheckpoint(pbft: PbftContext, message: Checkpoint, from: NodeI
   const { state, env, options } = pbft
   const { sequence, digest } = message
   if (!isInWindow(pbft, sequence) || sequence % options.checkpointInterval !== 0) return
+
   const votes = (state.checkpoints[sequence] ??= {})
   if (votes[from] !== undefined) return
+
   const isSigned =
     from === env.self || env.verify(from, checkpointStatement(options.instance, message), message.signature)
   if (!isSigned) return
   votes[from] = message
+
   const same = Object.entries(votes).filter(([, vote]) => vote.digest === digest)
   if (same.length < quorumOf(state)) return
+
   const proof = same.map(([signer, { signature }]): Signed => ({ signer, signature }))
   stabilize(pbft, { sequence, digest, votes: proof })
 }
@@ -55,10 +61,14 @@ export function onStabilized(pbft: PbftContext, stable: StableCheckpoint): void 
 export function stabilize(pbft: PbftContext, stable: StableCheckpoint): void {
   const { state } = pbft
   const { sequence } = stable
-  const own = state.checkpoint?.sequence === sequence ? state.checkpoint.digest : stable.digest
-  assert(own === stable.digest, 'the local checkpoint must match the stable checkpoint')
+  const localDigest = state.checkpoint?.sequence === sequence ? state.checkpoint.digest : stable.digest
+  assert(localDigest === stable.digest, 'the local checkpoint must match the stable checkpoint')
+
   record(pbft, { type: 'stable', stable })
-  for (const voted of Object.keys(state.checkpoints).map(Number)) if (voted <= sequence) delete state.checkpoints[voted]
+
+  for (const voted of Object.keys(state.checkpoints).map(Number)) {
+    if (voted <= sequence) delete state.checkpoints[voted]
+  }
   state.missing = state.missing.filter((missing) => missing > sequence)
   state.lastOrdered = Math.max(state.lastOrdered, sequence)
 }

@@ -1,6 +1,7 @@
 import {
   digestFrom,
   Malformed,
+  present,
   readList,
   readMembership,
   readOptional,
@@ -29,6 +30,7 @@ import type {
   HeadSlot,
   Message,
   NewView,
+  NextVoters,
   PreparedCertificate,
   Prepare,
   PrePrepare,
@@ -44,7 +46,10 @@ import type {
 } from './messages.ts'
 import type { Phase, PhaseMessage } from './statements.ts'
 
-// These tags are part of the wire and disk formats, so they are never reused. They start after Multi-Paxos's tags, so
+// Each message or record is a one-byte tag, followed by its fields. Every `writeX` has a `readX` that reads the same
+// fields in the same order, so the order of properties in the object literals below is part of the format.
+//
+// The tags are part of the wire and disk formats, so they are never reused. They start after Multi-Paxos's tags, so
 // that a member running the wrong engine rejects a message instead of misreading it.
 const messages = {
   request: 65,
@@ -96,16 +101,22 @@ export const pbftCodec: Codec<Message, Durable> = {
   attachment: (message) => (message.type === 'offer' ? message.snapshot.id : undefined),
 }
 
+/** Messages that carry commands may be large, so they are bulk traffic. */
 function urgencyOf(message: Message): Urgency {
-  if (message.type === 'bundle') return message.messages.some((one) => urgencyOf(one) === 'bulk') ? 'bulk' : 'urgent'
+  if (message.type === 'bundle')
+    return message.messages.some((bundled) => urgencyOf(bundled) === 'bulk') ? 'bulk' : 'urgent'
   return message.type === 'request' || message.type === 'entries' ? 'bulk' : 'urgent'
 }
 
 function writeMessage(message: Message, out: Writer): void {
+  // A pipelined request has a tag of its own, and the number of its predecessor precedes the usual fields.
   if (message.type === 'request' && message.after !== undefined) {
     out.u8(messages.pipelinedRequest)
     out.u53(message.after)
-  } else out.u8(messages[message.type])
+  } else {
+    out.u8(messages[message.type])
+  }
+
   switch (message.type) {
     case 'request':
       return writeRequest(message, out)
@@ -151,8 +162,10 @@ function writeMessage(message: Message, out: Writer): void {
 function readMessage(input: Reader): Message {
   const tag = input.u8()
   if (tag !== messages.bundle) return readTagged(tag, input)
+
   const length = input.count(1)
   if (length > bundleMax) throw new Malformed(`a PBFT bundle has ${length} messages, but the limit is ${bundleMax}`)
+
   return { type: 'bundle', messages: Array.from({ length }, () => readSingle(input)) }
 }
 
@@ -160,6 +173,7 @@ function readMessage(input: Reader): Message {
 function readSingle(input: Reader): SingleMessage {
   const tag = input.u8()
   if (tag === messages.offer) throw new Malformed('a PBFT bundle must not contain a snapshot offer')
+
   return readTagged(tag, input)
 }
 
@@ -286,7 +300,7 @@ function readRecord(input: Reader): Durable {
 
 const digestBytes = 32
 const proposalBytes = 16 + digestBytes
-/** Minimum encoded size of a signed item. List lengths are checked against these minimums before allocating. */
+/** Minimum encoded sizes of list items. List lengths are checked against these minimums before allocating. */
 const signedBytes = 8
 const prePrepareBytes = proposalBytes + 4
 const entryBytes = proposalBytes + 5
@@ -302,7 +316,9 @@ function writeRequest({ command, content, signature }: Request, out: Writer): vo
 }
 
 function readRequest(input: Reader): Request {
-  const [command, content] = [input.command(), input.flag() ? 'contact' : 'operations'] as const
+  const command = input.command()
+  const content = input.flag() ? 'contact' : 'operations'
+
   // Copy the bytes: a subarray would retain the whole frame, which a faulty replica may have padded.
   const kept = { ...command, bytes: new Uint8Array(command.bytes) }
   return { type: 'request', command: kept, content, signature: readSignature(input) }
@@ -384,7 +400,9 @@ function writeViewChange({ view, signer, stable, prepared, signature }: ViewChan
 }
 
 function readViewChange(input: Reader): ViewChange {
-  const [view, signer, stable] = [input.u53(), input.text(), readStable(input)]
+  const view = input.u53()
+  const signer = input.text()
+  const stable = readStable(input)
   const prepared = readList(input, preparedBytes, readPrepared)
   return { type: 'viewChange', view, signer, stable, prepared, signature: readSignature(input) }
 }
@@ -397,7 +415,8 @@ function writeNewView({ view, viewChanges, prePrepares, signature }: NewView, ou
 }
 
 function readNewView(input: Reader): NewView {
-  const [view, viewChanges] = [input.u53(), readList(input, viewChangeBytes, readViewChange)]
+  const view = input.u53()
+  const viewChanges = readList(input, viewChangeBytes, readViewChange)
   const prePrepares = readList(input, prePrepareBytes, readPrePrepare)
   return { type: 'newView', view, viewChanges, prePrepares, signature: readSignature(input) }
 }
@@ -410,30 +429,42 @@ function writeVouch({ index, digest, vouchers, asks }: Vouch, out: Writer): void
 }
 
 function readVouch(input: Reader): Vouch {
-  const [index, digest, vouchers] = [input.u53(), readDigest(input), readSignatures(input)]
+  const index = input.u53()
+  const digest = readDigest(input)
+  const vouchers = readSignatures(input)
   return { type: 'vouch', index, digest, vouchers, asks: input.flag() }
 }
 
 /** Flags for the optional fields of a snapshot. */
-const parts = { digest: 1, vouchers: 2 } as const
+const snapshotFlags = { digest: 1, vouchers: 2 } as const
 
 export function writeSnapshot({ id, executed, vouchers }: Snapshot, out: Writer): void {
   out.u53(id.index)
   out.u53(id.term)
-  out.u8((id.digest === undefined ? 0 : parts.digest) | (vouchers.length === 0 ? 0 : parts.vouchers))
+
+  const digestFlag = id.digest === undefined ? 0 : snapshotFlags.digest
+  const vouchersFlag = vouchers.length === 0 ? 0 : snapshotFlags.vouchers
+  out.u8(digestFlag | vouchersFlag)
   if (id.digest !== undefined) writeDigest(id.digest, out)
   if (vouchers.length > 0) writeSignatures(vouchers, out)
+
   writeExecuted(executed, out)
 }
 
 /** A snapshot's membership is the one that was in effect when it was taken. */
 function readSnapshot(input: Reader): Snapshot {
-  const [index, term, given] = [input.u53(), input.u53(), input.u8()]
-  if (given > (parts.digest | parts.vouchers)) throw new Malformed(`a PBFT snapshot has unknown flags: ${given}`)
-  const digest = (given & parts.digest) === 0 ? undefined : readDigest(input)
-  const vouchers = (given & parts.vouchers) === 0 ? [] : readSignatures(input)
+  const index = input.u53()
+  const term = input.u53()
+  const flags = input.u8()
+  if (flags > (snapshotFlags.digest | snapshotFlags.vouchers))
+    throw new Malformed(`a PBFT snapshot has unknown flags: ${flags}`)
+
+  const digest = (flags & snapshotFlags.digest) === 0 ? undefined : readDigest(input)
+  const vouchers = (flags & snapshotFlags.vouchers) === 0 ? [] : readSignatures(input)
   const executed = readExecuted(input)
-  const id: SnapshotId = { index, term, membership: executed.membership, ...(digest !== undefined && { digest }) }
+
+  const withoutDigest: SnapshotId = { index, term, membership: executed.membership }
+  const id = digest === undefined ? withoutDigest : { ...withoutDigest, digest }
   return { id, executed, vouchers }
 }
 
@@ -441,21 +472,32 @@ function readSnapshot(input: Reader): Snapshot {
 function writeExecuted(executed: ExecutedState, out: Writer): void {
   const { history, lastExecuted, membership, snapshotDue, bytesSince, configuration, since, next, filled } = executed
   writeDigest(history, out)
+
   const origins = Object.keys(lastExecuted).toSorted()
-  writeList(origins, (origin) => (out.text(origin), out.u53(lastExecuted[origin] ?? 0)), out)
+  out.u32(origins.length)
+  for (const origin of origins) {
+    out.text(origin)
+    out.u53(present(lastExecuted[origin], 'each listed member must have a command number'))
+  }
+
   writeMembership(membership, out)
   out.u53(snapshotDue)
   out.u53(bytesSince)
   out.u53(configuration)
   writeStable(since, out)
-  writeOptional(next, ({ at, voters }) => (out.u53(at), out.nodes(voters)), out)
+  writeOptional(next, writeNextVoters, out)
   out.u53(filled)
 }
 
 function readExecuted(input: Reader): ExecutedState {
   const history = readDigest(input)
   const lastExecuted: Record<NodeId, number> = {}
-  for (let left = input.count(lastExecutedBytes); left > 0; left--) lastExecuted[input.text()] = input.u53()
+
+  for (let left = input.count(lastExecutedBytes); left > 0; left--) {
+    const origin = input.text()
+    lastExecuted[origin] = input.u53()
+  }
+
   return {
     history,
     lastExecuted,
@@ -464,13 +506,22 @@ function readExecuted(input: Reader): ExecutedState {
     bytesSince: input.u53(),
     configuration: input.u53(),
     since: readStable(input),
-    next: readOptional(input, () => ({ at: input.u53(), voters: input.nodes() })),
+    next: readOptional(input, readNextVoters),
     filled: input.u53(),
   }
 }
 
+function writeNextVoters({ at, voters }: NextVoters, out: Writer): void {
+  out.u53(at)
+  out.nodes(voters)
+}
+
+function readNextVoters(input: Reader): NextVoters {
+  return { at: input.u53(), voters: input.nodes() }
+}
+
 /** Flags for the optional fields at the end of a segment head. */
-const headParts = { voting: 1, first: 2 } as const
+const headFlags = { voting: 1, first: 2 } as const
 
 function writeHead(head: Head, out: Writer): void {
   out.nodes(head.replicas)
@@ -484,9 +535,13 @@ function writeHead(head: Head, out: Writer): void {
   writeOptional(head.snapshot, writeSnapshot, out)
   out.u53(head.decided)
   writeExecuted(head.executed, out)
-  out.u8((head.voting === undefined ? 0 : headParts.voting) | (head.first === undefined ? 0 : headParts.first))
+
+  const votingFlag = head.voting === undefined ? 0 : headFlags.voting
+  const firstFlag = head.first === undefined ? 0 : headFlags.first
+  out.u8(votingFlag | firstFlag)
   if (head.voting !== undefined) writeVoting(head.voting, out)
   if (head.first !== undefined) writeMembership(head.first, out)
+
   writeList(head.slots, writeHeadSlot, out)
 }
 
@@ -503,18 +558,19 @@ function readHead(input: Reader): Head {
     snapshot: readOptional(input, readSnapshot),
     decided: input.u53(),
     executed: readExecuted(input),
-    ...readHeadParts(input),
+    ...readOptionalHeadFields(input),
     slots: readList(input, headSlotBytes, readHeadSlot),
   }
 }
 
-function readHeadParts(input: Reader): Pick<Head, 'voting' | 'first'> {
-  const given = input.u8()
-  if (given > (headParts.voting | headParts.first))
-    throw new Malformed(`a PBFT segment head has unknown flags: ${given}`)
+function readOptionalHeadFields(input: Reader): Pick<Head, 'voting' | 'first'> {
+  const flags = input.u8()
+  if (flags > (headFlags.voting | headFlags.first))
+    throw new Malformed(`a PBFT segment head has unknown flags: ${flags}`)
+
   return {
-    voting: (given & headParts.voting) === 0 ? undefined : readVoting(input),
-    first: (given & headParts.first) === 0 ? undefined : readMembership(input),
+    voting: (flags & headFlags.voting) === 0 ? undefined : readVoting(input),
+    first: (flags & headFlags.first) === 0 ? undefined : readMembership(input),
   }
 }
 
@@ -531,7 +587,12 @@ function writeHeadSlot({ sequence, accepted, prepared, requests }: HeadSlot, out
   out.u53(sequence)
   writeOptional(accepted, writeVote, out)
   writeOptional(prepared, writePrepared, out)
-  writeList(requests, ({ digest, request }) => (writeDigest(digest, out), writeInline(request, out)), out)
+  writeList(requests, writeStoredRequest, out)
+}
+
+function writeStoredRequest({ digest, request }: HeadSlot['requests'][number], out: Writer): void {
+  writeDigest(digest, out)
+  writeInline(request, out)
 }
 
 /** Writes the command's bytes inline, because a segment head cannot store them separately. */
@@ -545,7 +606,10 @@ function writeInline({ command, content, signature }: Request, out: Writer): voi
 }
 
 function readInline(input: Reader): Request {
-  const [origin, sequence, checksum, bytes] = [input.text(), input.u53(), input.u32(), input.bytes().slice()]
+  const origin = input.text()
+  const sequence = input.u53()
+  const checksum = input.u32()
+  const bytes = input.bytes().slice()
   const content = input.flag() ? 'contact' : 'operations'
   return { type: 'request', command: { origin, sequence, checksum, bytes }, content, signature: readSignature(input) }
 }
@@ -579,6 +643,7 @@ function readSignature(input: Reader): Signature {
   const length = input.count(1)
   if (length > signatureBytesMax)
     throw new Malformed(`a signature has ${length} bytes, but the limit is ${signatureBytesMax}`)
+
   const signature = new Uint8Array(length)
   for (let i = 0; i < length; i++) signature[i] = input.u8()
   return signature

@@ -8,7 +8,7 @@ import {
   type Membership,
 } from '../../core/index.ts'
 import { firstViewOf, isMember, isJoining } from './configuration.ts'
-import type { Durable, Entry, Head, KnownVoters, Request, Snapshot } from './messages.ts'
+import type { Durable, Entry, Head, HeadSlot, KnownVoters, Request, Sequence, Snapshot } from './messages.ts'
 import { beginOrdering, considerChange, enterNextConfiguration } from './reconfiguration.ts'
 import {
   decidedOf,
@@ -18,15 +18,26 @@ import {
   slotAt,
   type PbftState,
   type Repair,
+  type Slot,
   type Folding,
 } from './state.ts'
 import { extendedHistory, nullRequest } from './statements.ts'
 
+// A replica's persistent state changes only by applying ("folding") a journal record. The same code runs when a record
+// is created and when the journal is replayed, so a restart arrives at the same state.
+//
+// The journal consists of segments. Each begins with a "head", a record that holds all persistent state except the
+// decided requests. If the journal has a gap, the replica discards its state and begins a repair (`repair.ts`).
+
 /** Applies a record to the state, both at run time and when replaying the journal. */
 export function fold(pbft: Folding, record: Durable): void {
   const { repair } = pbft.state
-  if (repair?.isBegun === false && !beginsRepair(record)) return skip(pbft.state, repair, record)
-  if (isOver(pbft.state, record)) return
+  if (repair?.isBegun === false && !beginsRepair(record)) {
+    skipAfterGap(pbft.state, repair, record)
+    return
+  }
+  if (isFromEarlierConfiguration(pbft.state, record)) return
+
   apply(pbft, record)
   enterNextConfiguration(pbft)
 }
@@ -36,6 +47,7 @@ export function lose(state: PbftState): void {
   resetState(state, knownVotersOf(state))
 }
 
+/** The newest voters that the replica knows of. During a repair, they may come from the damaged disk. */
 export function knownVotersOf(state: PbftState): KnownVoters {
   const { membership, configuration } = repairAhead(state) ?? state
   return { membership, configuration }
@@ -72,17 +84,19 @@ function beginsRepair(record: Durable): boolean {
  * Skips a record that follows a gap in the journal, but keeps any newer voters that it names. It also recovers the
  * initial membership from a segment head, in case the gap contained it.
  */
-function skip(state: PbftState, repair: Repair, record: Durable): void {
-  let named: KnownVoters
-  if (record.type === 'repairing') named = record
-  else if (record.type === 'head') named = record.executed
-  else if (record.type === 'snapshot') named = record.snapshot.executed
+function skipAfterGap(state: PbftState, repair: Repair, record: Durable): void {
+  let namedVoters: KnownVoters
+  if (record.type === 'repairing') namedVoters = record
+  else if (record.type === 'head') namedVoters = record.executed
+  else if (record.type === 'snapshot') namedVoters = record.snapshot.executed
   else return
+
   const head = record.type === 'repairing' ? record.head : record
   if (head.type === 'head') state.first ??= head.first
+
   // A snapshot may be older than the segment head that precedes it.
-  const isNewer = named.configuration >= repair.configuration + (head.type === 'head' ? 0 : 1)
-  resetState(state, isNewer || state.replicas.length === 0 ? named : repair)
+  const isNewer = namedVoters.configuration >= repair.configuration + (head.type === 'head' ? 0 : 1)
+  resetState(state, isNewer || state.replicas.length === 0 ? namedVoters : repair)
 }
 
 function apply(pbft: Folding, record: Durable): void {
@@ -105,8 +119,10 @@ function apply(pbft: Folding, record: Durable): void {
       const { certificate } = record
       // The segment head already covers this decision: the record was still queued when the head was written.
       if (certificate.sequence <= decidedOf(state)) return
+
       const known = state.slots[certificate.sequence]?.requests[certificate.digest]
-      return foldDecided(pbft, { certificate, request: record.request ?? known })
+      foldDecided(pbft, { certificate, request: record.request ?? known })
+      return
     }
     case 'checkpoint':
       state.checkpoint = record.checkpoint
@@ -126,7 +142,8 @@ function apply(pbft: Folding, record: Durable): void {
       state.changing = undefined
       return
     case 'snapshot':
-      return foldSnapshot(state, record.snapshot, record.through)
+      foldSnapshot(state, record.snapshot, record.through)
+      return
     case 'head':
       // Later segment heads only repeat what the preceding records established.
       if (state.replicas.length === 0) foldHead(state, record)
@@ -136,7 +153,8 @@ function apply(pbft: Folding, record: Durable): void {
       Object.assign(state, initialState([]), {
         repair: { membership: record.membership, configuration: record.configuration, isBegun: true },
       })
-      return foldHead(state, record.head)
+      foldHead(state, record.head)
+      return
     case 'repaired':
       state.repair = undefined
       return
@@ -148,19 +166,19 @@ function apply(pbft: Folding, record: Durable): void {
  * Whether the record belongs to an earlier configuration, whose votes must not be restored. This can happen because a
  * segment head may be newer than the records after it, which were still queued when it was written.
  */
-function isOver({ configuration, since }: PbftState, record: Durable): boolean {
-  const first = firstViewOf(configuration)
+function isFromEarlierConfiguration({ configuration, since }: PbftState, record: Durable): boolean {
+  const firstView = firstViewOf(configuration)
   switch (record.type) {
     case 'prePrepared':
-      return record.prePrepare.view < first
+      return record.prePrepare.view < firstView
     case 'voting':
-      return record.view < first
+      return record.view < firstView
     case 'prepared':
-      return record.certificate.view < first
+      return record.certificate.view < firstView
     case 'viewChange':
-      return record.viewChange.view < first
+      return record.viewChange.view < firstView
     case 'newView':
-      return record.newView.view < first
+      return record.newView.view < firstView
     case 'checkpoint':
       return record.checkpoint.sequence <= since.sequence
     case 'stable':
@@ -175,6 +193,7 @@ function isOver({ configuration, since }: PbftState, record: Durable): boolean {
   }
 }
 
+/** Appends a decision to the log, and updates the state that depends on the decided requests. */
 function foldDecided(pbft: Folding, { certificate, request }: Entry): void {
   const { state, env, options } = pbft
   const { sequence, digest } = certificate
@@ -183,17 +202,30 @@ function foldDecided(pbft: Folding, { certificate, request }: Entry): void {
     (request === undefined) === (digest === nullRequest),
     'a decided request must be available, unless it is the null request',
   )
+
+  // A duplicate, or a request from a former member, takes up its sequence number but has no effect.
   const executed = request !== undefined && isMember(state, request.command.origin) && !isExecuted(state, request)
   if (executed) {
     state.lastExecuted[request.command.origin] = request.command.sequence
     if (request.content === 'contact') state.membership = withContact(state.membership, request, options)
   }
+
   state.log.push({ certificate, request, executed, membership: state.membership })
   state.history = extendedHistory(env, state.history, digest)
   state.bytesSince += request?.command.bytes.length ?? 0
-  if (executed && (request.content === 'contact' || state.membership.joining.length > 0)) considerChange(pbft, sequence)
+
+  // Metadata may hold consent to a membership change, and a joining member's first request makes it a voter.
+  const mayChangeMembership = executed && (request.content === 'contact' || state.membership.joining.length > 0)
+  if (mayChangeMembership) considerChange(pbft, sequence)
+
+  scheduleSnapshotIfDue(pbft, sequence)
+}
+
+/** A snapshot is due at the first checkpoint after enough requests or bytes. `snapshots.ts` then takes it. */
+function scheduleSnapshotIfDue({ state, options }: Folding, sequence: Sequence): void {
   const isDue = sequence - state.snapshotDue >= options.snapshotInterval || state.bytesSince >= options.snapshotBytes
   if (!isDue || sequence % options.checkpointInterval !== 0) return
+
   state.snapshotDue = sequence
   state.bytesSince = 0
   state.due = {
@@ -221,21 +253,23 @@ function withContact(
 function foldSnapshot(state: PbftState, snapshot: Snapshot, through: number): void {
   const { index } = snapshot.id
   state.snapshot = snapshot
+
   if (index > decidedOf(state)) {
-    const isFollowing = !isJoining(state) && snapshot.executed.configuration === state.configuration
+    const isSameConfiguration = !isJoining(state) && snapshot.executed.configuration === state.configuration
     state.log = []
     state.compacted = index
-    beginWith(state, snapshot.executed)
-    if (!isFollowing) beginOrdering(state)
+    restoreExecutedState(state, snapshot.executed)
+    if (!isSameConfiguration) beginOrdering(state)
     return
   }
+
   state.log.splice(0, through - state.compacted)
   state.compacted = Math.max(state.compacted, through)
   // A replica that needs the discarded proofs catches up from the snapshot instead.
   state.seals = state.seals.filter(({ sequence }) => sequence >= state.compacted)
 }
 
-function beginWith(state: PbftState, executed: Snapshot['executed']): void {
+function restoreExecutedState(state: PbftState, executed: Snapshot['executed']): void {
   Object.assign(state, executed, { lastExecuted: { ...executed.lastExecuted } })
 }
 
@@ -243,10 +277,12 @@ function foldHead(state: PbftState, head: Head): void {
   const { replicas, view, changing, newView, stable, seals, checkpoint, snapshot, decided, executed, voting, slots } =
     head
   Object.assign(state, { replicas, view, changing, newView, stable, seals, checkpoint, snapshot, voting })
+
   state.log = []
   state.compacted = decided
-  beginWith(state, executed)
+  restoreExecutedState(state, executed)
   state.first = decided === 0 && !isJoining(state) ? state.membership : head.first
+
   for (const { sequence, accepted, prepared, requests } of slots) {
     const slot = slotAt(state, sequence)
     slot.accepted = accepted
@@ -257,10 +293,11 @@ function foldHead(state: PbftState, head: Head): void {
 
 /** Copies the persistent part of a state. Further records can be applied to the copy. */
 export function durablePart(state: PbftState): PbftState {
-  const slots = Object.entries(state.slots).map(([key, { accepted, prepared, requests }]) => {
-    const slot = { ...slotAt(initialState([]), 0), accepted, prepared, requests: { ...requests } }
-    return [Number(key), slot] as const
-  })
+  const emptySlot = (): Slot => slotAt(initialState([]), 0)
+  const slots: PbftState['slots'] = {}
+  for (const [sequence, { accepted, prepared, requests }] of Object.entries(state.slots))
+    slots[Number(sequence)] = { ...emptySlot(), accepted, prepared, requests: { ...requests } }
+
   const {
     replicas,
     view,
@@ -293,7 +330,7 @@ export function durablePart(state: PbftState): PbftState {
     repair,
     voting,
     lastExecuted: { ...state.lastExecuted },
-    slots: Object.fromEntries(slots),
+    slots,
     log: [...log],
   }
 }
@@ -302,16 +339,19 @@ export function durablePart(state: PbftState): PbftState {
 export function headOf(state: PbftState): Head {
   const { replicas, view, changing, newView, stable, seals, checkpoint, snapshot, voting } = state
   const decided = decidedOf(state)
-  const slots = Object.entries(state.slots).flatMap(([key, { accepted, prepared, requests }]) => {
+
+  const slots: HeadSlot[] = []
+  for (const [key, { accepted, prepared, requests }] of Object.entries(state.slots)) {
     const sequence = Number(key)
-    if (sequence <= decided || (accepted === undefined && prepared === undefined)) return []
-    const kept = Object.entries(requests).map(([digest, request]) => ({ digest, request }))
-    return [{ sequence, accepted, prepared, requests: kept }]
-  })
+    if (sequence <= decided || (accepted === undefined && prepared === undefined)) continue
+    const storedRequests = Object.entries(requests).map(([digest, request]) => ({ digest, request }))
+    slots.push({ sequence, accepted, prepared, requests: storedRequests })
+  }
+
   const executed = executedOf(state)
-  const own = { replicas, view, changing, newView, stable, seals, checkpoint, snapshot }
+  const unchanged = { replicas, view, changing, newView, stable, seals, checkpoint, snapshot }
   const first = state.configuration === 0 ? state.first : undefined
-  return { type: 'head', ...own, decided, executed, voting, first, slots }
+  return { type: 'head', ...unchanged, decided, executed, voting, first, slots }
 }
 
 /** Asserts that the record does not contradict anything that this replica has already sent. */
@@ -319,10 +359,10 @@ export function assertForward(state: PbftState, record: Durable): void {
   switch (record.type) {
     case 'prePrepared': {
       const { view, sequence } = record.prePrepare
-      const before = state.slots[sequence]?.accepted?.view
+      const acceptedView = state.slots[sequence]?.accepted?.view
       assert(state.changing === undefined && view === state.view, 'a pre-prepare must be accepted in its own view')
       return assert(
-        before === undefined || before < view,
+        acceptedView === undefined || acceptedView < view,
         'only one pre-prepare may be accepted per view and sequence number',
       )
     }
@@ -347,9 +387,9 @@ export function assertForward(state: PbftState, record: Durable): void {
     case 'snapshot': {
       const { snapshot, through } = record
       const { index } = snapshot.id
-      const isOfOthers = isJoining(state) || snapshot.executed.configuration > state.configuration
+      const isFromLaterConfiguration = isJoining(state) || snapshot.executed.configuration > state.configuration
       return assert(
-        through <= index && (index <= state.stable.sequence || isOfOthers),
+        through <= index && (index <= state.stable.sequence || isFromLaterConfiguration),
         'requests may be discarded only if a snapshot covers them and no view change needs them',
       )
     }

@@ -2,7 +2,7 @@ import { present } from '../../core/index.ts'
 import { isCommitCertificate } from './certificates.ts'
 import { voteForCheckpoint } from './checkpoints.ts'
 import type { CommitCertificate, Entry, Request } from './messages.ts'
-import { acceptProposed, miss } from './ordering.ts'
+import { acceptProposed, noteMissing } from './ordering.ts'
 import { recordLater, writeRecords, type PbftContext } from './pbft-context.ts'
 import { answerReadsBefore } from './reads.ts'
 import { learnBound } from './repair.ts'
@@ -20,25 +20,35 @@ export function executeCommitted(pbft: PbftContext): void {
     const sequence = decidedOf(state) + 1
     const certificate = state.slots[sequence]?.committed
     if (certificate === undefined) return
+
     const request = requestOf(state, sequence, certificate.digest)
-    if (request === undefined && certificate.digest !== nullRequest) return miss(state, sequence)
+    if (request === undefined && certificate.digest !== nullRequest) {
+      noteMissing(state, sequence)
+      return
+    }
+
     decide(pbft, certificate, request)
   }
 }
 
+/** Records the next decision, reports it to the member, and resumes whatever was waiting for it. */
 function decide(pbft: PbftContext, certificate: CommitCertificate, request: Request | undefined): void {
   const { state, env, options } = pbft
   const { sequence, digest } = certificate
   const { membership } = state
-  const isKept = state.slots[sequence]?.requests[digest] !== undefined
-  recordLater(pbft, { type: 'decided', certificate, request: isKept ? undefined : request })
-  tellDecision(pbft, sequence)
+
+  // The record omits a request that an earlier record already holds.
+  const isStored = state.slots[sequence]?.requests[digest] !== undefined
+  recordLater(pbft, { type: 'decided', certificate, request: isStored ? undefined : request })
+  reportDecision(pbft, sequence)
   if (state.membership !== membership) env.reconfigured(state.membership, sequence)
+
   forgetExecuted(pbft)
   // The next pre-prepare may have been held back by the limit on undecided bytes.
   acceptProposed(pbft, sequence + 1)
   if (request?.command.origin === env.self) answerReadsBefore(pbft, request.command.sequence, sequence)
   if (request !== undefined) learnBound(pbft, certificate, request)
+
   if (sequence % options.checkpointInterval !== 0) return
   voteForCheckpoint(pbft, sequence)
   takeSnapshotIfDue(pbft, sequence)
@@ -48,7 +58,7 @@ function decide(pbft: PbftContext, certificate: CommitCertificate, request: Requ
  * Reports a decision to the environment. It carries no command if it is the null request, or if this or a newer request
  * from the same member was already executed.
  */
-export function tellDecision({ state, env }: PbftContext, sequence: number): void {
+export function reportDecision({ state, env }: PbftContext, sequence: number): void {
   const { certificate, request, executed } = present(entryAt(state, sequence), 'a decided request must be in the log')
   const isCommand = executed && request?.content === 'operations'
   env.decide(sequence, certificate.view, isCommand ? request.command : undefined)
@@ -63,13 +73,16 @@ export function onEntries(pbft: PbftContext, entries: readonly Entry[]): boolean
     if (entry.certificate.sequence > next || !isProved(pbft, entry)) break
     decide(pbft, entry.certificate, entry.request)
   }
+
   writeRecords(pbft)
   return decidedOf(pbft.state) > before
 }
 
+/** Whether a quorum has committed the entry's digest, and the entry holds the request with that digest. */
 function isProved(pbft: PbftContext, { certificate, request }: Entry): boolean {
   const { env } = pbft
   if (!isCommitCertificate(pbft, certificate)) return false
+
   // A quorum has already verified the request's signature. We may be unable to: its member may have been removed, along
   // with its key.
   if (request === undefined) return certificate.digest === nullRequest

@@ -13,7 +13,7 @@ import type { Waiting } from './state.ts'
 const lateIntervals = 2
 
 /** Called each status interval. Ages the waiting requests, and sends the late ones again. */
-export function handOnRequests(pbft: PbftContext): void {
+export function forwardLateRequests(pbft: PbftContext): void {
   const { state, env, options } = pbft
   const isPrimary = primaryOf(state, state.view) === env.self
 

@@ -4,6 +4,9 @@ import type { Proposal, Sequence, StableCheckpoint, View } from './messages.ts'
 import { faultsOf, weakQuorumOf } from './quorums.ts'
 import { decidedOf, entryAt, type PbftState } from './state.ts'
 
+// The safety properties that the simulator checks. An invariant's `watch` returns a function that is called with a
+// replica and with all honest replicas. That function describes a violation, or returns undefined.
+
 /** An honest replica, as seen by a global observer. Omit faulty replicas: nothing is guaranteed about their state. */
 export interface PbftNode {
   readonly id: NodeId
@@ -13,13 +16,16 @@ export interface PbftNode {
 }
 
 /** Remembers the first replica to report a digest for each key, and returns it if a later report differs. */
-class FirstWord<Key> {
+class FirstReports<Key> {
   private readonly first = new Map<Key, { readonly id: NodeId; readonly digest: Digest }>()
 
-  contradicted(key: Key, id: NodeId, digest: Digest): NodeId | undefined {
+  findConflict(key: Key, id: NodeId, digest: Digest): NodeId | undefined {
     const before = this.first.get(key)
-    if (before === undefined) this.first.set(key, { id, digest })
-    return before === undefined || before.digest === digest ? undefined : before.id
+    if (before === undefined) {
+      this.first.set(key, { id, digest })
+      return undefined
+    }
+    return before.digest === digest ? undefined : before.id
   }
 }
 
@@ -28,14 +34,16 @@ const oneRequestPrepared: Invariant<PbftNode> = {
   name: 'one request is prepared for a view and a sequence number',
   precondition: ({ state }) => decidedOf(state) > 0,
   watch: () => {
-    const words = new FirstWord<string>()
+    const reports = new FirstReports<string>()
     const seen = new WeakSet<Proposal>()
+
     return ({ id, state }) => {
       for (const { prepared } of Object.values(state.slots)) {
         if (prepared === undefined || seen.has(prepared)) continue
         seen.add(prepared)
+
         const { view, sequence, digest } = prepared
-        const other = words.contradicted(`${view}/${sequence}`, id, digest)
+        const other = reports.findConflict(`${view}/${sequence}`, id, digest)
         if (other !== undefined) return `${other} and ${id} prepared different requests for ${sequence} in view ${view}`
       }
       return undefined
@@ -48,12 +56,14 @@ const durableQuorum: Invariant<PbftNode> = {
   name: 'what is decided is on the disks of f + 1 honest replicas',
   precondition: ({ state }) => decidedOf(state) > 0,
   watch: () => {
-    const told = new Map<NodeId, Sequence>()
+    const checkedThrough = new Map<NodeId, Sequence>()
+
     return (node, honest) => {
       const { state, id } = node
       const decided = decidedOf(state)
-      const before = told.get(id) ?? 0
-      told.set(id, decided)
+      const before = checkedThrough.get(id) ?? 0
+      checkedThrough.set(id, decided)
+
       for (let sequence = before + 1; sequence <= decided; sequence++) {
         const digest = entryAt(state, sequence)?.certificate.digest
         // Covered by a snapshot that f + 1 other replicas attested to.
@@ -67,6 +77,7 @@ const durableQuorum: Invariant<PbftNode> = {
   },
 }
 
+/** Whether this durable state could report the request in a view change, or will never be asked to. */
 function holds(state: PbftState, sequence: Sequence, digest: Digest): boolean {
   // A replica that lost the request takes no part in view changes until a later checkpoint is stable.
   if (state.repair !== undefined || sequence <= Math.max(state.stable.sequence, state.compacted)) return true
@@ -78,12 +89,14 @@ const oneCheckpoint: Invariant<PbftNode> = {
   name: 'a stable checkpoint is one state',
   precondition: ({ state }) => state.stable.sequence > 0,
   watch: () => {
-    const words = new FirstWord<Sequence>()
+    const reports = new FirstReports<Sequence>()
     const seen = new WeakSet<StableCheckpoint>()
+
     return ({ id, state }) => {
       if (seen.has(state.stable)) return undefined
       seen.add(state.stable)
-      const other = words.contradicted(state.stable.sequence, id, state.stable.digest)
+
+      const other = reports.findConflict(state.stable.sequence, id, state.stable.digest)
       return other === undefined ? undefined : `${other} and ${id} have different states at ${state.stable.sequence}`
     }
   },
@@ -95,9 +108,11 @@ export const viewsStayTogether: Invariant<PbftNode> = {
   precondition: ({ state }) => state.view > firstViewOf(state.configuration),
   watch: () => {
     const views = new Map<NodeId, View>()
+
     return ({ id, state }, honest) => {
       if (views.get(id) === state.view) return undefined
       views.set(id, state.view)
+
       const near = honest.filter((other) => other.state.view >= state.view - 1 || other.state.repair !== undefined)
       if (state.view <= firstViewOf(state.configuration) + 1 || near.length > faultsOf(state)) return undefined
       return `${id} is in view ${state.view}, and only ${near.length} honest replicas are in view ${state.view - 1} or later`

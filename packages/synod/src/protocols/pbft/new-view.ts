@@ -11,7 +11,9 @@ import { decidedOf } from './state.ts'
 import { isPhaseSignedBy, newViewStatement, nullRequest, signedPhase } from './statements.ts'
 import { leaveView } from './view-change.ts'
 
-// §4.4: starting a new view.
+// §4.4: starting a new view. Once a quorum has sent view-change messages (`view-change.ts`), the new primary sends a
+// new-view message. It contains those messages, and a pre-prepare for every request that an earlier view may have
+// decided. Each backup repeats the primary's computation before it enters the view.
 
 /**
  * The checkpoint at which a new view starts, and the requests that it must order again. Both are computed from the
@@ -33,12 +35,14 @@ export function inheritanceOf(viewChanges: readonly ViewChange[]): Inheritance {
   const [first, ...rest] = viewChanges.map(({ stable }) => stable)
   let stable: StableCheckpoint = first ?? { sequence: 0, digest: nullRequest, votes: [] }
   for (const other of rest) if (other.sequence > stable.sequence) stable = other
+
   const chosen = new Map<Sequence, { readonly view: number; readonly digest: Digest }>()
   let last = stable.sequence
   for (const { sequence, view, digest } of viewChanges.flatMap(({ prepared }) => prepared)) {
     if (view > (chosen.get(sequence)?.view ?? -1)) chosen.set(sequence, { view, digest })
     last = Math.max(last, sequence)
   }
+
   const digests = Array.from(
     { length: last - stable.sequence },
     (_, i) => chosen.get(stable.sequence + 1 + i)?.digest ?? nullRequest,
@@ -57,20 +61,27 @@ export function beginView(pbft: PbftContext): void {
   const { state, env, options } = pbft
   const { view } = state
   if (state.changing === undefined || primaryOf(state, view) !== env.self) return
-  const asked = Object.values(state.viewChanges).filter((message) => message.view === view)
-  const known = asked.filter((message) => hasRequests(pbft, message))
-  if ((state.waitedFor >= view ? asked : known).length < quorumOf(state)) return
-  const viewChanges = [...new Set([...known, ...asked])].slice(0, quorumOf(state))
+
+  const requested = Object.values(state.viewChanges).filter((message) => message.view === view)
+  const complete = requested.filter((message) => hasRequests(pbft, message))
+  const usable = state.waitedFor >= view ? requested : complete
+  if (usable.length < quorumOf(state)) return
+
+  // Prefer the messages whose requests this replica has.
+  const viewChanges = [...new Set([...complete, ...requested])].slice(0, quorumOf(state))
+
   const { stable, digests } = inheritanceOf(viewChanges)
   const prePrepares = digests.map((digest, i) =>
     signedPhase(pbft, 'prePrepare', { view, sequence: stable.sequence + 1 + i, digest }),
   )
   const signature = env.sign(newViewStatement(options.instance, { view, viewChanges }))
   const newView: NewView = { type: 'newView', view, viewChanges, prePrepares, signature }
+
   enterView(pbft, newView)
   for (const id of state.replicas) if (id !== env.self) env.send(id, newView)
 }
 
+/** Whether this replica has, or has already decided, every request that the view-change message reports. */
 function hasRequests({ state }: PbftContext, { prepared }: ViewChange): boolean {
   return prepared.every(
     ({ sequence, digest }) =>
@@ -80,8 +91,8 @@ function hasRequests({ state }: PbftContext, { prepared }: ViewChange): boolean 
 
 /** Called each status interval. If a quorum has requested the view, the primary stops waiting for the rest. */
 export function stopWaitingForOthers({ state }: PbftContext): void {
-  const asked = Object.values(state.viewChanges).filter(({ view }) => view === state.view)
-  if (state.changing !== undefined && asked.length >= quorumOf(state)) state.waitedFor = state.view
+  const requested = Object.values(state.viewChanges).filter(({ view }) => view === state.view)
+  if (state.changing !== undefined && requested.length >= quorumOf(state)) state.waitedFor = state.view
 }
 
 /** Handles a new-view message, sent by the primary or forwarded by any replica. */
@@ -96,10 +107,12 @@ function isNewView(pbft: PbftContext, message: NewView): boolean {
   const { state, env, options } = pbft
   const { view, viewChanges, prePrepares } = message
   const primary = primaryOf(state, view)
+
   const signers = new Set(viewChanges.map(({ signer }) => signer))
   if (viewChanges.length !== quorumOf(state) || signers.size !== viewChanges.length) return false
   if (!env.verify(primary, newViewStatement(options.instance, message), message.signature)) return false
-  if (!viewChanges.every((asked) => asked.view === view && isViewChange(pbft, asked))) return false
+  if (!viewChanges.every((viewChange) => viewChange.view === view && isViewChange(pbft, viewChange))) return false
+
   const { stable, digests } = inheritanceOf(viewChanges)
   return (
     prePrepares.length === digests.length &&
@@ -117,6 +130,7 @@ function enterView(pbft: PbftContext, newView: NewView): void {
   const { state } = pbft
   record(pbft, { type: 'newView', newView })
   leaveView(pbft)
+
   const { stable } = inheritanceOf(newView.viewChanges)
   if (stable.sequence > state.stable.sequence) stabilize(pbft, stable)
   proposeInherited(pbft)
@@ -126,10 +140,12 @@ function enterView(pbft: PbftContext, newView: NewView): void {
 export function proposeInherited(pbft: PbftContext): void {
   const { state } = pbft
   if (state.newView === undefined || state.changing !== undefined || !mayVote(state, pbft.env.self)) return
+
   state.lastOrdered = state.stable.sequence
   for (const prePrepare of state.newView.prePrepares) {
     const { sequence, view } = prePrepare
-    if (sequence > state.stable.sequence && state.slots[sequence]?.accepted?.view !== view) propose(pbft, prePrepare)
+    const isPending = sequence > state.stable.sequence && state.slots[sequence]?.accepted?.view !== view
+    if (isPending) propose(pbft, prePrepare)
     state.lastOrdered = Math.max(state.lastOrdered, sequence)
   }
 }

@@ -98,12 +98,14 @@ export const defaultPbftOptions: PbftOptions = {
 export function checkOptions(options: PbftOptions): void {
   const { checkpointInterval, window, viewChangeTimeout, viewChangeTimeoutMax, statusInterval } = options
   const { commitDelay, maxMessageBytes, snapshotInterval, snapshotBytes } = options
+
   const times = { viewChangeTimeout, viewChangeTimeoutMax, statusInterval }
   const sizes = { checkpointInterval, window, maxMessageBytes, snapshotInterval, snapshotBytes }
   for (const [name, value] of Object.entries({ ...sizes, ...times }))
     if (!(Number.isFinite(value) && value > 0)) throw new RangeError(`PBFT: ${name} must be positive, not ${value}`)
   if (!(Number.isFinite(commitDelay) && commitDelay >= 0))
     throw new RangeError(`PBFT: commitDelay must be zero or positive, not ${commitDelay}`)
+
   if (!Number.isInteger(checkpointInterval) || !Number.isInteger(window) || window < 2 * checkpointInterval)
     throw new RangeError(
       `PBFT: window (${window}) must be an integer and at least twice checkpointInterval (${checkpointInterval}), ` +

@@ -9,8 +9,13 @@ import { requestOf } from './requests.ts'
 import { decidedOf, entryAt, slotAt, type PbftState, type Slot } from './state.ts'
 import { isPhaseSignedBy, nullRequest, signedPhase } from './statements.ts'
 
-// §4.2, the three phases of normal operation. Pre-prepare and prepare order requests within a view. Prepare and commit
-// preserve that order across view changes.
+// §4.2, the three phases of normal operation:
+// 1. Pre-prepare. The primary assigns the next sequence number to a request (`orderRequests`).
+// 2. Prepare. A backup that accepts the pre-prepare tells all replicas (`onPrePrepare`, `acceptProposed`).
+// 3. Commit. A replica with the pre-prepare and quorum − 1 prepares tells all replicas (`proceedWithPrepares`).
+//
+// A quorum of commits decides the request (`onCommit`). Pre-prepare and prepare order requests within a view. Prepare
+// and commit preserve that order across view changes. A "slot" is the replica's state for one sequence number.
 
 /**
  * Whether the sequence number is between the watermarks h and H. Nothing outside them is ordered or stored, so a faulty
@@ -26,36 +31,49 @@ export function isInWindow({ state, options }: PbftContext, sequence: Sequence):
 export function orderRequests(pbft: PbftContext): void {
   const { state } = pbft
   if (state.changing !== undefined || !isPrimary(pbft) || state.repair !== undefined) return
+
   for (const [origin, { request, digest }] of Object.entries(state.waiting)) {
     if (!isInWindow(pbft, state.lastOrdered + 1)) return
     if (orderedOf(state, origin).length === 0) order(pbft, digest, request)
   }
+
   for (const origin in state.queues) orderQueue(pbft, origin)
+
+  // A membership change needs a checkpoint, even if clients are idle.
   while (state.lastOrdered < state.filled && isInWindow(pbft, state.lastOrdered + 1))
     order(pbft, nullRequest, undefined)
 }
 
+/** Orders a member's pipelined requests, each only after its predecessor. */
 function orderQueue(pbft: PbftContext, origin: NodeId): void {
   const { state, options } = pbft
   let last = Math.max(0, ...orderedOf(state, origin))
+
   for (const { request, digest, after } of queueOf(state, origin)) {
     if (request.command.sequence <= last) continue
     // Leave the end of the window to waiting requests. A backup's window may also be one checkpoint behind.
     if (after > last || !isInWindow(pbft, state.lastOrdered + 1 + options.checkpointInterval)) return
+
     order(pbft, digest, request, after)
     last = request.command.sequence
   }
 }
 
+/** Assigns the next sequence number, and sends the pre-prepare once it is durable. */
 function order(pbft: PbftContext, digest: Digest, request: Request | undefined, after?: number): void {
   const { state, env } = pbft
   const sequence = state.lastOrdered + 1
   const prePrepare = signedPhase(pbft, 'prePrepare', { view: state.view, sequence, digest })
   state.lastOrdered = sequence
   record(pbft, { type: 'prePrepared', prePrepare, request })
+
   // Backups already have other members' requests, which those members sent to all replicas.
-  const own = request?.command.origin === env.self ? [after === undefined ? request : { ...request, after }] : []
-  for (const id of state.replicas) if (id !== env.self) sendTogether(pbft, id, [...own, prePrepare])
+  const ownRequests: Request[] = []
+  if (request?.command.origin === env.self) ownRequests.push(after === undefined ? request : { ...request, after })
+  for (const id of state.replicas) {
+    if (id !== env.self) sendTogether(pbft, id, [...ownRequests, prePrepare])
+  }
+
   // A cluster under disaster recovery may have a single replica, and so no backups to wait for.
   if (state.replicas.length === 1) proceedWithPrepares(pbft, sequence, slotAt(state, sequence))
 }
@@ -70,9 +88,10 @@ export function orderedOf(state: PbftState, origin: NodeId): number[] {
   const ordered: number[] = []
   for (let sequence = decidedOf(state) + 1; sequence <= state.lastOrdered; sequence++) {
     const slot = state.slots[sequence]
-    const { digest, view } = slot?.proposed ?? slot?.accepted ?? {}
-    if (digest === undefined || view !== state.view) continue
-    const command = requestOf(state, sequence, digest)?.command
+    const prePrepare = slot?.proposed ?? slot?.accepted
+    if (prePrepare?.view !== state.view) continue
+
+    const command = requestOf(state, sequence, prePrepare.digest)?.command
     if (command?.origin === origin) ordered.push(command.sequence)
   }
   return ordered
@@ -83,10 +102,14 @@ export function onPrePrepare(pbft: PbftContext, message: PrePrepare, from: NodeI
   const { state } = pbft
   const { view, sequence } = message
   if (state.changing !== undefined || view !== state.view || from !== primaryOf(state, view)) return
-  if (from === pbft.env.self || !isInWindow(pbft, sequence) || covers(state.forgotten, message)) return
+  if (from === pbft.env.self || !isInWindow(pbft, sequence)) return
+  // Before its restart, this replica may have prepared another request for this sequence number.
+  if (covers(state.forgotten, message)) return
+
   const slot = slotAt(state, sequence)
   if (slot.accepted?.view === view || slot.proposed?.view === view) return
   if (!isPhaseSignedBy(pbft, 'prePrepare', message, from, message.signature)) return
+
   propose(pbft, message)
 }
 
@@ -97,6 +120,7 @@ export function propose(pbft: PbftContext, prePrepare: PrePrepare): void {
   slotAt(state, sequence).proposed = prePrepare
   state.lastOrdered = Math.max(state.lastOrdered, sequence)
   acceptProposed(pbft, sequence)
+
   // Fetch a missing request now. A faulty member may have sent it only to the primary, and all later requests would
   // otherwise wait for the next status interval.
   const isMissing = state.slots[sequence]?.proposed !== undefined
@@ -112,18 +136,26 @@ export function acceptProposed(pbft: PbftContext, sequence: Sequence): void {
   const { state, env } = pbft
   const slot = state.slots[sequence]
   if (slot?.proposed === undefined) return
+
   const { view, digest } = slot.proposed
   const request = requestOf(state, sequence, digest)
-  if (request === undefined && digest !== nullRequest) return miss(state, sequence)
+  if (request === undefined && digest !== nullRequest) {
+    noteMissing(state, sequence)
+    return
+  }
   if (request !== undefined && !hasRoomFor(state, sequence, request)) return
+
   const prePrepare = slot.proposed
   slot.proposed = undefined
+
   // We have already learned a different decision from other replicas' commits, so the primary is faulty. This can
   // happen even in a new-view message, if the primary starts its view twice with different view-change messages.
-  if ((entryAt(state, sequence)?.certificate.digest ?? digest) !== digest) return
-  const isKept = slot.requests[digest] !== undefined
-  recordLater(pbft, { type: 'prePrepared', prePrepare, request: isKept ? undefined : request })
-  if (primaryOf(state, view) !== env.self) sayPrepare(pbft, signedPhase(pbft, 'prepare', prePrepare))
+  const decidedDigest = entryAt(state, sequence)?.certificate.digest
+  if (decidedDigest !== undefined && decidedDigest !== digest) return
+
+  const isStored = slot.requests[digest] !== undefined
+  recordLater(pbft, { type: 'prePrepared', prePrepare, request: isStored ? undefined : request })
+  if (primaryOf(state, view) !== env.self) sendPrepare(pbft, signedPhase(pbft, 'prepare', prePrepare))
   proceedWithPrepares(pbft, sequence, slot)
 }
 
@@ -141,14 +173,16 @@ function votingFor({ options }: PbftContext, { view, sequence }: Proposal): Voti
   return { view, through: checkpointFrom(sequence, options.checkpointInterval) }
 }
 
-function sayPrepare(pbft: PbftContext, prepare: Prepare): void {
+/** Sends the prepare to all replicas. It waits for the disk only until its range is known to be durable. */
+function sendPrepare(pbft: PbftContext, prepare: Prepare): void {
   const { state } = pbft
   if (!covers(state.voting, prepare)) record(pbft, { type: 'voting', ...votingFor(pbft, prepare) })
   const when = covers(state.promised, prepare) ? 'ahead' : 'durable'
   for (const id of state.replicas) sendTogether(pbft, id, [prepare], when)
 }
 
-export function miss(state: PbftState, sequence: Sequence): void {
+/** Notes that the request for this sequence number must be fetched. */
+export function noteMissing(state: PbftState, sequence: Sequence): void {
   if (!state.missing.includes(sequence)) state.missing.push(sequence)
 }
 
@@ -156,13 +190,17 @@ export function miss(state: PbftState, sequence: Sequence): void {
 export function onPrepare(pbft: PbftContext, message: Prepare, from: NodeId): void {
   const { state } = pbft
   const { view, sequence } = message
+
   // Our own prepare arrives only after the `voting` record is durable, so later prepares in this range need not wait
   // for the disk.
   if (from === pbft.env.self && !covers(state.promised, message)) state.promised = votingFor(pbft, message)
+
   if (view < state.view || from === primaryOf(state, view) || !isInWindow(pbft, sequence)) return
+
   const slot = slotAt(state, sequence)
   if (slot.prepared?.view === view || (slot.prepares[from]?.view ?? -1) >= view) return
   if (!isVoteOf(pbft, 'prepare', message, from)) return
+
   slot.prepares[from] = message
   proceedWithPrepares(pbft, sequence, slot)
 }
@@ -177,11 +215,13 @@ function proceedWithPrepares(pbft: PbftContext, sequence: Sequence, slot: Slot):
   const { state } = pbft
   const { accepted } = slot
   if (accepted === undefined || accepted.view !== state.view || slot.prepared?.view === state.view) return
-  const prepares = matching(slot.prepares, accepted, quorumOf(state) - 1)
+
+  const prepares = matchingSignatures(slot.prepares, accepted, quorumOf(state) - 1)
   if (prepares === undefined) return
+
   const { view, digest, signature } = accepted
   record(pbft, { type: 'prepared', certificate: { view, sequence, digest, prePrepare: signature, prepares } })
-  sayCommit(pbft, signedPhase(pbft, 'commit', accepted))
+  sendCommit(pbft, signedPhase(pbft, 'commit', accepted))
 }
 
 /**
@@ -189,21 +229,26 @@ function proceedWithPrepares(pbft: PbftContext, sequence: Sequence, slot: Slot):
  * that member's next waiting request only after this one. Other replicas get it with the next message, or after
  * `commitDelay`.
  */
-function sayCommit(pbft: PbftContext, commit: Commit): void {
+function sendCommit(pbft: PbftContext, commit: Commit): void {
   const { state, env, options } = pbft
   const origin = requestOf(state, commit.sequence, commit.digest)?.command.origin
   const isAwaited = (id: NodeId): boolean => [env.self, origin, primaryOf(state, state.view)].includes(id)
-  const now = state.replicas.filter((id) => options.commitDelay === 0 || isAwaited(id))
-  for (const id of now) sendTogether(pbft, id, [commit])
-  if (now.length < state.replicas.length)
-    state.unsaid[commit.sequence] = state.replicas.filter((id) => !now.includes(id))
+  const immediate = state.replicas.filter((id) => options.commitDelay === 0 || isAwaited(id))
+
+  for (const id of immediate) sendTogether(pbft, id, [commit])
+  if (immediate.length < state.replicas.length)
+    state.unsaid[commit.sequence] = state.replicas.filter((id) => !immediate.includes(id))
 }
 
 /** Our own commit arrives only after the prepared certificate is durable. Queues it for the remaining replicas. */
-function holdBack({ state, env, options }: PbftContext, commit: Commit): void {
+function holdBackCommit({ state, env, options }: PbftContext, commit: Commit): void {
   const others = state.unsaid[commit.sequence] ?? []
   delete state.unsaid[commit.sequence]
-  for (const id of others) (state.heldBack[id] ??= []).push(commit)
+
+  for (const id of others) {
+    const commits = (state.heldBack[id] ??= [])
+    commits.push(commit)
+  }
   if (others.length > 0) env.setTimer('commits', options.commitDelay, options.commitDelay)
 }
 
@@ -219,24 +264,28 @@ export function sendHeldBack(pbft: PbftContext): void {
 export function onCommit(pbft: PbftContext, message: Commit, from: NodeId): void {
   const { state } = pbft
   const { view, sequence, digest } = message
-  if (from === pbft.env.self) holdBack(pbft, message)
+  if (from === pbft.env.self) holdBackCommit(pbft, message)
+
   if (!isInWindow(pbft, sequence) || sequence <= decidedOf(state)) return
+
   const slot = slotAt(state, sequence)
   if (slot.committed !== undefined || (slot.commits[from]?.view ?? -1) >= view) return
   if (!isVoteOf(pbft, 'commit', message, from)) return
+
   slot.commits[from] = message
-  const commits = matching(slot.commits, message, quorumOf(state))
+  const commits = matchingSignatures(slot.commits, message, quorumOf(state))
   if (commits !== undefined) slot.committed = { view, sequence, digest, commits }
 }
 
 /** Returns `count` signatures from different replicas for this view and digest, or undefined if there are too few. */
-function matching(
+function matchingSignatures(
   votes: Readonly<Record<NodeId, Prepare | Commit>>,
   { view, digest }: PrePrepare | Commit,
   count: number,
 ): readonly Signed[] | undefined {
   const signatures: Signed[] = []
   if (count === 0) return signatures
+
   for (const signer in votes) {
     const vote = votes[signer]
     if (vote?.view === view && vote.digest === digest) signatures.push({ signer, signature: vote.signature })
@@ -253,7 +302,8 @@ export function repeatVotes(pbft: PbftContext, sequence: Sequence): void {
   const { state } = pbft
   const { accepted, prepared } = state.slots[sequence] ?? {}
   if (accepted?.view !== state.view) return
+
   if (isPrimary(pbft)) multicast(pbft, accepted)
-  else sayPrepare(pbft, signedPhase(pbft, 'prepare', accepted))
+  else sendPrepare(pbft, signedPhase(pbft, 'prepare', accepted))
   if (prepared?.view === state.view) multicast(pbft, signedPhase(pbft, 'commit', accepted))
 }

@@ -8,11 +8,11 @@ import type { PbftState } from './state.ts'
 // primaries.
 
 /** Number of decisions per measurement. */
-const sample = 8
+const decisionsPerSample = 8
 /** A primary may be this many times slower than the median of the other primaries. */
-const slowness = 4
+const slowdownMax = 4
 /** Additional tolerance, in status intervals, because network and disk latencies vary. */
-const allowance = 3
+const toleranceIntervals = 3
 
 /**
  * Returns whether the primary should be replaced. Called each status interval. By Little's law, the waiting requests
@@ -22,20 +22,25 @@ const allowance = 3
 export function isPrimarySlow(pbft: PbftContext, decided: number): boolean {
   const { state, env } = pbft
   const { pace } = state
+
   for (const [id, { ageAtPrimary, request }] of Object.entries(state.waiting)) {
     // Our uplink may be delaying our own requests, and a faulty member may withhold its request from the primary.
     if (id === env.self || ageAtPrimary === undefined) continue
     if (ageAtPrimary >= transitIntervals(pbft, request)) pace.waited++
   }
   pace.decided += decided
-  if (pace.decided < sample) return false
+  if (pace.decided < decisionsPerSample) return false
+
   const wait = pace.waited / pace.decided
   forgetPace(state)
+
   const primary = primaryOf(state, state.view)
   state.waits[primary] = wait
-  const others = Object.entries(state.waits).flatMap(([id, other]) => (id === primary ? [] : [other]))
-  const median = others.toSorted((a, b) => a - b)[Math.floor(others.length / 2)] ?? 0
-  return wait > slowness * median + allowance
+
+  const otherWaits = Object.entries(state.waits).flatMap(([id, other]) => (id === primary ? [] : [other]))
+  const sorted = otherWaits.toSorted((a, b) => a - b)
+  const median = sorted[Math.floor(sorted.length / 2)] ?? 0
+  return wait > slowdownMax * median + toleranceIntervals
 }
 
 /** Restarts the measurement, for example in a new view. */

@@ -57,9 +57,12 @@ export function record(pbft: PbftContext, durable: Durable): void {
 export function recordLater(pbft: PbftContext, durable: Durable): void {
   const { state } = pbft
   const { configuration, membership } = state
+
   assertForward(state, durable)
   fold(pbft, durable)
   state.unwritten.push(durable)
+
+  // The record may have started the next configuration.
   if (state.configuration === configuration) return
   writeRecords(pbft)
   followConfiguration(pbft, membership)
@@ -73,6 +76,7 @@ export function writeRecords({ state, env }: PbftContext): void {
 /** Resets volatile state after the voters have changed. `former` is the previous membership. */
 function followConfiguration({ state, env }: PbftContext, former: Membership): void {
   const decided = decidedOf(state)
+
   state.awaited = undefined
   env.clearTimer('viewChange')
   state.suspectsPrimary = undefined
@@ -80,10 +84,12 @@ function followConfiguration({ state, env }: PbftContext, former: Membership): v
   state.former = former
   Object.assign(state, { failedViews: 0, crossed: [], viewChanges: {}, checkpoints: {}, missing: [], claims: {} })
   state.lastOrdered = decided
+
   for (const origin of Object.keys(state.waiting)) if (!isMember(state, origin)) delete state.waiting[origin]
   // The new configuration may have another primary.
   for (const waiting of Object.values(state.waiting)) waiting.ageAtPrimary = undefined
   for (const pending of state.reads) pending.answers = {}
+
   env.reconfigured(state.membership, decided)
 }
 
@@ -102,17 +108,19 @@ export function multicast({ state, env }: PbftContext, message: Message): void {
 export function sendTogether(
   { state, env }: PbftContext,
   to: NodeId,
-  own: readonly SingleMessage[],
+  added: readonly SingleMessage[],
   when: 'durable' | 'ahead' = 'durable',
 ): void {
   const held = state.heldBack[to]
-  const messages = held === undefined ? own : [...held, ...own]
+  const messages = held === undefined ? added : [...held, ...added]
   if (held !== undefined) delete state.heldBack[to]
-  for (let from = 0; from < messages.length; from += bundleMax) {
-    const some = messages.length === 1 ? messages : messages.slice(from, from + bundleMax)
-    const [first] = some
+
+  for (let start = 0; start < messages.length; start += bundleMax) {
+    const batch = messages.length === 1 ? messages : messages.slice(start, start + bundleMax)
+    const [first] = batch
     if (first === undefined) return
-    const message = some.length === 1 ? first : ({ type: 'bundle', messages: some } as const)
+
+    const message = batch.length === 1 ? first : ({ type: 'bundle', messages: batch } as const)
     if (when === 'ahead') env.sendAhead(to, message)
     else env.send(to, message)
   }
@@ -124,7 +132,9 @@ export function sendTogether(
  */
 export function followersOf({ membership, replicas, former }: PbftState): readonly NodeId[] {
   if (former === undefined && membership.learners.length === 0 && !isJoint(membership)) return replicas
-  return [...new Set([...replicas, ...membersOf(membership), ...(former === undefined ? [] : membersOf(former))])]
+
+  const formerMembers = former === undefined ? [] : membersOf(former)
+  return [...new Set([...replicas, ...membersOf(membership), ...formerMembers])]
 }
 
 export function isPrimary({ state, env }: PbftContext): boolean {
@@ -132,6 +142,6 @@ export function isPrimary({ state, env }: PbftContext): boolean {
 }
 
 /** Sends to all other replicas without waiting for the disk. The message must depend only on durable records. */
-export function tellOthers({ state, env }: PbftContext, message: Message): void {
+export function sendAheadToOthers({ state, env }: PbftContext, message: Message): void {
   for (const id of state.replicas) if (id !== env.self) env.sendAhead(id, message)
 }

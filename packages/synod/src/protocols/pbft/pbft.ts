@@ -20,7 +20,7 @@ import {
 import { onCheckpoint, onStabilized } from './checkpoints.ts'
 import { configurationOf, isJoining, isVoter, mayVote } from './configuration.ts'
 import { fold, headOf, lose } from './durable.ts'
-import { executeCommitted, onEntries, tellDecision } from './execution.ts'
+import { executeCommitted, onEntries, reportDecision } from './execution.ts'
 import type { Content, Durable, Message, SingleMessage } from './messages.ts'
 import { beginView, onNewView, proposeInherited } from './new-view.ts'
 import { checkOptions, checkReplicas, replicasMin, type PbftOptions } from './options.ts'
@@ -34,17 +34,19 @@ import { beginRepair, endRepair, segmentHeadOf } from './repair.ts'
 import { isGathering, onRequest, request } from './requests.ts'
 import { fetchMore, onFetch, onFetchRequest, onStatus, onStatusTimer } from './retransmission.ts'
 import { salvage } from './salvage.ts'
-import { adoptSnapshot, compact, expects, giveUp, onOffer, takeSnapshotIfDue } from './snapshots.ts'
+import { adoptSnapshot, compact, expectsSnapshot, abandonSnapshot, onOffer, takeSnapshotIfDue } from './snapshots.ts'
 import { decidedOf, entryAt, initialState, type PbftState } from './state.ts'
 import { PbftStatus } from './status.ts'
-import { heardFrom, suspectPrimary } from './suspicion.ts'
+import { noteMessageFrom, suspectPrimary } from './suspicion.ts'
 import { askForView, onViewChange, onViewChangeTimeout } from './view-change.ts'
 import { onVouch } from './vouchers.ts'
 
-const votes: ReadonlySet<Message['type']> = new Set(['prePrepare', 'prepare', 'commit', 'checkpoint', 'viewChange'])
+/** Messages that only voters exchange. */
+const voteTypes: ReadonlySet<Message['type']> = new Set(['prePrepare', 'prepare', 'commit', 'checkpoint', 'viewChange'])
 /** Messages that lead a replica to vote. Commits and checkpoints only report decisions. */
 const callsForVote: ReadonlySet<Message['type']> = new Set(['prePrepare', 'prepare', 'viewChange'])
-const followers: ReadonlySet<Message['type']> = new Set([
+/** Messages that are also accepted from learners and removed voters. */
+const followerTypes: ReadonlySet<Message['type']> = new Set([
   'request',
   'status',
   'fetch',
@@ -82,9 +84,10 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
    * a running cluster. Throws a `RangeError` if the number of replicas is not supported.
    */
   bootstrap(membership: Membership): Durable {
-    const replicas = membership.voters.length === 0 ? (this.options.introduced ?? []) : membership.voters
+    const isJoiningCluster = membership.voters.length === 0
+    const replicas = isJoiningCluster ? (this.options.introduced ?? []) : membership.voters
     // A cluster that was recovered from a single replica has fewer than four until it has grown again.
-    checkReplicas(replicas, membership.voters.length === 0 ? 1 : replicasMin)
+    checkReplicas(replicas, isJoiningCluster ? 1 : replicasMin)
     return headOf({ ...initialState(replicas), membership })
   }
 
@@ -117,16 +120,21 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
     const { state, env, options } = this
     beginRepair(this)
     env.reconfigured(state.membership, 0)
-    for (let sequence = (state.snapshot?.id.index ?? 0) + 1; sequence <= decidedOf(state); sequence++) {
-      tellDecision(this, sequence)
+
+    const snapshotIndex = state.snapshot?.id.index ?? 0
+    for (let sequence = snapshotIndex + 1; sequence <= decidedOf(state); sequence++) {
+      reportDecision(this, sequence)
       takeSnapshotIfDue(this, sequence)
     }
     state.decidedBefore = decidedOf(state)
+
+    // Resume ordering where the journal ends. Prepares in the `voting` range may have been sent without being stored.
     state.forgotten = state.voting
     state.lastOrdered = state.stable.sequence
     proposeInherited(this)
     for (const [sequence, { accepted }] of Object.entries(state.slots))
       if (accepted?.view === state.view) state.lastOrdered = Math.max(state.lastOrdered, Number(sequence))
+
     env.setTimer('status', options.statusInterval, options.statusInterval)
     env.led(this.status.leader, state.view)
   }
@@ -153,9 +161,11 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
   }
 
   protected request(command: Command, content: Content): boolean {
-    let isTaken = false
-    this.runHandler(() => (isTaken = request(this, command, content)))
-    return isTaken
+    let isAccepted = false
+    this.runHandler(() => {
+      isAccepted = request(this, command, content)
+    })
+    return isAccepted
   }
 
   read(id: ReadId): boolean {
@@ -181,6 +191,7 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
   transfer(to?: NodeId): boolean {
     const next = primaryOf(this.state, this.state.view + 1)
     if (!this.status.leading || (to ?? next) !== next) return false
+
     this.resign()
     return true
   }
@@ -207,11 +218,11 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
   }
 
   expectsSnapshot(snapshot: SnapshotId): boolean {
-    return expects(this, snapshot)
+    return expectsSnapshot(this, snapshot)
   }
 
   abandonSnapshot(index: Index): void {
-    giveUp(this, index)
+    abandonSnapshot(this, index)
   }
 
   membershipAt(index: Index): Membership | undefined {
@@ -228,9 +239,13 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
   }
 
   receive(message: Message, from: NodeId): void {
-    heardFrom(this, from)
-    if (message.type === 'bundle') for (const one of message.messages) this.receive(one, from)
-    else if (this.hears(message, from)) this.runHandler(() => this.dispatch(message, from))
+    noteMessageFrom(this, from)
+
+    if (message.type === 'bundle') {
+      for (const bundled of message.messages) this.receive(bundled, from)
+    } else if (this.accepts(message, from)) {
+      this.runHandler(() => this.dispatch(message, from))
+    }
   }
 
   /**
@@ -238,14 +253,16 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
    * up. Votes from another configuration are ignored, because it has different voters and possibly a different quorum
    * size.
    */
-  private hears(message: SingleMessage, from: NodeId): boolean {
+  private accepts(message: SingleMessage, from: NodeId): boolean {
     const { state, env } = this
     const { type } = message
     if (isJoining(state)) return type === 'offer' && isVoter(state, from)
+
     if ('view' in message && type !== 'status' && configurationOf(message.view) !== state.configuration) return false
     if (state.repair !== undefined && callsForVote.has(type)) return false
-    if (isVoter(state, from)) return isVoter(state, env.self) || !votes.has(type)
-    return followers.has(type) && followersOf(state).includes(from)
+
+    if (isVoter(state, from)) return isVoter(state, env.self) || !voteTypes.has(type)
+    return followerTypes.has(type) && followersOf(state).includes(from)
   }
 
   private dispatch(message: SingleMessage, from: NodeId): void {
@@ -274,7 +291,8 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
       case 'fetchRequest':
         return onFetchRequest(this, message, from)
       case 'entries':
-        return onEntries(this, message.entries) ? fetchMore(this, from) : undefined
+        if (onEntries(this, message.entries)) fetchMore(this, from)
+        return undefined
       case 'askCommitted':
         return onAskCommitted(this, message, from)
       case 'tellCommitted':
@@ -290,13 +308,16 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
   private runHandler(handle: () => void): void {
     const { view } = this.state
     const { leader } = this.status
+
     handle()
+
     beginView(this)
     executeCommitted(this)
     adoptSnapshot(this)
     endRepair(this)
     orderRequests(this)
     answerReads(this)
+
     if (this.state.view !== view || this.status.leader !== leader) this.env.led(this.status.leader, this.state.view)
   }
 }

@@ -22,6 +22,7 @@ export function queueOf(state: PbftState, origin: NodeId): readonly Queued[] {
   return state.queues?.[origin] ?? none
 }
 
+/** Whether the queue stays within `factor` times `queueMax` if a command of this size is added. */
 function fits(queue: readonly Queued[], bytes: number, factor: number): boolean {
   const total = queue.reduce((sum, { request }) => sum + request.command.bytes.length, bytes)
   return queue.length < factor * queueMax.requests && total <= factor * queueMax.bytes
@@ -32,11 +33,14 @@ export function canPipeline({ state, env }: PbftContext, bytes: number): boolean
   const oldest = state.waiting[env.self]?.request
   if (oldest?.content !== 'operations' || oldest.command.sequence < state.firstSigned) return false
   if (state.changing !== undefined || state.pipelinePause !== undefined) return false
+
+  // Pipelining only pays off if the replicas are distant.
   return longestRoundTrip(env, state.replicas) > 0 && fits(queueOf(state, env.self), bytes, 1)
 }
 
 /** Whether a peer's request is new, and its queue has capacity for it. */
-export function canQueue(state: PbftState, { command: { origin, sequence, bytes } }: Request): boolean {
+export function canQueue(state: PbftState, { command }: Request): boolean {
+  const { origin, sequence, bytes } = command
   const queue = queueOf(state, origin)
   return fits(queue, bytes.length, 2) && queue.every(({ request }) => request.command.sequence !== sequence)
 }
@@ -51,13 +55,19 @@ export function enqueue(state: PbftState, queued: Queued): void {
 /** Drops the executed requests. The next one becomes the waiting request, unless its predecessor has not arrived. */
 export function advanceQueue(state: PbftState, origin: NodeId): void {
   const queue = queueOf(state, origin).filter(({ request }) => isMember(state, origin) && !isExecuted(state, request))
+
   const [next] = queue
   if (next !== undefined && state.waiting[origin] === undefined && next.after <= (state.lastExecuted[origin] ?? 0)) {
     state.waiting[origin] = { request: next.request, digest: next.digest, age: 0, ageOfOrigin: next.age }
     queue.shift()
   }
-  if (queue.length > 0) (state.queues ??= {})[origin] = queue
-  else delete state.queues?.[origin]
+
+  if (queue.length > 0) {
+    state.queues ??= {}
+    state.queues[origin] = queue
+  } else {
+    delete state.queues?.[origin]
+  }
 }
 
 /**
@@ -71,5 +81,8 @@ export function pausePipeline({ state, env }: PbftContext, intervals: number = p
 /** Called each status interval. */
 export function agePipeline({ state, env }: PbftContext): void {
   for (const queued of queueOf(state, env.self)) queued.age++
-  if (state.pipelinePause !== undefined && --state.pipelinePause === 0) state.pipelinePause = undefined
+
+  if (state.pipelinePause === undefined) return
+  state.pipelinePause--
+  if (state.pipelinePause === 0) state.pipelinePause = undefined
 }

@@ -1,7 +1,7 @@
 import type { ReadId } from '../../core/index.ts'
 import { mayVote } from './configuration.ts'
 import type { AskCommitted, Sequence, TellCommitted } from './messages.ts'
-import { sendTogether, tellOthers, type PbftContext } from './pbft-context.ts'
+import { sendTogether, sendAheadToOthers, type PbftContext } from './pbft-context.ts'
 import { faultsOf, quorumOf, type Group } from './quorums.ts'
 import { isLastExecuted } from './reconfiguration.ts'
 import { decidedOf, type PbftState } from './state.ts'
@@ -11,12 +11,13 @@ import { decidedOf, type PbftState } from './state.ts'
 // serves the read once it has executed that far. Any write that was acknowledged before the read began is decided, so a
 // quorum had already sent commits for it.
 
+/** Starts a read: notes this replica's own response, and asks the others for theirs. */
 export function read(pbft: PbftContext, id: ReadId): boolean {
   const { state, env } = pbft
   const { configuration } = state
   const answers = mayAnswer(pbft, configuration) ? { [env.self]: committedOf(state) } : {}
   state.reads.push({ id, answers, request: undefined })
-  tellOthers(pbft, { type: 'askCommitted', id, configuration })
+  sendAheadToOthers(pbft, { type: 'askCommitted', id, configuration })
   return true
 }
 
@@ -32,13 +33,14 @@ function mayAnswer({ state, env }: PbftContext, configuration: number): boolean 
 export function onAskCommitted(pbft: PbftContext, { id, configuration }: AskCommitted, from: string): void {
   const { state, env } = pbft
   if (!mayAnswer(pbft, configuration)) return
+
   // Flush delayed commits, which the reader needs in order to execute as far as this response says.
   sendTogether(pbft, from, [])
   env.sendAhead(from, { type: 'tellCommitted', id, sequence: committedOf(state) })
 }
 
 export function onTellCommitted({ state }: PbftContext, { id, sequence }: TellCommitted, from: string): void {
-  const pending = state.reads.find((one) => one.id === id)
+  const pending = state.reads.find((candidate) => candidate.id === id)
   if (pending !== undefined) pending.answers[from] ??= sequence
 }
 
@@ -50,6 +52,8 @@ export function committedOf(state: PbftState): Sequence {
   const { view, changing, newView, stable, slots } = state
   let last = Math.max(decidedOf(state), stable.sequence)
   if (changing === undefined) last = Math.max(last, newView?.prePrepares.at(-1)?.sequence ?? 0)
+
+  // During a view change, a request that was prepared in any earlier view may have been decided.
   for (const [sequence, { prepared }] of Object.entries(slots))
     if (prepared !== undefined && (changing !== undefined || prepared.view === view))
       last = Math.max(last, Number(sequence))
@@ -76,6 +80,7 @@ export function readIndexOf(group: Group, answers: readonly Sequence[]): Sequenc
  */
 export function answerReads({ state, env }: PbftContext): void {
   if (state.reads.length === 0) return
+
   const decided = decidedOf(state)
   state.reads = state.reads.filter(({ id, answers }) => {
     const index = readIndexOf(state, Object.values(answers))
@@ -87,9 +92,10 @@ export function answerReads({ state, env }: PbftContext): void {
 
 /** Completes the reads that began before our `request` was signed. It is ordered after everything they must see. */
 export function answerReadsBefore({ state, env }: PbftContext, request: number, sequence: Sequence): void {
-  const isBefore = (own: number | undefined): boolean => own !== undefined && own <= request
+  const isBefore = (firstRequest: number | undefined): boolean => firstRequest !== undefined && firstRequest <= request
   const answered = state.reads.filter((pending) => isBefore(pending.request))
   if (answered.length === 0) return
+
   state.reads = state.reads.filter((pending) => !isBefore(pending.request))
   for (const { id } of answered) env.readable(id, sequence)
 }

@@ -18,13 +18,18 @@ import { stateDigest } from './statements.ts'
 // Not in the paper: membership changes. Each member publishes the change that it consents to in its metadata. A change
 // is made once a quorum consents to it, so f faulty replicas cannot add or remove anyone. Everything here depends only
 // on executed requests, so it happens at the same sequence number on all replicas.
+//
+// The voters change in two steps. `replaceVoters` schedules the change for a later checkpoint, and
+// `enterNextConfiguration` completes it once that checkpoint is stable. A member's metadata is called its "contact".
 
 /** Called after a request is executed. Only one change to the voters can be in progress at a time. */
 export function considerChange(pbft: Folding, sequence: Sequence): void {
   const { state, options } = pbft
   if (state.next !== undefined) return
+
   const change = agreedChange(pbft)
-  if (change !== undefined) make(pbft, change, sequence)
+  if (change !== undefined) applyChange(pbft, change, sequence)
+
   // A learner sends its first request once it has caught up. Until then it must not count toward any quorum.
   const { voters, joining } = state.membership
   const ready = joining.filter((id) => (state.lastExecuted[id] ?? 0) > 0)
@@ -78,20 +83,27 @@ export function changeProblem(
   }
 }
 
-function make({ state, options }: Folding, change: MembershipChange, sequence: Sequence): void {
+/** Applies an agreed change. A new or promoted voter remains a learner until it has caught up. */
+function applyChange({ state, options }: Folding, change: MembershipChange, sequence: Sequence): void {
   const { id } = change
   const { membership } = state
+
   if (change.type === 'remove' && membership.voters.includes(id)) {
     const others = membership.voters.filter((other) => other !== id)
-    return replaceVoters(state, others, sequence, options)
+    replaceVoters(state, others, sequence, options)
+    return
   }
-  if (change.type === 'remove') return leave(state, [id])
+  if (change.type === 'remove') {
+    removeMembers(state, [id])
+    return
+  }
+
   const joining = change.type !== 'addLearner'
   const contact = change.type === 'promote' || !('contact' in change) ? {} : { contact: change.contact }
   state.membership = applyMembershipSteps(membership, [{ id, become: 'learner', joining, ...contact }])
-  if (change.type === 'promote') return
-  // The joining member starts from this snapshot.
-  demandSnapshot(state, sequence, options)
+
+  // A new member starts from this snapshot.
+  if (change.type !== 'promote') demandSnapshot(state, sequence, options)
 }
 
 /** Forces a snapshot at the next checkpoint, and ensures that the checkpoint is reached even if clients are idle. */
@@ -101,7 +113,7 @@ function demandSnapshot(state: PbftState, sequence: Sequence, options: Folding['
 }
 
 /** Removes members, but remembers them, so that old consents cannot add them again. */
-function leave(state: PbftState, ids: readonly NodeId[]): void {
+function removeMembers(state: PbftState, ids: readonly NodeId[]): void {
   state.membership = applyMembershipSteps(
     state.membership,
     ids.map((id) => ({ id, become: 'gone' })),
@@ -123,6 +135,7 @@ function replaceVoters(
   const at = checkpointFrom(sequence + window, checkpointInterval)
   state.next = { at, voters: voters.toSorted() }
   state.filled = at
+
   // Until then the membership lists both sets of voters, so that the agreed change is visible.
   const joint = { ...membership, outgoing: membership.voters, autoLeave: true }
   const leaving = membership.voters.filter((id) => !voters.includes(id))
@@ -140,17 +153,22 @@ export function enterNextConfiguration(pbft: Folding): void {
   const { state, env } = pbft
   const { next, membership, stable } = state
   if (next === undefined || !isLastExecuted(state) || stable.sequence < next.at) return
+
   const since = { sequence: next.at, digest: stateDigest(env, next.at, state), votes: [] }
   const isSame = stable.sequence !== next.at || stable.digest === since.digest
   assert(isSame, 'the state digest must match the checkpoint that starts the configuration')
+
   const leaving = membership.outgoing.filter((id) => !next.voters.includes(id))
   state.membership = { ...membership, outgoing: [], autoLeave: false }
-  leave(state, leaving)
+  removeMembers(state, leaving)
   state.next = undefined
   state.configuration++
   state.since = since
   beginOrdering(state)
+
+  // Keep the proof for replicas that missed the change.
   if (stable.sequence === since.sequence) state.seals = [...state.seals, stable]
+
   // A replica under repair refuses snapshots from earlier configurations, so take a new one.
   demandSnapshot(state, since.sequence, pbft.options)
   considerChange(pbft, since.sequence)

@@ -20,7 +20,8 @@ import { askForView } from './view-change.ts'
 export function segmentHeadOf(state: PbftState): Durable {
   const { repair } = state
   const head = headOf(state)
-  return repair === undefined ? head : { type: 'repairing', head, ...knownVotersOf(state), isAnew: !repair.isBegun }
+  if (repair === undefined) return head
+  return { type: 'repairing', head, ...knownVotersOf(state), isAnew: !repair.isBegun }
 }
 
 /** Called at startup. Writes the record after which journal records are valid again. */
@@ -28,10 +29,11 @@ export function beginRepair(pbft: PbftContext): void {
   if (pbft.state.repair?.isBegun === false) record(pbft, segmentHeadOf(pbft.state))
 }
 
-/** Called for each decided request. */
+/** Called for each decided request. The first one that this replica has signed since it started sets the bound. */
 export function learnBound(pbft: PbftContext, { view, sequence }: CommitCertificate, { command }: Request): void {
   const { state, env, options } = pbft
   if (state.repair === undefined || command.origin !== env.self || command.sequence < state.firstSigned) return
+
   state.bound ??= { view, through: sequence + options.window }
 }
 
@@ -40,9 +42,11 @@ export function endRepair(pbft: PbftContext): void {
   const { state, env } = pbft
   const { bound } = state
   if (bound === undefined || state.stable.sequence < bound.through) return
+
   // A forgotten view-change message could still start view v + 1, and would omit anything that we prepare in v from now
   // on. So leave v.
   if (state.view <= bound.view && isVoter(state, env.self)) askForView(pbft, bound.view + 1)
+
   record(pbft, { type: 'repaired' })
   state.bound = undefined
   proposeInherited(pbft)

@@ -24,9 +24,11 @@ export function hasRoomFor(state: PbftState, sequence: Sequence, { command }: Re
   const decided = decidedOf(state)
   let bytes = command.bytes.length
   if (bytes <= smallBytes || sequence <= decided + 1) return true
+
   for (const [other, { requests, arrived }] of Object.entries(state.slots)) {
     if (Number(other) <= decided || Number(other) === sequence) continue
-    for (const kept of new Set([...Object.values(requests), arrived?.request])) bytes += kept?.command.bytes.length ?? 0
+    const stored = new Set([...Object.values(requests), arrived?.request])
+    for (const request of stored) bytes += request?.command.bytes.length ?? 0
   }
   return bytes <= undecidedBytesMax
 }
@@ -39,10 +41,12 @@ export const freeBytes = 4096
  * interval. A faulty replica could otherwise fetch the largest request thousands of times in one tick. An honest
  * replica that is refused asks again in the next interval.
  */
-export function mayHandOn(state: PbftState, to: NodeId, bytes: number): boolean {
+export function tryChargeResponse(state: PbftState, to: NodeId, bytes: number): boolean {
   if (bytes <= freeBytes) return true
+
   const before = state.handedOn[to] ?? 0
   if (before > requestBytesMax) return false
+
   state.handedOn[to] = before + bytes
   return true
 }

@@ -1,7 +1,7 @@
 import { assert, type Command, type Digest, type NodeId } from '../../core/index.ts'
 import { isMember, isRemoved, isVoter } from './configuration.ts'
 import type { Content, Request, Sequence } from './messages.ts'
-import { isPrimary, tellOthers, type PbftContext } from './pbft-context.ts'
+import { isPrimary, sendAheadToOthers, type PbftContext } from './pbft-context.ts'
 import { advanceQueue, canPipeline, canQueue, enqueue, pausePipeline, queueOf } from './pipelining.ts'
 import { hasRoomFor, requestBytesMax } from './request-bytes.ts'
 import { decidedOf, entryAt, isExecuted, type PbftState } from './state.ts'
@@ -20,17 +20,24 @@ const gatheringsMax = 5
  * operations soon after. A command that is much smaller than the previous one is therefore deferred while it keeps
  * growing.
  */
-export function isGathering({ state }: PbftContext, { bytes: { length } }: Command): boolean {
+export function isGathering({ state }: PbftContext, command: Command): boolean {
+  const size = command.bytes.length
   const { last, offered, times } = state.gathering
-  const waits = 4 * length < 3 * last && length > offered && times < gatheringsMax
-  state.gathering = waits ? { last, offered: length, times: times + 1 } : { last: length, offered: 0, times: 0 }
-  return waits
+  // The command is less than three quarters of the previous one.
+  const isMuchSmaller = 4 * size < 3 * last
+  const isGrowing = size > offered
+  const shouldWait = isMuchSmaller && isGrowing && times < gatheringsMax
+
+  state.gathering = shouldWait ? { last, offered: size, times: times + 1 } : { last: size, offered: 0, times: 0 }
+  return shouldWait
 }
 
 /** Proposes this member's own command. Returns false if it cannot yet, usually because a request is in flight. */
 export function request(pbft: PbftContext, command: Command, content: Content): boolean {
   const { state, env, options } = pbft
-  const after = (queueOf(state, env.self).at(-1) ?? state.waiting[env.self])?.request.command.sequence
+  const lastInFlight = queueOf(state, env.self).at(-1) ?? state.waiting[env.self]
+  const after = lastInFlight?.request.command.sequence
+
   // Metadata is never pipelined, because the member is not told when it is executed. Let the pipeline drain for it.
   if (content === 'contact') pausePipeline(pbft, 2)
   if (after !== undefined && (content === 'contact' || !canPipeline(pbft, command.bytes.length))) return false
@@ -39,18 +46,25 @@ export function request(pbft: PbftContext, command: Command, content: Content): 
   if (!isMember(state, env.self)) return false
   // A learner's first request announces that it has caught up.
   if (!isVoter(state, env.self) && !state.caughtUp) return false
+
   assert(command.origin === env.self, 'a member signs its own commands only')
   assert(command.sequence > (state.lastExecuted[env.self] ?? 0), "a member's command numbers must increase")
   assert(command.bytes.length <= requestBytesMax, 'a request must not exceed the size limit')
+
   const digest = digestOf(env, command, content)
   const signature = env.sign(requestStatement(options.instance, digest))
-  const own: Request = { type: 'request', command, content, signature }
-  if (after === undefined) state.waiting[env.self] = { request: own, digest, age: 0, ageOfOrigin: 0, ageAtPrimary: 0 }
-  else enqueue(state, { request: own, digest, after, age: 0 })
+  const signed: Request = { type: 'request', command, content, signature }
+
+  if (after === undefined)
+    state.waiting[env.self] = { request: signed, digest, age: 0, ageOfOrigin: 0, ageAtPrimary: 0 }
+  else enqueue(state, { request: signed, digest, after, age: 0 })
   state.firstSigned = Math.min(state.firstSigned, command.sequence)
   for (const pending of state.reads) pending.request ??= command.sequence
+
   // The primary sends its own request with the pre-prepare (§4.2).
-  if (state.changing !== undefined || !isPrimary(pbft)) tellOthers(pbft, after === undefined ? own : { ...own, after })
+  if (state.changing !== undefined || !isPrimary(pbft)) {
+    sendAheadToOthers(pbft, after === undefined ? signed : { ...signed, after })
+  }
   return true
 }
 
@@ -69,6 +83,7 @@ export function onRequest(pbft: PbftContext, { after, ...message }: Request, fro
   const isVoid = isRemoved(state, origin)
   if (!isVoid && !isMember(state, origin)) return []
   if (command.bytes.length > requestBytesMax) return []
+
   // A peer's copy of our own queued request must not replace the one before it.
   const isAdmitted =
     after === undefined
@@ -77,20 +92,24 @@ export function onRequest(pbft: PbftContext, { after, ...message }: Request, fro
   const isNewer =
     isAdmitted && !isVoid && !isExecuted(state, message) && sequence > (known?.request.command.sequence ?? -1)
   if (!isNewer && state.missing.length === 0) return []
+
+  // Even a request that is not newer may be the one that a pre-prepare or a quorum's commits refer to.
   const digest = digestOf(env, command, message.content)
-  const named = state.missing.filter(
+  const awaitingSequences = state.missing.filter(
     (missing) => isNamed(state, missing, digest) && hasRoomFor(state, missing, message),
   )
-  if (!isNewer && named.length === 0) return []
+  if (!isNewer && awaitingSequences.length === 0) return []
   if (!isVoid && !env.verify(origin, requestStatement(options.instance, digest), message.signature)) return []
+
   const ageOfOrigin = options.blamesUnforwarded === true ? (known?.ageOfOrigin ?? 0) : 0
   if (isNewer && after !== undefined) enqueue(state, { request: message, digest, after, age: 0 })
   else if (isNewer) state.waiting[origin] = { request: message, digest, age: 0, ageOfOrigin }
-  for (const missing of named) {
+
+  for (const missing of awaitingSequences) {
     const slot = state.slots[missing]
     if (slot !== undefined) slot.arrived = { digest, request: message }
   }
-  return named
+  return awaitingSequences
 }
 
 /**
@@ -99,12 +118,16 @@ export function onRequest(pbft: PbftContext, { after, ...message }: Request, fro
  */
 export function forgetExecuted(pbft: PbftContext): void {
   const { state, env } = pbft
-  const own = state.waiting[env.self]?.request.command
-  if (own !== undefined && own.sequence < (state.lastExecuted[env.self] ?? 0)) pausePipeline(pbft)
+  const inFlight = state.waiting[env.self]?.request.command
+  // A later request of ours was executed first, so the one in flight was skipped.
+  if (inFlight !== undefined && inFlight.sequence < (state.lastExecuted[env.self] ?? 0)) pausePipeline(pbft)
+
   for (const [origin, waiting] of Object.entries(state.waiting))
     if (isExecuted(state, waiting.request) || !isMember(state, origin)) delete state.waiting[origin]
   for (const origin in state.queues) advanceQueue(state, origin)
+
   if (state.changing !== undefined || isAwaiting(state)) return
+
   state.awaited = undefined
   state.failedViews = 0
   env.clearTimer('viewChange')
@@ -118,6 +141,7 @@ function isAwaiting(state: PbftState): boolean {
   return state.waiting[awaited.origin]?.request.command.sequence === awaited.sequence
 }
 
+/** Whether the pending pre-prepare or the commit certificate for this sequence number refers to this digest. */
 function isNamed({ slots }: PbftState, sequence: Sequence, digest: Digest): boolean {
   const slot = slots[sequence]
   return slot?.proposed?.digest === digest || slot?.committed?.digest === digest
@@ -129,8 +153,10 @@ export function requestOf(state: PbftState, sequence: Sequence, digest: Digest):
   const accepted = slot?.requests[digest]
   if (accepted !== undefined) return accepted
   if (slot?.arrived?.digest === digest) return slot.arrived.request
+
   const entry = entryAt(state, sequence)
   if (entry?.certificate.digest === digest) return entry.request
+
   for (const origin in state.queues)
     for (const queued of queueOf(state, origin)) if (queued.digest === digest) return queued.request
   return Object.values(state.waiting).find((waiting) => waiting.digest === digest)?.request

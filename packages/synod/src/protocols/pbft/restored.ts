@@ -18,5 +18,6 @@ export function restoredHead(snapshot: SnapshotId): Durable {
     since: beginning,
     snapshotDue: sequence,
   }
-  return headOf({ ...state, stable: beginning, snapshot: { id: snapshot, executed: executedOf(state), vouchers: [] } })
+  const storedSnapshot = { id: snapshot, executed: executedOf(state), vouchers: [] }
+  return headOf({ ...state, stable: beginning, snapshot: storedSnapshot })
 }

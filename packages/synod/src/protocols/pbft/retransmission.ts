@@ -1,7 +1,7 @@
 import { present, type NodeId } from '../../core/index.ts'
 import { repeatCheckpointVote } from './checkpoints.ts'
 import { configurationOf, isJoining, isVoter, mayVote } from './configuration.ts'
-import { handOnRequests, isOverdue } from './forwarding.ts'
+import { forwardLateRequests, isOverdue } from './forwarding.ts'
 import type { Entry, Fetch, FetchRequest, Sequence, Status } from './messages.ts'
 import { stopWaitingForOthers } from './new-view.ts'
 import { repeatVotes } from './ordering.ts'
@@ -11,7 +11,7 @@ import { agePipeline, queueOf } from './pipelining.ts'
 import { primaryOf, quorumOf, weakQuorumOf } from './quorums.ts'
 import { repeatReads } from './reads.ts'
 import { isLastExecuted } from './reconfiguration.ts'
-import { mayHandOn } from './request-bytes.ts'
+import { tryChargeResponse } from './request-bytes.ts'
 import { requestOf } from './requests.ts'
 import { ageResponses, isResponseInTransit, noteResponse, resendRequest } from './slow-links.ts'
 import { offerSnapshot } from './snapshots.ts'
@@ -23,39 +23,51 @@ import { repeatVouchers } from './vouchers.ts'
 // Recovers from lost messages and helps replicas catch up after downtime (Castro's thesis, §5.2). Each replica
 // periodically reports its progress, receives or fetches what it is missing, and resends its messages while it is
 // stuck. In normal operation nothing is sent twice.
+//
+// A "claim" is the last decided sequence number that a peer reports in its status. It is not proved, so it is believed
+// only if f + 1 peers make it. The same timer also drives the checks on the primary.
 
 /** Maximum number of sequence numbers whose votes are resent at once. Later ones follow when these are decided. */
-const repeated = 16
+const repeatedVotesMax = 16
 
 /** Maximum number of requests fetched at once. */
-const fetched = 16
+const fetchedRequestsMax = 16
 
+/** Called each status interval. Reports progress, resends what may have been lost, and checks on the primary. */
 export function onStatusTimer(pbft: PbftContext): void {
   const { state, env, options } = pbft
   writeRecords(pbft)
   const decided = decidedOf(state)
   const { changing } = state
+
   sendStatus(pbft, followersOf(state))
-  handOnRequests(pbft)
+  forwardLateRequests(pbft)
   if (changing !== undefined) multicast(pbft, changing)
+
   const isStuck = decided === state.decidedBefore
-  if (isStuck && changing === undefined)
-    for (let next = decided + 1; next <= Math.min(decided + repeated, state.lastOrdered); next++)
+  if (isStuck && changing === undefined) {
+    for (let next = decided + 1; next <= Math.min(decided + repeatedVotesMax, state.lastOrdered); next++)
       repeatVotes(pbft, next)
+  }
+
   // Check for lag too: a faulty replica could send one decision per interval, so that we never appear stuck.
   if (isStuck || hasLagged(state)) {
     fetchRequests(pbft)
     fetchDecided(pbft)
     state.fetches++
   }
+
   stopWaitingForOthers(pbft)
   repeatCheckpointVote(pbft)
   repeatVouchers(pbft)
   repeatReads(pbft)
+
   watchPrimary(pbft)
   watchPace(pbft, decided - state.decidedBefore)
   watchSilence(pbft)
   watchProgress(pbft)
+
+  // Begin the next interval.
   state.decidedBefore = decided
   state.claims = {}
   state.answered = []
@@ -69,36 +81,43 @@ export function onStatusTimer(pbft: PbftContext): void {
  * Picks one of these replicas, in round-robin order. Every replica is eventually asked, so faulty replicas can only
  * delay the response, whatever they claim or withhold.
  */
-function turnOf({ state, env }: PbftContext, among: readonly NodeId[]): NodeId | undefined {
+function choosePeer({ state, env }: PbftContext, among: readonly NodeId[]): NodeId | undefined {
   if (among.length === 0) return undefined
   const others = state.replicas.filter((id) => id !== env.self)
   const first = state.fetches % others.length
-  return [...others.slice(first), ...others.slice(0, first)].find((id) => among.includes(id))
+  const rotated = [...others.slice(first), ...others.slice(0, first)]
+  return rotated.find((id) => among.includes(id))
 }
 
 function fetchRequests(pbft: PbftContext): void {
   const { state, env } = pbft
   if (state.missing.length === 0) return
-  const still = state.missing.filter((sequence) => missingDigest(pbft, sequence) !== undefined)
-  state.missing = still
-  const to = turnOf(pbft, state.replicas)
-  for (const sequence of still.slice(0, fetched)) {
+
+  const stillMissing = state.missing.filter((sequence) => missingDigest(pbft, sequence) !== undefined)
+  state.missing = stillMissing
+
+  const to = choosePeer(pbft, state.replicas)
+  for (const sequence of stillMissing.slice(0, fetchedRequestsMax)) {
     const digest = missingDigest(pbft, sequence)
     if (to !== undefined && digest !== undefined) env.sendAhead(to, { type: 'fetchRequest', sequence, digest })
   }
 }
 
+/** The digest of the request that this sequence number is waiting for, if the replica still lacks it. */
 function missingDigest({ state }: PbftContext, sequence: Sequence): string | undefined {
   const { committed, proposed } = state.slots[sequence] ?? {}
-  const digest = (sequence > decidedOf(state) ? committed : undefined)?.digest ?? proposed?.digest
-  return digest !== undefined && requestOf(state, sequence, digest) === undefined ? digest : undefined
+  const undecided = sequence > decidedOf(state) ? committed : undefined
+  const digest = undecided?.digest ?? proposed?.digest
+  if (digest === undefined) return undefined
+
+  return requestOf(state, sequence, digest) === undefined ? digest : undefined
 }
 
 function fetchDecided(pbft: PbftContext): void {
   const { state, env } = pbft
   const after = decidedOf(state)
   const ahead = Object.entries(state.claims).flatMap(([id, decided]) => (decided > after ? [id] : []))
-  const to = turnOf(pbft, ahead)
+  const to = choosePeer(pbft, ahead)
   if (to !== undefined) env.sendAhead(to, { type: 'fetch', after })
 }
 
@@ -124,13 +143,19 @@ function watchPrimary(pbft: PbftContext): void {
   const { state, env } = pbft
   if (state.changing !== undefined || state.awaited !== undefined || isBehind(pbft)) return
   if (primaryOf(state, state.view) === env.self || !mayVote(state, env.self)) return
+
   const [oldest] = Object.values(state.waiting).toSorted((a, b) => b.age - a.age)
+
   const decided = decidedOf(state)
   if (oldest !== undefined && isOverdue(pbft, oldest) && !isLastExecuted(state)) {
     const { origin, sequence } = oldest.request.command
     state.awaited = { origin, sequence }
-  } else if (decided < state.filled) state.awaited = { decided: decided + 1 }
-  else return
+  } else if (decided < state.filled) {
+    // The primary must order null requests for a membership change.
+    state.awaited = { decided: decided + 1 }
+  } else {
+    return
+  }
   startTimer(pbft)
 }
 
@@ -156,6 +181,7 @@ function watchProgress({ state }: PbftContext): void {
   const decided = decidedOf(state)
   const hasVerified = state.log.length > 0 || state.stable.sequence >= decided
   state.caughtUp = !isJoining(state) && hasVerified && decided >= state.claimed
+
   const claims = Object.values(state.claims).toSorted((a, b) => b - a)
   state.claimed = claims[weakQuorumOf(state) - 1] ?? Infinity
 }
@@ -163,36 +189,43 @@ function watchProgress({ state }: PbftContext): void {
 /** Responds with whatever the sender is missing, at most once per status interval. */
 export function onStatus(pbft: PbftContext, message: Status, from: NodeId): void {
   const { state, env } = pbft
-  hearOfConfiguration(pbft, message, from)
+  noteHandover(pbft, message, from)
   if (from === env.self) return
 
   if (isVoter(state, from)) state.claims[from] = message.decided
   noteWantedView(pbft, message, from)
   if (state.answered.includes(from)) return
   state.answered.push(from)
+
   const { stable, newView } = state
   offerSnapshot(pbft, message, from)
+
+  // A peer in an earlier configuration can verify only the proof that ends that configuration.
   if (configurationOf(message.view) < state.configuration) {
     const seal = state.seals.find(({ sequence }) => sequence > message.stable)
     if (seal !== undefined) env.send(from, { type: 'stabilized', stable: seal })
     return
   }
+
   if (message.stable < stable.sequence) env.send(from, { type: 'stabilized', stable })
-  const begun = newView?.view ?? 0
-  if (newView !== undefined && (message.view < begun || (message.view === begun && message.changing)))
-    env.send(from, newView)
+  if (newView === undefined) return
+
+  const lacksNewView = message.view < newView.view || (message.view === newView.view && message.changing)
+  if (lacksNewView) env.send(from, newView)
 }
 
 /** Removed voters keep following, and help others catch up, until a quorum of the new voters has stored the change. */
-function hearOfConfiguration({ state }: PbftContext, { view }: Status, from: NodeId): void {
+function noteHandover({ state }: PbftContext, { view }: Status, from: NodeId): void {
   if (state.former === undefined || configurationOf(view) < state.configuration) return
   if (isVoter(state, from) && !state.crossed.includes(from)) state.crossed.push(from)
   if (state.crossed.length >= quorumOf(state)) state.former = undefined
 }
 
+/** Responds with as many of the decided requests after `after` as the limits allow. */
 export function onFetch(pbft: PbftContext, { after }: Fetch, from: NodeId): void {
   const { state, env, options } = pbft
   if (after < state.compacted || isResponseInTransit(pbft, from, after + 1)) return
+
   const entries: Entry[] = []
   let bytes = 0
   for (let sequence = after + 1; sequence <= decidedOf(state); sequence++) {
@@ -201,10 +234,15 @@ export function onFetch(pbft: PbftContext, { after }: Fetch, from: NodeId): void
     if (entries.length === entriesMax || (entries.length > 0 && bytes > options.maxMessageBytes)) break
     entries.push({ certificate, request })
   }
-  const sent = entries.reduce((sum, { request }) => sum + certificateBytes + (request?.command.bytes.length ?? 0), 0)
-  if (entries.length === 0 || !mayHandOn(state, from, sent)) return
+
+  const responseBytes = entries.reduce(
+    (sum, { request }) => sum + certificateBytes + (request?.command.bytes.length ?? 0),
+    0,
+  )
+  if (entries.length === 0 || !tryChargeResponse(state, from, responseBytes)) return
+
   env.sendAhead(from, { type: 'entries', entries })
-  noteResponse(pbft, from, after + entries.length, sent)
+  noteResponse(pbft, from, after + entries.length, responseBytes)
 }
 
 /** The receiver verifies a quorum's signatures for each entry, so too many at once would delay its votes. */
@@ -212,15 +250,24 @@ const entriesMax = 64
 /** Approximate size of a commit certificate. */
 const certificateBytes = 512
 
+/** Responds with the request that has this digest, if this replica has it. */
 export function onFetchRequest(pbft: PbftContext, { sequence, digest }: FetchRequest, from: NodeId): void {
   const { state, env } = pbft
   const request = requestOf(state, sequence, digest)
   if (request === undefined || isResponseInTransit(pbft, from, sequence)) return
-  if (!mayHandOn(state, from, request.command.bytes.length)) return
+  if (!tryChargeResponse(state, from, request.command.bytes.length)) return
+
   // A repeated pre-prepare overtakes the request that this replica has sent to everyone.
-  if (state.waiting[env.self]?.digest === digest) return resendRequest(pbft, from, request)
-  const queued = queueOf(state, env.self).find((one) => one.digest === digest)
-  if (queued !== undefined) return resendRequest(pbft, from, { ...request, after: queued.after })
+  if (state.waiting[env.self]?.digest === digest) {
+    resendRequest(pbft, from, request)
+    return
+  }
+  const queued = queueOf(state, env.self).find((candidate) => candidate.digest === digest)
+  if (queued !== undefined) {
+    resendRequest(pbft, from, { ...request, after: queued.after })
+    return
+  }
+
   env.sendAhead(from, request)
   noteResponse(pbft, from, sequence, request.command.bytes.length)
 }

@@ -17,7 +17,9 @@ export function transitIntervals({ state, env, options }: PbftContext, { command
   const roundTrips = state.replicas.map((id) => env.roundTrip?.(id) ?? 0).toSorted((a, b) => b - a)
   const roundTrip = roundTrips[faultsOf(state)] ?? 0
   if (roundTrip === 0) return 0
-  return Math.round((2 * roundTrip + command.bytes.length / bytesPerMillisecond) / options.statusInterval)
+
+  const transitTime = 2 * roundTrip + command.bytes.length / bytesPerMillisecond
+  return Math.round(transitTime / options.statusInterval)
 }
 
 /** The additional status intervals before a member resends its own request. A narrow link need not be a distant one. */
@@ -45,18 +47,26 @@ export function resendRequest(pbft: PbftContext, to: NodeId, request: Request): 
 
 /** Whether this request, or an earlier response with it, may still be on its way. A lagging replica asks again each interval. */
 export function isResponseInTransit({ state, env, options }: PbftContext, to: NodeId, sequence: Sequence): boolean {
-  if ((env.backlog?.(to) ?? 0) > (env.roundTrip?.(to) ?? 0) + options.viewChangeTimeout / 2) return true
-  return sequence <= (state.largeResponses?.[to]?.through ?? 0) && isInTransit(env, to)
+  const backlog = env.backlog?.(to) ?? 0
+  const roundTrip = env.roundTrip?.(to) ?? 0
+  if (backlog > roundTrip + options.viewChangeTimeout / 2) return true
+
+  const lastSent = state.largeResponses?.[to]?.through ?? 0
+  return sequence <= lastSent && isInTransit(env, to)
 }
 
+/** Remembers a large response, so that it is not sent again while it is still in transit. */
 export function noteResponse({ state, options }: PbftContext, to: NodeId, through: Sequence, bytes: number): void {
   if (bytes <= freeBytes) return
+
   const intervalsLeft = (options.viewChangeTimeout + bytes / bytesPerMillisecond) / options.statusInterval
   state.largeResponses = { ...state.largeResponses, [to]: { through, intervalsLeft } }
 }
 
 /** Called each status interval. Other traffic may keep a link busy forever, so a lost response must expire. */
 export function ageResponses({ state }: PbftContext): void {
-  for (const [to, response] of Object.entries(state.largeResponses ?? {}))
-    if (--response.intervalsLeft <= 0) delete state.largeResponses?.[to]
+  for (const [to, response] of Object.entries(state.largeResponses ?? {})) {
+    response.intervalsLeft--
+    if (response.intervalsLeft <= 0) delete state.largeResponses?.[to]
+  }
 }

@@ -245,6 +245,7 @@ export interface OwnSnapshot {
   readonly vouchers: Record<NodeId, { readonly digest: Digest; readonly signature: Signature }>
 }
 
+/** The state of a replica that has no records yet. */
 export function initialState(replicas: readonly NodeId[]): PbftState {
   const beginning: StableCheckpoint = { sequence: 0, digest: nullRequest, votes: [] }
   return {
@@ -315,6 +316,7 @@ export function decidedOf({ compacted, log }: Pick<PbftState, 'compacted' | 'log
   return compacted + log.length
 }
 
+/** The decided request with this sequence number. Undefined if it is not decided yet, or has been discarded. */
 export function entryAt({ compacted, log }: PbftState, sequence: Sequence): LoggedEntry | undefined {
   return log[sequence - compacted - 1]
 }
@@ -322,8 +324,17 @@ export function entryAt({ compacted, log }: PbftState, sequence: Sequence): Logg
 /** Returns a copy of the executed state. */
 export function executedOf(state: PbftState): ExecutedState {
   const { history, lastExecuted, membership, snapshotDue, bytesSince, configuration, since, next, filled } = state
-  const counted = { snapshotDue, bytesSince, configuration, since, next, filled }
-  return { history, lastExecuted: { ...lastExecuted }, membership, ...counted }
+  return {
+    history,
+    lastExecuted: { ...lastExecuted },
+    membership,
+    snapshotDue,
+    bytesSince,
+    configuration,
+    since,
+    next,
+    filled,
+  }
 }
 
 /** The slot of a sequence number above the stable checkpoint. Created on first use. */

@@ -40,6 +40,7 @@ function emptyWriter(): Writer {
   return scratch
 }
 
+/** Builds a statement from the common prefix and the fields that `write` appends. */
 function statement(instance: string, kind: keyof typeof kinds, write: (out: Writer) => void): Uint8Array {
   const out = emptyWriter()
   out.text('synod pbft 1')
@@ -92,9 +93,11 @@ function keyOf({ env, options }: Signing, { view, sequence, digest }: Proposal):
   return digestBytes(env, out.control.subarray(0, out.length))
 }
 
+/** Hashes the bytes, and returns the digest as bytes instead of hexadecimal digits. */
 function digestBytes(env: Digests, bytes: Uint8Array): Uint8Array {
   const words = wordsOf(env.digest(bytes))
   const result = new Uint8Array(keyLength)
+  // Split each 32-bit word into four bytes, the most significant first.
   for (let i = 0; i < keyLength; i++) result[i] = (words[i >> 2] ?? 0) >>> (24 - 8 * (i & 3))
   return result
 }
@@ -165,6 +168,7 @@ export interface Signing {
 /** A pre-prepare, prepare or commit. `signature` is the lock (the key, in a commit), then the signature of the lock. */
 export type PhaseMessage<P extends Phase> = Proposal & { readonly type: P; readonly signature: Signature }
 
+/** Signs this replica's pre-prepare, prepare or commit for a proposal. */
 export function signedPhase<P extends Phase>(
   signing: Signing,
   type: P,
@@ -175,12 +179,14 @@ export function signedPhase<P extends Phase>(
   const key = keyOf(signing, proposal)
   const lock = digestBytes(env, key)
   const signed = env.sign(voteStatement(options.instance, proposal, lock))
+
   const signature = new Uint8Array(keyLength + signed.length)
   signature.set(type === 'commit' ? key : lock)
   signature.set(signed, keyLength)
   return { type, view, sequence, digest, signature }
 }
 
+/** Verifies a signature that `signedPhase` has made. */
 export function isPhaseSignedBy(
   { env, options }: Verifying,
   phase: Phase,
@@ -189,9 +195,10 @@ export function isPhaseSignedBy(
   signature: Signature,
 ): boolean {
   if (signature.length <= keyLength) return false
+
   // Copies cost less than views here: a view makes V8 move a short array's bytes off the heap.
-  const first = signature.slice(0, keyLength)
-  const lock = phase === 'commit' ? digestBytes(env, first) : first
+  const lockOrKey = signature.slice(0, keyLength)
+  const lock = phase === 'commit' ? digestBytes(env, lockOrKey) : lockOrKey
   return env.verify(signer, voteStatement(options.instance, proposal, lock), signature.slice(keyLength))
 }
 

@@ -29,8 +29,11 @@ export class PbftStatus implements EngineStatus {
   get leader(): NodeId | undefined {
     const { state, env } = this.pbft
     if (state.changing !== undefined || state.replicas.length === 0) return undefined
+
     const primary = primaryOf(state, state.view)
-    return primary === env.self && state.repair !== undefined ? undefined : primary
+    // A primary that is being repaired orders nothing.
+    const isAbstaining = primary === env.self && state.repair !== undefined
+    return isAbstaining ? undefined : primary
   }
 
   get leading(): boolean {
@@ -49,10 +52,10 @@ export class PbftStatus implements EngineStatus {
   }
 
   get lastAccepted(): Index {
-    const held = Object.entries(this.pbft.state.slots).filter(
+    const voted = Object.entries(this.pbft.state.slots).filter(
       ([, slot]) => (slot.accepted ?? slot.prepared) !== undefined,
     )
-    return Math.max(this.lastIndex, ...held.map(([sequence]) => Number(sequence)))
+    return Math.max(this.lastIndex, ...voted.map(([sequence]) => Number(sequence)))
   }
 
   /** The watermarks h and H (§4.3). */

@@ -17,6 +17,7 @@ import { currentTimeout, onViewChangeTimeout } from './view-change.ts'
 function wantsNextView({ state, env, options }: PbftContext): boolean {
   if (state.changing !== undefined) return false
   if (state.suspectsPrimary === true) return true
+
   const { forgotten } = state
   const abstains = forgotten?.view === state.view && decidedOf(state) < forgotten.through
   return options.fastFailover === true && abstains && mayVote(state, env.self)
@@ -56,6 +57,7 @@ export function suspectPrimary(pbft: PbftContext): void {
   const { state, env } = pbft
   if (state.suspectsPrimary === true || state.changing !== undefined) return
   if (!mayVote(state, env.self) || isPrimary(pbft)) return
+
   state.suspectsPrimary = true
   sendStatus(pbft, state.replicas)
   leaveIfQuorumSuspects(pbft)
@@ -65,12 +67,13 @@ export function suspectPrimary(pbft: PbftContext): void {
 export function watchSilence(pbft: PbftContext): void {
   const { state, options } = pbft
   if (options.fastFailover !== true) return
+
   state.silentIntervals = (state.silentIntervals ?? 0) + 1
   if (state.silentIntervals * options.statusInterval >= currentTimeout(pbft)) suspectPrimary(pbft)
 }
 
 /** Any message from the primary ends the suspicion. */
-export function heardFrom({ state }: PbftContext, from: NodeId): void {
+export function noteMessageFrom({ state }: PbftContext, from: NodeId): void {
   if (state.suspectsPrimary === undefined && state.silentIntervals === undefined) return
   if (state.replicas.length === 0 || from !== primaryOf(state, state.view)) return
   state.suspectsPrimary = undefined
@@ -80,14 +83,20 @@ export function heardFrom({ state }: PbftContext, from: NodeId): void {
 /** Notes the view that a peer wants. Its next status message replaces the note. */
 export function noteWantedView(pbft: PbftContext, { view }: Status, from: NodeId): void {
   const { state } = pbft
-  if (view > state.view && configurationOf(view) === state.configuration) (state.wantedViews ??= {})[from] = view
-  else delete state.wantedViews?.[from]
+  if (view > state.view && configurationOf(view) === state.configuration) {
+    state.wantedViews ??= {}
+    state.wantedViews[from] = view
+  } else {
+    delete state.wantedViews?.[from]
+  }
+
   leaveIfQuorumSuspects(pbft)
 }
 
 function leaveIfQuorumSuspects(pbft: PbftContext): void {
   const { state } = pbft
   if (!wantsNextView(pbft)) return
+
   const others = state.replicas.filter((id) => (state.wantedViews?.[id] ?? 0) > state.view)
   if (others.length + 1 >= quorumOf(state)) onViewChangeTimeout(pbft)
 }

@@ -7,7 +7,9 @@ import { quorumOf, weakQuorumOf } from './quorums.ts'
 import type { PbftState } from './state.ts'
 import { viewChangeStatement } from './statements.ts'
 
-// §4.4 and §4.5.2: replicas leave a view whose primary makes no progress.
+// §4.4 and §4.5.2: replicas leave a view whose primary makes no progress. A replica requests the next view when its
+// timer expires, or when f + 1 others have requested a later one. Once a quorum has requested a view, its primary
+// starts it (`new-view.ts`). If that does not happen in time, the replicas request the view after it.
 
 /**
  * Leaves all lower views, and reports the requests prepared since the stable checkpoint. The message is persisted, so
@@ -19,12 +21,13 @@ export function askForView(pbft: PbftContext, view: View): void {
   const prepared = preparedOf(state)
   const signature = env.sign(viewChangeStatement(options.instance, { view, stable, prepared }))
   const viewChange: ViewChange = { type: 'viewChange', view, signer: env.self, stable, prepared, signature }
+
   record(pbft, { type: 'viewChange', viewChange })
   leaveView(pbft)
   multicast(pbft, viewChange)
 }
 
-/** The set P. */
+/** The paper's set P: this replica's prepared certificates, by ascending sequence number. */
 function preparedOf({ slots }: PbftState): readonly PreparedCertificate[] {
   return Object.keys(slots)
     .map(Number)
@@ -39,6 +42,7 @@ export function leaveView({ state, env }: PbftContext): void {
   state.suspectsPrimary = undefined
   state.silentIntervals = undefined
   forgetPace(state)
+
   for (const slot of Object.values(state.slots)) slot.proposed = undefined
   for (const [origin, { request, digest }] of Object.entries(state.waiting))
     state.waiting[origin] = { request, digest, age: 0, ageOfOrigin: 0 }
@@ -52,6 +56,7 @@ export function onViewChange(pbft: PbftContext, message: ViewChange, from: NodeI
   if (view < state.view || hasBegun || (state.viewChanges[signer]?.view ?? 0) >= view) return
   // Check `from`, not `signer`, to recognize our own message: a faulty replica can name any signer.
   if (from !== pbft.env.self && !isViewChange(pbft, message)) return
+
   state.viewChanges[signer] = message
   joinOthers(pbft)
   awaitNewView(pbft)
@@ -83,6 +88,7 @@ function awaitNewView(pbft: PbftContext): void {
   const { state } = pbft
   if (state.changing === undefined || state.awaited !== undefined) return
   if (askedFor(state, state.view) < quorumOf(state)) return
+
   state.awaited = 'newView'
   startTimer(pbft)
 }

@@ -26,6 +26,7 @@ export function validVouchers(
   signers: readonly NodeId[],
 ): Signed[] {
   if (vouchers.length > replicasMax) return []
+
   const statement = snapshotStatement(options.instance, { index, digest })
   return signers.flatMap((id) => {
     const voucher = vouchers.find(({ signer }) => signer === id)
@@ -34,25 +35,32 @@ export function validVouchers(
 }
 
 /** Signs and sends an attestation for a snapshot that the member has written. */
-export function vouchFor(pbft: PbftContext, own: OwnSnapshot): void {
+export function vouchFor(pbft: PbftContext, local: OwnSnapshot): void {
   const { env, options } = pbft
-  const digest = digestOfSnapshot(pbft, own.snapshot)
-  const statement = snapshotStatement(options.instance, { index: own.snapshot.id.index, digest })
-  own.vouchers[env.self] = { digest, signature: env.sign(statement) }
-  sendVoucher(pbft, own)
+  const digest = digestOfSnapshot(pbft, local.snapshot)
+  const statement = snapshotStatement(options.instance, { index: local.snapshot.id.index, digest })
+  local.vouchers[env.self] = { digest, signature: env.sign(statement) }
+  sendVoucher(pbft, local)
 }
 
 /** Resends attestations, which may have been lost or arrived before the peers reached the snapshot. */
 export function repeatVouchers(pbft: PbftContext): void {
-  for (const own of pbft.state.taken) sendVoucher(pbft, own)
+  for (const local of pbft.state.taken) sendVoucher(pbft, local)
 }
 
 /** Waits until the checkpoint is stable, because a replica that installs the snapshot never votes for it. */
 function sendVoucher({ state, env }: PbftContext, { snapshot, vouchers }: OwnSnapshot): void {
-  const own = vouchers[env.self]
-  if (own === undefined || snapshot.id.index > state.stable.sequence) return
-  const signed = [{ signer: env.self, signature: own.signature }]
-  const message: Vouch = { type: 'vouch', index: snapshot.id.index, digest: own.digest, vouchers: signed, asks: true }
+  const voucher = vouchers[env.self]
+  if (voucher === undefined || snapshot.id.index > state.stable.sequence) return
+
+  const signed = [{ signer: env.self, signature: voucher.signature }]
+  const message: Vouch = {
+    type: 'vouch',
+    index: snapshot.id.index,
+    digest: voucher.digest,
+    vouchers: signed,
+    asks: true,
+  }
   for (const id of followersOf(state)) if (id !== env.self) env.sendAhead(id, message)
 }
 
@@ -60,13 +68,17 @@ function sendVoucher({ state, env }: PbftContext, { snapshot, vouchers }: OwnSna
 export function onVouch(pbft: PbftContext, { index, digest, vouchers, asks }: Vouch, from: NodeId): void {
   const { state, env } = pbft
   const { snapshot } = state
-  if (asks && snapshot?.id.index === index)
-    return env.sendAhead(from, { type: 'vouch', index, digest, vouchers: snapshot.vouchers, asks: false })
-  const own = [...state.taking, ...state.taken].find((one) => one.snapshot.id.index === index)
-  if (own === undefined) return
-  const lacking = state.replicas.filter((id) => own.vouchers[id] === undefined)
+  if (asks && snapshot?.id.index === index) {
+    env.sendAhead(from, { type: 'vouch', index, digest, vouchers: snapshot.vouchers, asks: false })
+    return
+  }
+
+  const local = [...state.taking, ...state.taken].find((candidate) => candidate.snapshot.id.index === index)
+  if (local === undefined) return
+
+  const lacking = state.replicas.filter((id) => local.vouchers[id] === undefined)
   for (const { signer, signature } of validVouchers(pbft, { index, digest, vouchers }, lacking))
-    own.vouchers[signer] = { digest, signature }
+    local.vouchers[signer] = { digest, signature }
 }
 
 /** Returns the attestations from current voters that match this replica's own. */
