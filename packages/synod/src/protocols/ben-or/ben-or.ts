@@ -22,7 +22,17 @@ export type BenOrEnvironment = Environment<Message, Durable> & Decides
  */
 export const roundsKeptAhead = 64
 
-/** A node that runs Ben-Or's randomized binary consensus. The decision is reported through `env.decide`. */
+/**
+ * A node that runs Ben-Or's randomized binary consensus. The decision is reported through `env.decide`.
+ *
+ * A round consists of "exchanges". In each, a node sends a vote to all nodes, and waits for n − f votes:
+ * 1. Report: the node's current value.
+ * 2. Proposal: the value that a majority has reported, or `?` if there is none.
+ * 3. Confirmation, only with a confirmed common coin: the value that a majority has proposed, or `?`.
+ *
+ * After the last exchange, the node decides a value, adopts one, or tosses a coin (`endRound`). Its own votes are in
+ * `state.said`, and those that it has received are in `state.heard`.
+ */
 export class BenOr implements Protocol<BenOrState, Message, Durable> {
   state: BenOrState = initialState()
   private readonly env: BenOrEnvironment
@@ -55,6 +65,7 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
   /** Sets this node's input for round 1. Only the first call has an effect. */
   propose(value: Bit): void {
     if (this.state.round > 0 || this.state.decided !== undefined) return
+
     this.vote('report', 1, value)
     this.advance()
   }
@@ -62,7 +73,7 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
   receive(message: Message, from: NodeId): void {
     switch (message.type) {
       case 'missing':
-        return this.repeat(message, from)
+        return this.resendVotes(message, from)
       case 'decided':
         return this.onDecided(message, from)
       case 'report':
@@ -81,6 +92,7 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
   private onVote({ type, round, value }: Vote, from: NodeId): void {
     const { state } = this
     if (hasStopped(state) || round < state.round || round > state.round + roundsKeptAhead) return
+
     const votes = receivedVotes(state, round)[type]
     if (from in votes) return
     votes[from] = value
@@ -114,16 +126,22 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     while (state.round > 0 && !hasStopped(state)) {
       const votes = votesOf(state, state.waitsFor)
       if (votes.length < thresholds.enough) return
+
       this.conclude(state.waitsFor, votes)
       if (state.isHelping === true && state.decided !== undefined) this.helpOrStop(state.decided)
     }
   }
 
+  /** Casts the vote of the next exchange, or ends the round after the last one. */
   private conclude(exchange: Exchange, votes: readonly Choice[]): void {
     const next = exchanges[exchanges.indexOf(exchange) + 1]
-    if (next === undefined || (next === 'confirmation' && !this.confirms)) return this.endRound(votes)
-    const seen = leading(votes)
-    this.vote(next, this.state.round, seen.count >= this.thresholds.majority ? seen.value : '?')
+    if (next === undefined || (next === 'confirmation' && !this.confirms)) {
+      this.endRound(votes)
+      return
+    }
+
+    const { value, count } = leading(votes)
+    this.vote(next, this.state.round, count >= this.thresholds.majority ? value : '?')
   }
 
   /**
@@ -133,7 +151,11 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
   private endRound(votes: readonly Choice[]): void {
     const { state, thresholds } = this
     const { value, count } = leading(votes)
-    if (count >= thresholds.decide && state.decided === undefined) return this.decide(state.round, value)
+    if (count >= thresholds.decide && state.decided === undefined) {
+      this.decide(state.round, value)
+      return
+    }
+
     // Toss the coin only after the votes are in. An adversary that knew it earlier could choose the votes to match.
     const next = count >= thresholds.adopt ? value : this.toss()
     this.vote('report', state.round + 1, next)
@@ -150,9 +172,11 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
   private vote(type: Exchange, round: number, value: Choice): void {
     const { state, env } = this
     assert(state.said[round - 1]?.[type] === undefined, 'one vote per round and exchange')
+
     const vote: Vote = { type, round, value }
     fold(state, vote)
     env.persist(vote)
+
     for (const id of this.nodes) env.send(id, vote)
     env.setTimer('repeat', this.options.repeat, 2 * this.options.repeat)
   }
@@ -206,7 +230,8 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     env.setTimer('repeat', options.repeat, 2 * options.repeat)
   }
 
-  private repeat({ round }: Missing, to: NodeId): void {
+  /** Responds to a request with this node's votes in that round, and with its decision. */
+  private resendVotes({ round }: Missing, to: NodeId): void {
     const { said, decided } = this.state
     for (const type of exchanges) {
       const value = said[round - 1]?.[type]

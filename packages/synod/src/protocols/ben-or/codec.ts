@@ -3,6 +3,7 @@ import type { Bit, Choice, Decided, Durable, Message, Vote } from './messages.ts
 
 // Messages and records share these tags. They are part of the format, so they are never reused.
 const types = { report: 1, proposal: 2, confirmation: 3, decided: 4, missing: 5 } as const
+/** The byte that stands for the vote `?`. */
 const noValue = 2
 
 /** Encodes and decodes the messages and journal records of `BenOr`. */
@@ -27,22 +28,23 @@ function write(message: Message, out: Writer): void {
 }
 
 function read(input: Reader): Message {
-  const number = input.u8()
+  const tag = input.u8()
   const round = input.u53()
   if (round < 1) throw new Malformed('Ben-Or has no round 0')
-  switch (number) {
+
+  switch (tag) {
     case types.report:
-      return vote('report', round, bit(input.u8()))
+      return vote('report', round, toBit(input.u8()))
     case types.proposal:
-      return vote('proposal', round, choice(input.u8()))
+      return vote('proposal', round, toChoice(input.u8()))
     case types.confirmation:
-      return vote('confirmation', round, choice(input.u8()))
+      return vote('confirmation', round, toChoice(input.u8()))
     case types.decided:
-      return { type: 'decided', round, value: bit(input.u8()) } satisfies Decided
+      return { type: 'decided', round, value: toBit(input.u8()) } satisfies Decided
     case types.missing:
       return { type: 'missing', round }
     default:
-      throw new Malformed(`unknown Ben-Or message type ${number}`)
+      throw new Malformed(`unknown Ben-Or message type ${tag}`)
   }
 }
 
@@ -50,11 +52,11 @@ function vote(type: Vote['type'], round: number, value: Choice): Vote {
   return { type, round, value }
 }
 
-function choice(value: number): Choice {
-  return value === noValue ? '?' : bit(value)
+function toChoice(value: number): Choice {
+  return value === noValue ? '?' : toBit(value)
 }
 
-function bit(value: number): Bit {
+function toBit(value: number): Bit {
   if (value === 0 || value === 1) return value
   throw new Malformed(`expected a bit, but got ${value}`)
 }

@@ -44,8 +44,10 @@ const decisionsLock: Invariant<BenOrNode> = {
         if (first === undefined || decided.round < first.round) first = { ...decided, id }
       }
       if (first === undefined) return undefined
+
       const { round, value, id } = first
       for (const { id: other, state } of nodes) {
+        // Index i holds the votes of round i + 1, so this searches the rounds after the decision.
         const later = state.said.findIndex(({ report }, i) => i >= round && report !== undefined && report !== value)
         if (later >= 0)
           return `${id} decided ${value} in round ${round}, but ${other} reports ${String(state.said[later]?.report)} in round ${later + 1}`
@@ -65,8 +67,10 @@ const votesAreKept: Invariant<BenOrNode> = {
       last.set(id, durable.said)
       for (const [i, votes] of before.entries()) {
         for (const exchange of exchanges) {
-          const [was, is] = [votes[exchange], state.said[i]?.[exchange]]
-          if (was !== undefined && was !== is) return `${id} voted ${was} (${exchange} ${i + 1}), and now ${String(is)}`
+          const stored = votes[exchange]
+          const current = state.said[i]?.[exchange]
+          if (stored !== undefined && stored !== current)
+            return `${id} voted ${stored} (${exchange} ${i + 1}), and now ${String(current)}`
         }
       }
       return undefined
@@ -84,7 +88,7 @@ const durableVotes: Invariant<BenOrNode> = {
     for (const heard of node.state.heard) {
       for (const exchange of exchanges) {
         for (const id of Object.keys(heard[exchange])) {
-          const disk = nodes.find((one) => one.id === id)?.durable
+          const disk = nodes.find((sender) => sender.id === id)?.durable
           if (disk !== undefined && disk.said[heard.round - 1]?.[exchange] === undefined)
             return `${node.id} counts the ${exchange} from ${id} in round ${heard.round}, which is not durable`
         }

@@ -41,17 +41,21 @@ export interface Thresholds {
   readonly enough: number
   /** The vote count that only one value can reach, at any node. It is based on n, not on the votes received. */
   readonly majority: number
+  /** The vote count at which a node decides a value. */
   readonly decide: number
+  /** The vote count at which a node adopts a value for the next round, instead of tossing a coin. */
   readonly adopt: number
 }
 
 /** Throws `AssertionFailed` if `n` nodes cannot tolerate `f` faults. */
 export function thresholdsOf({ faults, f, coin }: BenOrOptions, n: number): Thresholds {
   assert(Number.isInteger(f) && f >= 0, 'f must be a non-negative integer')
+
   if (faults === 'crash') {
     assert(n > 2 * f, 'crash faults: n > 2f')
     return { enough: n - f, majority: Math.floor(n / 2) + 1, decide: f + 1, adopt: 1 }
   }
+
   assert(n > 5 * f, 'Byzantine faults: n > 5f')
   assert(coin.type === 'local', 'Byzantine faults require a local coin')
   const majority = Math.floor((n + f) / 2) + 1

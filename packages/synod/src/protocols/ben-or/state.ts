@@ -37,6 +37,7 @@ export function fold(state: BenOrState, record: Durable): void {
     state.decided = record
     return
   }
+
   const { round, type, value } = record
   if (round > state.said.length) state.said.push({})
   state.said[round - 1] = { ...state.said[round - 1], [type]: value }
@@ -48,6 +49,7 @@ export function fold(state: BenOrState, record: Durable): void {
 export function receivedVotes(state: BenOrState, round: number): Heard {
   const known = state.heard.find((heard) => heard.round === round)
   if (known !== undefined) return known
+
   const fresh: Heard = { round, report: {}, proposal: {}, confirmation: {} }
   state.heard = [...state.heard, fresh].toSorted((a, b) => a.round - b.round)
   return fresh
@@ -56,9 +58,10 @@ export function receivedVotes(state: BenOrState, round: number): Heard {
 /** The votes received in this round, counting earlier decisions as votes. */
 export function votesOf(state: BenOrState, exchange: Exchange): Choice[] {
   const votes = state.heard.find(({ round }) => round === state.round)?.[exchange] ?? {}
-  const rest = Object.keys(state.deciders).flatMap((id): Bit[] => {
-    const decided = state.deciders[id]
-    return decided === undefined || id in votes || decided.round >= state.round ? [] : [decided.value]
-  })
+
+  const rest: Bit[] = []
+  for (const [id, decided] of Object.entries(state.deciders)) {
+    if (!(id in votes) && decided.round < state.round) rest.push(decided.value)
+  }
   return [...Object.values(votes), ...rest]
 }

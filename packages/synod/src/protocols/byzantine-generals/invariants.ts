@@ -6,10 +6,10 @@ export const sameOrders: FinalProperty<SignedState> = {
   name: 'all loyal generals have seen the same orders',
   broken: (finished) => {
     const [first] = finished
-    const other = finished.find(
-      ({ state }) => first !== undefined && describeOrders(state) !== describeOrders(first.state),
-    )
-    if (first === undefined || other === undefined) return undefined
+    if (first === undefined) return undefined
+
+    const other = finished.find(({ state }) => describeOrders(state) !== describeOrders(first.state))
+    if (other === undefined) return undefined
     return `${first.id} has seen ${describeOrders(first.state)}, but ${other.id} has seen ${describeOrders(other.state)}`
   },
 }

@@ -16,7 +16,8 @@ export interface OralState {
  * constructor throws `AssertionFailed` otherwise. Run it with `LockStep`.
  *
  * In the paper, OM(m) is recursive: each lieutenant acts as the commander of OM(m − 1) for the order that it received.
- * Here all calls at the same depth share a round, and a message's path identifies its call.
+ * Here all calls at the same depth share a round, and a message's path identifies its call. For example, the path
+ * [a, b, c] means "c says that b says that the commander a gave this order".
  */
 export class OralMessages implements Synchronous<OralState, OralMessage> {
   readonly rounds: number
@@ -47,14 +48,20 @@ export class OralMessages implements Synchronous<OralState, OralMessage> {
   /** Step 1 of OM(m), and step 2 of every call: a missing order is forwarded as "retreat". */
   send({ order, heard }: OralState, round: number): Outgoing<OralMessage>[] {
     const { self } = this
+    // Only the commander has an order of its own, and it sends only in round 1.
     if (round === 1) return order === undefined ? [] : this.toAll([self], order)
     if (order !== undefined) return []
-    return this.paths(round - 1).flatMap((path) => this.toAll([...path, self], heard[this.key(path)] ?? this.retreat))
+
+    return this.paths(round - 1).flatMap((path) => {
+      const received = heard[this.key(path)] ?? this.retreat
+      return this.toAll([...path, self], received)
+    })
   }
 
   /** Accepts a message only from the last general on its path. */
   receive(state: OralState, round: number, incoming: readonly Incoming<OralMessage>[]): OralState {
     if (state.order !== undefined) return state
+
     const heard: Record<string, Order> = { ...state.heard }
     for (const { from, message } of incoming) {
       const { path, order } = message
@@ -79,22 +86,22 @@ export class OralMessages implements Synchronous<OralState, OralMessage> {
   private obeyed(state: OralState, path: readonly NodeId[]): Order {
     const own = state.heard[this.key(path)] ?? this.retreat
     if (path.length === this.rounds) return own
+
     const others = this.generals.filter((id) => id !== this.self && !path.includes(id))
     return this.majority([own, ...others.map((id) => this.obeyed(state, [...path, id]))])
   }
 
   /** "The majority value among the vᵢ if it exists, otherwise the value RETREAT." */
   private majority(votes: readonly Order[]): Order {
-    const leading = this.options.orders.find(
-      (order) => 2 * votes.filter((vote) => vote === order).length > votes.length,
-    )
-    return leading ?? this.retreat
+    const hasMajority = (order: Order): boolean => 2 * votes.filter((vote) => vote === order).length > votes.length
+    return this.options.orders.find(hasMajority) ?? this.retreat
   }
 
   private get retreat(): Order {
     return present(this.options.orders[0], 'there is an order')
   }
 
+  /** Addresses the order to every general that is not on its path. */
   private toAll(path: readonly NodeId[], order: Order): Outgoing<OralMessage>[] {
     return this.generals.filter((id) => !path.includes(id)).map((to) => ({ to, message: { path, order } }))
   }
@@ -107,6 +114,7 @@ export class OralMessages implements Synchronous<OralState, OralMessage> {
     )
   }
 
+  /** Whether the path starts at the commander, and consists of distinct generals other than this one. */
   private isPath(path: readonly NodeId[]): boolean {
     return (
       path[0] === this.options.commander &&

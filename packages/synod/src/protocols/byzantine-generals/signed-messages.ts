@@ -44,6 +44,7 @@ export class SignedMessages implements Synchronous<SignedState, SignedMessage> {
   initial(order: Order | undefined): SignedState {
     const { orders, commander } = this.options
     if (this.env.self !== commander) return { orders: [], relay: [] }
+
     const value = order ?? present(orders[0], 'there is an order')
     return { orders: [value], relay: [{ value, signatures: [] }] }
   }
@@ -65,6 +66,7 @@ export class SignedMessages implements Synchronous<SignedState, SignedMessage> {
       const { value, signatures } = message
       if (orders.includes(value) || !this.options.orders.includes(value)) continue
       if (signatures.length < round || !isSound(this.env, this.generals, this.scope, message)) continue
+
       orders.push(value)
       // k lieutenants have signed it. If k = m, one of them is loyal and has sent it to all others.
       if (signatures.length - 1 < this.options.traitors) relay.push(message)

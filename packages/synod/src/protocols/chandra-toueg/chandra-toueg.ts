@@ -24,6 +24,9 @@ type MessageOf<Type extends Message['type']> = Extract<Message, { type: Type }>
  * Consensus with a ◊S failure detector, for n > 2f (Chandra and Toueg 1996, figure 6). The coordinator rotates each
  * round. It collects estimates from a majority, proposes the newest, and decides once a majority has adopted it. A node
  * that suspects the coordinator moves to the next round. Wrong suspicions cost rounds, but never violate agreement.
+ *
+ * A node's "estimate" is the value that it would decide, and its "timestamp" is the round in which it adopted that
+ * value. A message with `again` set is a retransmission, which always gets a response.
  */
 export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durable> {
   state: ChandraTouegState = initialChandraTouegState()
@@ -76,6 +79,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     state.incarnation++
     this.env.persist({ type: 'life', incarnation: state.incarnation })
     this.detector.start(state.incarnation)
+
     if (state.decided !== undefined) this.env.decide(1, state.round, state.decided)
     else if (state.round > 0) this.enter(this.nextRound())
   }
@@ -84,6 +88,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
   propose(command: Command): boolean {
     const { state } = this
     if (state.decided !== undefined || state.estimate !== undefined) return false
+
     state.estimate = command
     if (state.round === 0) this.enter(this.nextRound())
     else this.sendEstimate(false)
@@ -94,7 +99,8 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     switch (message.type) {
       case 'detector':
         this.detector.receive(message.message, from)
-        return this.checkCoordinator()
+        this.checkCoordinator()
+        return
       case 'broadcast':
         return this.broadcast.receive(message.message)
       case 'decision':
@@ -110,7 +116,11 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
 
   timeout(timer: TimerName): void {
     const detectorTimer = subprotocolTimer('detector', timer)
-    if (detectorTimer === undefined) return this.retransmit()
+    if (detectorTimer === undefined) {
+      this.retransmit()
+      return
+    }
+
     this.detector.timeout(detectorTimer)
     this.checkCoordinator()
   }
@@ -121,7 +131,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     return this.nodes[round % this.nodes.length] ?? ''
   }
 
-  private get coordinates(): boolean {
+  private get isCoordinator(): boolean {
     return this.state.round > 0 && this.coordinator(this.state.round) === this.env.self
   }
 
@@ -165,8 +175,10 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
       if (again) this.env.send(from, { type: 'round', round: state.round, again: false })
       return
     }
+
     const isNew = round > state.round
     if (isNew) this.enter(round)
+
     switch (message.type) {
       case 'estimate':
         return this.onEstimate(message, from)
@@ -187,11 +199,14 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
       if (again) this.env.send(from, { type: 'proposal', round, value: state.proposal, again: false })
       return
     }
+
     state.estimates = { ...state.estimates, [from]: { estimate, timestamp } }
     if (Object.keys(state.estimates).length < this.quorum) return
+
     const value = newest(this.nodes.flatMap((id) => state.estimates[id] ?? []))
     // Unlike in the paper, not every node proposes, so all of these estimates may be empty.
     if (value === undefined) return
+
     state.proposal = value
     for (const id of this.nodes) this.env.send(id, { type: 'proposal', round, value, again: false })
   }
@@ -211,6 +226,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     const { round, decided, acknowledged } = this.state
     const coordinator = this.coordinator(round)
     if (round === 0 || decided !== undefined || !this.detector.suspects(coordinator)) return
+
     if (!acknowledged) this.env.send(coordinator, { type: 'nack', round, again: false })
     this.enter(this.nextRound())
   }
@@ -219,9 +235,11 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
   private onResponse({ type }: MessageOf<'ack' | 'nack'>, from: NodeId): void {
     const { state } = this
     if (state.proposal === undefined) return
+
     state.answers = { ...state.answers, [from]: type === 'ack' }
     const answers = Object.values(state.answers)
     if (answers.length < this.quorum) return
+
     if (answers.every((isAck) => isAck)) this.broadcast.broadcast(state.proposal)
     else this.enter(this.nextRound())
   }
@@ -235,6 +253,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
   private decide(value: Command): void {
     const { state } = this
     if (state.decided !== undefined) return
+
     state.decided = value
     this.env.persist({ type: 'decided', value })
     this.env.clearTimer('again')
@@ -245,19 +264,20 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
   private retransmit(): void {
     const { state, env } = this
     const { round, proposal } = state
-    if (!this.coordinates) {
+    if (!this.isCoordinator) {
       if (state.acknowledged) env.send(this.coordinator(round), { type: 'ack', round, again: true })
       else this.sendEstimate(true)
     } else if (proposal === undefined) {
-      for (const id of this.missing(state.estimates)) env.send(id, { type: 'round', round, again: true })
+      for (const id of this.silentNodes(state.estimates)) env.send(id, { type: 'round', round, again: true })
     } else {
-      for (const id of this.missing(state.answers))
+      for (const id of this.silentNodes(state.answers))
         env.send(id, { type: 'proposal', round, value: proposal, again: true })
     }
     env.setTimer('again', this.options.againMin, this.options.againMax)
   }
 
-  private missing(received: Readonly<Record<NodeId, unknown>>): readonly NodeId[] {
+  /** The other nodes that have no entry in `received`. */
+  private silentNodes(received: Readonly<Record<NodeId, unknown>>): readonly NodeId[] {
     return this.nodes.filter((id) => id !== this.env.self && !(id in received))
   }
 }
@@ -267,9 +287,9 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
  */
 function newest(estimates: readonly Estimate[]): Command | undefined {
   let chosen: Estimate = { estimate: undefined, timestamp: 0 }
-  for (const one of estimates) {
-    if (one.estimate === undefined) continue
-    if (chosen.estimate === undefined || one.timestamp > chosen.timestamp) chosen = one
+  for (const candidate of estimates) {
+    if (candidate.estimate === undefined) continue
+    if (chosen.estimate === undefined || candidate.timestamp > chosen.timestamp) chosen = candidate
   }
   return chosen.estimate
 }

@@ -55,15 +55,18 @@ function writeMessage(message: Message, out: Writer): void {
   out.u8(messages[message.type])
   switch (message.type) {
     case 'decision':
-      return out.command(message.value)
+      out.command(message.value)
+      return
     case 'broadcast': {
       const { origin, sequence, value } = message.message
       out.text(origin)
       out.u53(sequence)
-      return out.command(value)
+      out.command(value)
+      return
     }
     case 'detector':
-      return writeDetectorMessage(message.message, out)
+      writeDetectorMessage(message.message, out)
+      return
     case 'estimate':
     case 'proposal':
     case 'ack':
@@ -72,9 +75,10 @@ function writeMessage(message: Message, out: Writer): void {
       out.u53(message.round)
       out.flag(message.again)
       if (message.type === 'proposal') out.command(message.value)
-      if (message.type !== 'estimate') return
-      writeOptional(message.estimate, (command) => out.command(command), out)
-      out.u53(message.timestamp)
+      if (message.type === 'estimate') {
+        writeOptional(message.estimate, writeCommand, out)
+        out.u53(message.timestamp)
+      }
   }
 }
 
@@ -91,6 +95,8 @@ function readMessage(input: Reader): Message {
     case messages.detector:
       return { type: 'detector', message: readDetectorMessage(input) }
   }
+
+  // All other messages belong to a round.
   const roundFields = { round: input.u53(), again: input.flag() }
   switch (type) {
     case messages.estimate:
@@ -117,7 +123,7 @@ function writeRecord(record: Durable, out: Writer): void {
       return out.command(record.value)
     case 'stand':
       out.u53(record.round)
-      writeOptional(record.estimate, (command) => out.command(command), out)
+      writeOptional(record.estimate, writeCommand, out)
       out.u53(record.timestamp)
   }
 }
@@ -136,22 +142,36 @@ function readRecord(input: Reader): Durable {
   }
 }
 
+function writeCommand(command: Command, out: Writer): void {
+  out.command(command)
+}
+
 function readCommand(input: Reader): Command {
   return input.command()
 }
 
 function writeStrongMessage(message: StrongMessage, out: Writer): void {
   out.u8(messages[message.type])
-  if (message.type === 'detector') return writeDetectorMessage(message.message, out)
+  if (message.type === 'detector') {
+    writeDetectorMessage(message.message, out)
+    return
+  }
+
   out.u53(message.round)
   out.flag(message.again)
-  writeList(Object.entries(message.values), ([id, value]) => (out.text(id), out.command(value)), out)
+  writeList(Object.entries(message.values), writeProposedValue, out)
+}
+
+function writeProposedValue([proposer, value]: readonly [string, Command], out: Writer): void {
+  out.text(proposer)
+  out.command(value)
 }
 
 function readStrongMessage(input: Reader): StrongMessage {
   const type = input.u8()
   if (type === messages.detector) return { type: 'detector', message: readDetectorMessage(input) }
   if (type !== messages.values) throw new Malformed(`unknown Chandra-Toueg message type ${type}`)
+
   const roundFields = { round: input.u53(), again: input.flag() }
   const entries = readList(input, 1, () => [input.text(), input.command()] as const)
   return { type: 'values', ...roundFields, values: Object.fromEntries(entries) satisfies Values }

@@ -17,6 +17,7 @@ const oneProposalPerRound: Invariant<ChandraTouegNode> = {
     const proposals = new Map<Round, string>()
     return ({ id, state: { round, proposal } }) => {
       if (proposal === undefined) return undefined
+
       const before = proposals.get(round) ?? nameOf(proposal)
       proposals.set(round, before)
       return before === nameOf(proposal) ? undefined : `${id} proposes twice in round ${round}`
@@ -37,12 +38,14 @@ function lockedValue(members: number): Invariant<ChandraTouegNode> {
       let locked: { readonly round: Round; readonly value: string } | undefined
       return ({ id, state, durable: { timestamp, estimate } }) => {
         if (state.proposal !== undefined) proposals.set(state.round, nameOf(state.proposal))
+
         if (timestamp > 0 && estimate !== undefined) {
           const adopters = adoptersByRound.get(timestamp) ?? new Set<NodeId>()
           adoptersByRound.set(timestamp, adopters.add(id))
-          const isFirst = locked === undefined || timestamp < locked.round
-          if (isFirst && adopters.size >= majority(members)) locked = { round: timestamp, value: nameOf(estimate) }
+          const isEarliest = locked === undefined || timestamp < locked.round
+          if (isEarliest && adopters.size >= majority(members)) locked = { round: timestamp, value: nameOf(estimate) }
         }
+
         for (const [round, proposed] of proposals) {
           if (locked !== undefined && round > locked.round && proposed !== locked.value)
             return `${proposed} is proposed in round ${round}, though ${locked.value} was locked in round ${locked.round}`
@@ -80,6 +83,7 @@ const monotonicity: Invariant<ChandraTouegNode> = {
       const { round, timestamp } = durable
       const before = last.get(id)
       last.set(id, { round, timestamp })
+
       if (state.timestamp > state.round)
         return `${id} adopted a proposal from round ${state.timestamp}, but is only in round ${state.round}`
       if (before !== undefined && (round < before.round || timestamp < before.timestamp))

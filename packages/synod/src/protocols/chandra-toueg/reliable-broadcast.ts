@@ -45,10 +45,11 @@ export class ReliableBroadcast extends Subprotocol<BroadcastState> {
   }
 
   receive(message: BroadcastMessage): void {
-    const name = `${message.origin}:${message.sequence}`
+    const messageId = `${message.origin}:${message.sequence}`
     const { delivered } = this.state
-    if (delivered.includes(name)) return
-    Object.assign(this.state, { delivered: [...delivered, name].toSorted() })
+    if (delivered.includes(messageId)) return
+
+    Object.assign(this.state, { delivered: [...delivered, messageId].toSorted() })
     for (const id of this.others) this.env.send(id, message)
     this.deliver(message.value, message.origin)
   }

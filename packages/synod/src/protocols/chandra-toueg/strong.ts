@@ -60,6 +60,7 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
   /** Proposes a command. Returns false if the node has already started its first round. */
   propose(command: Command): boolean {
     if (this.state.round > 0) return false
+
     this.state.known = { [this.env.self]: command }
     this.sendValues(1, this.state.known)
     this.advance()
@@ -74,18 +75,24 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
 
   timeout(timer: TimerName): void {
     const detectorTimer = subprotocolTimer('detector', timer)
-    if (detectorTimer === undefined) return this.retransmit()
+    if (detectorTimer === undefined) {
+      this.retransmit()
+      return
+    }
+
     this.detector.timeout(detectorTimer)
     this.advance()
   }
 
   private onValues({ round, values, again }: Extract<StrongMessage, { type: 'values' }>, from: NodeId): void {
     this.recordValues(round, from, values)
+
     // In the paper every participant proposes. Here one without a proposal adopts the first value that it receives.
     const first = this.nodes.map((id) => values[id]).find((value) => value !== undefined)
     if (first !== undefined) this.propose(first)
-    const said = this.state.said[round]
-    if (again && said !== undefined) this.env.send(from, { type: 'values', round, values: said, again: false })
+
+    const sent = this.state.said[round]
+    if (again && sent !== undefined) this.env.send(from, { type: 'values', round, values: sent, again: false })
   }
 
   private sendValues(round: Round, values: Values): void {
@@ -105,10 +112,11 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
 
   /** "Wait until for each q: received from q, or q is suspected." */
   private advance(): void {
-    while (this.state.round > 0 && this.state.decided === undefined && this.waitsFor().length === 0) this.endRound()
+    while (this.state.round > 0 && this.state.decided === undefined && this.awaitedNodes().length === 0) this.endRound()
   }
 
-  private waitsFor(): readonly NodeId[] {
+  /** The nodes that have sent nothing in this round, and are not suspected. */
+  private awaitedNodes(): readonly NodeId[] {
     const heard = this.state.heard[this.state.round] ?? {}
     return this.others.filter((id) => !(id in heard) && !this.detector.suspects(id))
   }
@@ -116,14 +124,22 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
   private endRound(): void {
     const { state, nodes } = this
     const heard = Object.values(state.heard[state.round] ?? {})
-    if (state.round === nodes.length) return this.decide(heard)
+    if (state.round === nodes.length) {
+      this.decide(heard)
+      return
+    }
+
     const learned: Record<NodeId, Command> = {}
     for (const id of nodes) {
       const value = heard.find((values) => values[id] !== undefined)?.[id]
       if (value !== undefined && state.known[id] === undefined) learned[id] = value
     }
+
     state.known = { ...state.known, ...learned }
-    this.sendValues(state.round + 1, state.round + 1 === nodes.length ? state.known : learned)
+
+    // Phase 1 relays only the new values. Phase 2, which is the last round, sends all known ones.
+    const next = state.round + 1
+    this.sendValues(next, next === nodes.length ? state.known : learned)
   }
 
   /** Phase 3: discards any value that some node does not know. */
@@ -132,6 +148,7 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
     const first = this.nodes.find((id) => heard.every((values) => values[id] !== undefined))
     const value = first === undefined ? undefined : state.known[first]
     assert(value !== undefined, 'weak accuracy: all processes know the values of a process that is never suspected')
+
     state.decided = value
     this.env.clearTimer('again')
     this.env.decide(1, state.round, value)
@@ -139,7 +156,7 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
 
   private retransmit(): void {
     const { round, said } = this.state
-    for (const id of this.waitsFor())
+    for (const id of this.awaitedNodes())
       this.env.send(id, { type: 'values', round, values: said[round] ?? {}, again: true })
     this.env.setTimer('again', this.options.againMin, this.options.againMax)
   }

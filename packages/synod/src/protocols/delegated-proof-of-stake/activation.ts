@@ -7,7 +7,9 @@ import type { Rules } from './messages.ts'
 import { entryOf, type Entry, type Node } from './node.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
 
-// Which election rules apply to a slot. The journal records this, because blocks do not show it.
+// Which election rules apply to a slot. Releases before 0.2.0 had unsafe rules (`earlier-rules.ts`). A chain that began
+// with them keeps them until the "activation slot", `safeElectionsFrom`, which its operators choose. A new chain uses
+// the safe rules from slot 0. The journal records the activation slot, because blocks do not show it.
 
 /** The activation slot of a chain that keeps the earlier rules. Unlike `Infinity`, it fits in a record. */
 const never = Number.MAX_SAFE_INTEGER
@@ -65,7 +67,7 @@ export function changeRules(node: Node, wanted: number): void {
     const branch = parent && extend(node, parent, block)
 
     if (branch !== undefined) state.tree.entries[block.id] = { ...branch, block, height, arrival }
-    else if (state.decided[height - 1] === block.id) throw contradiction(node, block.slot, stored)
+    else if (state.decided[height - 1] === block.id) throw contradictionError(node, block.slot, stored)
     else chain.tree.forget([block.id])
   }
   state.open = state.open.filter((id) => chain.tree.get(id) !== undefined)
@@ -75,14 +77,14 @@ export function changeRules(node: Node, wanted: number): void {
 
 /** A lock on a dropped block could never be met again, so the lock follows from the node's remaining blocks. */
 function renewLock({ state, env, chain }: Node): void {
-  const own = chain.tree.byArrival().filter(({ block }) => block.producer === env.self)
-  const highest = own.toSorted(compareLocks).at(-1)
+  const ownBlocks = chain.tree.byArrival().filter(({ block }) => block.producer === env.self)
+  const highest = ownBlocks.toSorted(compareLocks).at(-1)
 
   state.lockedTerm = highest?.term ?? 0
   state.locked = highest?.proposed ?? 0
 }
 
-function contradiction(node: Node, slot: number, stored: number): RangeError {
+function contradictionError(node: Node, slot: number, stored: number): RangeError {
   const lastDecided = entryOf(node, node.state.irreversible).block.slot
   const advice =
     stored <= lastDecided
@@ -110,7 +112,8 @@ export function onRules({ state, options }: Node, { safeElectionsFrom }: Rules, 
   const usesDefault = options.safeElectionsFrom === undefined && state.safeElectionsFrom === 0
   if (!usesDefault || safeElectionsFrom === 0 || !schedule.includes(from)) return
 
-  state.dissenters = [...new Set([...(state.dissenters ?? []), from])]
+  const reporters = new Set(state.dissenters).add(from)
+  state.dissenters = [...reporters]
   if (3 * state.dissenters.length <= schedule.length) return
 
   const value = safeElectionsFrom === never ? 'Infinity' : safeElectionsFrom

@@ -14,6 +14,10 @@ import { earlierElection, earlierHandover } from './earlier-rules.ts'
 import { electedSchedule } from './election.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
 
+// Derives the state of a branch block by block: who may produce, which blocks are irreversible, and whom the
+// stakeholders have elected. A "choice" is a stakeholder's vote for producers. The "office" is the part of the state
+// that holds the current schedule of producers and their confirmations.
+
 export function firstBranch({ genesis: { schedule } }: DelegatedProofOfStakeOptions): Branch {
   return { ...firstAgreement, schedule, next: undefined, choices: {}, barred: [] }
 }
@@ -90,15 +94,16 @@ function barredAfter(before: readonly NodeId[], equivocations: readonly Equivoca
 /** Applies a block's stakeholder votes. Returns undefined if a vote is invalid or out of sequence. */
 function choicesAfter(
   before: Branch['choices'],
-  made: readonly Choice[],
+  included: readonly Choice[],
   { genesis, producers }: DelegatedProofOfStakeOptions,
 ): Branch['choices'] | undefined {
-  if (made.length === 0) return before
+  if (included.length === 0) return before
 
   const after = { ...before }
-  for (const choice of made) {
+  for (const choice of included) {
     const { holder, sequence } = choice
-    if (!((genesis.stakes[holder] ?? 0) > 0) || !isPossible(choice, producers)) return undefined
+    const hasStake = (genesis.stakes[holder] ?? 0) > 0
+    if (!hasStake || !isPossible(choice, producers)) return undefined
     if (sequence !== (after[holder]?.sequence ?? 0) + 1) return undefined
     after[holder] = choice
   }

@@ -26,7 +26,13 @@ import { restore } from './restore.ts'
 import { initialState, type DelegatedProofOfStakeState } from './state.ts'
 import { castVote, onChoice, onChoicesInBlocks, resendChoices } from './voting.ts'
 
-/** A node of a delegated proof-of-stake blockchain. It produces blocks if the stakeholders elect its name. */
+/**
+ * A node of a delegated proof-of-stake blockchain. It produces blocks if the stakeholders elect its name.
+ *
+ * Time is divided into slots, and the elected producers take turns to fill them (`producing.ts`). Each block also
+ * confirms earlier ones, and a block is reported as decided once it is irreversible (`head.ts`). A stakeholder's vote
+ * for producers is called a "choice" (`voting.ts`).
+ */
 export class DelegatedProofOfStake
   implements Protocol<DelegatedProofOfStakeState, Message, Durable>, Exchanges<Block, Branch>
 {
@@ -60,7 +66,7 @@ export class DelegatedProofOfStake
       payments.length <= options.paymentsMax &&
       payments.every((payment) => isSound(payment, env)) &&
       choices.every((choice) => isSigned(state.ledger.chain, choice, env)) &&
-      equivocations.every((one) => isEquivocation(state.ledger.chain, one, env))
+      equivocations.every((equivocation) => isEquivocation(state.ledger.chain, equivocation, env))
     )
   }
 
@@ -128,9 +134,9 @@ export class DelegatedProofOfStake
   }
 
   receive(message: Message, from: NodeId): void {
-    if (message.type === 'choice') return onChoice(this, message.choice, from)
-    if (message.type === 'rules') return onRules(this, message, from)
-    onExchange(this, message, from)
+    if (message.type === 'choice') onChoice(this, message.choice, from)
+    else if (message.type === 'rules') onRules(this, message, from)
+    else onExchange(this, message, from)
   }
 
   take(block: Block): boolean {

@@ -34,7 +34,9 @@ export function electedBy(
     for (const id of new Set(chosen)) support.set(id, (support.get(id) ?? 0) + (genesis.stakes[holder] ?? 0))
   for (const id of barred) support.delete(id)
 
-  const ranked = [...support].toSorted(([a, one], [b, other]) => other - one || (a < b ? -1 : 1))
+  const ranked = [...support].toSorted(
+    ([a, supportOfA], [b, supportOfB]) => supportOfB - supportOfA || (a < b ? -1 : 1),
+  )
   return ranked.slice(0, producers).map(([id]) => id)
 }
 
@@ -47,7 +49,9 @@ export function earlierHandover(parent: Branch, next: NextSchedule, block: Produ
   if (!isAcknowledged(agreement, next.height, schedule)) return { ...agreement, schedule, electedAt, term, next }
 
   // The confirmations of producers that keep their seats still count.
-  const confirmations = agreement.confirmations.map((by) => by.filter((id) => next.schedule.includes(id)))
+  const confirmations = agreement.confirmations.map((confirmers) =>
+    confirmers.filter((id) => next.schedule.includes(id)),
+  )
   return { ...agreement, confirmations, schedule: next.schedule, electedAt: next.height, term, next: undefined }
 }
 

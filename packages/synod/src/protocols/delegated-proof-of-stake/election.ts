@@ -2,6 +2,10 @@ import type { NodeId } from '../../core/index.ts'
 import type { Branch } from './branch-state.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
 
+// Counts the stakeholders' votes ("choices") for producers. Each name gets the full stake of every holder that votes
+// for it, and the names with the most stake win the seats. `branch.ts` runs the count when a block may change the
+// result.
+
 /** The part of a branch that decides an election. */
 type Electorate = Pick<Branch, 'schedule' | 'choices' | 'barred'>
 
@@ -53,10 +57,10 @@ function candidatesOf(electorate: Electorate, stakes: Readonly<Record<NodeId, nu
 }
 
 /** The candidate with more stake comes first. A tie goes to a current producer, and then to the first name. */
-function compareCandidates(one: Candidate, other: Candidate): number {
-  if (one.support !== other.support) return other.support - one.support
-  if (one.hasSeat !== other.hasSeat) return one.hasSeat ? -1 : 1
-  return one.id < other.id ? -1 : 1
+function compareCandidates(first: Candidate, second: Candidate): number {
+  if (first.support !== second.support) return second.support - first.support
+  if (first.hasSeat !== second.hasSeat) return first.hasSeat ? -1 : 1
+  return first.id < second.id ? -1 : 1
 }
 
 /**

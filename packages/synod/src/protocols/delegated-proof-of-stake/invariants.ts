@@ -19,9 +19,10 @@ const proposedBlockIsKept: Invariant<DelegatedProofOfStakeNode> = {
   name: 'a producer leaves a proposed block only for a higher one',
   watch: () =>
     atEachHead<DelegatedProofOfStakeState>(({ tree, applied, produced }) => {
-      const [head, own] = [tree.entries[applied.at(-1)?.id ?? ''], tree.entries[produced.block.id]]
-      if (head === undefined || own === undefined || compareLocks(head, own) >= 0) return undefined
-      return `has left proposed block ${own.proposed} for a branch that is proposed up to ${head.proposed}`
+      const head = tree.entries[applied.at(-1)?.id ?? '']
+      const lastProduced = tree.entries[produced.block.id]
+      if (head === undefined || lastProduced === undefined || compareLocks(head, lastProduced) >= 0) return undefined
+      return `has left proposed block ${lastProduced.proposed} for a branch that is proposed up to ${head.proposed}`
     }),
 }
 

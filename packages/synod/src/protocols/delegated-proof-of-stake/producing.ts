@@ -6,6 +6,11 @@ import { entryOf, type Entry, type Node } from './node.ts'
 import type { DelegatedProofOfStakeState } from './state.ts'
 import { choicesForNextBlock } from './voting.ts'
 
+// A producer's block also serves as its vote: it confirms the blocks from the height `confirmsFrom` on. A block with
+// confirmations from over two thirds of the producers is "proposed". Two rules keep finality safe. A producer never
+// confirms a height twice, and never builds on a branch below its "lock", the highest proposed block that its own
+// blocks have shown.
+
 /** A producer confirms only the blocks of this many rounds. In a round, each producer has one turn. */
 const roundsConfirmed = 8
 
@@ -18,7 +23,10 @@ export function produce(node: Node, slot: number): void {
   if (!isOwnTurn || hasSigned(state, slot)) return
 
   // The fork choice has not seen our last block if it waits for the disk, or arrived after the clock was set back.
-  if (compareLocks(parent, lockOf(state)) < 0) return publish(node, state.produced.block)
+  if (compareLocks(parent, lockOf(state)) < 0) {
+    publish(node, state.produced.block)
+    return
+  }
 
   const content = {
     parent: chain.head,

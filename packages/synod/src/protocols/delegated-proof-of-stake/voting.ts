@@ -5,8 +5,9 @@ import type { Branch } from './branch-state.ts'
 import { isPossible, isSigned, signChoice, type Choice } from './choice.ts'
 import { entryOf, type Node } from './node.ts'
 
-// How a stakeholder's vote reaches the chain. A block must include a holder's votes without gaps, and a reorganization
-// can remove them again. So every node keeps each vote until it is irreversible, and sends it while its chain lacks it.
+// How a stakeholder's vote for producers (a "choice") reaches the chain. A block must include a holder's votes without
+// gaps, and a reorganization can remove them again. So every node keeps each vote until it is irreversible, and sends
+// it while its chain lacks it.
 
 /** The number of votes by which a holder may be ahead of the chain. It bounds the memory that one holder can use. */
 const choicesAheadMax = 100
@@ -17,6 +18,7 @@ const choicesPerBlockMax = 1000
 export function castVote(node: Node, producers: readonly NodeId[]): boolean {
   if (!Array.isArray(producers)) throw new TypeError(`elect takes an array of names, as in elect(['a', 'b'])`)
   if (!isAcceptable(node, nextVote(node, producers))) return false
+
   signVote(node, producers)
   return true
 }
@@ -47,14 +49,14 @@ export function onChoice(node: Node, choice: Choice, from: NodeId): void {
 /** Keeps the votes of new blocks, and casts this node's vote again if one of them has taken its number. */
 export function onChoicesInBlocks(node: Node, choices: readonly Choice[]): void {
   const { state, env } = node
-  const own = state.choices[env.self]
+  const ownChoice = state.choices[env.self]
   for (const choice of choices) rememberChoice(node, choice)
-  if (own === undefined) return
+  if (ownChoice === undefined) return
 
   // That happens if the node has lost its disk, and has voted before it fetched its earlier votes.
-  const rival = choices.find(({ holder, sequence }) => holder === env.self && sequence === own.sequence)
-  const isDisplaced = rival !== undefined && JSON.stringify(rival.producers) !== JSON.stringify(own.producers)
-  if (isDisplaced) signVote(node, own.producers)
+  const rival = choices.find(({ holder, sequence }) => holder === env.self && sequence === ownChoice.sequence)
+  const isDisplaced = rival !== undefined && JSON.stringify(rival.producers) !== JSON.stringify(ownChoice.producers)
+  if (isDisplaced) signVote(node, ownChoice.producers)
 }
 
 function isAcceptable(node: Node, choice: Omit<Choice, 'signature'>): boolean {
@@ -70,7 +72,7 @@ function isAcceptable(node: Node, choice: Omit<Choice, 'signature'>): boolean {
 
 function isPending({ state }: Node, { holder, sequence }: Pick<Choice, 'holder' | 'sequence'>): boolean {
   const pending = state.pendingChoices?.[holder] ?? []
-  return pending.findLast((one) => one.sequence <= sequence)?.sequence === sequence
+  return pending.findLast((other) => other.sequence <= sequence)?.sequence === sequence
 }
 
 /** The number of the holder's last vote in this branch. */
@@ -86,7 +88,7 @@ export function rememberChoice(node: Node, choice: Choice): void {
 
   state.pendingChoices ??= {}
   const pending = state.pendingChoices[holder] ?? []
-  const position = pending.findLastIndex((one) => one.sequence < sequence) + 1
+  const position = pending.findLastIndex((other) => other.sequence < sequence) + 1
   pending.splice(position, 0, choice)
   state.pendingChoices[holder] = pending
 

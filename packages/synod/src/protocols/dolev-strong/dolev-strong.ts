@@ -34,6 +34,9 @@ const extractedMax = 2
 /**
  * Authenticated Byzantine broadcast (Dolev and Strong 1983). It tolerates any number f of faulty nodes, and takes f + 1
  * rounds. Run it with `LockStep`.
+ *
+ * The sender signs its value. A node that accepts ("extracts") a value adds its own signature, and forwards the value
+ * in the next round. After the last round, a node that has extracted exactly one value decides it.
  */
 export class DolevStrong implements Synchronous<DolevStrongState, Message> {
   readonly rounds: number
@@ -46,6 +49,7 @@ export class DolevStrong implements Synchronous<DolevStrongState, Message> {
   constructor(env: SigningEnvironment, nodes: readonly NodeId[], { instance, sender, faults }: DolevStrongOptions) {
     assert(Number.isSafeInteger(faults) && faults >= 0 && faults < nodes.length, 'Dolev-Strong: 0 ≤ f < n')
     assert(nodes.includes(sender), 'the sender must be one of the nodes')
+
     this.rounds = faults + 1
     this.env = env
     this.nodes = nodes
@@ -77,6 +81,7 @@ export class DolevStrong implements Synchronous<DolevStrongState, Message> {
     for (const { message } of incoming) {
       if (extracted.length === extractedMax || extracted.includes(message.value)) continue
       if (message.signatures.length < round || !isSound(this.env, this.nodes, this.scope, message)) continue
+
       extracted.push(message.value)
       if (round < this.rounds) relay.push(message)
     }

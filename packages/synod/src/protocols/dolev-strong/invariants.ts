@@ -6,8 +6,10 @@ export const sameExtracted: FinalProperty<DolevStrongState> = {
   name: 'all honest nodes have extracted the same value, or two each',
   broken: (finished) => {
     const [first] = finished
-    const other = finished.find(({ state }) => describeExtracted(state) !== (first && describeExtracted(first.state)))
-    if (first === undefined || other === undefined) return undefined
+    if (first === undefined) return undefined
+
+    const other = finished.find(({ state }) => describeExtracted(state) !== describeExtracted(first.state))
+    if (other === undefined) return undefined
     return `${first.id} has extracted ${describeExtracted(first.state)}, but ${other.id} has extracted ${describeExtracted(other.state)}`
   },
 }

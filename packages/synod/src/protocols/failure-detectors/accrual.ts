@@ -72,17 +72,25 @@ export class AccrualDetector extends HeartbeatListener<AccrualState> implements 
     const fresh = this.recordStamp(message, from)
     const before = this.state.arrivals[from]
     if (fresh === 'stale' || before === undefined) return
+
     // The interval counts even after a wrong suspicion, so the detector learns from its mistakes.
-    this.put(from, arrived(before, this.clock.now(), fresh === 'another life', this.options))
+    this.setArrivals(from, arrived(before, this.clock.now(), fresh === 'another life', this.options))
     this.become({ suspected: without(this.state.suspected, from) })
   }
 
+  /** The timer is `beat` for the next heartbeat, or `look` for the next check of φ. */
   timeout(timer: TimerName): void {
-    if (timer === 'beat') return this.sendHeartbeats()
+    if (timer === 'beat') {
+      this.sendHeartbeats()
+      return
+    }
+
     const now = this.clock.now()
     this.discountPause(now)
+
     for (const id of this.others)
       if (this.phi(id) >= this.options.threshold) this.become({ suspected: including(this.state.suspected, id) })
+
     this.scheduleCheck(now)
   }
 
@@ -103,11 +111,11 @@ export class AccrualDetector extends HeartbeatListener<AccrualState> implements 
 
       // A heartbeat may have been handled since the pause ended. Moving it into the future would hide a crash.
       const silence = now - arrivals.last
-      this.put(id, later(arrivals, Math.min(late, silence)))
+      this.setArrivals(id, later(arrivals, Math.min(late, silence)))
     }
   }
 
-  private put(id: NodeId, arrivals: Arrivals): void {
+  private setArrivals(id: NodeId, arrivals: Arrivals): void {
     Object.assign(this.state, { arrivals: { ...this.state.arrivals, [id]: arrivals } })
   }
 

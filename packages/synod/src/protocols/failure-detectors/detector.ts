@@ -42,7 +42,7 @@ export interface DetectorState {
 /** The initial state for detectors whose state is a plain `DetectorState`. */
 export const initialDetectorState: DetectorState = { incarnation: 0, sequence: 0, heard: {}, suspected: [] }
 
-/** How a message compares with the previous one from the same process. */
+/** How a message compares with the previous one from the same process. `another life` means that it has restarted. */
 export type Freshness = 'stale' | 'newer' | 'another life'
 
 export function freshness({ heard }: DetectorState, { incarnation, sequence }: Stamp, from: NodeId): Freshness {
@@ -52,10 +52,12 @@ export function freshness({ heard }: DetectorState, { incarnation, sequence }: S
   return sequence > last.sequence ? 'newer' : 'stale'
 }
 
+/** Adds a process to a sorted list. Returns the same list if the process is already in it. */
 export function including(list: readonly NodeId[], id: NodeId): readonly NodeId[] {
   return list.includes(id) ? list : [...list, id].toSorted()
 }
 
+/** Removes a process from a list. Returns the same list if the process is not in it. */
 export function without(list: readonly NodeId[], id: NodeId): readonly NodeId[] {
   return list.includes(id) ? list.filter((other) => other !== id) : list
 }

@@ -71,10 +71,15 @@ export class GossipDetector extends Subprotocol<DetectorState> implements Failur
   }
 
   receive(message: DetectorMessage, from: NodeId): void {
-    if (message.type !== 'suspicions') return this.inner.receive(message, from)
+    if (message.type !== 'suspicions') {
+      this.inner.receive(message, from)
+      return
+    }
+
     const { suspected, incarnation, sequence } = message
     const stamp = { incarnation, sequence }
     if (freshness(this.state, stamp, from) === 'stale') return
+
     Object.assign(this.state, { heard: { ...this.state.heard, [from]: stamp } })
     this.mergeSuspicions(suspected, from)
   }
@@ -93,11 +98,13 @@ export class GossipDetector extends Subprotocol<DetectorState> implements Failur
 
   private gossip(): void {
     const { gossipMin, gossipMax } = this.options
-    const { incarnation, sequence } = this.state
-    Object.assign(this.state, { sequence: sequence + 1 })
+    const { incarnation } = this.state
+    const sequence = this.state.sequence + 1
+    Object.assign(this.state, { sequence })
+
     const { suspected } = this.inner
-    for (const id of this.others)
-      this.env.send(id, { type: 'suspicions', suspected, incarnation, sequence: sequence + 1 })
+    for (const id of this.others) this.env.send(id, { type: 'suspicions', suspected, incarnation, sequence })
+
     this.mergeSuspicions(suspected, this.env.self)
     this.env.setTimer('gossip', gossipMin, gossipMax)
   }

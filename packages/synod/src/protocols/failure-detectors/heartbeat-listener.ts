@@ -34,6 +34,7 @@ export abstract class HeartbeatListener<State extends DetectorState> extends Sub
     return this.state.suspected.includes(id)
   }
 
+  /** Updates the state in place, because the outer protocol holds the same object. */
   protected become(change: Partial<DetectorState>): void {
     Object.assign(this.state, change)
   }
@@ -51,6 +52,7 @@ export abstract class HeartbeatListener<State extends DetectorState> extends Sub
     this.env.setTimer('beat', intervalMin, intervalMax)
   }
 
+  /** Numbers the next outgoing message. */
   protected stamp(): Stamp {
     const { incarnation, sequence } = this.state
     this.become({ sequence: sequence + 1 })

@@ -64,6 +64,7 @@ export class HeartbeatDetector extends HeartbeatListener<HeartbeatState> impleme
   receive(message: DetectorMessage, from: NodeId): void {
     const fresh = this.recordStamp(message, from)
     if (fresh === 'stale') return
+
     // A process that was down and has restarted was rightly suspected.
     if (fresh === 'newer' && this.suspects(from)) this.increaseTimeout(from)
     this.become({ suspected: without(this.state.suspected, from) })
@@ -71,10 +72,18 @@ export class HeartbeatDetector extends HeartbeatListener<HeartbeatState> impleme
     this.armTimeout(from)
   }
 
+  /**
+   * The timer `beat` sends the next heartbeat. `silence ID` means that a process's timeout has passed, and starts its
+   * grace period. `doubt ID` ends that period, and the process is then suspected.
+   */
   timeout(timer: TimerName): void {
-    if (timer === 'beat') return this.sendHeartbeats()
-    const [kind = '', ...rest] = timer.split(' ')
-    const id = rest.join(' ')
+    if (timer === 'beat') {
+      this.sendHeartbeats()
+      return
+    }
+
+    const [kind, ...idParts] = timer.split(' ')
+    const id = idParts.join(' ')
     if (kind === 'silence') this.env.setTimer(`doubt ${id}`, this.options.grace, this.options.grace)
     else this.suspect(id)
   }

@@ -10,6 +10,7 @@ export interface DetectorNode {
   readonly durable: DetectorProcessState
 }
 
+/** The states of a process's outer and inner detector. Each invariant applies to both. */
 function statesOf({ state: { detection } }: DetectorNode): readonly DetectorState[] {
   return [detection.output, detection.inner]
 }
@@ -48,12 +49,12 @@ const staleMessagesIgnored: Invariant<DetectorNode> = {
   watch: () =>
     withinIncarnation((node, before) => {
       for (const [i, { heard }] of statesOf(node).entries()) {
-        for (const [id, was] of Object.entries(before[i]?.heard ?? {})) {
-          const is = heard[id]
+        for (const [id, previous] of Object.entries(before[i]?.heard ?? {})) {
+          const current = heard[id]
           const goesBack =
-            is === undefined ||
-            is.incarnation < was.incarnation ||
-            (is.incarnation === was.incarnation && is.sequence < was.sequence)
+            current === undefined ||
+            current.incarnation < previous.incarnation ||
+            (current.incarnation === previous.incarnation && current.sequence < previous.sequence)
           if (goesBack) return `${node.id} accepted a message from ${id} that is older than the previous one`
         }
       }
@@ -67,14 +68,16 @@ const learnsFromMistakes: Invariant<DetectorNode> = {
   watch: () =>
     withinIncarnation((node, before) => {
       for (const [i, state] of statesOf(node).entries()) {
-        const was = before[i]
-        if (was === undefined || !hasTimeouts(was) || !hasTimeouts(state)) continue
-        for (const id of was.suspected) {
-          const [then, now] = [was.heard[id], state.heard[id]]
+        const previous = before[i]
+        if (previous === undefined || !hasTimeouts(previous) || !hasTimeouts(state)) continue
+        for (const id of previous.suspected) {
           // Only a new message from an already known incarnation proves that the suspicion was false.
-          if (state.suspected.includes(id) || then === undefined || now === undefined) continue
-          if (now.incarnation !== then.incarnation || now.sequence === then.sequence) continue
-          if ((state.timeouts[id] ?? 0) <= (was.timeouts[id] ?? 0))
+          const stampBefore = previous.heard[id]
+          const stamp = state.heard[id]
+          if (state.suspected.includes(id) || stampBefore === undefined || stamp === undefined) continue
+          if (stamp.incarnation !== stampBefore.incarnation || stamp.sequence === stampBefore.sequence) continue
+
+          if ((state.timeouts[id] ?? 0) <= (previous.timeouts[id] ?? 0))
             return `${node.id} suspected ${id} by mistake, but did not increase its timeout`
         }
       }

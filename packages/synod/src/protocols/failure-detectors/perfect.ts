@@ -46,6 +46,7 @@ export class PerfectDetector extends HeartbeatListener<DetectorState> implements
     if (this.recordStamp(message, from) !== 'stale' && !this.suspects(from)) this.armTimeout(from)
   }
 
+  /** The timer is `beat` for the next heartbeat, or `silence ID` for a process that has been silent for too long. */
   timeout(timer: TimerName): void {
     if (timer === 'beat') this.sendHeartbeats()
     else this.suspect(timer.slice('silence '.length))

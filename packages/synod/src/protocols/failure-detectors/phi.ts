@@ -1,5 +1,8 @@
 import { exp, ln, lnErfc, type Milliseconds } from '../../core/index.ts'
 
+// The statistics behind `AccrualDetector`. It records the intervals between a process's heartbeats, fits a distribution
+// to them, and computes φ, a measure of how unlikely the current silence is.
+
 /** The assumed distribution of the times between heartbeats. */
 export type Distribution = 'normal' | 'exponential'
 
@@ -74,9 +77,12 @@ function withStatistics(
   let sum = 0
   for (const interval of intervals) sum += interval
   const mean = sum / intervals.length
+
   let squares = 0
   for (const interval of intervals) squares += (interval - mean) * (interval - mean)
-  return { last, intervals, mean, deviation: Math.max(deviationMin, Math.sqrt(squares / intervals.length)) }
+  const deviation = Math.max(deviationMin, Math.sqrt(squares / intervals.length))
+
+  return { last, intervals, mean, deviation }
 }
 
 /** φ: if a heartbeat comes at all, it comes later than now with probability 10^−φ (Hayashibara and others 2004). */
@@ -95,7 +101,7 @@ export function phiNormal(z: number): number {
   return -(z < 0 ? ln(1 - exp(lnTail)) : lnTail) / Math.LN10
 }
 
-/** −log₁₀ e^(−t/μ). */
+/** −log₁₀ e^(−t/μ), where `means` is t/μ: the silence as a multiple of the mean interval. */
 export function phiExponential(means: number): number {
   return means / Math.LN10
 }

@@ -81,11 +81,23 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
     else this.onAlive(message, from)
   }
 
+  /**
+   * The timer `ask` starts the next poll. `silence ID` means that a successor's timeout has passed, and starts its
+   * grace period. `doubt ID` ends that period, and the successor is then suspected.
+   */
   timeout(timer: TimerName): void {
-    if (timer === 'ask') return this.ask()
-    const [kind = '', ...rest] = timer.split(' ')
-    const id = rest.join(' ')
-    if (kind === 'silence') return this.env.setTimer(`doubt ${id}`, this.options.grace, this.options.grace)
+    if (timer === 'ask') {
+      this.ask()
+      return
+    }
+
+    const [kind, ...idParts] = timer.split(' ')
+    const id = idParts.join(' ')
+    if (kind === 'silence') {
+      this.env.setTimer(`doubt ${id}`, this.options.grace, this.options.grace)
+      return
+    }
+
     this.update({ suspected: including(this.state.suspected, id) })
     this.armTimeout()
   }
@@ -94,17 +106,22 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
     const stamp = { incarnation, sequence }
     const fresh = freshness(this.state, stamp, from)
     if (fresh === 'stale') return
+
     this.update({ heard: { ...this.state.heard, [from]: stamp } })
     if (fresh === 'newer' && this.suspects(from)) this.increaseTimeout(from)
+
+    // A suspected process precedes the target on the ring, so it becomes the new target.
     const isNearer = this.suspects(from)
     if (!isNearer && from !== this.target) return
-    // Later successors are monitored by other processes.
     this.update({ suspected: without(this.state.suspected, from) })
+
+    // Later successors are monitored by other processes.
     for (const id of this.successors.slice(this.successors.indexOf(from) + 1)) {
       this.update({ suspected: without(this.state.suspected, id) })
       this.env.clearTimer(`silence ${id}`)
       this.env.clearTimer(`doubt ${id}`)
     }
+
     this.env.clearTimer(`doubt ${from}`)
     this.armTimeout()
   }
@@ -124,6 +141,7 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
     const { intervalMin, intervalMax } = this.options
     const { target } = this
     const through = target === undefined ? this.successors.length : this.successors.indexOf(target) + 1
+
     const stamp = this.stamp()
     for (const id of this.successors.slice(0, through)) this.env.send(id, { type: 'ask', ...stamp })
     this.env.setTimer('ask', intervalMin, intervalMax)

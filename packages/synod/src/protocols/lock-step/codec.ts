@@ -1,6 +1,6 @@
 import { Malformed, readList, writeList, type Codec, type Reader, type Writer } from '../../core/index.ts'
 import type { Joined, LockStepMessage } from './messages.ts'
-import type { SignedValue } from './signed-value.ts'
+import type { SignatureOf, SignedValue } from './signed-value.ts'
 
 // These tags are part of the format, so they are never reused.
 const messages = { begin: 1, said: 2 } as const
@@ -29,6 +29,7 @@ export function lockStepCodec<Message>(algorithm: AlgorithmCodec<Message>): Code
       out.u8(messages[message.type])
       out.text(message.instance)
       if (message.type === 'begin') return
+
       out.u32(message.round)
       algorithm.write(message.message, out)
     },
@@ -37,6 +38,7 @@ export function lockStepCodec<Message>(algorithm: AlgorithmCodec<Message>): Code
       const instance = input.text()
       if (type === messages.begin) return { type: 'begin', instance }
       if (type !== messages.said) throw new Malformed(`unknown lock-step message type ${type}`)
+
       const round = input.u32()
       if (round < 1) throw new Malformed('lock step has no round 0')
       return { type: 'said', instance, round, message: algorithm.read(input) }
@@ -75,13 +77,18 @@ function parseList(json: string): readonly unknown[] {
   }
 }
 
+function writeSignature({ signer, signature }: SignatureOf, out: Writer): void {
+  out.text(signer)
+  out.bytes(signature)
+}
+
 /** Returns an `AlgorithmCodec` for algorithms whose messages are `SignedValue`s. */
 export function signedValueCodec(protocol: string): AlgorithmCodec<SignedValue> {
   return {
     protocol,
     write({ value, signatures }, out) {
       out.text(value)
-      writeList(signatures, ({ signer, signature }) => (out.text(signer), out.bytes(signature)), out)
+      writeList(signatures, writeSignature, out)
     },
     read(input) {
       const value = input.text()

@@ -33,23 +33,19 @@ export function interactiveConsistency(sender: NodeId): readonly FinalProperty<u
       broken: (finished) => {
         const [first, ...rest] = finished.filter(({ id }) => id !== sender)
         const other = rest.find(({ decision }) => decision !== first?.decision)
-        return (
-          first &&
-          other &&
-          `${first.id} decides ${describeDecision(first)}, and ${other.id} decides ${describeDecision(other)}`
-        )
+        if (first === undefined || other === undefined) return undefined
+        return `${first.id} decides ${describeDecision(first)}, and ${other.id} decides ${describeDecision(other)}`
       },
     },
     {
       name: 'IC2: if the sender is honest, all honest nodes decide its value',
       broken: (finished) => {
         const first = finished.find(({ id }) => id === sender)
-        const other = first && finished.find(({ decision }) => decision !== first.decision)
-        return (
-          first &&
-          other &&
-          `${first.id} proposes ${describeDecision(first)}, and ${other.id} decides ${describeDecision(other)}`
-        )
+        if (first === undefined) return undefined
+
+        const other = finished.find(({ decision }) => decision !== first.decision)
+        if (other === undefined) return undefined
+        return `${first.id} proposes ${describeDecision(first)}, and ${other.id} decides ${describeDecision(other)}`
       },
     },
   ]
@@ -68,15 +64,19 @@ export function lockStepInvariants<State, Message>(
   rounds: number,
   isHonest: (id: NodeId) => boolean,
 ): readonly Invariant<LockStepNode<State, Message>>[] {
+  function finishedAmong(nodes: readonly LockStepNode<State, Message>[]): Finished<State>[] {
+    const finished: Finished<State>[] = []
+    for (const { id, state } of nodes) {
+      const { round, place, decision } = state
+      if (round > rounds && place !== undefined && isHonest(id)) finished.push({ id, state: place, decision })
+    }
+    return finished
+  }
+
   return [
     ...properties.map(({ name, broken }) => ({
       name,
-      watch: () => (_: unknown, nodes: readonly LockStepNode<State, Message>[]) =>
-        broken(
-          nodes.flatMap(({ id, state: { round, place, decision } }) =>
-            round > rounds && place !== undefined && isHonest(id) ? [{ id, state: place, decision }] : [],
-          ),
-        ),
+      watch: () => (_: unknown, nodes: readonly LockStepNode<State, Message>[]) => broken(finishedAmong(nodes)),
     })),
     {
       name: 'no message outlives its round',
@@ -88,8 +88,10 @@ export function lockStepInvariants<State, Message>(
     {
       name: 'durable before sent',
       watch: () => (node, nodes) => {
-        const from = node.state.heard.find((one) => !nodes.some(({ id, durable }) => id === one.from && durable.joined))
-        return from && `${node.id} has heard from ${from.from}, whose participation is not durable`
+        const hasJoinedDurably = (sender: NodeId): boolean =>
+          nodes.some(({ id, durable }) => id === sender && durable.joined)
+        const early = node.state.heard.find(({ from }) => !hasJoinedDurably(from))
+        return early && `${node.id} has heard from ${early.from}, whose participation is not durable`
       },
     },
   ]

@@ -24,7 +24,12 @@ export interface LockStepOptions extends Timing {
   readonly instance: string
 }
 
-/** Runs a synchronous algorithm, using timers to end its rounds. Each instance reaches one agreement. */
+/**
+ * Runs a synchronous algorithm, using timers to end its rounds. Each instance reaches one agreement.
+ *
+ * At the start of a round, the node sends the algorithm's messages. It buffers those that arrive in `state.heard`, and
+ * passes them to the algorithm when the round's timer fires. The algorithm's own state is `state.place`.
+ */
 export class LockStep<State, Message> implements Protocol<
   LockStepState<State, Message>,
   LockStepMessage<Message>,
@@ -90,14 +95,24 @@ export class LockStep<State, Message> implements Protocol<
   timeout(): void {
     const { state, algorithm, env, options } = this
     const { round } = state
+
     // Our own timer fired later than the bound allows, so we may have missed messages. Withdraw: the others tolerate a
     // silent node.
-    if (env.now() - this.endOf(round) > options.delayMax) return this.withdraw()
-    const heard = state.heard.filter((one) => one.round === round)
-    state.place = algorithm.receive(present(state.place, 'a participating node has an algorithm state'), round, heard)
-    state.heard = state.heard.filter((one) => one.round > round)
+    if (env.now() - this.endOf(round) > options.delayMax) {
+      this.withdraw()
+      return
+    }
+
+    const incoming = state.heard.filter((received) => received.round === round)
+    const algorithmState = present(state.place, 'a participating node has an algorithm state')
+    state.place = algorithm.receive(algorithmState, round, incoming)
+    state.heard = state.heard.filter((received) => received.round > round)
+
     state.round = round + 1
-    if (round < algorithm.rounds) return this.sendRound()
+    if (round < algorithm.rounds) {
+      this.sendRound()
+      return
+    }
 
     state.decision = algorithm.decision(state.place)
     env.persist({ type: 'joined', instance: options.instance, decision: state.decision ?? null })
@@ -114,6 +129,7 @@ export class LockStep<State, Message> implements Protocol<
     const { instance } = options
     Object.assign(state, { joined: true, round: 1, began: env.now(), place: this.algorithm.initial(value) })
     env.persist({ type: 'joined', instance })
+
     for (const id of this.nodes) if (id !== env.self) env.send(id, { type: 'begin', instance })
     this.sendRound()
   }
@@ -123,15 +139,17 @@ export class LockStep<State, Message> implements Protocol<
     const { round } = state
     const outgoing = algorithm.send(present(state.place, 'a participating node has an algorithm state'), round)
     for (const { to, message } of outgoing) env.send(to, { type: 'said', instance: options.instance, round, message })
-    const left = Math.max(0, this.endOf(round) - env.now())
-    env.setTimer('round', left, left)
+
+    const timeLeft = Math.max(0, this.endOf(round) - env.now())
+    env.setTimer('round', timeLeft, timeLeft)
   }
 
   /** Keeps early messages until their round. Drops late ones: this node could not forward them in time. */
   private buffer({ round, message }: Said<Message>, from: NodeId): void {
     const { state, algorithm } = this
     if (state.round === 0 || round < state.round || round > algorithm.rounds) return
-    const before = state.heard.filter((one) => one.round === round && one.from === from)
+
+    const before = state.heard.filter((received) => received.round === round && received.from === from)
     if (before.length < algorithm.mostMessages(round)) state.heard.push({ round, from, message })
   }
 

@@ -38,6 +38,7 @@ export function isSound(
 ): boolean {
   const signers = new Set(signatures.map(({ signer }) => signer))
   if (signatures[0]?.signer !== scope.sender || signers.size < signatures.length) return false
+
   const statement = statementOf(scope, value)
   return signatures.every(({ signer, signature }) => nodes.includes(signer) && env.verify(signer, statement, signature))
 }

@@ -35,11 +35,15 @@ interface Finalization {
   readonly stakes: Branch['stakes']
 }
 
+/** Whether the inequality at the top of this file holds, so that the conflict does not contradict the theorem. */
 export function isExplained({ total, guilty, leaked }: Blame): boolean {
   return 3 * guilty + 2 * leaked >= total
 }
 
-/** Returns a function that takes a node after each event, and returns the conflicts that this event has caused. */
+/**
+ * Used by the invariant "accountable safety". Returns a function that takes a node after each event, and returns the
+ * conflicts that this event has caused.
+ */
 export function watchConflicts(options: ProofOfStakeOptions): (node: WatchedChain<ProofOfStakeState>) => Conflict[] {
   const seen = new Set<BlockId>()
   const finalChildren = new Map<BlockId, readonly Finalization[]>()
@@ -83,14 +87,19 @@ function finalizingBranch(
     if (entryIn(state, finalized.root).height < final.height) continue
 
     const blocks = [final.block]
-    for (let one = entry; one.height > final.height; one = entryIn(state, one.block.parent)) blocks.push(one.block)
+    let current = entry
+    while (current.height > final.height) {
+      blocks.push(current.block)
+      current = entryIn(state, current.block.parent)
+    }
     return { blocks, stakes }
   }
   return { blocks: [final.block], stakes: final.stakes }
 }
 
-function blameFor(atFork: Branch['stakes'], one: Finalization, other: Finalization): Blame {
-  const blocks = [...one.blocks, ...other.blocks]
+/** Adds up the stake that is slashable, and the innocent stake that has leaked, on two conflicting branches. */
+function blameFor(atFork: Branch['stakes'], first: Finalization, second: Finalization): Blame {
+  const blocks = [...first.blocks, ...second.blocks]
   const votes = blocks.flatMap((block) => [...block.votes, ...block.proofs.flat()])
   const proposers = blocks.flatMap(({ equivocations }) => equivocations.map(({ producer }) => producer))
   const culprits = new Set([...guiltyOf(votes), ...proposers])
@@ -98,8 +107,13 @@ function blameFor(atFork: Branch['stakes'], one: Finalization, other: Finalizati
   let guilty = 0
   let leaked = 0
   for (const [id, stake] of Object.entries(atFork)) {
-    if (culprits.has(id)) guilty += stake
-    else leaked += stake - (one.stakes[id] ?? 0) + (stake - (other.stakes[id] ?? 0))
+    if (culprits.has(id)) {
+      guilty += stake
+    } else {
+      const leakedOnFirst = stake - (first.stakes[id] ?? 0)
+      const leakedOnSecond = stake - (second.stakes[id] ?? 0)
+      leaked += leakedOnFirst + leakedOnSecond
+    }
   }
   return { total: totalOf(atFork), guilty, leaked }
 }
@@ -107,8 +121,10 @@ function blameFor(atFork: Branch['stakes'], one: Finalization, other: Finalizati
 /** The validators that have cast two conflicting votes. */
 export function guiltyOf(votes: readonly Vote[]): ReadonlySet<NodeId> {
   const guilty = new Set<NodeId>()
-  for (const [i, one] of votes.entries())
-    if (!guilty.has(one.validator) && votes.slice(0, i).some((other) => isOffence([one, other])))
-      guilty.add(one.validator)
+  for (const [i, vote] of votes.entries()) {
+    if (guilty.has(vote.validator)) continue
+    const earlierVotes = votes.slice(0, i)
+    if (earlierVotes.some((earlier) => isOffence([vote, earlier]))) guilty.add(vote.validator)
+  }
   return guilty
 }

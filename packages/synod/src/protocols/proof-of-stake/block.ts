@@ -8,7 +8,7 @@ import {
   type SignedBlocks,
   type SlotContent,
 } from '../../chain/index.ts'
-import { readList, writeList } from '../../core/index.ts'
+import { readList, writeList, type Reader, type Writer } from '../../core/index.ts'
 import { leastVoteBytes, readVote, writeVote, type Proof, type Vote } from './vote.ts'
 
 /** The block fields specific to this protocol. */
@@ -30,14 +30,23 @@ export interface Block extends SignedBlock, Fields {}
 export const proofOfStakeBlocks: SignedBlocks<Fields> = signedBlocks<Fields>({
   write: ({ votes, proofs, equivocations }, out) => {
     writeList(votes, writeVote, out)
-    writeList(proofs, ([one, other]) => (writeVote(one, out), writeVote(other, out)), out)
+    writeList(proofs, writeProof, out)
     writeList(equivocations, writeEquivocation, out)
   },
   read: (input) => ({
     votes: readList(input, leastVoteBytes, readVote),
-    proofs: readList(input, 2 * leastVoteBytes, (each): Proof => [readVote(each), readVote(each)]),
+    proofs: readList(input, 2 * leastVoteBytes, readProof),
     equivocations: readList(input, leastEquivocationBytes, readEquivocation),
   }),
   // Three list lengths.
   leastBytes: 12,
 })
+
+function writeProof([first, second]: Proof, out: Writer): void {
+  writeVote(first, out)
+  writeVote(second, out)
+}
+
+function readProof(input: Reader): Proof {
+  return [readVote(input), readVote(input)]
+}

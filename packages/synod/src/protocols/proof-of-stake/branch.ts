@@ -13,7 +13,13 @@ import { epochOf } from './duties.ts'
 import type { ProofOfStakeOptions } from './options.ts'
 import { isOffence, type Vote } from './vote.ts'
 
-/** The stakes, checkpoints and votes of a branch, derived from its blocks alone. */
+/**
+ * The stakes, checkpoints and votes of a branch, derived from its blocks alone. Each block in the tree has one.
+ *
+ * Each epoch has a checkpoint. A vote links a justified checkpoint (its source) to a later one (its target). The target
+ * becomes justified once two thirds of the stake have voted for that link. A justified checkpoint becomes finalized
+ * once it has justified one of the next checkpoints in turn (Casper §2, Gasper §4.5).
+ */
 export interface Branch {
   /** The remaining stakes. They change at epoch boundaries, and when a validator is slashed. */
   readonly stakes: Readonly<Record<NodeId, number>>
@@ -58,6 +64,7 @@ export function branchFor(
   const epoch = epochOf(slot, options)
   const branch = branchIn(epoch, parent, parent.block.id, options)
   const { stakes, justified, justifiedEarlier, finalized, checkpoints, votes } = branch
+
   // An epoch's checkpoint is the block in its first slot, or the latest earlier block if that slot is empty.
   const isFirst = slot % options.slotsPerEpoch === 0
   return {
@@ -80,11 +87,16 @@ export function branchAfter(
   const before = branchFor({ id, slot }, parent, options)
   if (slot <= parent.block.slot || !hasStake(before, producer)) return undefined
   if (!proofs.every(isOffence)) return undefined
+
+  // Slash the validators against which the block has evidence. None may be slashed twice.
   const stakes = { ...before.stakes }
-  for (const guilty of [...proofs.map(([{ validator }]) => validator), ...equivocations.map((one) => one.producer)]) {
+  const conflictingVoters = proofs.map(([vote]) => vote.validator)
+  const equivocators = equivocations.map((equivocation) => equivocation.producer)
+  for (const guilty of [...conflictingVoters, ...equivocators]) {
     if (!hasStake({ stakes }, guilty)) return undefined
     stakes[guilty] = 0
   }
+
   const branch = { ...before, stakes, votes: [...before.votes] }
   for (const vote of votes) {
     if (!canContain(branch, vote)) return undefined
@@ -106,7 +118,7 @@ export function latestJustified({ justified }: Branch): Checkpoint {
 }
 
 function isJustified({ justified, justifiedEarlier }: Branch, checkpoint: Checkpoint): boolean {
-  if (justified.some((one) => isSame(one, checkpoint))) return true
+  if (justified.some((other) => isSame(other, checkpoint))) return true
 
   let list = justifiedEarlier
   while (list !== undefined && list.checkpoint.epoch > checkpoint.epoch) list = list.rest
@@ -121,10 +133,10 @@ export function canContain(branch: Branch, vote: Vote): boolean {
   const { source, target, validator } = vote
   return (
     source.epoch < target.epoch &&
-    branch.checkpoints.some((one) => isSame(one, target)) &&
+    branch.checkpoints.some((other) => isSame(other, target)) &&
     isJustified(branch, source) &&
     hasStake(branch, validator) &&
-    !branch.votes.some((one) => one.validator === validator && one.target.epoch === target.epoch)
+    !branch.votes.some((other) => other.validator === validator && other.target.epoch === target.epoch)
   )
 }
 
@@ -133,24 +145,27 @@ export function canContain(branch: Branch, vote: Vote): boolean {
  * stalled, validators that did not vote lose stake (the inactivity leak).
  */
 function nextEpoch(branch: Branch, last: BlockId, { leakQuotient }: ProofOfStakeOptions): Branch {
-  const [before, now] = branch.checkpoints
+  const [previous, current] = branch.checkpoints
   const { justified, justifiedEarlier, finalized } = countVotes(branch)
 
   const active = new Set(
-    branch.votes.filter(({ target }) => target.epoch === before.epoch).map((vote) => vote.validator),
+    branch.votes.filter(({ target }) => target.epoch === previous.epoch).map((vote) => vote.validator),
   )
   const afterLeak = ([id, stake]: readonly [NodeId, number]): readonly [NodeId, number] => {
     if (active.has(id)) return [id, stake]
     // Round the penalty down, as Ethereum does. Otherwise even a tiny stake would lose a whole unit per epoch.
-    return [id, Math.max(0, Math.ceil(leakedStake(stake, now.epoch - finalized.epoch, leakQuotient)))]
+    const epochsWithoutFinality = current.epoch - finalized.epoch
+    const remaining = Math.ceil(leakedStake(stake, epochsWithoutFinality, leakQuotient))
+    return [id, Math.max(0, remaining)]
   }
+
   return {
     stakes: Object.fromEntries(Object.entries(branch.stakes).map(afterLeak)),
     justified,
     justifiedEarlier,
     finalized,
-    checkpoints: [now, { epoch: now.epoch + 1, root: last }],
-    votes: branch.votes.filter(({ target }) => target.epoch === now.epoch),
+    checkpoints: [current, { epoch: current.epoch + 1, root: last }],
+    votes: branch.votes.filter(({ target }) => target.epoch === current.epoch),
   }
 }
 

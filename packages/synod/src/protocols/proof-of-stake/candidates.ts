@@ -1,5 +1,8 @@
-// The input of the fork choice. It normally covers all descendants of the finalized block. Without finality these grow
-// without bound, so the base moves up to a recent block for as long as the head is certain to descend from it.
+// The input of the fork choice, which picks the head: the tip of the branch with the most stake voting for it.
+//
+// The "candidates" are one block, the "base", and its descendants. A "tip" is a block without children. The base is
+// normally the finalized block. Without finality its descendants grow without bound, so the base moves up to a recent
+// block for as long as the head is certain to descend from it.
 import {
   heaviestHead,
   isSame,
@@ -109,9 +112,9 @@ function tallyOf(node: Validator, candidates: Candidates): Tally {
 }
 
 /** A leak can let two branches justify the same epoch. The larger ID wins, so that all nodes choose the same one. */
-function laterCheckpoint(one: Checkpoint, other: Checkpoint): Checkpoint {
-  if (one.epoch !== other.epoch) return one.epoch > other.epoch ? one : other
-  return one.root > other.root ? one : other
+function laterCheckpoint(first: Checkpoint, second: Checkpoint): Checkpoint {
+  if (first.epoch !== second.epoch) return first.epoch > second.epoch ? first : second
+  return first.root > second.root ? first : second
 }
 
 /**
@@ -136,6 +139,7 @@ function containsHead(node: Validator, candidates: Candidates, { justified, stak
   return lead > 0
 }
 
+/** Runs the fork choice on an outline of the candidates, which has only the blocks that can affect the result. */
 function search(node: Validator, candidates: Candidates, { tips, justified, stakes, boost }: Tally): BlockId {
   const { latest } = node.state
 
@@ -147,8 +151,10 @@ function search(node: Validator, candidates: Candidates, { tips, justified, stak
   if (boost !== undefined) marked.push(boost.root)
 
   const blocks = outlineOf(candidates, marked).map(({ id, parent }): VotedBlock => {
-    const own = tips.get(id) ?? latestJustified(entryOf(node, id))
-    return { id, parent, finalized, justified: isSame(own, justified) ? start : own }
+    const justifiedHere = tips.get(id) ?? latestJustified(entryOf(node, id))
+    return { id, parent, finalized, justified: isSame(justifiedHere, justified) ? start : justifiedHere }
   })
-  return heaviestHead({ blocks, justified: start, finalized, votes: latest, stakes, ...(boost && { boost }) })
+
+  const input = { blocks, justified: start, finalized, votes: latest, stakes }
+  return heaviestHead(boost === undefined ? input : { ...input, boost })
 }

@@ -3,7 +3,7 @@ import { bestHead, withVotesCounted } from './candidates.ts'
 import { forgetFutureTimes, isInFuture } from './clock.ts'
 import { entryOf, hasFinalizedBlock, lastDecided, type Validator } from './validator.ts'
 
-/** Switches to the heaviest branch, and decides its finalized blocks. */
+/** Switches to the heaviest branch, and decides its finalized blocks. Called for each new block and each slot. */
 export function follow(node: Validator): void {
   const { chain, state } = node
 
@@ -19,6 +19,7 @@ export function follow(node: Validator): void {
   if (hasFinalizedBlock(node)) advanceFinality(node)
 }
 
+/** Takes the finalized checkpoint from the head's branch if it is later, and decides the blocks up to it. */
 function advanceFinality(node: Validator): void {
   const { chain, state } = node
   const { finalized } = withVotesCounted(node, entryOf(node, chain.head))
@@ -27,6 +28,7 @@ function advanceFinality(node: Validator): void {
   const gain = entryOf(node, finalized.root).height - entryOf(node, state.finalized.root).height
   if (gain > 0 || (gain === 0 && finalized.epoch > state.finalized.epoch)) state.finalized = finalized
 
+  // If finalizing has pruned the open blocks, the index of the fork choice must be rebuilt.
   const { open } = state
   finalize(node, state.finalized.root)
   if (state.open !== open) state.candidates = undefined

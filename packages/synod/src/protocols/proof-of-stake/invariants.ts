@@ -18,7 +18,7 @@ function accountableSafety(options: ProofOfStakeOptions): Invariant<ProofOfStake
     watch: () => {
       const conflictsOf = watchConflicts(options)
       return (node) => {
-        const conflict = conflictsOf(node).find((one) => !isExplained(one))
+        const conflict = conflictsOf(node).find((candidate) => !isExplained(candidate))
         if (conflict === undefined) return undefined
 
         const { description, total, guilty, leaked } = conflict

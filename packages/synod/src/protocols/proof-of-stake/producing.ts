@@ -23,8 +23,9 @@ export function produce(node: Validator): void {
   const proofs = Object.values(state.proofs).filter(([{ validator }]) => hasStake(branch, validator))
   // A validator can be slashed only once, so include only one kind of evidence against it.
   const equivocations = Object.values(state.equivocations).filter(
-    (one) => hasStake(branch, one.producer) && !(one.producer in state.proofs),
+    (equivocation) => hasStake(branch, equivocation.producer) && !(equivocation.producer in state.proofs),
   )
+
   const payments = state.pool.payments.slice(0, options.paymentsMax)
   const evidence = { votes: votesFor(node, branch), proofs, equivocations }
   const content = { parent: chain.head, producer: env.self, slot, payments, ...evidence }
@@ -43,12 +44,13 @@ export function recordProduced({ state }: Validator, slot: number): void {
 function votesFor({ state }: Validator, branch: Branch): Vote[] {
   // Slashing is applied before votes, so a vote by a validator that this block slashes would make the block invalid.
   const guilty = new Set([...Object.keys(state.proofs), ...Object.keys(state.equivocations)])
+
   const chosen: Vote[] = []
   const recent = Object.values(state.votes).flatMap((votes) => votesFrom(votes, branch.checkpoints[0].epoch))
-  for (const one of recent) {
-    const { validator, target } = one
+  for (const vote of recent) {
+    const { validator, target } = vote
     const isSecond = chosen.some((other) => other.validator === validator && other.target.epoch === target.epoch)
-    if (!guilty.has(validator) && !isSecond && canContain(branch, one)) chosen.push(one)
+    if (!guilty.has(validator) && !isSecond && canContain(branch, vote)) chosen.push(vote)
   }
   return chosen
 }

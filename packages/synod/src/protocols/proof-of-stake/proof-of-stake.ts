@@ -31,9 +31,15 @@ import { isSigned } from './vote.ts'
 import { forgetOldVotes, acceptVote, isKnown, onVote, recordVote, restoreSigned, vote } from './voting.ts'
 
 /** A slot has three parts: the leader's block, the votes, and time for both to arrive. */
-const parts = 3
+const partsPerSlot = 3
 
-/** A node of a proof-of-stake blockchain. It acts as a validator if its name has a stake in the genesis. */
+/**
+ * A node of a proof-of-stake blockchain. It acts as a validator if its name has a stake in the genesis.
+ *
+ * Time is divided into slots, and slots are grouped into epochs. In each slot, one validator produces a block
+ * (`producing.ts`). Each validator votes once per epoch (`voting.ts`). The votes select the head (`head.ts`), and
+ * finalize checkpoints (`branch.ts`). A block is reported as decided once it is final.
+ */
 export class ProofOfStake
   implements Protocol<ProofOfStakeState, Message, Durable>, Validator, Exchanges<Block, Branch>
 {
@@ -53,6 +59,7 @@ export class ProofOfStake
     this.nodes = nodes
     this.options = options
     this.state = initialState(options)
+
     const derive = (block: Block, parent: TreeEntry<Block, Branch>): Branch | undefined =>
       this.isValid(block, parent) ? branchAfter(parent, block, options) : undefined
     this.chain = new Chain(() => this.state, { ...options, derive })
@@ -61,13 +68,13 @@ export class ProofOfStake
   /** Whether the block's signatures are valid and it can still join the chain. The ledger checks its payments later. */
   private isValid({ payments, votes, proofs, equivocations }: Block, parent: TreeEntry<Block, Branch>): boolean {
     const { state, options, env } = this
-    const { chain: name } = state.ledger
+    const { chain: chainId } = state.ledger
     return (
       parent.height >= state.decided.length &&
       payments.length <= options.paymentsMax &&
       payments.every((payment) => isSound(payment, env)) &&
-      [...votes, ...proofs.flat()].every((one) => isKnown(this, one) || isSigned(name, one, env)) &&
-      equivocations.every((one) => isEquivocation(name, one, env))
+      [...votes, ...proofs.flat()].every((cast) => isKnown(this, cast) || isSigned(chainId, cast, env)) &&
+      equivocations.every((equivocation) => isEquivocation(chainId, equivocation, env))
     )
   }
 
@@ -77,22 +84,26 @@ export class ProofOfStake
       case 'block': {
         // Only validated blocks are stored. One that the ledger rejected can be forgotten, and stored a second time.
         const { block } = record
-        if (chain.tree.has(block.id)) return undefined
+        if (chain.tree.has(block.id)) return
+
         chain.tree.restore(block, (parent) => present(branchAfter(parent, block, options), 'a stored block is valid'))
         state.open.push(block.id)
         noteBlockTime(this, block)
-        for (const one of block.votes) recordVote(this, one)
-        return undefined
+        for (const included of block.votes) recordVote(this, included)
+        return
       }
       case 'decided':
-        return void state.decided.push(record.id)
+        state.decided.push(record.id)
+        return
       case 'signed':
-        return restoreSigned(this, record.vote)
+        restoreSigned(this, record.vote)
+        return
       case 'produced':
-        return recordProduced(this, record.slot)
+        recordProduced(this, record.slot)
+        return
       case 'trusted':
         state.finalized = record.checkpoint
-        return undefined
+        return
       case 'caught':
         state.equivocations[record.equivocation.producer] = record.equivocation
     }
@@ -109,9 +120,11 @@ export class ProofOfStake
     else this.takePart()
   }
 
+  /** Begins normal operation, at startup or once the node has a trusted checkpoint. */
   private takePart(): void {
     const decided = this.state.decided.length
     this.state.awaitsCheckpoint = false
+
     this.checkClock()
     follow(this)
     for (let height = 1; height <= decided; height++) reportDecided(this, height)
@@ -147,8 +160,14 @@ export class ProofOfStake
     return this.hasCurrentChain && onPayment(this, payment)
   }
 
+  /** The timer `slot` fires when a slot begins, and `vote` a third of a slot later. */
   timeout(timer: TimerName): void {
-    if (timer === 'slot') return this.state.awaitsCheckpoint ? this.onSlotWhileWaiting() : this.onSlot()
+    if (timer === 'slot') {
+      if (this.state.awaitsCheckpoint) this.onSlotWhileWaiting()
+      else this.onSlot()
+      return
+    }
+
     if (this.hasCurrentChain && !this.abstains) vote(this)
     tellOthers(this, { type: 'head', id: this.chain.head })
     resendPayments(this)
@@ -186,11 +205,12 @@ export class ProofOfStake
     if (this.hasCurrentChain && !this.abstains) produce(this)
 
     // A busy node may begin the slot after the time for its vote, and must still vote and announce its head.
-    const untilVote = Math.max(1, beginningOf(slot, options) + options.blockInterval / parts - env.date())
+    const untilVote = Math.max(1, beginningOf(slot, options) + options.blockInterval / partsPerSlot - env.date())
     env.setTimer('vote', untilVote, untilVote)
     this.setSlotTimer()
   }
 
+  /** Updates the confirmed slot (`clock.ts`), and undoes whatever the node accepted while its clock was ahead. */
   private checkClock(): void {
     confirmBySignatures(this)
     dropFutureBlocks(this)
@@ -208,20 +228,26 @@ export class ProofOfStake
   }
 
   receive(message: Message, from: NodeId): void {
-    if (this.state.awaitsCheckpoint) return undefined
-    return message.type === 'vote' ? onVote(this, message.vote, from) : onExchange(this, message, from)
+    if (this.state.awaitsCheckpoint) return
+
+    if (message.type === 'vote') onVote(this, message.vote, from)
+    else onExchange(this, message, from)
   }
 
   take(block: Block): boolean {
     const { state, env, options, chain } = this
     // Clocks differ, so a block may arrive slightly before its slot. A block from the future may become valid later.
-    const isDue = slotAt(env.date() + options.blockInterval / parts, options) >= block.slot
+    const isDue = slotAt(env.date() + options.blockInterval / partsPerSlot, options) >= block.slot
     if (!isDue || chain.tree.has(block.id)) return false
-    const { chain: name } = state.ledger
-    if (leaderAt(block.slot, name, options) !== block.producer || !isMadeByProducer(name, block, env)) return false
+
+    const { chain: chainId } = state.ledger
+    if (leaderAt(block.slot, chainId, options) !== block.producer || !isMadeByProducer(chainId, block, env))
+      return false
+
     noteBlockTime(this, block)
-    for (const one of block.votes) acceptVote(this, one)
+    for (const included of block.votes) acceptVote(this, included)
     if (!placeBlock(this, block)) return false
+
     this.boost(block)
     follow(this)
     return true
@@ -230,7 +256,7 @@ export class ProofOfStake
   /** The first block of the current slot gets the proposer boost if it arrives before the validators vote. */
   private boost({ slot, id }: Block): void {
     const { state, env, options } = this
-    const isTimely = env.date() < beginningOf(slot, options) + options.blockInterval / parts
+    const isTimely = env.date() < beginningOf(slot, options) + options.blockInterval / partsPerSlot
     if (isTimely && (state.timely?.slot ?? 0) < slot) state.timely = { slot, root: id }
   }
 }

@@ -4,6 +4,9 @@ import { present } from '../../core/index.ts'
 /**
  * A block and its descendants, divided into strands: runs of blocks that each extend the previous one. The fork choice
  * can skip along a strand, so its cost depends on the number of forks and not on the number of blocks.
+ *
+ *     strand 0:  root ─ a ─ b ─ c
+ *     strand 1:         └── d ─ e      forks at a, whose place is { strand: 0, offset: 1 }
  */
 export interface Strands {
   /** The first strand begins with the root. Every other one branches off an earlier strand. Each ends in a tip. */
@@ -53,6 +56,7 @@ export function tipsOf({ strands }: Strands): BlockId[] {
  * forks with their children. The parent of each block is its nearest ancestor that was kept.
  */
 export function outlineOf({ strands, places }: Strands, marked: readonly BlockId[]): TreeBlock[] {
+  // The offsets to keep in each strand.
   const kept = strands.map(({ blocks }) => new Set([0, blocks.length - 1]))
   for (const { fork } of strands) {
     if (fork !== undefined) kept[fork.strand]?.add(fork.offset).add(fork.offset + 1)
@@ -65,7 +69,8 @@ export function outlineOf({ strands, places }: Strands, marked: readonly BlockId
   const outline: TreeBlock[] = []
   for (const [index, { fork, blocks }] of strands.entries()) {
     let parent = fork && strands[fork.strand]?.blocks[fork.offset]
-    for (const offset of [...(kept[index] ?? [])].toSorted((a, b) => a - b)) {
+    const offsets = [...present(kept[index], 'each strand has a set of offsets')].toSorted((a, b) => a - b)
+    for (const offset of offsets) {
       const id = present(blocks[offset], 'a kept block is in its strand')
       if (parent !== undefined) outline.push({ id, parent })
       parent = id

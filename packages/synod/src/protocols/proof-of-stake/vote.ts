@@ -44,13 +44,14 @@ export function spanOf({ source, target, head }: Omit<Vote, 'signature' | 'valid
   return { source: source.epoch, target: target.epoch, root: `${source.root} ${target.root} ${head}` }
 }
 
-export function isOffence([one, other]: Proof): boolean {
-  return one.validator === other.validator && offenceOf(spanOf(one), spanOf(other)) !== undefined
+/** Whether two votes are slashable: they have the same target epoch, or one surrounds the other. */
+export function isOffence([first, second]: Proof): boolean {
+  return first.validator === second.validator && offenceOf(spanOf(first), spanOf(second)) !== undefined
 }
 
-export function isSameVote(one: Vote, other: Vote): boolean {
-  const isSameLink = isSame(one.source, other.source) && isSame(one.target, other.target)
-  return isSameLink && one.head === other.head && one.validator === other.validator
+export function isSameVote(first: Vote, second: Vote): boolean {
+  const isSameLink = isSame(first.source, second.source) && isSame(first.target, second.target)
+  return isSameLink && first.head === second.head && first.validator === second.validator
 }
 
 /** The minimum encoded size: two checkpoints, the head, and the length prefixes of the validator and signature. */

@@ -8,15 +8,22 @@ import type { ProofOfStakeOptions } from './options.ts'
 import { entryOf, type Validator } from './validator.ts'
 import { isOffence, isSameVote, isSigned, signVote, spanOf, type Vote } from './vote.ts'
 
+// Casting this validator's votes, and recording those of all validators. A vote names a head, and links a justified
+// checkpoint (the source) to the current epoch's checkpoint (the target). Two votes by one validator conflict if they
+// have the same target epoch, or if one link surrounds the other. Such a pair is evidence for slashing.
+
 /** Votes once per epoch, and resends the vote in later slots in case it was lost. */
 export function vote(node: Validator): void {
   const { state, env, options, chain } = node
   const epoch = epochOf(state.slot, options)
   const last = state.signed.at(-1)
-  if (last?.target.epoch === epoch) return resend(node, last)
+  if (last?.target.epoch === epoch) {
+    resend(node, last)
+    return
+  }
 
-  const from = votingSlot(env.self, epoch, options)
-  if (from === undefined || state.slot < from || !isPlausible(node, state.slot)) return
+  const firstSlot = votingSlot(env.self, epoch, options)
+  if (firstSlot === undefined || state.slot < firstSlot || !isPlausible(node, state.slot)) return
 
   const content = voteFor(entryOf(node, chain.head), { validator: env.self, epoch, last }, options)
   if (content === undefined) return
@@ -59,10 +66,10 @@ export function voteFor(
 }
 
 /** Restores a vote that this validator has signed. Build 467ed4c1 could sign them out of order. */
-export function restoreSigned(node: Validator, one: Vote): void {
+export function restoreSigned(node: Validator, ownVote: Vote): void {
   const { signed } = node.state
-  signed.splice(positionOf(signed, one.target.epoch), 0, one)
-  recordVote(node, one)
+  signed.splice(positionOf(signed, ownVote.target.epoch), 0, ownVote)
+  recordVote(node, ownVote)
 }
 
 /** Uses `send` rather than `sendAhead`, because the vote may not be durable yet. */
@@ -71,49 +78,50 @@ function resend({ env, nodes }: Validator, last: Vote): void {
 }
 
 /** Handles a vote, and relays it if it is new. */
-export function onVote(node: Validator, one: Vote, from: NodeId): void {
-  if (acceptVote(node, one)) tellOthers(node, { type: 'vote', vote: one }, from)
+export function onVote(node: Validator, received: Vote, from: NodeId): void {
+  if (acceptVote(node, received)) tellOthers(node, { type: 'vote', vote: received }, from)
 }
 
 /**
  * Validates and records a vote from a message or block, running the cheapest checks first. Returns false if the vote is
  * ignored.
  */
-export function acceptVote(node: Validator, one: Vote): boolean {
+export function acceptVote(node: Validator, received: Vote): boolean {
   const { state, options, env } = node
-  const age = epochOf(state.slot, options) - one.target.epoch
-  const isValidator = (options.genesis.stakes[one.validator] ?? 0) > 0
-  if (age < -1 || age > options.evidenceAge || !isValidator || one.validator in state.proofs) return false
-  if (isKnown(node, one) || !isSigned(state.ledger.chain, one, env)) return false
-  return recordVote(node, one)
+  const age = epochOf(state.slot, options) - received.target.epoch
+  const isValidator = (options.genesis.stakes[received.validator] ?? 0) > 0
+  if (age < -1 || age > options.evidenceAge || !isValidator || received.validator in state.proofs) return false
+
+  if (isKnown(node, received) || !isSigned(state.ledger.chain, received, env)) return false
+  return recordVote(node, received)
 }
 
 /** Whether the node has already verified this vote with this signature. */
-export function isKnown({ state }: Validator, one: Vote): boolean {
-  const votes = state.votes[one.validator] ?? []
-  const known = votes[positionOf(votes, one.target.epoch)]
+export function isKnown({ state }: Validator, received: Vote): boolean {
+  const votes = state.votes[received.validator] ?? []
+  const known = votes[positionOf(votes, received.target.epoch)]
   return (
     known !== undefined &&
-    isSameVote(known, one) &&
-    known.signature.length === one.signature.length &&
-    known.signature.every((byte, i) => byte === one.signature[i])
+    isSameVote(known, received) &&
+    known.signature.length === received.signature.length &&
+    known.signature.every((byte, i) => byte === received.signature[i])
   )
 }
 
 /** Records a vote, and slashing evidence if it conflicts with an earlier one. Returns false for a duplicate. */
-export function recordVote({ state, options }: Validator, one: Vote): boolean {
-  const { validator, head, target } = one
+export function recordVote({ state, options }: Validator, received: Vote): boolean {
+  const { validator, head, target } = received
   const votes = state.votes[validator] ?? []
   const position = positionOf(votes, target.epoch)
 
   // Among votes that do not conflict, the sources rise with the targets. So only the two neighbors need a check.
   const neighbors = votes.slice(Math.max(0, position - 1), position + 1)
-  if (neighbors.some((other) => isSameVote(one, other))) return false
-  const contradicted = neighbors.find((other) => isOffence([other, one]))
-  if (contradicted !== undefined) state.proofs[validator] = [contradicted, one]
+  if (neighbors.some((other) => isSameVote(received, other))) return false
+  const contradicted = neighbors.find((other) => isOffence([other, received]))
+  if (contradicted !== undefined) state.proofs[validator] = [contradicted, received]
 
   // A restart replays the votes of all epochs, so old ones must be discarded here too.
-  const recent = votesFrom(votes.toSpliced(position, 0, one), target.epoch - options.evidenceAge - 1)
+  const recent = votesFrom(votes.toSpliced(position, 0, received), target.epoch - options.evidenceAge - 1)
   state.votes[validator] = recent
   state.latest[validator] = laterVote(state.latest[validator], { root: head, targetEpoch: target.epoch })
   return true

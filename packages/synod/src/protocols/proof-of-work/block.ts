@@ -30,13 +30,17 @@ export interface Block extends BlockContent {
 }
 
 const version = 1
+const headerBytes = 80
+const nonceOffset = 76
+/** Minimum encoded size of a payment. */
+const leastPaymentBytes = 40
 
 /**
  * Builds the 80-byte header in Bitcoin's layout, with the last four bytes reserved for the nonce. It contains only the
  * payments' Merkle root, so the cost of a hash does not depend on their number.
  */
 export function headerOf(content: BlockContent): Uint8Array {
-  const out = new Writer(80)
+  const out = new Writer(headerBytes)
   out.u32(version)
   out.raw(digestBytes(content.parent))
   out.raw(digestBytes(rootOf(content)))
@@ -59,7 +63,8 @@ function rootOf({ producer, payments }: BlockContent): Digest {
 /** The double SHA-256 of the header with this nonce. Read as a number, it must not exceed the target. */
 export function hashOf(header: Uint8Array, nonce: number): Digest {
   const whole = header.slice()
-  new DataView(whole.buffer).setUint32(76, nonce, true)
+  new DataView(whole.buffer).setUint32(nonceOffset, nonce, true)
+
   const hasher = new DoubleSha256()
   hasher.header(whole)
   return digestOfWords(hasher.hash)
@@ -78,7 +83,8 @@ export function blockOf(content: BlockContent, nonce: number): Block {
  * without work out of memory. Whether the target is correct for the block's branch is checked later.
  */
 export function hasWork({ id, bits }: Block, easiest: number): boolean {
-  const [target, limit] = [targetOf(bits), targetOf(easiest)]
+  const target = targetOf(bits)
+  const limit = targetOf(easiest)
   return target !== undefined && limit !== undefined && target <= limit && isSolved(id, target)
 }
 
@@ -94,7 +100,10 @@ export function writeBlock({ parent, producer, payments, time, bits, nonce }: Bl
 /** Recomputes the ID, so that a block cannot claim another block's ID. */
 export function readBlock(input: Reader): Block {
   const parent = digestOfBytes(Array.from({ length: 32 }, () => input.u8()))
-  const [producer, time, bits, nonce] = [input.text(), input.u32(), input.u32(), input.u32()]
-  const payments = readList(input, 40, readPayment)
+  const producer = input.text()
+  const time = input.u32()
+  const bits = input.u32()
+  const nonce = input.u32()
+  const payments = readList(input, leastPaymentBytes, readPayment)
   return blockOf({ parent, producer, payments, time, bits }, nonce)
 }

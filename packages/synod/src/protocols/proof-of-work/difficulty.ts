@@ -6,11 +6,12 @@ import type { DifficultyRules, Genesis } from './options.ts'
 
 type Entry = TreeEntry<Block, Branch>
 
-const medianOf = 11
+/** Number of timestamps in the median time past. */
+const medianTimeBlocks = 11
 
 /**
  * The compact target for a child of `parent`. It must be derived from that branch's heights and timestamps, not from
- * the node's current chain.
+ * the node's current chain. It changes only once per period, according to the time that the period has taken.
  */
 export function nextBits(
   parent: Entry,
@@ -20,9 +21,11 @@ export function nextBits(
   const { period, blockInterval, timedFrom, genesis } = rules
   const { bits, time } = parent.block
   if ((parent.height + 1) % period !== 0) return bits
+
   const back = timedFrom === 'first' ? period - 1 : period
   // The first period has no block before it.
   const first = ancestorOf(parent, Math.min(back, parent.height), tree)
+
   const next = nextTarget({
     target: present(targetOf(bits), 'a block in the tree has a target'),
     elapsed: time - first.block.time,
@@ -45,7 +48,11 @@ function ancestorOf(entry: Entry, generations: number, tree: BlockTree<Block, Br
  */
 export function medianTime(parent: Entry, tree: BlockTree<Block, Branch>): number {
   const times: number[] = []
-  for (const { block } of tree.ancestry(parent.block.id)) if (times.push(block.time) === medianOf) break
+  for (const { block } of tree.ancestry(parent.block.id)) {
+    times.push(block.time)
+    if (times.length === medianTimeBlocks) break
+  }
+
   times.sort((a, b) => a - b)
   return present(times[Math.floor(times.length / 2)], 'a branch has a block')
 }

@@ -9,9 +9,12 @@ export interface Branch {
  * received wins a tie, so a node switches only for strictly more work.
  */
 export function mostWork<B extends Branch & { readonly arrival: number }>(first: B, ...others: readonly B[]): B {
-  return others.reduce((best, one) => (isBetter(one, best) ? one : best), first)
+  return others.reduce((best, branch) => (isBetter(branch, best) ? branch : best), first)
 }
 
-function isBetter(one: Branch & { readonly arrival: number }, other: Branch & { readonly arrival: number }): boolean {
-  return one.work === other.work ? one.arrival < other.arrival : one.work > other.work
+function isBetter(
+  branch: Branch & { readonly arrival: number },
+  other: Branch & { readonly arrival: number },
+): boolean {
+  return branch.work === other.work ? branch.arrival < other.arrival : branch.work > other.work
 }

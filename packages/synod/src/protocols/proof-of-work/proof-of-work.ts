@@ -52,7 +52,12 @@ interface Miner extends ChainNode<Block, Branch> {
   readonly options: ProofOfWorkOptions
 }
 
-/** A node of a proof-of-work blockchain. It mines blocks, and follows the chain with the most work. */
+/**
+ * A node of a proof-of-work blockchain. It mines blocks, and follows the chain with the most work.
+ *
+ * The block tree, the ledger and the exchange of blocks are shared with the other blockchains (`chain/`). The exchange
+ * calls `take` for each block that it receives, and `headChanged` when the chain has a new last block.
+ */
 export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>, Miner, Exchanges<Block, Branch> {
   state: ProofOfWorkState
   readonly env: ProofOfWorkEnvironment
@@ -88,18 +93,21 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
   }
 
   restore(record: Durable): void {
-    if (record.type === 'decided') return void this.state.decided.push(record.id)
+    if (record.type === 'decided') {
+      this.state.decided.push(record.id)
+      return
+    }
+
     const { block } = record
-    follow(
-      this,
-      this.chain.tree.restore(block, (parent) => branchAfter(parent, block)),
-    )
+    const entry = this.chain.tree.restore(block, (parent) => branchAfter(parent, block))
+    follow(this, entry)
   }
 
   start(): void {
     if (this.state.applied.length > 0) reportAdopted(this, 0)
     for (let height = 1; height <= this.state.decided.length; height++) reportDecided(this, height)
     decideConfirmed(this)
+
     this.repeatHead()
     mine(this)
   }
@@ -109,12 +117,15 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
     return onPayment(this, payment)
   }
 
+  /** The timer `head` is periodic. The other one, `mined`, fires when the search has found a nonce. */
   timeout(timer: TimerName): void {
     if (timer === 'head') {
       this.repeatHead()
       // Rebuild the candidate block with new payments and the current time.
-      return mine(this)
+      mine(this)
+      return
     }
+
     const block = minedBlock(this)
     onBlocks(this, { type: 'blocks', blocks: [block], wanted: block.id })
   }
@@ -129,8 +140,8 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
   receive(message: Message, from: NodeId): void {
     onExchange(this, message, from)
 
-    if (message.type === 'head') tellIfBehind(this, from, message.id)
-    if (message.type === 'blocks') tellIfBehind(this, from, message.wanted)
+    if (message.type === 'head') announceIfBehind(this, from, message.id)
+    if (message.type === 'blocks') announceIfBehind(this, from, message.wanted)
   }
 
   take(block: Block): boolean {
@@ -146,11 +157,11 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
  * Announces the head to a peer whose newest block has less work. The next periodic announcement may be minutes away.
  * Until then, a new miner would extend the genesis at the easiest target, and decide its own blocks.
  */
-function tellIfBehind({ chain, env }: Miner, peer: NodeId, peerHead: BlockId): void {
-  const own = present(chain.tree.get(chain.head), 'the head is in the tree')
+function announceIfBehind({ chain, env }: Miner, peer: NodeId, peerHead: BlockId): void {
+  const ourHead = present(chain.tree.get(chain.head), 'the head is in the tree')
   const theirs = chain.tree.get(peerHead)
 
-  const isBehind = theirs !== undefined && theirs.work < own.work
+  const isBehind = theirs !== undefined && theirs.work < ourHead.work
   if (isBehind) env.sendAhead(peer, { type: 'head', id: chain.head })
 }
 
@@ -158,12 +169,16 @@ function tellIfBehind({ chain, env }: Miner, peer: NodeId, peerHead: BlockId): v
 function take(miner: Miner, block: Block): boolean {
   const { chain, env, options } = miner
   // A block from the future may become valid later, so drop it without marking it invalid.
-  if (!hasWork(block, options.genesis.bits) || block.time * 1000 > env.date() + options.aheadMax) return false
+  const isFromFuture = (): boolean => block.time * 1000 > env.date() + options.aheadMax
+  if (!hasWork(block, options.genesis.bits) || isFromFuture()) return false
+
+  // The block may also connect orphans that were waiting for it.
   const placed = chain.tree.add(block)
   for (const entry of placed) {
     // Skip the block if the ledger has just rejected one of its ancestors.
     if (chain.tree.get(entry.block.id) === undefined) continue
     env.persist({ type: 'block', block: entry.block })
+
     const change = follow(miner, entry)
     if (change === undefined) continue
     reportAdopted(miner, change.kept)
@@ -195,6 +210,7 @@ function mine({ state, env, options, chain }: Miner): void {
   const time = Math.max(Math.floor(env.date() / 1000), medianTime(head, chain.tree) + 1)
   const bits = nextBits(head, chain.tree, options)
   const payments = state.pool.payments.slice(0, options.paymentsMax)
+
   state.candidate = { parent: chain.head, producer: env.self, payments, time, bits }
   env.mine('mined', headerOf(state.candidate), present(targetOf(bits), 'the next block has a target'))
 }
