@@ -109,7 +109,7 @@ function setUp(host: SystemdHost): string {
 async function runExecutable(host: SystemdHost): Promise<void> {
   const synod = setUp(host)
   const property = (name: string): string => host.property('synod', name)
-  host.run(`printf 'backup-dir: /var/lib/synod/backups\nbackup-command: "false"\n' >>/etc/synod/synod.yaml`)
+  host.run(`printf 'backup-command: "false"\n' >>/etc/synod/synod.yaml`)
   host.run(`sed -i 's/^WatchdogSec=.*/WatchdogSec=10/' /etc/systemd/system/synod.service`)
   host.run(`systemctl enable --now synod; ${synod} put a b`)
   const notified = property('WatchdogTimestampMonotonic')
