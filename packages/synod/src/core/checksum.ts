@@ -1,9 +1,13 @@
 import type { Checksum } from './ports.ts'
 
-/** CRC-32 (IEEE 802.3, reflected, as zlib's), eight bytes at a step (Kounavis and Berry 2005): for platforms without a native one. */
+/**
+ * CRC-32 (IEEE 802.3, the same as zlib's), for platforms without a native one. It uses "slicing-by-8" (Kounavis and
+ * Berry 2005): each step looks up eight bytes in the eight rows of `table`, whose offsets are multiples of 256.
+ */
 export const crc32: Checksum = (bytes, seed = 0, from = 0, to = bytes.length) => {
   let crc = ~seed | 0
   let at = from
+
   for (const end = to - 7; at < end; at += 8) {
     crc ^=
       byteAt(bytes, at) | (byteAt(bytes, at + 1) << 8) | (byteAt(bytes, at + 2) << 16) | (byteAt(bytes, at + 3) << 24)
@@ -17,6 +21,7 @@ export const crc32: Checksum = (bytes, seed = 0, from = 0, to = bytes.length) =>
       entry(256 + byteAt(bytes, at + 6)) ^
       entry(byteAt(bytes, at + 7))
   }
+
   for (; at < to; at++) crc = entry((crc ^ byteAt(bytes, at)) & 0xff) ^ (crc >>> 8)
   return ~crc >>> 0
 }
@@ -32,11 +37,16 @@ function entry(at: number): number {
   return table[at] ?? 0
 }
 
+const reflectedPolynomial = 0xedb88320
+
+// Row 0.
 for (let byte = 0; byte < 256; byte++) {
   let crc = byte
-  for (let bit = 0; bit < 8; bit++) crc = (crc & 1) === 1 ? (crc >>> 1) ^ 0xedb88320 : crc >>> 1
+  for (let bit = 0; bit < 8; bit++) crc = (crc & 1) === 1 ? (crc >>> 1) ^ reflectedPolynomial : crc >>> 1
   table[byte] = crc
 }
+
+// Each further row follows from the one before it.
 for (let at = 256; at < table.length; at++) {
   const before = entry(at - 256)
   table[at] = (before >>> 8) ^ entry(before & 0xff)

@@ -47,7 +47,9 @@ export function writeLogEntry({ term, command, membership }: LogEntry, out: Writ
   } else if (membership !== undefined) {
     out.u8(entryKinds.membership)
     writeMembership(membership, out)
-  } else out.u8(entryKinds.nothing)
+  } else {
+    out.u8(entryKinds.nothing)
+  }
 }
 
 export function readLogEntry(input: Reader): LogEntry {
@@ -79,11 +81,16 @@ export function readSnapshotId(input: Reader): SnapshotId {
 type PlacedMemberships = readonly { readonly index: Index; readonly membership: Membership }[]
 
 export function writePlacedMemberships(list: PlacedMemberships, out: Writer): void {
-  writeList(list, ({ index, membership }) => (out.u53(index), writeMembership(membership, out)), out)
+  const writeItem: Write<PlacedMemberships[number]> = ({ index, membership }) => {
+    out.u53(index)
+    writeMembership(membership, out)
+  }
+  writeList(list, writeItem, out)
 }
 
 export function readPlacedMemberships(input: Reader): PlacedMemberships {
-  const list = readList(input, 33, () => ({ index: input.u53(), membership: readMembership(input) }))
+  const itemBytesMin = 33
+  const list = readList(input, itemBytesMin, () => ({ index: input.u53(), membership: readMembership(input) }))
   if (list.length === 0) throw new Malformed('a checkpoint has no membership')
   return list
 }
@@ -92,9 +99,14 @@ export function readPlacedMemberships(input: Reader): PlacedMemberships {
 type PlacedMembers = readonly { readonly index: Index; readonly members: readonly NodeId[] }[]
 
 export function writePlacedMembers(list: PlacedMembers, out: Writer): void {
-  writeList(list, ({ index, members }) => (out.u53(index), out.nodes(members)), out)
+  const writeItem: Write<PlacedMembers[number]> = ({ index, members }) => {
+    out.u53(index)
+    out.nodes(members)
+  }
+  writeList(list, writeItem, out)
 }
 
 export function readPlacedMembers(input: Reader): PlacedMembers {
-  return readList(input, 12, () => ({ index: input.u53(), members: input.nodes() }))
+  const itemBytesMin = 12
+  return readList(input, itemBytesMin, () => ({ index: input.u53(), members: input.nodes() }))
 }

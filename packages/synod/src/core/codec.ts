@@ -2,6 +2,9 @@ import { assert } from './assert.ts'
 import type { Command, NodeId, SnapshotId } from './contract.ts'
 import type { Checksum } from './ports.ts'
 
+// The binary encoding of journal records and peer messages. Each protocol implements `Codec` with `Writer` and
+// `Reader`.
+
 export interface VersionRange {
   readonly lowest: number
   readonly highest: number
@@ -9,8 +12,8 @@ export interface VersionRange {
 
 /**
  * The versions of journal records and peer messages that this release supports. Any change to their bytes raises
- * `highest`: see "Change a format" in docs/contribute/formats.md. A journal is written in the highest version, and a connection
- * uses the highest one that both peers support.
+ * `highest`: see "Change a format" in docs/contribute/formats.md. A journal is written in the highest version, and a
+ * connection uses the highest one that both peers support.
  */
 export const formatVersions: VersionRange = /* @__PURE__ */ new (class {
   // A literal would share its V8 hidden class with other literals that begin with `lowest`. Once one of those held a
@@ -80,6 +83,7 @@ export class Writer {
     this.payloadLength = 0
   }
 
+  /** Makes room for `bytes` more bytes, and returns their offset. It may replace `control` and `view`. */
   private reserve(bytes: number): number {
     const at = this.length
     if (at + bytes > this.control.length) {
@@ -125,15 +129,24 @@ export class Writer {
   /** Writes a string as UTF-8, prefixed with its length in bytes. */
   text(value: string): void {
     const at = this.reserve(4 + value.length)
-    if (this.ascii(value, at + 4)) return this.view.setUint32(at, value.length, true)
+    if (this.ascii(value, at + 4)) {
+      this.view.setUint32(at, value.length, true)
+      return
+    }
+
+    // Give back what was reserved, because the encoded text is longer.
     this.length = at
     this.bytes(encoder.encode(value))
   }
 
-  /** Ids, digests and commands are mostly ASCII, so they need no buffer of their own. Returns false for other text. */
+  /**
+   * Writes the text in place if it is ASCII, as IDs, digests and commands mostly are. That saves a temporary buffer.
+   * Returns false for other text.
+   */
   private ascii(value: string, at: number): boolean {
     const { length } = value
     if (length > 2 * shortText) return encoder.encodeInto(value, this.control.subarray(at, at + length)).read === length
+
     for (let i = 0; i < length; i++) {
       const code = value.charCodeAt(i)
       if (code >= 0x80) return false
@@ -192,6 +205,7 @@ export class Reader {
     this.payload = payload
   }
 
+  /** Consumes `bytes` bytes, and returns their offset. */
   private take(bytes: number): number {
     const at = this.at
     if (bytes > this.end - at) throw new Malformed(`${bytes} bytes expected at ${at}, ${this.end - at} are left`)
@@ -228,6 +242,7 @@ export class Reader {
     const { length } = bytes
     if (length > this.end - at) return false
     for (let i = 0; i < length; i++) if (control[at + i] !== bytes[i]) return false
+
     this.at = at + length
     return true
   }
@@ -257,10 +272,12 @@ export class Reader {
     const sequence = this.u53()
     const checksum = this.u32()
     const length = this.u32()
+
     const at = this.payloadAt
     if (length > this.payload.length - at)
       throw new Malformed(`a command of ${length} bytes, ${this.payload.length - at} are left`)
     this.payloadAt = at + length
+
     const bytes = this.payload.subarray(at, at + length)
     if (this.checksum !== undefined && this.checksum(bytes) !== checksum) {
       throw new Malformed(`checksum mismatch in command ${origin}/${sequence} of ${length} bytes`)
@@ -286,6 +303,7 @@ export class Reader {
     return count
   }
 
+  /** Throws `Malformed` unless the whole input was read. */
   done(): void {
     if (this.at !== this.end) throw new Malformed(`${this.end - this.at} bytes too many`)
     if (this.payloadAt !== this.payload.length)
@@ -293,6 +311,7 @@ export class Reader {
   }
 }
 
+// Every platform has these, but this module is compiled without the types of Node.js and of browsers.
 declare class TextEncoder {
   encode(text: string): Uint8Array
   encodeInto(text: string, bytes: Uint8Array): { read: number }
@@ -304,12 +323,15 @@ declare class TextDecoder {
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 
-/** Node ids and keys are almost always short and ASCII. Up to this length a loop is faster than the platform's encoder. */
+/**
+ * Node ids and keys are almost always short and ASCII. Up to this length a loop is faster than the platform's encoder.
+ */
 const shortText = 32
 
 /** Encodes a string as UTF-8. */
 export function encodeUtf8(text: string): Uint8Array {
   if (text.length > shortText) return encoder.encode(text)
+
   const bytes = new Uint8Array(text.length)
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i)
@@ -324,12 +346,17 @@ export function decodeUtf8(bytes: Uint8Array): string {
   return decodedAt(bytes, 0, bytes.length)
 }
 
-/** Reused by `decodedAt`. Appending to a string would allocate one for each character. */
+/**
+ * One reusable array of character codes for each short length. Appending to a string would allocate for each character.
+ */
 const codesByLength: number[][] = []
 
 function decodedAt(bytes: Uint8Array, from: number, to: number): string {
   if (to - from > shortText) return decoder.decode(bytes.subarray(from, to))
-  const codes = (codesByLength[to - from] ??= Array.from({ length: to - from }, () => 0))
+
+  const length = to - from
+  codesByLength[length] ??= Array.from({ length }, () => 0)
+  const codes = codesByLength[length]
   for (let i = from; i < to; i++) {
     const byte = bytes[i] ?? 0
     if (byte >= 0x80) return decoder.decode(bytes.subarray(from, to))

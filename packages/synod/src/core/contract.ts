@@ -18,6 +18,7 @@ export type NodeId = string
 export function isNodeId(text: string): text is NodeId {
   return text !== '' && !(text in {})
 }
+
 /** A position in the log. The first index is 1. */
 export type Index = number
 /** The number of a period of leadership: Raft's term, Paxos's ballot round or PBFT's view. It never decreases. */
@@ -114,7 +115,8 @@ export interface SnapshotId {
 /** How the members of a cluster may fail, and the sizes that follow from it. */
 export interface FaultModel {
   /**
-   * If false, a member can only crash. The members elect a leader, forward their requests to it, and believe each other.
+   * If false, a member can only crash. The members elect a leader, forward their requests to it, and believe each
+   * other.
    *
    * If true, a member may send anything, so no single peer is believed. Members sign their messages, broadcast their
    * requests, lead in a fixed order, and change the membership only with the consent of a quorum.
@@ -162,7 +164,8 @@ export interface LogEngine<State, Message, Durable> extends Protocol<State, Mess
   lost(what: 'records' | 'snapshot'): void
   /**
    * Persists how far the log is decided, unless the journal already says so. `start` then reports these decisions again
-   * without a quorum. Safety never depends on it, so the member calls it when it is cheap: with another write, or when idle.
+   * without a quorum. Safety never depends on it, so the member calls it when it is cheap: with another write, or when
+   * idle.
    */
   persistDecided?(): void
   /**
@@ -214,7 +217,9 @@ export interface LogEngine<State, Message, Durable> extends Protocol<State, Mess
    * or lost like any other entry, and `decide` reports it without a command.
    */
   change(changes: readonly MembershipChange[]): { readonly index: Index } | ChangeRefused
-  /** Maximum number of commands that the leader can have in flight. Distant members pace themselves to stay below it. */
+  /**
+   * Maximum number of commands that the leader can have in flight. Distant members pace themselves to stay below it.
+   */
   readonly undecidedMax?: number
   /** A live view of the engine's state: each field is current when it is read. */
   readonly status: EngineStatus
@@ -369,6 +374,7 @@ export interface Environment<Message, Durable> extends LinkDelays, SlowSyncs {
 export interface Decides {
   decide(index: Index, term: Term, command: Command | undefined): void
 }
+
 /**
  * Gives a protocol a local monotonic clock. A protocol that stores times in its state can be simulated, but not
  * exhaustively model-checked.
@@ -376,6 +382,7 @@ export interface Decides {
 export interface Clocked {
   now(): Milliseconds
 }
+
 /**
  * Lets a protocol report each change of term or leader. The member then forwards requests to the new leader. Commands
  * in flight may still be decided.
@@ -383,6 +390,7 @@ export interface Clocked {
 export interface Leads {
   led(by: NodeId | undefined, term: Term): void
 }
+
 /**
  * Lets a protocol respond to `LogEngine.read`. After `readable`, any state that has applied `index` can serve the read.
  * `unreadable` means that leadership was lost, and the member retries with a new ID.
@@ -391,6 +399,7 @@ export interface AnswersReads {
   readable(id: ReadId, index: Index): void
   unreadable(id: ReadId): void
 }
+
 /**
  * Lets a protocol report that a membership took effect, so that the member can update its links. This happens when a
  * membership is restored, appended or installed with a snapshot, or when a later one is truncated. `index` is the index
@@ -399,17 +408,19 @@ export interface AnswersReads {
 export interface ChangesMembership {
   reconfigured(membership: Membership, index: Index): void
   /**
-   * Whether a leader may now promote this learner of `Membership.joining`, which has caught up. If not, it asks again at
-   * a later heartbeat. If the method is missing, it may.
+   * Whether a leader may now promote this learner of `Membership.joining`, which has caught up. If not, it asks again
+   * at a later heartbeat. If the method is missing, it may.
    */
   mayPromote?(learner: NodeId): boolean
 }
+
 /**
  * Lets a protocol replace the state machine with a snapshot that is already on disk. Decisions resume after its index.
  */
 export interface InstallsSnapshots {
   install(snapshot: SnapshotId): void
 }
+
 /**
  * Lets a protocol revert its latest commands, as a blockchain does. `adopt` keeps the first `kept` commands and
  * replaces the rest with `commands`. `decide` reports a command once it is deep enough to rely on.
@@ -417,6 +428,7 @@ export interface InstallsSnapshots {
 export interface Reorganizes {
   adopt(kept: Index, commands: readonly Command[]): void
 }
+
 /**
  * Gives a protocol the wall-clock time, on which machines agree within seconds. Unlike `Clocked`, it may go backwards.
  */
@@ -424,6 +436,7 @@ export interface Dated {
   /** Returns the time since the Unix epoch. */
   date(): Milliseconds
 }
+
 /** Lets a protocol search for proofs of work. The duration of a search is random and unknown to the protocol. */
 export interface Mines {
   /**
@@ -434,6 +447,7 @@ export interface Mines {
   /** Returns the nonce that was found for this header. */
   minedNonce(header: Uint8Array, target: bigint): number
 }
+
 /**
  * Lets a protocol request a snapshot of the state after the latest decision. It is for engines whose members must take
  * identical snapshots in order to confirm each other's. The member may skip a request if it is busy.
@@ -457,8 +471,8 @@ export interface LinkDelays {
 }
 
 /**
- * Lets a protocol tell slow disks from failed nodes. Use it to decide how long to wait, but never for safety. If a method
- * is missing, assume that all disks are fast.
+ * Lets a protocol tell slow disks from failed nodes. Use it to decide how long to wait, but never for safety. If a
+ * method is missing, assume that all disks are fast.
  */
 export interface SlowSyncs {
   /** Whether `send` is waiting for a sync that takes a noticeable part of the election timeout. */
@@ -466,13 +480,13 @@ export interface SlowSyncs {
   /** How long the disks of a quorum need for one sync. It is 0 if that is too short to matter. */
   quorumSyncTime?(): Milliseconds
   /**
-   * Postpones a running timer by `syncs` times the `quorumSyncTime`, as measured when it is due. This has an effect only
-   * once, until the timer is set again.
+   * Postpones a running timer by `syncs` times the `quorumSyncTime`, as measured when it is due. This has an effect
+   * only once, until the timer is set again.
    */
   allowForSyncs?(timer: TimerName, syncs: number): void
   /**
-   * Tells the leader of `term` that this node has received its heartbeat `round`, and has not entered a later term. That
-   * promises nothing about the future, so it does not wait for the disk.
+   * Tells the leader of `term` that this node has received its heartbeat `round`, and has not entered a later term.
+   * That promises nothing about the future, so it does not wait for the disk.
    */
   sendSignOfLife?(leader: NodeId, term: Term, round: number): void
 }

@@ -16,12 +16,13 @@ type Delay = readonly [min: Milliseconds, max: Milliseconds]
 export const earlyRetries = 4
 
 /**
- * The delay of the election timer. `earlyRetriesLeft` halves the usual timeout that many times, but leaves the votes time
- * to return.
+ * The delay of the election timer. `earlyRetriesLeft` halves the usual timeout that many times, but leaves the votes
+ * time to return.
  */
 export function electionDelay(timeouts: ElectionTimeouts, earlyRetriesLeft = 0, roundTrip: Milliseconds = 0): Delay {
   const { electionTimeoutMin: min, electionTimeoutMax: max = 2 * min } = timeouts
   if (earlyRetriesLeft === 0) return [min, max]
+
   const early = Math.min(min, min / 2 ** earlyRetriesLeft + 1.5 * roundTrip)
   return [early, 2 * early]
 }
@@ -38,6 +39,7 @@ export function firstElectionDelay(
 ): Delay {
   const step = electionTimeoutMin / 200
   const wait = Math.min(rank * roundTrip, electionTimeoutMin)
+  // Each voter draws from a range of one step, and the ranges of successive ranks are five steps apart.
   return [wait + (1 + 5 * rank) * step, wait + (2 + 5 * rank) * step]
 }
 

@@ -7,6 +7,7 @@ import type { ChangeRefused } from './contract.ts'
 export class SynodError<Detail extends { readonly code: string }> extends Error {
   /** The machine-readable reason. Check `detail.code` instead of parsing the message. */
   readonly detail: Detail
+
   constructor(message: string, detail: Detail, cause?: unknown) {
     super(message, cause === undefined ? undefined : { cause })
     this.detail = detail
@@ -41,7 +42,10 @@ export type RejectedDetail =
   | { readonly code: 'thrown'; readonly errorCode?: string | number; readonly data?: unknown }
   /** The machine has no command or query with this name that the caller may use. */
   | { readonly code: 'undeclared' }
-  /** The command needs a version of the machine to which the cluster has not switched yet, or code that the leader lacks. */
+  /**
+   * The command needs a version of the machine to which the cluster has not switched yet, or code that the leader
+   * lacks.
+   */
   | { readonly code: 'version-pending' }
   /** The input does not match its schema. `issues` lists up to 100 problems, each with its place in the input. */
   | {
@@ -52,7 +56,9 @@ export type RejectedDetail =
   | { readonly code: 'key-reused' | 'too-many-keys' }
   /** The cluster no longer knows whether an earlier attempt of a client's call was applied. `connect` handles this. */
   | { readonly code: 'expired' }
-  /** The events after a subscription's position are no longer kept, or the position is not in this cluster's history. */
+  /**
+   * The events after a subscription's position are no longer kept, or the position is not in this cluster's history.
+   */
   | { readonly code: 'position-expired' | 'position-unknown' }
   /** The caller's `AbortSignal` was aborted before the operation was sent. */
   | { readonly code: 'aborted' }
@@ -75,6 +81,7 @@ export class Rejected extends SynodError<RejectedDetail> {
    * (`FAILED_PRECONDITION`) if `detail.code` is not `rpc`.
    */
   readonly code: number
+
   /** Takes either a detail and a cause, or a gRPC status code and `ErrorOptions`. */
   constructor(message: string, why: RejectedDetail | number, cause?: unknown) {
     const isRpc = typeof why === 'number'
@@ -101,6 +108,7 @@ export type UnknownDetail =
 /** The operation may have been applied, or may still be. Read the state before you repeat it. */
 export class Unknown extends SynodError<UnknownDetail> {
   override readonly name = 'Unknown'
+
   /** Takes either a detail and a cause, or `ErrorOptions` for a failed RPC. */
   constructor(message = '', why: UnknownDetail | ErrorOptions = {}, cause?: unknown) {
     const isDetail = 'code' in why

@@ -3,7 +3,7 @@ import type { Writer } from './codec.ts'
 import type { Checksum } from './ports.ts'
 
 /**
- * A frame of the peer protocol:
+ * The layout of a frame, in which a peer message travels. `control` and `payload` are the two parts of a `Writer`.
  *
  * | offset | bytes | what |
  * |---|---|---|
@@ -15,6 +15,9 @@ import type { Checksum } from './ports.ts'
  * All numbers are little-endian.
  */
 const headerLength = 12
+const checksumAt = 0
+const controlLengthAt = 4
+const payloadLengthAt = 8
 
 /** Begins a frame: what is written from now on follows its header. */
 export function beginFrame(writer: Writer, version: number = formatVersions.highest): void {
@@ -23,32 +26,38 @@ export function beginFrame(writer: Writer, version: number = formatVersions.high
 }
 
 /**
- * The parts of the frame, to be sent one after the other; valid until the writer is used again. Payloads are the
- * commands' own bytes.
+ * Fills in the header, and returns the parts of the frame, to be sent in order. They are valid until the writer is used
+ * again. All parts but the first are the commands' own bytes.
  */
 export function sealFrame(writer: Writer, checksum: Checksum): Uint8Array[] {
   const { control, length, payload } = writer
-  setU32(control, 4, length - headerLength)
-  setU32(control, 8, writer.payloadLength)
-  setU32(control, 0, checksum(control, 0, 4, length))
+  setU32(control, controlLengthAt, length - headerLength)
+  setU32(control, payloadLengthAt, writer.payloadLength)
+  setU32(control, checksumAt, checksum(control, 0, controlLengthAt, length))
+
   const head = control.subarray(0, length)
   return payload.length === 0 ? [head] : [head, ...payload]
 }
 
-/** Throws `Malformed` for a frame that was damaged on its way, and for other bytes. */
+/** Verifies a frame, and returns a reader for its message. Throws `Malformed` if it is damaged, or is not a frame. */
 export function openFrame(frame: Uint8Array, checksum: Checksum, version?: number): Reader {
   if (frame.length < headerLength) throw new Malformed(`a frame of ${frame.length} bytes is shorter than its header`)
-  const control = getU32(frame, 4)
-  const payload = getU32(frame, 8)
+
+  const control = getU32(frame, controlLengthAt)
+  const payload = getU32(frame, payloadLengthAt)
   if (headerLength + control + payload !== frame.length) {
     throw new Malformed(`a frame of ${frame.length} bytes announces ${headerLength} + ${control} + ${payload}`)
   }
-  const body = headerLength + control
-  if (checksum(frame, 0, 4, body) !== getU32(frame, 0)) throw new Malformed('checksum mismatch in a frame')
+
+  const controlEnd = headerLength + control
+  if (checksum(frame, 0, controlLengthAt, controlEnd) !== getU32(frame, checksumAt)) {
+    throw new Malformed('checksum mismatch in a frame')
+  }
+
   const input = new Reader(frame, frame, checksum, version)
   input.at = headerLength
-  input.end = body
-  input.payloadAt = body
+  input.end = controlEnd
+  input.payloadAt = controlEnd
   return input
 }
 

@@ -1,6 +1,10 @@
 import type { Index, LinkDelays, Milliseconds, NodeId } from './contract.ts'
 
-/** Below this round trip, a disk sync or a busy event loop takes about as long, and batching gains more than pipelining. */
+// Helpers with which protocols adapt to slow or long links. A peer is _distant_ if its round trip is significant.
+
+/**
+ * Below this round trip, a disk sync or a busy event loop takes about as long, and batching gains more than pipelining.
+ */
 const roundTripMin: Milliseconds = 4
 
 /** Turns a measurement into a result of `LinkDelays.roundTrip`. */
@@ -24,6 +28,11 @@ export function isInTransit(links: LinkDelays, peer: NodeId): boolean {
   return (links.backlog?.(peer) ?? 0) > 0
 }
 
+/**
+ * The part of a Raft or Multi-Paxos leader that the functions below use. A learner counts as caught up if it has what
+ * was committed a heartbeat ago. A distant one cannot respond that fast, so the leader keeps older commit indexes for
+ * it in `earlierCommits`, newest first.
+ */
 interface Leader {
   readonly state: { earlierCommits?: readonly Index[] }
   readonly env: LinkDelays
@@ -40,8 +49,10 @@ function heartbeatsAway({ env, options }: Leader, peers: readonly NodeId[]): num
 export function rememberCommit(leader: Leader, peers: readonly NodeId[], index: Index): void {
   const { state } = leader
   const count = heartbeatsAway(leader, peers)
-  if (count > 0 || state.earlierCommits !== undefined)
-    state.earlierCommits = [index, ...(state.earlierCommits ?? [])].slice(0, count)
+  if (count === 0 && state.earlierCommits === undefined) return
+
+  const earlier = state.earlierCommits ?? []
+  state.earlierCommits = [index, ...earlier].slice(0, count)
 }
 
 /** The commit index that a distant peer has had time to acknowledge, or undefined if the peer is not distant. */

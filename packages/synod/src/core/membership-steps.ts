@@ -2,7 +2,8 @@ import type { Membership, NodeId } from './contract.ts'
 import { membersOf } from './membership.ts'
 
 /**
- * The effect of one step of a change on one member. Steps are idempotent, and a contact for a non-member is ignored.
+ * The effect of a membership change on one member. A _contact_ is the member's metadata, such as its addresses. Steps
+ * are idempotent, and a contact for a non-member is ignored.
  */
 export type MembershipStep =
   | { readonly id: NodeId; readonly become: 'voter'; readonly contact?: string | undefined }
@@ -15,9 +16,15 @@ export type MembershipStep =
 /** Returns the normalized membership after these steps. It is not checked for validity. */
 export function applyMembershipSteps(membership: Membership, steps: readonly MembershipStep[]): Membership {
   let next = membership
-  for (const step of steps) next = step.become === 'same' ? next : move(next, step)
+  for (const step of steps) {
+    if (step.become !== 'same') next = move(next, step)
+  }
+
   const contacts = { ...next.contacts }
-  for (const step of steps) if ('contact' in step && step.contact !== undefined) contacts[step.id] = step.contact
+  for (const step of steps) {
+    if ('contact' in step && step.contact !== undefined) contacts[step.id] = step.contact
+  }
+
   return normalize({ ...next, contacts })
 }
 
@@ -35,15 +42,17 @@ function move(membership: Membership, step: Exclude<MembershipStep, { become: 's
     learnersNext: without(membership.learnersNext),
     joining: without(membership.joining),
   }
+
   if (become === 'voter') moved.voters.push(id)
   if (become !== 'learner') return moved
+
   if (membership.outgoing.includes(id)) moved.learnersNext.push(id)
   else moved.learners.push(id)
   if (step.joining === true) moved.joining.push(id)
   return moved
 }
 
-/** Sorted lists, and contacts of members only. */
+/** Sorts the lists, and drops the contacts of non-members. */
 function normalize(membership: Membership): Membership {
   const members = membersOf(membership)
   return {

@@ -1,6 +1,8 @@
 import { Malformed, Writer, type Reader } from './codec.ts'
 import type { Membership, NodeId } from './contract.ts'
 
+// Creating, validating and encoding a `Membership`, which contract.ts describes.
+
 /** Creates a membership with these voters, given in any order, and no learners. Contacts of other nodes are ignored. */
 export function simpleMembership(
   voters: readonly NodeId[],
@@ -31,12 +33,12 @@ export function membersOf({ voters, outgoing, learners }: Membership): NodeId[] 
 }
 
 /**
- * Memberships never change, and the same one is written again and again: into each mark of the journal, and each
- * checkpoint.
+ * A cache of encodings. Memberships never change, and the same one is written again and again: into each mark of the
+ * journal, and each checkpoint.
  */
 const written = new WeakMap<Membership, Uint8Array>()
 
-/** Lists first, then the flag, then contacts by sorted ids: equal memberships are equal bytes. */
+/** Writes the lists, the flag, and the contacts sorted by ID, so that equal memberships have equal bytes. */
 export function writeMembership(membership: Membership, out: Writer): void {
   out.raw(bytesOf(membership))
 }
@@ -44,9 +46,9 @@ export function writeMembership(membership: Membership, out: Writer): void {
 function bytesOf(membership: Membership): Uint8Array {
   let bytes = written.get(membership)
   if (bytes === undefined) {
-    const own = new Writer(256)
-    encode(membership, own)
-    bytes = own.control.slice(0, own.length)
+    const writer = new Writer(256)
+    encode(membership, writer)
+    bytes = writer.control.slice(0, writer.length)
     written.set(membership, bytes)
   }
   return bytes
@@ -70,6 +72,7 @@ function encode(membership: Membership, out: Writer): void {
   const { voters, outgoing, learners, learnersNext, autoLeave, joining, contacts } = membership
   for (const ids of [voters, outgoing, learners, learnersNext, joining]) out.nodes(ids)
   out.flag(autoLeave)
+
   const known = Object.entries(contacts).toSorted(([a], [b]) => (a < b ? -1 : 1))
   out.u32(known.length)
   for (const [id, contact] of known) {
@@ -83,18 +86,31 @@ export function membershipProblem(membership: Membership): string | undefined {
   const { voters, outgoing, learners, learnersNext, autoLeave, joining, contacts } = membership
   const members = new Set(membersOf(membership))
   for (const ids of [voters, outgoing, learners, learnersNext, joining]) {
-    const at = ids.findIndex((id, i) => i > 0 && id <= (ids[i - 1] ?? ''))
-    if (at > 0) return `members must be sorted and distinct: ${ids.join(', ')}`
+    if (firstOutOfOrder(ids) !== undefined) return `members must be sorted and distinct: ${ids.join(', ')}`
   }
+
   const both = learners.find((id) => voters.includes(id) || outgoing.includes(id))
   if (both !== undefined) return `${both} is a learner and a voter`
+
   const staged = learnersNext.find((id) => !outgoing.includes(id) || voters.includes(id))
   if (staged !== undefined) return `${staged} is to become a learner, and is not an outgoing voter`
+
   const joins = joining.find((id) => !learners.includes(id) && !learnersNext.includes(id))
   if (joins !== undefined) return `${joins} is to become a voter, and is no learner`
+
   if (autoLeave && outgoing.length === 0) return 'autoLeave is set outside joint consensus'
   const nonMember = Object.keys(contacts).find((id) => !members.has(id))
   return nonMember === undefined ? undefined : `${nonMember} has contact information, but is not a member`
+}
+
+/** The first ID that is not greater than the one before it. */
+function firstOutOfOrder(ids: readonly NodeId[]): NodeId | undefined {
+  let previous: NodeId | undefined
+  for (const id of ids) {
+    if (previous !== undefined && id <= previous) return id
+    previous = id
+  }
+  return undefined
 }
 
 /**
@@ -107,6 +123,7 @@ const recentMax = 8
 /** Throws `Malformed` for a membership that is not valid. */
 export function readMembership(input: Reader): Membership {
   for (const { bytes, membership } of recent) if (input.skip(bytes)) return membership
+
   const from = input.at
   const membership = decode(input)
   recent.unshift({ bytes: input.control.slice(from, input.at), membership })
@@ -115,12 +132,19 @@ export function readMembership(input: Reader): Membership {
 }
 
 function decode(input: Reader): Membership {
-  const [voters, outgoing, learners] = [input.nodes(), input.nodes(), input.nodes()]
-  const [learnersNext, joining, autoLeave] = [input.nodes(), input.nodes(), input.flag()]
+  const voters = input.nodes()
+  const outgoing = input.nodes()
+  const learners = input.nodes()
+  const learnersNext = input.nodes()
+  const joining = input.nodes()
+  const autoLeave = input.flag()
+
+  // Each contact has at least the two lengths of its ID and its text.
   const known: [NodeId, string][] = []
   for (let left = input.count(8); left > 0; left--) known.push([input.text(), input.text()])
-  const twice = known.find(([id], i) => i > 0 && id <= (known[i - 1]?.[0] ?? ''))
-  if (twice !== undefined) throw new Malformed(`contacts must be sorted and distinct: ${twice[0]}`)
+  const misplaced = firstOutOfOrder(known.map(([id]) => id))
+  if (misplaced !== undefined) throw new Malformed(`contacts must be sorted and distinct: ${misplaced}`)
+
   const contacts = Object.fromEntries(known)
   const membership = { voters, outgoing, learners, learnersNext, autoLeave, joining, contacts }
   const reason = membershipProblem(membership)

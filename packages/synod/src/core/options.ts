@@ -41,14 +41,14 @@ export function anIntegerFrom(least: number): Rule {
 
 export function oneOf(...allowed: readonly string[]): Rule {
   return {
-    expected: `one of ${allowed.map(shown).join(', ')}`,
-    accepts: (value) => allowed.some((one) => one === value),
+    expected: `one of ${allowed.map(describeValue).join(', ')}`,
+    accepts: (value) => allowed.some((choice) => choice === value),
   }
 }
 
 /** Throws `TypeError` unless the rule accepts the value. */
 export function checkValue(what: string, value: unknown, { expected, accepts }: Rule): void {
-  if (!accepts(value)) throw new TypeError(`${what} must be ${expected}, but got ${shown(value)}`)
+  if (!accepts(value)) throw new TypeError(`${what} must be ${expected}, but got ${describeValue(value)}`)
 }
 
 /** Throws `TypeError` for an unknown option or an invalid value. `where` names the function in the message. */
@@ -73,20 +73,24 @@ function check(
   advice: Advice | undefined,
   report: (problem: string) => void,
 ): void {
-  if (!anObject.accepts(options)) return report(`${where}: the options must be an object, but got ${shown(options)}`)
+  if (!anObject.accepts(options))
+    return report(`${where}: the options must be an object, but got ${describeValue(options)}`)
+
   for (const name in options) {
     const value: unknown = Reflect.get(options, name)
     if (value === undefined) continue
+
     const rule = Object.hasOwn(rules, name) ? rules[name] : undefined
-    if (rule === undefined) report(`${where} has no option \`${name}\`: ${advice?.[name] ?? hint(name, rules)}`)
+    if (rule === undefined) report(`${where} has no option \`${name}\`: ${advice?.[name] ?? suggestName(name, rules)}`)
     else if (!rule.accepts(value)) checkValue(`${where}: \`${name}\``, value, rule)
   }
 }
 
-function hint(unknown: string, rules: object): string {
+/** Suggests the option whose name resembles the unknown one, or else lists all options. */
+function suggestName(unknown: string, rules: object): string {
   const names = Object.keys(rules)
-  const meant = names.find((name) => resembles(stem(unknown), stem(name)))
-  return meant === undefined ? `expected ${names.join(', ')}` : `did you mean \`${meant}\`?`
+  const suggestion = names.find((name) => resembles(stem(unknown), stem(name)))
+  return suggestion === undefined ? `expected ${names.join(', ')}` : `did you mean \`${suggestion}\`?`
 }
 
 const warned = new Set<string>()
@@ -95,22 +99,23 @@ const warned = new Set<string>()
 function warnOnce(problem: string): void {
   if (warned.has(problem)) return
   warned.add(problem)
+
   const { process: host } = globalThis as { process?: { emitWarning?(warning: string, type: string): void } }
   host?.emitWarning?.(problem, 'IgnoredOptionWarning')
 }
 
 /** Strings are quoted, so that "2" does not look like 2. */
-function shown(value: unknown): string {
+function describeValue(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value)
   if (typeof value === 'bigint') return `${value}n`
   if (typeof value === 'function') return 'a function'
-  if (Array.isArray(value)) return `[${value.map(shown).join(', ')}]`
+  if (Array.isArray(value)) return `[${value.map(describeValue).join(', ')}]`
   return typeof value === 'object' && value !== null ? 'an object' : String(value)
 }
 
 /**
- * Throws `TypeError` for an unknown key that resembles one of `names` that is not set. Pass the options without
- * which less is tested: a program that misspells one of them has never worked, so a warning is not enough.
+ * Throws `TypeError` for an unknown key that resembles one of `names` that is not set. Use it for options that add
+ * checks to a test: a program that misspells one of them has never worked, so a warning is not enough.
  */
 export function checkSpelling<Options extends object>(
   where: string,
@@ -120,8 +125,9 @@ export function checkSpelling<Options extends object>(
   const unset = names.filter((name) => options[name] === undefined)
   for (const [key, value] of Object.entries(options)) {
     if (value === undefined) continue
-    const meant = unset.find((name) => resembles(stem(key), stem(name)))
-    if (meant !== undefined) throw new TypeError(`${where} has no option \`${key}\`: did you mean \`${meant}\`?`)
+    const suggestion = unset.find((name) => resembles(stem(key), stem(name)))
+    if (suggestion !== undefined)
+      throw new TypeError(`${where} has no option \`${key}\`: did you mean \`${suggestion}\`?`)
   }
 }
 
@@ -133,13 +139,20 @@ function stem(name: string): string {
     .replace(/(ies|y|e?s+(es)?|e)$/, '')
 }
 
-/** Whether one letter was added, dropped, replaced or swapped. Short words must be equal, because many are that close. */
+/**
+ * Whether one letter was added, dropped, replaced or swapped. Short words must be equal, because many are that close.
+ */
 function resembles(a: string, b: string): boolean {
   if (a === b) return true
   if (Math.max(a.length, b.length) < 5) return false
-  let same = 0
-  while (a[same] === b[same]) same++
-  const [x, y] = [a.slice(same), b.slice(same)]
-  const isSwapped = x[0] === y[1] && x[1] === y[0] && x.slice(2) === y.slice(2)
-  return isSwapped || x.slice(1) === y.slice(1) || x.slice(1) === y || x === y.slice(1)
+
+  let prefix = 0
+  while (a[prefix] === b[prefix]) prefix++
+  const restA = a.slice(prefix)
+  const restB = b.slice(prefix)
+
+  const isSwapped = restA[0] === restB[1] && restA[1] === restB[0] && restA.slice(2) === restB.slice(2)
+  const isReplaced = restA.slice(1) === restB.slice(1)
+  const isAddedOrDropped = restA.slice(1) === restB || restA === restB.slice(1)
+  return isSwapped || isReplaced || isAddedOrDropped
 }

@@ -17,17 +17,25 @@ export function overlay<Target extends object, Added extends object>(
   return view
 }
 
-/** Defines on `view` each member of `owner` that it lacks, including inherited ones. */
+/** Defines on `view` each member of `owner` that it lacks. `source` walks up the prototype chain of `owner`. */
 function forward(view: object, owner: object, source: object | null = owner): void {
   if (source === null || isPrototypeOf(source, Object)) return
+
   const fields = owner as Record<string, unknown>
   for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(source))) {
     if (name === 'constructor' || Object.hasOwn(view, name)) continue
+
     const member: PropertyDescriptor =
       typeof value === 'function'
         ? { value: value.bind(owner), writable: true }
-        : { get: () => fields[name], set: (given) => void (fields[name] = given) }
+        : {
+            get: () => fields[name],
+            set: (given) => {
+              fields[name] = given
+            },
+          }
     Object.defineProperty(view, name, { ...member, enumerable: true, configurable: true })
   }
+
   forward(view, owner, Reflect.getPrototypeOf(source))
 }

@@ -14,7 +14,7 @@ export type VoteResult = 'won' | 'lost' | 'pending'
 export type Electorate = Pick<Membership, 'voters' | 'outgoing'>
 
 /**
- * The outcome of an election; `votes` has those voters that have answered. A win needs both majorities; one lost
+ * The outcome of an election. `votes` has the voters that have responded. A win needs both majorities, and one lost
  * majority loses the election.
  */
 export function voteResult({ voters, outgoing }: Electorate, votes: Readonly<Record<NodeId, boolean>>): VoteResult {
@@ -33,9 +33,10 @@ export function committedIndex(
   return outgoing.length === 0 ? incoming : Math.min(incoming, committedBy(outgoing, acknowledged))
 }
 
-/** Without voters: won, by etcd's convention, so that an empty half does not count. */
+/** The outcome in one half. An empty half has won, by etcd's convention, so that it does not count. */
 function voteResultOf(voters: readonly NodeId[], votes: Readonly<Record<NodeId, boolean>>): VoteResult {
   if (voters.length === 0) return 'won'
+
   let granted = 0
   let refused = 0
   for (const voter of voters) {
@@ -43,14 +44,18 @@ function voteResultOf(voters: readonly NodeId[], votes: Readonly<Record<NodeId, 
     if (vote === true) granted++
     else if (vote === false) refused++
   }
+
   const quorum = majority(voters.length)
   if (granted >= quorum) return 'won'
   return voters.length - refused < quorum ? 'lost' : 'pending'
 }
 
-/** Without voters: infinity, by the same convention. */
+/**
+ * The highest index that a majority of one half has acknowledged. An empty half gives infinity, so it does not count.
+ */
 function committedBy(voters: readonly NodeId[], acknowledged: (voter: NodeId) => Index | undefined): Index {
   if (voters.length === 0) return Infinity
+
   const quorum = majority(voters.length)
   let committed = 0
   // Called at every acknowledgement, for a handful of voters: counting is cheaper than a sorted copy.

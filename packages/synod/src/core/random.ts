@@ -11,7 +11,7 @@ export interface RandomState {
 
 /** Creates the state of a deterministic random number generator, for `choose`. */
 export function seeded(seed: number): RandomState {
-  // splitmix32 spreads a small seed over the whole state
+  // SplitMix32 spreads a small seed over the whole state.
   let s = seed | 0
   const next = (): number => {
     s = (s + 0x9e3779b9) | 0
@@ -24,7 +24,7 @@ export function seeded(seed: number): RandomState {
   return { x: next(), y: next(), z: next(), w: next() | 1 }
 }
 
-/** Uniform in [0, 1). */
+/** Returns a uniform random number in [0, 1), and advances `state`. */
 export function random(state: RandomState): number {
   const t = state.x ^ (state.x << 11)
   state.x = state.y

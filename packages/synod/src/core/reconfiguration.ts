@@ -25,6 +25,7 @@ export function planChanges(
   for (const change of changes) {
     const reason = reasonToRefuse(result, change, lagOf)
     if (reason !== undefined) return reason
+
     const step = stepOf(result, change)
     steps.push(step)
     result = applyMembershipSteps(result, [step])
@@ -41,8 +42,10 @@ function reasonToRefuse(
   if (type === 'addVoter' || type === 'addLearner') {
     return isMember ? refused('exists', `${id} is already a member`) : undefined
   }
+
   if (!isMember) return refused('unknown-member', `${id} is not a member`)
   if (type !== 'promote') return undefined
+
   if (!membership.learners.includes(id)) return refused('not-learner', `${id} is already a voter`)
   const lag = lagOf(id)
   return lag === undefined ? undefined : refused('not-caught-up', lag)
@@ -72,11 +75,11 @@ function stepOf({ voters }: Membership, change: MembershipChange): MembershipSte
 export function refuseWithoutQuorum(next: Electorate, isHeard: (id: NodeId) => boolean): ChangeRefused | undefined {
   const heard = Object.fromEntries([...next.voters, ...next.outgoing].map((id) => [id, isHeard(id)]))
   if (voteResult(next, heard) === 'won') return undefined
-  const counts = [next.voters, next.outgoing]
-    .filter((half) => half.length > 0)
-    .map((half) => {
-      const active = half.filter(isHeard)
-      return `of ${half.length} voters (${half.join(', ')}) ${majority(half.length)} are needed for a quorum, but only ${active.length} can be reached`
-    })
+
+  const halves = [next.voters, next.outgoing].filter((half) => half.length > 0)
+  const counts = halves.map((half) => {
+    const active = half.filter(isHeard)
+    return `of ${half.length} voters (${half.join(', ')}) ${majority(half.length)} are needed for a quorum, but only ${active.length} can be reached`
+  })
   return refused('loses-quorum', counts.join('; '))
 }

@@ -13,9 +13,12 @@ interface Report {
 }
 
 /**
- * The peers that may hold a vote which `self` has forgotten, and that have not reported yet. These are all current
- * members, and every former member that one of them still names. A removed member may not know of its removal, and can
- * win with the vote of any member that does not know of it either.
+ * Whom a member that has lost journal records must still hear from, in Raft and Multi-Paxos. `known` has the members
+ * according to its own readable records.
+ *
+ * Returns the peers that may hold a vote which `self` has forgotten, and that have not reported yet. These are all
+ * current members, and every former member that one of them still names. A removed member may not know of its removal,
+ * and can win with the vote of any member that does not know of it either.
  */
 export function awaitedPeers(
   self: NodeId,
@@ -25,7 +28,8 @@ export function awaitedPeers(
   const reported = Object.values(reports).map(({ memberships }) => memberships)
   const committed = Math.max(0, ...reported.map(([first]) => first?.index ?? 0))
 
-  const current = membersIn([...known, ...reported.flat()].filter(({ index }) => index >= committed))
+  const allMemberships = [...known, ...reported.flat()]
+  const current = membersIn(allMemberships.filter(({ index }) => index >= committed))
   const stillNamed = current.flatMap((id) => membersIn(reports[id]?.memberships ?? []))
 
   const peers = new Set([...current, ...stillNamed])

@@ -16,40 +16,48 @@ export function sha256(bytes: Uint8Array): Digest {
   return digestFrom(sha256Words(bytes))
 }
 
+/** The character codes of a digest, which `digestFrom` reuses. */
 const digits = Array.from({ length: 64 }, () => 0)
 
-/** Recent digests and their words, by the low bits of the first word. Every vote for a request repeats its digest. */
+/** A cache of recent digests and their words, by the low bits of the first word. Every PBFT vote repeats a digest. */
 const recentMax = 256
 const recent = Array.from({ length: recentMax }, () => '0'.repeat(64))
 const recentWords = new Int32Array(8 * recentMax)
 
-/** The digest that these eight words spell. It is made in one piece: a concatenated text is slow to read and compare. */
+/** Formats eight words as a digest. The text is made in one piece, because a concatenated one is slow to compare. */
 export function digestFrom(words: Int32Array): Digest {
   const slot = (words[0] ?? 0) & (recentMax - 1)
   const known = recent[slot]
   let same = 0
   while (same < 8 && recentWords[8 * slot + same] === words[same]) same++
   if (same === 8 && known !== undefined) return known
+
   for (let i = 0; i < 8; i++) {
     const word = words[i] ?? 0
     recentWords[8 * slot + i] = word
     for (let at = 0; at < 8; at++) {
       const digit = (word >>> (28 - 4 * at)) & 15
+      // 0x30 is '0', and 0x57 + 10 is 'a'.
       digits[8 * i + at] = digit + (digit < 10 ? 0x30 : 0x57)
     }
   }
-  return (recent[slot] = String.fromCharCode(...digits))
+
+  const digest = String.fromCharCode(...digits)
+  recent[slot] = digest
+  return digest
 }
 
-/** The same as eight words of 32 bits. */
+/** SHA-256 as eight words of 32 bits. */
 export function sha256Words(bytes: Uint8Array): Int32Array {
   const hash = sha256Start.slice()
   const schedule = new Int32Array(64)
   const whole = bytes.length - (bytes.length % blockBytes)
+
   for (let at = 0; at < whole; at += blockBytes) {
     readWords(schedule, bytes, at, 16)
     sha256Compress(hash, hash, schedule)
   }
+
   const tail = paddedTail(bytes, whole)
   for (let at = 0; at < tail.length; at += blockBytes) {
     readWords(schedule, tail, at, 16)
@@ -66,12 +74,13 @@ export function readWords(words: Int32Array, bytes: Uint8Array, from: number, co
   }
 }
 
-/** §5.1.1: the last bytes, a one bit, zeros, and the length in bits. */
+/** The padding of §5.1.1: the last bytes, a one bit, zeros, and the length in bits as eight bytes. */
 function paddedTail(bytes: Uint8Array, from: number): Uint8Array {
   const rest = bytes.length - from
   const tail = new Uint8Array(rest + 9 > blockBytes ? 2 * blockBytes : blockBytes)
   tail.set(bytes.subarray(from))
   tail[rest] = 0x80
+
   const view = new DataView(tail.buffer)
   view.setUint32(tail.length - 8, Math.floor(bytes.length / 0x2000_0000))
   view.setUint32(tail.length - 4, (bytes.length * 8) % 0x1_0000_0000)
@@ -79,14 +88,15 @@ function paddedTail(bytes: Uint8Array, from: number): Uint8Array {
 }
 
 /**
- * §6.2.2: one block of 64 bytes, for callers that hash many short messages and keep what those have in common. The first
- * 16 words of `w` are the block, and the other 48 are overwritten. `hash` becomes what follows from `before`, and may be
- * the same array.
+ * The compression function (§6.2.2), for one block of 64 bytes. It is exported for callers that hash many messages with
+ * a common prefix. The first 16 words of `w` are the block, and the other 48 are overwritten. `before` is the hash so
+ * far, and the result goes into `hash`, which may be the same array.
  *
- * It is written for speed. Four rounds make a step, after which the halves change places, so that no value moves after
- * each round; rotations are written out, since the compiler would not inline as many calls.
+ * It is written for speed. Each iteration does four rounds and then swaps a–d with e–h, instead of shifting all eight
+ * variables after each round. Rotations are written out, because the compiler would not inline so many calls.
  */
 export function sha256Compress(hash: Int32Array, before: Int32Array, w: Int32Array): void {
+  // The message schedule.
   for (let t = 16; t < 64; t++) {
     const x = w[t - 15] ?? 0
     const y = w[t - 2] ?? 0
@@ -94,6 +104,7 @@ export function sha256Compress(hash: Int32Array, before: Int32Array, w: Int32Arr
     const s1 = ((y >>> 17) | (y << 15)) ^ ((y >>> 19) | (y << 13)) ^ (y >>> 10)
     w[t] = ((w[t - 16] ?? 0) + s0 + (w[t - 7] ?? 0) + s1) | 0
   }
+
   let a = before[0] ?? 0
   let b = before[1] ?? 0
   let c = before[2] ?? 0
@@ -102,27 +113,32 @@ export function sha256Compress(hash: Int32Array, before: Int32Array, w: Int32Arr
   let f = before[5] ?? 0
   let g = before[6] ?? 0
   let h = before[7] ?? 0
+
   for (let t = 0; t < 64; t += 4) {
     let sum = ((e >>> 6) | (e << 26)) ^ ((e >>> 11) | (e << 21)) ^ ((e >>> 25) | (e << 7))
     h = (h + sum + (g ^ (e & (f ^ g))) + (constants[t] ?? 0) + (w[t] ?? 0)) | 0
     d = (d + h) | 0
     sum = ((a >>> 2) | (a << 30)) ^ ((a >>> 13) | (a << 19)) ^ ((a >>> 22) | (a << 10))
     h = (h + sum + ((a & b) | (c & (a | b)))) | 0
+
     sum = ((d >>> 6) | (d << 26)) ^ ((d >>> 11) | (d << 21)) ^ ((d >>> 25) | (d << 7))
     g = (g + sum + (f ^ (d & (e ^ f))) + (constants[t + 1] ?? 0) + (w[t + 1] ?? 0)) | 0
     c = (c + g) | 0
     sum = ((h >>> 2) | (h << 30)) ^ ((h >>> 13) | (h << 19)) ^ ((h >>> 22) | (h << 10))
     g = (g + sum + ((h & a) | (b & (h | a)))) | 0
+
     sum = ((c >>> 6) | (c << 26)) ^ ((c >>> 11) | (c << 21)) ^ ((c >>> 25) | (c << 7))
     f = (f + sum + (e ^ (c & (d ^ e))) + (constants[t + 2] ?? 0) + (w[t + 2] ?? 0)) | 0
     b = (b + f) | 0
     sum = ((g >>> 2) | (g << 30)) ^ ((g >>> 13) | (g << 19)) ^ ((g >>> 22) | (g << 10))
     f = (f + sum + ((g & h) | (a & (g | h)))) | 0
+
     sum = ((b >>> 6) | (b << 26)) ^ ((b >>> 11) | (b << 21)) ^ ((b >>> 25) | (b << 7))
     e = (e + sum + (d ^ (b & (c ^ d))) + (constants[t + 3] ?? 0) + (w[t + 3] ?? 0)) | 0
     a = (a + e) | 0
     sum = ((f >>> 2) | (f << 30)) ^ ((f >>> 13) | (f << 19)) ^ ((f >>> 22) | (f << 10))
     e = (e + sum + ((f & g) | (h & (f | g)))) | 0
+
     const a0 = a
     const b0 = b
     const c0 = c
@@ -136,6 +152,7 @@ export function sha256Compress(hash: Int32Array, before: Int32Array, w: Int32Arr
     g = c0
     h = d0
   }
+
   hash[0] = (before[0] ?? 0) + a
   hash[1] = (before[1] ?? 0) + b
   hash[2] = (before[2] ?? 0) + c
@@ -146,11 +163,12 @@ export function sha256Compress(hash: Int32Array, before: Int32Array, w: Int32Arr
   hash[7] = (before[7] ?? 0) + h
 }
 
-/** The first 32 bits of the fractional part of an irrational root. Exact: the root is computed in whole numbers. */
+/** The first 32 bits of the fractional part of a prime's square or cube root, by an exact binary search in integers. */
 function fraction(prime: number, root: 2 | 3): number {
   const power = BigInt(root)
   const scaled = BigInt(prime) << (32n * power)
-  let [low, high] = [0n, 1n << 40n]
+  let low = 0n
+  let high = 1n << 40n
   while (high - low > 1n) {
     const middle = (low + high) >> 1n
     if (middle ** power <= scaled) low = middle
@@ -163,7 +181,7 @@ const primes: number[] = []
 for (let candidate = 2; primes.length < 64; candidate++)
   if (primes.every((prime) => candidate % prime !== 0)) primes.push(candidate)
 
-/** §5.3.3, the hash before the first block: of the square roots of the first 8 primes. */
+/** The initial hash (§5.3.3), from the square roots of the first 8 primes. */
 export const sha256Start: Int32Array = Int32Array.from(primes.slice(0, 8), (prime) => fraction(prime, 2))
-/** §4.2.2: of the cube roots of the first 64 primes. */
+/** The round constants (§4.2.2), from the cube roots of the first 64 primes. */
 const constants = Int32Array.from(primes, (prime) => fraction(prime, 3))

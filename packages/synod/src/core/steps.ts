@@ -19,16 +19,24 @@ const itemsPerStep = 4096
 /** A stable merge sort. Each step handles a few thousand items. */
 export function* sortedInSteps<Item>(items: readonly Item[], compare: (a: Item, b: Item) => number): Steps<Item[]> {
   if (items.length <= itemsPerStep) return items.toSorted(compare)
+
   const middle = items.length >>> 1
   const left = yield* sortedInSteps(items.slice(0, middle), compare)
   yield
   const right = yield* sortedInSteps(items.slice(middle), compare)
+
   const merged: Item[] = []
-  for (let l = 0, r = 0; merged.length < items.length;) {
+  let leftAt = 0
+  let rightAt = 0
+  while (merged.length < items.length) {
     if (merged.length % itemsPerStep === 0) yield
-    const [a, b] = [left[l], right[r]]
+
+    const a = left[leftAt]
+    const b = right[rightAt]
     const takesLeft = b === undefined || (a !== undefined && compare(a, b) <= 0)
-    merged.push(present(takesLeft ? left[l++] : right[r++], 'the items are not undefined'))
+    merged.push(present(takesLeft ? a : b, 'the items are not undefined'))
+    if (takesLeft) leftAt++
+    else rightAt++
   }
   return merged
 }

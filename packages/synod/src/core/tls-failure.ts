@@ -1,4 +1,4 @@
-/** By the codes of OpenSSL and Node.js: what is wrong, and what to do about it. */
+/** For each error code of OpenSSL and Node.js: what is wrong, and what to do about it. "It" is the other side. */
 const reasons: Readonly<Record<string, string>> = {
   ERR_SSL_HTTP_REQUEST: 'it sent plaintext to a port that requires TLS: it must use an https:// URL',
   ERR_SSL_WRONG_VERSION_NUMBER:
@@ -57,7 +57,7 @@ export function handshakeFailure(error: Error, verdict: unknown): string {
  * EPROTO …:SSL routines:…:wrong version number:…".
  */
 function codeIn(message: string): string {
-  const [, words] = /:SSL routines:[^:]*:([^:]+)/.exec(message) ?? []
+  const words = /:SSL routines:[^:]*:([^:]+)/.exec(message)?.[1]
   return words === undefined ? '' : `ERR_SSL_${words.toUpperCase().replaceAll(/[^A-Z0-9]/g, '_')}`
 }
 

@@ -4,6 +4,7 @@
 /** Returns the result of the user's function `name`. Throws `TypeError` if it is a promise. */
 export function notPromise<Result>(result: Result, kind: string, name: string): Result {
   if (!isPromise(result)) return result
+
   // The error below reports the mistake. An unhandled rejection would end the process before it is printed.
   result.then(undefined, () => undefined)
   throw new TypeError(`${kind} "${name}" returned a promise: it must be synchronous, so remove \`async\` and \`await\``)
@@ -16,6 +17,7 @@ function isPromise(value: unknown): value is PromiseLike<unknown> {
 /** Returns an invariant's result. Throws `TypeError` unless it is a string or undefined. */
 export function violationOf(result: unknown, kind: string, name: string): string | undefined {
   if (result === undefined || typeof result === 'string') return result
+
   notPromise(result, kind, name)
   const found = typeof result === 'boolean' || result === null ? String(result) : `a value of type ${typeof result}`
   throw new TypeError(

@@ -1,6 +1,6 @@
 /**
- * `Type`, for programs that were written before it had the members `Later`. An object may lack them, but reading one does
- * not give `undefined`, so the programs of later releases compile too.
+ * Keeps a released interface compatible after it has gained the members `Later`. An object that an older program builds
+ * may omit them. Reading one still has the type without `undefined`, so newer programs compile too.
  */
 export type WithLater<Type, Later extends keyof Type> = Omit<Type, Later> & Omittable<Partial<Pick<Type, Later>>>
 

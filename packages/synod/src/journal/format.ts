@@ -1,24 +1,51 @@
 import { formatVersions, Malformed, Reader, type Checksum, type Codec, type Writer } from '../core/index.ts'
 
-/**
- * The bytes of a journal (docs/contribute/formats.md has the tables). A segment is a file of fixed size: a head, then flush
- * records one after the other, each at a multiple of eight bytes, and at the very end a copy of the head. After the
- * last record the file holds what it held before: zeros, or records of an earlier segment, which have another seed.
- *
- * A head and the records of its segment have one format version: this one, unless an earlier release wrote them.
- */
+// The bytes of a journal, which journal.ts writes and recovery.ts reads (docs/contribute/formats.md has the tables). A
+// journal consists of _segments_, which are files of fixed size:
+//
+//   | head | record | record | ... | unused | copy of the head |
+//
+// - The head holds the engine's checkpoint.
+// - Each record holds one _flush_: everything that was appended for one write. It has a header, a _control_ part with
+//   the encoded fields, and a _payload_ with the commands, which carry their own checksums.
+// - The unused part holds what it held before: zeros, or records of an earlier segment, whose checksums have another
+//   seed.
+//
+// An _offset_ counts the bytes of one file. A _position_ counts the record bytes of the whole journal. All numbers are
+// little-endian.
+
+/** A head and the records of its segment have one format version: this one, unless an earlier release wrote them. */
 export const formatVersion: number = formatVersions.highest
 /** A record stores its version, and a head's checksum starts with it, as the difference from this one. */
 const baseVersion = 3
+
 const segmentMagic = [0x53, 0x59, 0x4e, 0x4f, 0x44, 0x4a, 0x4e, 0x4c] // "SYNODJNL"
+/** The offsets of a head's fields, after the magic. The checksum covers everything from `length` on. */
+const headField = {
+  version: 8,
+  checksum: 12,
+  length: 16,
+  checkpointLength: 20,
+  id: 24,
+  start: 32,
+  index: 40,
+  seed: 48,
+  epoch: 52,
+} as const
+const headHeaderLength = 56
+/** A head's length is a multiple of this, so that no sector holds parts of both a head and a record. */
+export const headAlignment = 4096
+
 const recordMagic = 0x524e5953 // "SYNR"
 /** The first byte of every record. */
 export const recordFirstByte: number = recordMagic & 0xff
+/**
+ * The offsets of a record's fields, after the magic. The checksum covers the rest of the header and the control part.
+ */
+const recordField = { checksum: 4, control: 8, payload: 12, position: 16, synced: 24, epoch: 32, version: 36 } as const
 export const recordHeaderLength = 40
-const headHeaderLength = 56
-/** Records begin at a multiple of this, and so does what follows a head: no sector holds parts of both. */
-export const headAlignment = 4096
-const alignment = 8
+/** Records begin at a multiple of this. */
+export const recordAlignment = 8
 
 export interface SegmentHead {
   /** The format version of the checkpoint. */
@@ -33,6 +60,7 @@ export interface SegmentHead {
   readonly index: number
   /** The checksum seed. It differs for each use of a file, so a stale record is never accepted. See `seedOf`. */
   readonly seed: number
+  /** The epoch in which the segment began. See `RecordHeader`. */
   readonly epoch: number
   /** Bytes until the first record, a multiple of `headAlignment`. */
   readonly length: number
@@ -62,6 +90,7 @@ export const checkpointLost: number = Number.MAX_SAFE_INTEGER
 
 export interface RecordHeader {
   readonly version: number
+  /** The lengths of the control part and of the payload. */
   readonly control: number
   readonly payload: number
   readonly position: number
@@ -94,30 +123,34 @@ export function seedOf(id: number, known: Pick<SegmentHead, 'id' | 'seed'>): num
   return (known.seed + id - known.id) >>> 0
 }
 
+/** Rounds up to where the next record can begin. */
 export function aligned(length: number): number {
-  return Math.ceil(length / alignment) * alignment
+  return Math.ceil(length / recordAlignment) * recordAlignment
 }
 
 export function recordLength(control: number, payload: number): number {
   return aligned(recordHeaderLength + control + payload)
 }
 
-/** `length`: that of the head which is replaced, if records follow it; otherwise as much as is needed. */
+/** Pass `length` to replace a head that records already follow. By default the head is as long as it needs to be. */
 export function encodeHead(head: Omit<SegmentHead, 'length'> & { length?: number }, checksum: Checksum): Uint8Array {
   const length = head.length ?? Math.ceil((headHeaderLength + head.checkpoint.length) / headAlignment) * headAlignment
   const bytes = new Uint8Array(length)
   const view = new DataView(bytes.buffer)
+
   bytes.set(segmentMagic, 0)
-  view.setUint32(8, head.version, true)
-  view.setUint32(16, length, true)
-  view.setUint32(20, head.checkpoint.length, true)
-  setU53(view, 24, head.id)
-  setU53(view, 32, head.start)
-  setU53(view, 40, head.index)
-  view.setUint32(48, head.seed, true)
-  view.setUint32(52, head.epoch, true)
+  view.setUint32(headField.version, head.version, true)
+  view.setUint32(headField.length, length, true)
+  view.setUint32(headField.checkpointLength, head.checkpoint.length, true)
+  setU53(view, headField.id, head.id)
+  setU53(view, headField.start, head.start)
+  setU53(view, headField.index, head.index)
+  view.setUint32(headField.seed, head.seed, true)
+  view.setUint32(headField.epoch, head.epoch, true)
   bytes.set(head.checkpoint, headHeaderLength)
-  view.setUint32(12, checksum(bytes.subarray(16), head.version - baseVersion), true)
+
+  const sum = checksum(bytes.subarray(headField.length), head.version - baseVersion)
+  view.setUint32(headField.checksum, sum, true)
   return bytes
 }
 
@@ -128,8 +161,9 @@ export function encodeHead(head: Omit<SegmentHead, 'length'> & { length?: number
  */
 export function readHead(file: Uint8Array, id: number, checksum: Checksum): SegmentHead | undefined {
   const copies = [file, ...copyIn(file)]
-  const own = copies.map((bytes) => decodeHead(bytes, checksum)).find((head) => head?.id === id)
-  if (own !== undefined) return own
+  const found = copies.map((bytes) => decodeHead(bytes, checksum)).find((head) => head?.id === id)
+  if (found !== undefined) return found
+
   const [version, ...others] = copies.flatMap((bytes) => versionIn(bytes) ?? [])
   if (version !== undefined && ![version, ...others].some(isSupported)) throw unknownFormat(version)
   return undefined
@@ -139,8 +173,11 @@ export function readHead(file: Uint8Array, id: number, checksum: Checksum): Segm
 export function hasBothHeads(file: Uint8Array, head: SegmentHead, checksum: Checksum): boolean {
   const expected = encodeHead(head, checksum)
   const copy = file.length - expected.length
+
   // A loop, because `every` calls a function for each byte.
-  for (let i = 0; i < expected.length; i++) if (file[i] !== expected[i] || file[copy + i] !== expected[i]) return false
+  for (let i = 0; i < expected.length; i++) {
+    if (file[i] !== expected[i] || file[copy + i] !== expected[i]) return false
+  }
   return true
 }
 
@@ -153,16 +190,21 @@ export function isCutShort(file: Uint8Array, head: SegmentHead, at: number, chec
   const end = file.length - head.length
   if (at > end) return true
   if (decodeHead(file.subarray(end), checksum)?.id === head.id) return false
+
   const view = new DataView(file.buffer, file.byteOffset, file.byteLength)
   // The checksum of such a record may be impossible to verify, but no stale record has the right position.
-  for (; at + recordHeaderLength <= file.length; at += alignment) {
-    if (view.getUint32(at, true) !== recordMagic || getU53(view, at + 16) !== head.start + at - head.length) continue
-    if (at + recordLength(view.getUint32(at + 8, true), view.getUint32(at + 12, true)) > end) return true
+  for (; at + recordHeaderLength <= file.length; at += recordAlignment) {
+    if (view.getUint32(at, true) !== recordMagic) continue
+    if (getU53(view, at + recordField.position) !== head.start + at - head.length) continue
+
+    const control = view.getUint32(at + recordField.control, true)
+    const payload = view.getUint32(at + recordField.payload, true)
+    if (at + recordLength(control, payload) > end) return true
   }
   return false
 }
 
-/** The bytes from the last page that begins with the magic to the end of the file. */
+/** The copy of the head, as a list of at most one: the bytes from the last page that begins with the magic. */
 function copyIn(file: Uint8Array): Uint8Array[] {
   for (let at = file.length - headAlignment; at >= headAlignment; at -= headAlignment) {
     if (file[at] === segmentMagic[0] && versionIn(file.subarray(at)) !== undefined) return [file.subarray(at)]
@@ -172,31 +214,36 @@ function copyIn(file: Uint8Array): Uint8Array[] {
 
 /** Whether the file begins as the head of segment `id` does, whatever follows. */
 export function isHeadOf(file: Uint8Array, id: number): boolean {
-  return versionIn(file) !== undefined && getU53(new DataView(file.buffer, file.byteOffset, file.byteLength), 24) === id
+  if (versionIn(file) === undefined) return false
+  return getU53(new DataView(file.buffer, file.byteOffset, file.byteLength), headField.id) === id
 }
 
 /** Returns the version in a head, or undefined if the bytes do not begin like one. */
 function versionIn(bytes: Uint8Array): number | undefined {
   if (bytes.length < headHeaderLength || !segmentMagic.every((byte, i) => bytes[i] === byte)) return undefined
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getUint32(8, true)
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getUint32(headField.version, true)
 }
 
 /** Returns undefined if the head is absent, torn or damaged. The caller can tell which from the earlier segments. */
 function decodeHead(bytes: Uint8Array, checksum: Checksum): SegmentHead | undefined {
   const version = versionIn(bytes)
   if (version === undefined || !isSupported(version)) return undefined
+
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  const length = view.getUint32(16, true)
-  const checkpoint = view.getUint32(20, true)
+  const length = view.getUint32(headField.length, true)
+  const checkpoint = view.getUint32(headField.checkpointLength, true)
   if (length > bytes.length || length % headAlignment !== 0 || headHeaderLength + checkpoint > length) return undefined
-  if (checksum(bytes.subarray(16, length), version - baseVersion) !== view.getUint32(12, true)) return undefined
+
+  const sum = checksum(bytes.subarray(headField.length, length), version - baseVersion)
+  if (sum !== view.getUint32(headField.checksum, true)) return undefined
+
   return {
     version,
-    id: getU53(view, 24),
-    start: getU53(view, 32),
-    index: getU53(view, 40),
-    seed: view.getUint32(48, true),
-    epoch: view.getUint32(52, true),
+    id: getU53(view, headField.id),
+    start: getU53(view, headField.start),
+    index: getU53(view, headField.index),
+    seed: view.getUint32(headField.seed, true),
+    epoch: view.getUint32(headField.epoch, true),
     length,
     // A copy, because the head stays in memory, and a view would keep the whole segment there.
     checkpoint: bytes.slice(headHeaderLength, headHeaderLength + checkpoint),
@@ -216,16 +263,19 @@ export function encodeRecord(
 ): number {
   const view = new DataView(out.buffer, out.byteOffset, out.byteLength)
   const length = recordLength(body.length, body.payloadLength)
+
   view.setUint32(0, recordMagic, true)
-  view.setUint32(8, body.length, true)
-  view.setUint32(12, body.payloadLength, true)
-  setU53(view, 16, header.position)
-  setU53(view, 24, header.synced)
-  view.setUint32(32, header.epoch, true)
-  view.setUint32(36, body.version - baseVersion, true)
+  view.setUint32(recordField.control, body.length, true)
+  view.setUint32(recordField.payload, body.payloadLength, true)
+  setU53(view, recordField.position, header.position)
+  setU53(view, recordField.synced, header.synced)
+  view.setUint32(recordField.epoch, header.epoch, true)
+  view.setUint32(recordField.version, body.version - baseVersion, true)
+
   out.set(body.control.subarray(0, body.length), recordHeaderLength)
   let at = recordHeaderLength + body.length
-  view.setUint32(4, checksum(out.subarray(8, at), seed), true)
+  view.setUint32(recordField.checksum, checksum(out.subarray(recordField.control, at), seed), true)
+
   for (const part of body.payload) {
     out.set(part, at)
     at += part.length
@@ -234,7 +284,10 @@ export function encodeRecord(
   return length
 }
 
-/** The record header at `at`, if header and control are as they were written under this seed. The payload is not checked. */
+/**
+ * The record header at `at`, if header and control are as they were written under this seed. The payload is not
+ * checked.
+ */
 export function decodeRecordHeader(
   file: Uint8Array,
   view: DataView,
@@ -243,19 +296,23 @@ export function decodeRecordHeader(
   checksum: Checksum,
 ): RecordHeader | undefined {
   if (at + recordHeaderLength > file.length || view.getUint32(at, true) !== recordMagic) return undefined
-  const control = view.getUint32(at + 8, true)
-  const payload = view.getUint32(at + 12, true)
+
+  const control = view.getUint32(at + recordField.control, true)
+  const payload = view.getUint32(at + recordField.payload, true)
   if (control > file.length || payload > file.length || at + recordLength(control, payload) > file.length)
     return undefined
-  const body = at + recordHeaderLength + control
-  if (checksum(file.subarray(at + 8, body), seed) !== view.getUint32(at + 4, true)) return undefined
+
+  const controlEnd = at + recordHeaderLength + control
+  const sum = checksum(file.subarray(at + recordField.control, controlEnd), seed)
+  if (sum !== view.getUint32(at + recordField.checksum, true)) return undefined
+
   return {
-    version: baseVersion + view.getUint32(at + 36, true),
+    version: baseVersion + view.getUint32(at + recordField.version, true),
     control,
     payload,
-    position: getU53(view, at + 16),
-    synced: getU53(view, at + 24),
-    epoch: view.getUint32(at + 32, true),
+    position: getU53(view, at + recordField.position),
+    synced: getU53(view, at + recordField.synced),
+    epoch: view.getUint32(at + recordField.epoch, true),
   }
 }
 
@@ -275,11 +332,13 @@ export function decodeBody<Durable>(
 ): Durable[] | undefined {
   const { version } = header
   if (!isSupported(version)) throw unknownFormat(version)
+
   const control = at + recordHeaderLength
   const payload = control + header.control
   const end = payload + header.payload
   const body = end <= copiedBytes ? file.slice(control, end) : file.subarray(control, end)
   const input = new Reader(body.subarray(0, header.control), body.subarray(header.control), checksum, version)
+
   try {
     const records: Durable[] = []
     while (input.at < input.end) records.push(codec.readRecord(input))
@@ -291,11 +350,13 @@ export function decodeBody<Durable>(
   }
 }
 
+/** Stores a safe integer in eight bytes. */
 function setU53(view: DataView, at: number, value: number): void {
   view.setUint32(at, value % 0x1_0000_0000, true)
   view.setUint32(at + 4, Math.floor(value / 0x1_0000_0000), true)
 }
 
+/** Reads the low 53 bits of eight bytes. */
 function getU53(view: DataView, at: number): number {
   return (view.getUint32(at + 4, true) % 0x20_0000) * 0x1_0000_0000 + view.getUint32(at, true)
 }

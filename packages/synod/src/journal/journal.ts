@@ -38,20 +38,26 @@ export interface JournalDependencies<Durable> {
   /** A write or sync failed, and the node stops: a later success would prove nothing (Rebello et al., ATC'20). */
   failed(error: DiskError): void
   /**
-   * `low` means that the next segment cannot be allocated, so the rest of this one is the reserve. `ready` ends that.
+   * `low` means that the next segment cannot be allocated, so only the rest of this one is free. `ready` ends that.
    */
   room(state: 'ready' | 'low', cause: DiskError | undefined): void
 }
 
-/** No part of the journal can be read. `cause`: set if the disk failed to read it. */
+/** No part of the journal can be read. `cause` is set if the disk failed to read it. */
 export class JournalUnreadable extends Error {
   override readonly name = 'JournalUnreadable'
 }
 
+/** How many idle writers are kept for reuse. */
+const spareWritersMax = 4
+
 /**
- * A member's write-ahead log, stored in segment files of fixed size. At most one write and one sync are in progress,
- * and records appended meanwhile go into the next. A power loss can therefore tear only the last flush and the mark
- * before it.
+ * A member's write-ahead log, stored in segment files of fixed size (format.ts). The member calls `open` and `begin` at
+ * startup. It then calls `append` for each record, `flush` once per tick, and `cut` after a compaction.
+ *
+ * A _flush_ is a batch of records that share one write and one sync. At most one is in progress, and records appended
+ * meanwhile go into the next. When the journal becomes idle, it writes a _mark_ (see `mark`). A power loss can
+ * therefore tear only the last flush and the mark before it. To _roll_ is to continue in the next segment.
  */
 export class Journal<Durable> {
   readonly disk: Disk
@@ -73,18 +79,20 @@ export class Journal<Durable> {
   /** The journal is durable up to this position. */
   synced = 0
 
+  /** Where the next record goes in the last segment's file. */
   private offset = 0
+  /** Whether that file has writes that are not synced. */
   private dirty = false
-  /**
-   * Startup found that the last segment's heads, or the bytes after its last known synced position, must be rewritten.
-   */
+  /** Startup found that the last segment's heads must be written again. */
   private isHeadUnsynced = false
+  /** The bytes after the last position known to be synced, which startup writes again. */
   private possiblyUnsynced: readonly Patch[] = []
-  /** The writes that make unreadable blocks readable again. */
+  /** The writes that make unreadable blocks readable again, in the files of unused and of live segments. */
   private unreadablePatches: { readonly unused: readonly Patch[]; readonly used: readonly Patch[] } = {
     unused: [],
     used: [],
   }
+  /** Whether the last record is a mark. */
   private marked = false
   /** The journal waits for the next segment. */
   rolling = false
@@ -115,7 +123,7 @@ export class Journal<Durable> {
    * directory synced.
    */
   format(bootstrap: Durable, done: (error: DiskError | undefined) => void): void {
-    const head = encodeHead(this.head(1, bootstrap, 0), this.options.checksum)
+    const head = encodeHead(this.buildHead(1, bootstrap, 0), this.options.checksum)
     this.segments.create(1, head, done)
   }
 
@@ -130,11 +138,12 @@ export class Journal<Durable> {
     expected = 0,
   ): void {
     const ids = names.filter(isSegmentFileName).map((name) => Number(name.slice('journal-'.length)))
-    readSegments(
-      this.disk,
-      ids.toSorted((a, b) => a - b),
-      (files) => (files instanceof DiskError ? done(files) : run(this.recover(files, expected), done)),
-    )
+    const oldestFirst = ids.toSorted((a, b) => a - b)
+
+    readSegments(this.disk, oldestFirst, (files) => {
+      if (files instanceof DiskError) done(files)
+      else run(this.recover(files, expected), done)
+    })
   }
 
   private *recover(
@@ -150,35 +159,48 @@ export class Journal<Durable> {
       if (error instanceof UnknownFormat) return error
       throw error
     }
+
     const last = found.segments.at(-1)
     if (last === undefined) {
       const [part] = found.unreadable
       const cause = part && new DiskError('unreadable', `the disk cannot read ${part.file} at ${part.from}`)
       return new JournalUnreadable('no segment of the journal has a readable head', { cause })
     }
+
     this.position = found.position
     this.offset = found.offset
     this.synced = Math.max(found.synced, found.lost)
     this.epoch = found.epoch + 1
     this.dirty = true
-    const file = present(
-      files.find(({ id }) => id === last.id),
-      'the last segment has a file',
-    )
-    const known = last.length + found.synced - last.start
-    this.possiblyUnsynced = readablePatches(file, { from: known, to: found.offset })
-    this.isHeadUnsynced = known === last.length || !hasBothHeads(file.bytes, last, this.options.checksum)
-    const headOf = (id: number): SegmentHead | undefined => found.segments.find((head) => head.id === id)
-    const patches = (isUsed: boolean): Patch[] =>
-      files
-        .filter(({ id }) => (headOf(id) !== undefined) === isUsed)
-        .flatMap((each) => unreadablePatches(each, headOf(each.id), this.options.checksum))
-    this.unreadablePatches = { unused: patches(false), used: patches(true) }
+    this.planRewrites(files, found, last)
     this.segments.restore(found.segments, files, found.fileBytes)
+
     // In a file that was truncated within a block, the copy of the head would share a block with records.
     const isMisaligned = found.fileBytes % headAlignment !== 0 && found.fileBytes !== this.options.segmentBytes
     if (found.lostEnd !== undefined || isMisaligned) this.abandonLastSegment(files)
     return found
+  }
+
+  /** Prepares the writes that `begin` and the first sync will make, while the files' bytes are at hand. */
+  private planRewrites(files: readonly SegmentFile[], found: Scan<Durable>, last: SegmentHead): void {
+    const { checksum } = this.options
+    const file = present(
+      files.find(({ id }) => id === last.id),
+      'the last segment has a file',
+    )
+
+    const syncedOffset = last.length + found.synced - last.start
+    this.possiblyUnsynced = readablePatches(file, { from: syncedOffset, to: found.offset })
+    this.isHeadUnsynced = syncedOffset === last.length || !hasBothHeads(file.bytes, last, checksum)
+
+    const unused: Patch[] = []
+    const used: Patch[] = []
+    for (const each of files) {
+      const head = found.segments.find(({ id }) => id === each.id)
+      const patches = head === undefined ? unused : used
+      patches.push(...unreadablePatches(each, head, checksum))
+    }
+    this.unreadablePatches = { unused, used }
   }
 
   /** The damaged files stay as they are, so that the loss is found again until the next segment has recorded it. */
@@ -196,10 +218,12 @@ export class Journal<Durable> {
   begin(epoch: number): void {
     assert(epoch >= this.epoch, 'an epoch is not used twice')
     this.epoch = epoch
+
     if (this.isHeadUnsynced) this.writeHeadAgain()
     this.writeUnsyncedAgain()
     this.overwriteUnreadable(this.unreadablePatches.unused)
     this.segments.maintain()
+
     this.append(this.dependencies.checkpoint().record)
     this.flush()
   }
@@ -213,6 +237,7 @@ export class Journal<Durable> {
     const { inUse, file, fileBytes } = this.segments
     const head = inUse.at(-1)
     if (head === undefined) return
+
     const error = this.segments.writeHead(file, encodeHead(head, this.options.checksum), fileBytes)
     if (error !== undefined) this.fail(error)
   }
@@ -241,24 +266,30 @@ export class Journal<Durable> {
       const error = this.disk.write(file, offset, bytes)
       if (error !== undefined) return this.fail(error)
     }
-    for (const file of new Set(patches.map((patch) => patch.file)))
-      this.disk.sync(file, (error) => (error === undefined ? undefined : this.fail(error)))
+
+    for (const file of new Set(patches.map((patch) => patch.file))) {
+      this.disk.sync(file, (error) => {
+        if (error !== undefined) this.fail(error)
+      })
+    }
   }
 
   /** Encodes the record immediately. It is written by `flush`, and is durable after the sync. */
   append(record: Durable): void {
     this.appended++
     let flush = this.queue.at(-1)
-    if (
-      flush === undefined ||
-      flush.writing ||
-      flush.body.length + flush.body.payloadLength > this.options.segmentBytes / 8
-    ) {
+    if (flush === undefined || flush.writing || this.isFull(flush)) {
       flush = { body: this.spareWriters.pop() ?? new Writer(16 * 1024), records: 0, writing: false }
       this.queue.push(flush)
     }
+
     this.codec.record(record, flush.body)
     flush.records++
+  }
+
+  /** A flush takes no more records once it exceeds an eighth of a segment. */
+  private isFull({ body }: Flush): boolean {
+    return body.length + body.payloadLength > this.options.segmentBytes / 8
   }
 
   /** Appended bytes that are not on the disk yet. */
@@ -276,7 +307,9 @@ export class Journal<Durable> {
     if (this.busy || this.rolling || this.segments.halted) return
     const first = this.queue[0]
     if (first === undefined) return
+
     if (!this.fits(first.body)) return this.roll()
+
     this.busy = true
     first.writing = true
     if (!this.write(first.body)) return
@@ -290,12 +323,14 @@ export class Journal<Durable> {
    */
   mark(): void {
     if (this.busy || this.rolling || this.marked || this.queue.length > 0 || this.segments.halted) return
+
     const body = this.spareWriters.pop() ?? new Writer()
     this.codec.record(this.dependencies.mark?.() ?? this.dependencies.checkpoint().record, body)
     if (this.fits(body)) {
       this.write(body)
       this.marked = true
     }
+
     body.reset()
     this.spareWriters.push(body)
   }
@@ -323,9 +358,11 @@ export class Journal<Durable> {
   private write(body: Writer): boolean {
     const length = recordLength(body.length, body.payloadLength)
     if (length > this.buffer.length) this.buffer = new Uint8Array(Math.max(length, this.buffer.length * 2))
+
     const header = { position: this.position, synced: this.synced, epoch: this.epoch }
     encodeRecord(header, body, this.segments.seed, this.options.checksum, this.buffer)
     const error = this.disk.write(this.segments.file, this.offset, this.buffer.subarray(0, length))
+
     this.offset += length
     this.position += length
     this.dirty = true
@@ -334,20 +371,25 @@ export class Journal<Durable> {
     return error === undefined
   }
 
+  /** Called when the sync of a flush has completed. */
   private written(error: DiskError | undefined, flush: Flush): void {
     this.busy = false
     if (error !== undefined) return this.fail(error)
     this.synced = this.position
     this.dirty = false
     this.durable += flush.records
+
     const patches = this.unreadablePatches.used
     if (patches.length > 0) {
       this.unreadablePatches = { unused: [], used: [] }
       this.overwriteUnreadable(patches)
     }
-    assert(this.queue.shift() === flush, 'flushes become durable in the order in which they were written')
+
+    const oldest = this.queue.shift()
+    assert(oldest === flush, 'flushes become durable in the order in which they were written')
     flush.body.reset()
-    if (this.spareWriters.length < 4) this.spareWriters.push(flush.body)
+    if (this.spareWriters.length < spareWritersMax) this.spareWriters.push(flush.body)
+
     this.dependencies.durable(this.durable)
     // More was appended than fits in one flush, so continue without waiting for the next tick.
     if (this.queue.length > 0) this.flush()
@@ -360,6 +402,7 @@ export class Journal<Durable> {
   private roll(): void {
     this.rolling = true
     if (!this.dirty) return this.advance()
+
     this.busy = true
     this.disk.sync(this.segments.file, (error) => {
       this.busy = false
@@ -370,15 +413,21 @@ export class Journal<Durable> {
     })
   }
 
+  /** Completes a roll, as soon as the last segment is synced and the next file is ready. */
   private advance(): void {
     if (!this.rolling || this.busy || this.segments.halted || !this.segments.nextReady) return
+
     const { record, index } = this.dependencies.checkpoint()
-    const head = this.head(this.segments.nextId, record, index)
+    const head = this.buildHead(this.segments.nextId, record, index)
     const bytes = encodeHead(head, this.options.checksum)
+
     const { body } = present(this.queue[0], 'a flush waits for the next segment')
-    if (!this.segments.isReadyFor(2 * bytes.length + recordLength(body.length, body.payloadLength))) return
+    const neededBytes = 2 * bytes.length + recordLength(body.length, body.payloadLength)
+    if (!this.segments.isReadyFor(neededBytes)) return
+
     const error = this.segments.advance({ ...head, length: bytes.length }, bytes)
     if (error !== undefined) return this.fail(error)
+
     this.offset = bytes.length
     this.dirty = true
     this.rolling = false
@@ -386,10 +435,11 @@ export class Journal<Durable> {
     this.flush()
   }
 
-  private head(id: number, record: Durable, index: number): Omit<SegmentHead, 'length'> {
+  private buildHead(id: number, record: Durable, index: number): Omit<SegmentHead, 'length'> {
     const out = new Writer()
     this.codec.record(record, out)
     assert(out.payloadLength === 0, 'a checkpoint carries no commands')
+
     const last = this.segments.inUse.at(-1)
     const seed = last === undefined ? Math.floor(this.options.random() * 0x1_0000_0000) : seedOf(id, last)
     const checkpoint = out.control.slice(0, out.length)

@@ -15,39 +15,50 @@ export interface Patch {
   readonly bytes: Uint8Array
 }
 
-/** Reads these segments in order, with zeros in place of unreadable blocks. */
+/**
+ * Reads these segments in order, for the journal's recovery. A file that fails to read as a whole is read in parts,
+ * with zeros in place of its unreadable blocks.
+ */
 export function readSegments(
   disk: Disk,
   ids: readonly number[],
   done: (outcome: readonly SegmentFile[] | DiskError) => void,
 ): void {
   const files: SegmentFile[] = []
-  const next = (): void => {
+  const readNext = (): void => {
     const id = ids[files.length]
     if (id === undefined) return done(files)
-    const name = segmentFileName(id)
-    disk.size(name, (size) => {
-      if (size instanceof DiskError) return done(size)
-      disk.read(name, 0, size, (bytes) => {
-        if (bytes instanceof DiskError && bytes.code !== 'unreadable') return done(bytes)
-        if (!(bytes instanceof DiskError)) {
-          files.push({ id, bytes, unreadable: [] })
-          return next()
-        }
-        const whole = new Uint8Array(size)
-        const unreadable: ByteRange[] = []
-        readAround(disk, name, whole, { from: 0, to: size }, unreadable, (error) => {
-          if (error !== undefined) return done(error)
-          files.push({ id, bytes: whole, unreadable })
-          next()
-        })
-      })
+
+    readSegment(disk, id, (file) => {
+      if (file instanceof DiskError) return done(file)
+      files.push(file)
+      readNext()
     })
   }
-  next()
+  readNext()
 }
 
-/** Bisects a range that failed to read, down to single blocks. */
+function readSegment(disk: Disk, id: number, done: (outcome: SegmentFile | DiskError) => void): void {
+  const name = segmentFileName(id)
+  disk.size(name, (size) => {
+    if (size instanceof DiskError) return done(size)
+
+    disk.read(name, 0, size, (bytes) => {
+      if (!(bytes instanceof DiskError)) return done({ id, bytes, unreadable: [] })
+      if (bytes.code !== 'unreadable') return done(bytes)
+
+      const whole = new Uint8Array(size)
+      const unreadable: ByteRange[] = []
+      readAround(disk, name, whole, { from: 0, to: size }, unreadable, (error) => {
+        done(error ?? { id, bytes: whole, unreadable })
+      })
+    })
+  })
+}
+
+/**
+ * Bisects a range that failed to read, down to single blocks. It fills `into`, and adds the bad blocks to `unreadable`.
+ */
 function readAround(
   disk: Disk,
   name: string,
@@ -57,12 +68,14 @@ function readAround(
   done: (error: DiskError | undefined) => void,
 ): void {
   if (to - from <= blockBytes) {
+    // Merge adjacent bad blocks into one range.
     const last = unreadable.at(-1)
     if (last?.to === from) unreadable.splice(-1, 1, { from: last.from, to })
     else unreadable.push({ from, to })
     return done(undefined)
   }
-  const half = (part: ByteRange, then: () => void): void =>
+
+  const readHalf = (part: ByteRange, then: () => void): void =>
     disk.read(name, part.from, part.to - part.from, (bytes) => {
       if (!(bytes instanceof DiskError)) {
         into.set(bytes, part.from)
@@ -71,8 +84,9 @@ function readAround(
       if (bytes.code !== 'unreadable') return done(bytes)
       readAround(disk, name, into, part, unreadable, (error) => (error === undefined ? then() : done(error)))
     })
+
   const middle = from + Math.ceil((to - from) / 2 / blockBytes) * blockBytes
-  half({ from, to: middle }, () => half({ from: middle, to }, () => done(undefined)))
+  readHalf({ from, to: middle }, () => readHalf({ from: middle, to }, () => done(undefined)))
 }
 
 /** The parts of this range that could be read, as they were read. */
@@ -97,8 +111,10 @@ export function unreadablePatches(file: SegmentFile, head: SegmentHead | undefin
   return unreadable.map(({ from, to }) => {
     const patch = bytes.slice(from, to)
     if (copy !== undefined) {
+      // The head belongs at both ends of the file. Copy the part of it that overlaps this range.
       for (const offset of [0, bytes.length - copy.length]) {
-        const [first, end] = [Math.max(from, offset), Math.min(to, offset + copy.length)]
+        const first = Math.max(from, offset)
+        const end = Math.min(to, offset + copy.length)
         if (first < end) patch.set(copy.subarray(first - offset, end - offset), first - from)
       }
     }

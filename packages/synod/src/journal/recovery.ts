@@ -8,6 +8,7 @@ import {
   isHeadOf,
   checkpointLost,
   readHead,
+  recordAlignment,
   recordLength,
   recordFirstByte,
   seedOf,
@@ -24,6 +25,7 @@ export type Item<Durable> =
   | { readonly type: 'records'; readonly records: readonly Durable[] }
   | { readonly type: 'hole'; readonly from: number; readonly to: number }
 
+/** What a startup has found in the journal's files. */
 export interface Scan<Durable> {
   readonly items: readonly Item<Durable>[]
   /** The segments in use, oldest first. */
@@ -35,7 +37,9 @@ export interface Scan<Durable> {
   readonly epoch: number
   /** Number of torn bytes after `position`. They were never known to be synced, so nothing relied on them. */
   readonly torn: number
-  /** The journal was known to be synced up to here. Records between here and `position` may be in the page cache only. */
+  /**
+   * The journal was known to be synced up to here. Records between here and `position` may be in the page cache only.
+   */
   readonly synced: number
   /**
    * The end of the last range that the disk could not read, or 0. Nothing before it is truncated as a torn tail,
@@ -54,8 +58,8 @@ export interface Scan<Durable> {
 }
 
 /**
- * A live record, an unreadable range, or a range that held only a mark (with no records). Positions count from the
- * start of the whole journal.
+ * A live record, an invalid range (`records` is undefined), or a lost mark (`records` is empty). `from` and `to` are
+ * positions in the whole journal, and `offset` is in the segment's file.
  */
 interface Piece<Durable> extends ByteRange {
   readonly records: readonly Durable[] | undefined
@@ -65,7 +69,8 @@ interface Piece<Durable> extends ByteRange {
 }
 
 /**
- * Reads a journal after a crash.
+ * Reads a journal at startup, for `Journal.open`. format.ts describes segments, heads, offsets and positions. The scan
+ * first splits each segment into valid and invalid _pieces_, and then decides what each invalid one means.
  *
  * **The tail is everything after the highest position that any record or head reports as synced.** Invalid data in the
  * tail was torn, and is truncated: no message that depended on it was sent. Invalid data before the tail is corruption
@@ -90,11 +95,13 @@ export function* scanInSteps<Durable>(
 
   for (const file of files.toSorted((a, b) => a.id - b.id)) {
     const before = segments.at(-1)
-    const head =
-      readHead(file.bytes, file.id, checksum) ??
-      (before && position !== undefined ? reconstructHead(file, before, position, state.epoch, checksum) : undefined)
+    let head = readHead(file.bytes, file.id, checksum)
+    if (head === undefined && before !== undefined && position !== undefined) {
+      head = reconstructHead(file, before, position, state.epoch, checksum)
+    }
     // The segment was never started, or it is entirely lost, which shows as a gap before the next one.
     if (head === undefined) continue
+
     const record = head.index === checkpointLost ? undefined : readCheckpoint(head.checkpoint, head.version)
     if (position === undefined) {
       // The segment was released, and its file has not been used again or removed yet.
@@ -107,6 +114,7 @@ export function* scanInSteps<Durable>(
       // After a hole this restores the hard state that may have been in the hole.
       if (record !== undefined) pieces.push({ ...gap, from: head.start, records: [record] })
     }
+
     fileBytes = file.bytes.length
     state.synced = Math.max(state.synced, head.start)
     state.epoch = Math.max(state.epoch, head.epoch)
@@ -117,12 +125,14 @@ export function* scanInSteps<Durable>(
   const end = position ?? 0
   const last = segments.at(-1)
   const lostEnd = last && whyEndIsLost(files, last, end, expected, checksum)
+
   if (expected !== Infinity) state.synced = Math.max(state.synced, expected)
   // The true length is unknown. Any gap before the next segment shows the loss to later startups.
   if (lostEnd !== undefined) state.synced = aligned(Math.max(state.synced, end) + 1)
   return { ...cutTornTail(checkpoint, pieces, segments, state, end, fileBytes), lostEnd }
 }
 
+/** Says why the journal must once have gone further than `end`, or returns undefined if nothing suggests that. */
 function whyEndIsLost(
   files: readonly SegmentFile[],
   last: SegmentHead,
@@ -131,15 +141,19 @@ function whyEndIsLost(
   checksum: Checksum,
 ): string | undefined {
   if (expected === Infinity) return 'the data directory is an older copy'
-  const [own, next] = [last.id, last.id + 1].map((wanted) => files.find(({ id }) => id === wanted)?.bytes)
-  if (own !== undefined && isCutShort(own, last, last.length + end - last.start, checksum))
-    return `${segmentFileName(last.id)} is truncated to ${own.length} bytes`
+
+  const lastFile = files.find(({ id }) => id === last.id)?.bytes
+  const next = files.find(({ id }) => id === last.id + 1)?.bytes
+  if (lastFile !== undefined && isCutShort(lastFile, last, last.length + end - last.start, checksum))
+    return `${segmentFileName(last.id)} is truncated to ${lastFile.length} bytes`
+
   // A file is prepared only when the segment before it is started.
   if (files.some(({ id }) => id > last.id + 1)) {
     const name = segmentFileName(last.id + 1)
     if (next === undefined) return `${name} is missing`
     if (next.length < 2 * headAlignment) return `${name} is truncated to ${next.length} bytes`
   }
+
   if (expected <= end) return undefined
   return `at least ${expected - end} bytes are missing after the last record in ${segmentFileName(last.id)}`
 }
@@ -154,6 +168,7 @@ export function scan<Durable>(
   return finish(scanInSteps(files, codec, readCheckpoint, checksum))
 }
 
+/** The highest synced position and epoch that the heads and records so far have reported. */
 interface Scanning {
   synced: number
   epoch: number
@@ -191,29 +206,46 @@ function reconstructHead(
   epoch: number,
   checksum: Checksum,
 ): SegmentHead | undefined {
-  const { id, bytes, unreadable } = file
+  const { id, bytes } = file
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const seed = seedOf(id, before)
   const header = (at: number): RecordHeader | undefined => decodeRecordHeader(bytes, view, at, seed, checksum)
   const at = nextRecord(bytes, headAlignment, bytes.length, header)
   const first = at === undefined ? undefined : header(at)
+
   const { version } = first ?? before
   const replacement = { version, id, index: checkpointLost, seed, epoch, checkpoint: new Uint8Array(0) }
+
   if (at === undefined || first === undefined) {
-    const [one, another] = unreadable
-    const isHidden =
-      one?.from === 0 ? one.to > headAlignment || another !== undefined : isHeadOf(bytes, id) && one !== undefined
-    return isHidden ? { ...replacement, start: position, length: headAlignment } : undefined
+    if (!mayHideRecords(file)) return undefined
+    return { ...replacement, start: position, length: headAlignment }
   }
+
+  // The position that offset 0 would have. The head's length is then the distance from there to the segment's start.
   const origin = first.position - at
   // Records truncated from the previous segment may still be readable after its end. The start is therefore never
   // placed earlier than the bytes before this record allow.
-  const most = Math.min(position - origin, at)
-  const length = Math.max(headAlignment, Math.floor(most / headAlignment) * headAlignment)
+  const lengthMax = Math.min(position - origin, at)
+  const length = Math.max(headAlignment, Math.floor(lengthMax / headAlignment) * headAlignment)
   return { ...replacement, start: origin + length, length }
 }
 
-/** Returns the position after the last record, or after the last range that should have held one. */
+/**
+ * Whether a file without a valid head or record may still have been in use, judging by the blocks that are unreadable.
+ */
+function mayHideRecords({ id, bytes, unreadable }: SegmentFile): boolean {
+  const [first, second] = unreadable
+  if (first === undefined) return false
+
+  // If the head's block is unreadable, records can only be hidden in a further block.
+  if (first.from === 0) return first.to > headAlignment || second !== undefined
+  return isHeadOf(bytes, id)
+}
+
+/**
+ * Adds the segment's pieces to `pieces`. Returns the position after the last record, or after the last range that
+ * should have held one.
+ */
 function* scanSegment<Durable>(
   { bytes: file, unreadable }: SegmentFile,
   head: SegmentHead,
@@ -223,51 +255,59 @@ function* scanSegment<Durable>(
   state: Scanning,
 ): Steps<number> {
   const view = new DataView(file.buffer, file.byteOffset, file.byteLength)
+
   // The rest is the copy of the head.
   const end = file.length - head.length
+  const positionOf = (offset: number): number => head.start + offset - head.length
+
   let epoch = head.epoch
-  const live = (at: number): RecordHeader | undefined => {
+  const liveHeader = (at: number): RecordHeader | undefined => {
     const header = decodeRecordHeader(file, view, at, head.seed, checksum)
     // A record of an earlier epoch here was truncated as torn by an earlier startup, and has been superseded.
-    return header?.position === head.start + at - head.length && header.epoch >= epoch ? header : undefined
+    return header?.position === positionOf(at) && header.epoch >= epoch ? header : undefined
   }
+
   let at = head.length
   while (at < end) {
     yield
-    let header = live(at)
+    let header = liveHeader(at)
     if (header === undefined) {
-      const next = nextRecord(file, at + 8, end, live)
+      // Skip to the next live record, and note the range in between.
+      const next = nextRecord(file, at + recordAlignment, end, liveHeader)
       if (next === undefined) break
-      header = live(next)
-      const from = head.start + at - head.length
-      const to = head.start + next - head.length
-      const isUnreadable = meetsAny(unreadable, at, next)
+      header = liveHeader(next)
+      const from = positionOf(at)
+      const to = positionOf(next)
+      const isUnreadable = overlapsAny(unreadable, at, next)
       const isMark = header !== undefined && !isUnreadable && isMarkAlone(from, header, epoch)
       pieces.push({ from, to, records: isMark ? [] : undefined, offset: at, isUnreadable })
       at = next
     }
     if (header === undefined) break
+
     epoch = header.epoch
     state.epoch = Math.max(state.epoch, epoch)
     state.synced = Math.max(state.synced, header.synced)
     const length = recordLength(header.control, header.payload)
     const records = decodeBody(file, at, header, codec, checksum)
-    const isUnreadable = records === undefined && meetsAny(unreadable, at, at + length)
+    const isUnreadable = records === undefined && overlapsAny(unreadable, at, at + length)
     pieces.push({ from: header.position, to: header.position + length, records, offset: at, isUnreadable })
     at += length
   }
-  const hidden = unreadable.findLast((stretch) => stretch.from < end && stretch.to > at)
+
+  // Unreadable blocks after the last record may hide further records.
+  const hidden = unreadable.findLast((range) => range.from < end && range.to > at)
   if (hidden !== undefined) {
-    const from = head.start + at - head.length
+    const from = positionOf(at)
     const offset = at
     at = aligned(Math.min(hidden.to, end))
-    pieces.push({ from, to: head.start + at - head.length, records: undefined, offset, isUnreadable: true })
+    pieces.push({ from, to: positionOf(at), records: undefined, offset, isUnreadable: true })
   }
-  return head.start + at - head.length
+  return positionOf(at)
 }
 
-function meetsAny(stretches: readonly ByteRange[], from: number, to: number): boolean {
-  return stretches.some((stretch) => stretch.from < to && stretch.to > from)
+function overlapsAny(ranges: readonly ByteRange[], from: number, to: number): boolean {
+  return ranges.some((range) => range.from < to && range.to > from)
 }
 
 /**
@@ -284,18 +324,23 @@ function isLostMark({ records }: Pick<Piece<unknown>, 'records'>): boolean {
   return records?.length === 0
 }
 
+/** The offset of the first live record in [from, end). */
 function nextRecord(
   file: Uint8Array,
   from: number,
   end: number,
-  live: (at: number) => RecordHeader | undefined,
+  liveHeader: (at: number) => RecordHeader | undefined,
 ): number | undefined {
-  // Most of a file may be empty: `live` is called only at bytes that begin as a record does.
-  for (let at = aligned(from); at < end; at += 8) if (file[at] === recordFirstByte && live(at) !== undefined) return at
+  // Most of a file may be empty: `liveHeader` is called only at bytes that begin as a record does.
+  for (let at = aligned(from); at < end; at += recordAlignment) {
+    if (file[at] === recordFirstByte && liveHeader(at) !== undefined) return at
+  }
   return undefined
 }
 
-/** Decides which unreadable ranges are the tail, now that the greatest synced position is known. */
+/**
+ * Decides which invalid pieces are holes and which are the torn tail, now that the greatest synced position is known.
+ */
 function cutTornTail<Durable>(
   checkpoint: Item<Durable> | undefined,
   pieces: readonly Piece<Durable>[],
@@ -307,6 +352,7 @@ function cutTornTail<Durable>(
   const items: Item<Durable>[] = checkpoint === undefined ? [] : [checkpoint]
   const lost = pieces.findLast(({ isUnreadable }) => isUnreadable)?.to ?? 0
   const known = Math.max(state.synced, lost)
+
   let cut = end
   for (const [i, piece] of pieces.entries()) {
     if (piece.records !== undefined) {
@@ -321,11 +367,13 @@ function cutTornTail<Durable>(
       items.push({ type: 'hole', from: piece.from, to: piece.to })
     }
   }
+
   // The journal was synced up to there, but nothing readable is left: the end itself is the hole.
   if (cut < known) {
     items.push({ type: 'hole', from: cut, to: known })
     cut = known
   }
+
   const last = segments.at(-1)
   return {
     items,

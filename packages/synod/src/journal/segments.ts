@@ -21,8 +21,11 @@ export function isSegmentFileName(name: string): boolean {
   return pattern.test(name)
 }
 
+/** The events that `Segments` reports to its journal. */
 export interface SegmentsDependencies {
+  /** The next segment's file is prepared. */
   ready(): void
+  /** `low` means that there is no space for the next file. `ready` ends that. */
   room(state: 'ready' | 'low', cause: DiskError | undefined): void
   failed(error: DiskError): void
 }
@@ -31,30 +34,41 @@ export interface SegmentsDependencies {
  * Manages a journal's files: the live segments, the preallocated next one, and the released ones. Only one rename or
  * removal is in progress at a time, and each is durable before the next begins. The oldest segment therefore always
  * disappears first, and a power loss never leaves a gap that looks like corruption.
+ *
+ * A file goes through this cycle, which `Journal` drives:
+ *
+ *     allocated --> next --`advance`--> in use --`cut`--> reusable --> renamed to be the next one, or removed
  */
 export class Segments {
   readonly disk: Disk
   readonly segmentBytes: number
   readonly dependencies: SegmentsDependencies
 
+  /** The heads of the live segments, oldest first. */
   inUse: SegmentHead[] = []
   /** Size of the last segment's file. */
   fileBytes = 0
+  /** Whether the next segment's file is prepared. */
   nextReady = false
   /** A failure was reported, and nothing more is written. */
   halted = false
 
+  /** Size of the next segment's file. */
   private nextBytes = 0
   /** The size that the next segment needs. It exceeds the usual size only if the checkpoint is very large. */
   private neededBytes = 0
+  /** Set by `skipTo`. */
   private nextIdMin = 0
+  /** The cache of `file`. */
   private fileId = 0
   private fileName = segmentFileName(0)
   /** Released segments, oldest first, still under their names. */
   private reusable: string[] = []
   /** Number of files that the journal needs between two snapshots, so that it can keep reusing the same ones. */
   private filesMax = filesMaxAtFirst
+  /** Whether a file is being prepared or removed. */
   private maintaining = false
+  /** Whether a lack of space has been reported. */
   private low = false
 
   constructor(disk: Disk, segmentBytes: number, dependencies: SegmentsDependencies) {
@@ -95,6 +109,7 @@ export class Segments {
     return this.inUse.at(-1)?.length ?? 0
   }
 
+  /** The position at which the oldest live segment starts. */
   get start(): number {
     return this.inUse[0]?.start ?? 0
   }
@@ -111,6 +126,7 @@ export class Segments {
     return this.inUse.findLast(({ index, start }) => index !== checkpointLost && position - start >= bytes)?.index ?? 0
   }
 
+  /** Creates the first segment of a new journal. */
   create(id: number, head: Uint8Array, done: (error: DiskError | undefined) => void): void {
     this.allocate(segmentFileName(id), head, done)
   }
@@ -123,6 +139,7 @@ export class Segments {
   restore(heads: readonly SegmentHead[], files: readonly SegmentFile[], fileBytes: number): void {
     this.inUse = [...heads]
     this.fileBytes = fileBytes
+
     const firstId = heads[0]?.id ?? 0
     const beyond = files.filter(({ id }) => id > this.lastId)
     const before = files.filter(({ id }) => id < firstId)
@@ -138,6 +155,7 @@ export class Segments {
   /** Whether the prepared file is large enough. If not, a larger one is made, and `ready` is called again. */
   isReadyFor(bytes: number): boolean {
     if (!this.nextReady || bytes <= this.nextBytes) return this.nextReady
+
     this.neededBytes = bytes
     this.nextReady = false
     this.maintain()
@@ -150,6 +168,7 @@ export class Segments {
     this.fileBytes = this.nextBytes
     this.neededBytes = 0
     this.nextReady = false
+
     const error = this.writeHead(segmentFileName(head.id), bytes, this.fileBytes)
     this.maintain()
     return error
@@ -168,13 +187,16 @@ export class Segments {
     return this.fileBytes - this.firstOffset
   }
 
+  /** Releases the segments that a log compacted up to `index` does not need. */
   cut(index: number): void {
     const first = this.inUse.findLastIndex((segment) => segment.index <= index)
     if (first > 0) {
       // The next snapshot may come a third later than this one did.
       const wanted = Math.ceil((4 / 3) * this.inUse.length) + 1
       this.filesMax = Math.max(filesMaxAtFirst, Math.min(wanted, keptBytesMax / this.segmentBytes))
-      this.reusable.push(...this.inUse.splice(0, first).map((segment) => segmentFileName(segment.id)))
+
+      const released = this.inUse.splice(0, first)
+      this.reusable.push(...released.map((segment) => segmentFileName(segment.id)))
     }
     this.maintain()
   }
@@ -182,37 +204,41 @@ export class Segments {
   /** Preallocates the next segment and removes surplus files. Call it again after a failure for lack of space. */
   maintain(): void {
     if (this.maintaining || this.halted) return
+
     if (!this.nextReady) {
       this.maintaining = true
       const name = segmentFileName(this.nextId)
-      const done = (error: DiskError | undefined): void => this.prepared(error)
+      const done = (error: DiskError | undefined): void => this.onPrepared(error)
       const oldest = this.reusable[0]
       if (oldest === undefined || this.neededBytes > this.segmentBytes) this.allocate(name, undefined, done)
       else this.reuse(oldest, name, done)
     } else if (this.reusable.length > keptFilesMin && this.files > this.filesMax) {
       const oldest = present(this.reusable[0], 'there is an old segment')
       this.maintaining = true
-      this.disk.remove(oldest, (error) => this.named(error, () => this.removed(oldest)))
+      this.disk.remove(oldest, (error) => this.syncName(error, () => this.onRemoved(oldest)))
     }
   }
 
-  private removed(name: string): void {
+  private onRemoved(name: string): void {
     this.maintaining = false
     this.reusable = this.reusable.filter((other) => other !== name)
     this.maintain()
   }
 
-  private prepared(error: DiskError | undefined): void {
+  private onPrepared(error: DiskError | undefined): void {
     this.maintaining = false
+
     if (error?.lacks !== undefined) {
       if (!this.low) this.dependencies.room('low', error)
       this.low = true
       return
     }
     if (error !== undefined) return this.dependencies.failed(error)
+
     this.nextReady = true
     if (this.low) this.dependencies.room('ready', undefined)
     this.low = false
+
     this.maintain()
     this.dependencies.ready()
   }
@@ -221,22 +247,20 @@ export class Segments {
   private reuse(old: string, name: string, done: (error: DiskError | undefined) => void): void {
     this.disk.size(old, (size) => {
       if (typeof size === 'object') return done(size)
+
       if (size !== this.segmentBytes && old === name) {
         // Replace the file in one step, because recovery concludes from the names whether a segment is missing.
         this.reusable.shift()
         return this.allocate(name, undefined, done)
       }
       if (size !== this.segmentBytes) {
-        this.disk.remove(old, (error) =>
-          this.named(error, () => {
-            this.removed(old)
-          }),
-        )
+        this.disk.remove(old, (error) => this.syncName(error, () => this.onRemoved(old)))
         return
       }
+
       this.nextBytes = size
       const renamed = (error: DiskError | undefined): void =>
-        this.named(error, () => {
+        this.syncName(error, () => {
           this.reusable = this.reusable.filter((other) => other !== old)
           done(undefined)
         })
@@ -245,33 +269,39 @@ export class Segments {
     })
   }
 
+  /**
+   * Creates a file under a temporary name, and renames it once it is durable. It has room for both copies of `head`.
+   */
   private allocate(name: string, head: Uint8Array | undefined, done: (error: DiskError | undefined) => void): void {
     const needed = head === undefined ? this.neededBytes : 2 * head.length
     const size = Math.max(1, Math.ceil(needed / this.segmentBytes)) * this.segmentBytes
     this.nextBytes = size
+
     this.disk.allocate(temporaryName, size, (error) => {
       const failure = error ?? (head === undefined ? undefined : this.writeHead(temporaryName, head, size))
       if (failure !== undefined) return this.disk.remove(temporaryName, () => done(failure))
-      this.disk.sync(temporaryName, (unsynced) => {
-        if (unsynced !== undefined) return done(unsynced)
-        this.disk.rename(temporaryName, name, (unnamed) => {
-          if (unnamed !== undefined) return done(unnamed)
+
+      this.disk.sync(temporaryName, (syncError) => {
+        if (syncError !== undefined) return done(syncError)
+        this.disk.rename(temporaryName, name, (renameError) => {
+          if (renameError !== undefined) return done(renameError)
           this.disk.syncDirectory(done)
         })
       })
     })
   }
 
-  /** Makes a changed name durable before anything else happens. */
-  private named(error: DiskError | undefined, then: () => void): void {
+  /** Called with the outcome of a rename or removal. Makes it durable before anything else happens. */
+  private syncName(error: DiskError | undefined, then: () => void): void {
     if (error !== undefined) {
       this.maintaining = false
       return this.dependencies.failed(error)
     }
-    this.disk.syncDirectory((unsynced) => {
-      if (unsynced === undefined) return then()
+
+    this.disk.syncDirectory((syncError) => {
+      if (syncError === undefined) return then()
       this.maintaining = false
-      this.dependencies.failed(unsynced)
+      this.dependencies.failed(syncError)
     })
   }
 }
