@@ -22,6 +22,7 @@ export function compare(a: Ballot, b: Ballot): number {
   return a.id < b.id ? -1 : 1
 }
 
+/** Whether two ballots are equal. */
 export function isSame(a: Ballot, b: Ballot): boolean {
   return a.round === b.round && a.id === b.id
 }

@@ -38,7 +38,15 @@ const messages = {
 } as const
 const records = { hard: 33, accepted: 34, snapshot: 35, checkpoint: 36, repairing: 37, repaired: 38 } as const
 
-/** Encodes and decodes Multi-Paxos messages and journal records. Decoding throws `Malformed` for invalid input. */
+/**
+ * The least that a list item of each kind occupies. `readList` uses it to reject a count that the input cannot hold.
+ */
+const bytesMin = { slot: 8, proposal: 17, accepted: 21, placed: 25 } as const
+
+/**
+ * Encodes and decodes Multi-Paxos messages and journal records. Each is a tag byte followed by its fields, and every
+ * record begins with the promise and the decided slot. Decoding throws `Malformed` for invalid input.
+ */
 export const multiPaxosCodec: Codec<Message, Durable> = {
   protocol: 'multi-paxos',
   message: writeMessage,
@@ -59,78 +67,108 @@ function writeMessage(message: Message, out: Writer): void {
   switch (message.type) {
     case 'canvass':
       out.u53(message.round)
-      return out.u53(message.decided)
+      out.u53(message.decided)
+      break
     case 'support':
       out.u53(message.round)
       out.flag(message.granted)
       writeBallot(message.promised, out)
-      return out.u53(message.decided)
+      out.u53(message.decided)
+      break
     case 'prepare':
       writeBallot(message.ballot, out)
       out.u53(message.from)
-      return out.flag(message.transfer)
+      out.flag(message.transfer)
+      break
     case 'promise':
       writeBallot(message.ballot, out)
       out.u53(message.from)
       writeOptional(message.through, (through) => out.u53(through), out)
       out.u53(message.decided)
-      return writeList(message.accepted, writePlaced, out)
+      writeList(message.accepted, writePlaced, out)
+      break
     case 'accept':
       writeBallot(message.ballot, out)
       out.u53(message.decided)
       out.u53(message.stable)
       out.u53(message.round)
-      return writeList(message.proposals, writeProposal, out)
+      writeList(message.proposals, writeProposal, out)
+      break
     case 'accepted':
       writeBallot(message.ballot, out)
       out.u53(message.decided)
       out.u53(message.round)
-      return writeList(message.slots, (slot) => out.u53(slot), out)
+      writeList(message.slots, (slot) => out.u53(slot), out)
+      break
     case 'learn':
-      return out.u53(message.from)
+      out.u53(message.from)
+      break
     case 'chosen':
       out.u53(message.first)
       out.u53(message.decided)
-      return writeList(message.values, writeAccepted, out)
+      writeList(message.values, writeAccepted, out)
+      break
     case 'refused':
-      return writeBallot(message.promised, out)
+      writeBallot(message.promised, out)
+      break
     case 'handOver':
-      return writeBallot(message.ballot, out)
+      writeBallot(message.ballot, out)
+      break
     case 'installSnapshot':
-      return writeSnapshotId(message.snapshot, out)
+      writeSnapshotId(message.snapshot, out)
+      break
     case 'tellPromise':
       writeBallot(message.promised, out)
       out.u53(message.lastIndex)
-      return writePlacedMembers(message.memberships, out)
+      writePlacedMembers(message.memberships, out)
+      break
     case 'askPromise':
-      return undefined
+      break
   }
 }
 
+/** The properties of each literal are evaluated in order, so they must stay in the order of `writeMessage`. */
 function readMessage(input: Reader): Message {
   const tag = input.u8()
   switch (tag) {
     case messages.canvass:
       return { type: 'canvass', round: input.u53(), decided: input.u53() }
-    case messages.support: {
-      const [round, granted] = [input.u53(), input.flag()]
-      return { type: 'support', round, granted, promised: readBallot(input), decided: input.u53() }
-    }
+    case messages.support:
+      return {
+        type: 'support',
+        round: input.u53(),
+        granted: input.flag(),
+        promised: readBallot(input),
+        decided: input.u53(),
+      }
     case messages.prepare:
       return { type: 'prepare', ballot: readBallot(input), from: input.u53(), transfer: input.flag() }
-    case messages.promise: {
-      const [ballot, from] = [readBallot(input), input.u53()]
-      const [through, decided] = [readOptional(input, () => input.u53()), input.u53()]
-      return { type: 'promise', ballot, from, through, decided, accepted: readList(input, 25, readPlaced) }
-    }
-    case messages.accept: {
-      const [ballot, decided, stable, round] = [readBallot(input), input.u53(), input.u53(), input.u53()]
-      return { type: 'accept', ballot, decided, stable, round, proposals: readList(input, 17, readProposal) }
-    }
-    case messages.accepted: {
-      const [ballot, decided, round] = [readBallot(input), input.u53(), input.u53()]
-      return { type: 'accepted', ballot, decided, round, slots: readList(input, 8, () => input.u53()) }
-    }
+    case messages.promise:
+      return {
+        type: 'promise',
+        ballot: readBallot(input),
+        from: input.u53(),
+        through: readOptional(input, () => input.u53()),
+        decided: input.u53(),
+        accepted: readList(input, bytesMin.placed, readPlaced),
+      }
+    case messages.accept:
+      return {
+        type: 'accept',
+        ballot: readBallot(input),
+        decided: input.u53(),
+        stable: input.u53(),
+        round: input.u53(),
+        proposals: readList(input, bytesMin.proposal, readProposal),
+      }
+    case messages.accepted:
+      return {
+        type: 'accepted',
+        ballot: readBallot(input),
+        decided: input.u53(),
+        round: input.u53(),
+        slots: readList(input, bytesMin.slot, () => input.u53()),
+      }
     case messages.refused:
       return { type: 'refused', promised: readBallot(input) }
     case messages.handOver:
@@ -138,15 +176,23 @@ function readMessage(input: Reader): Message {
     case messages.learn:
       return { type: 'learn', from: input.u53() }
     case messages.chosen:
-      return { type: 'chosen', first: input.u53(), decided: input.u53(), values: readList(input, 21, readAccepted) }
+      return {
+        type: 'chosen',
+        first: input.u53(),
+        decided: input.u53(),
+        values: readList(input, bytesMin.accepted, readAccepted),
+      }
     case messages.installSnapshot:
       return { type: 'installSnapshot', snapshot: readSnapshotId(input) }
     case messages.askPromise:
       return { type: 'askPromise' }
-    case messages.tellPromise: {
-      const [promised, lastIndex] = [readBallot(input), input.u53()]
-      return { type: 'tellPromise', promised, lastIndex, memberships: readPlacedMembers(input) }
-    }
+    case messages.tellPromise:
+      return {
+        type: 'tellPromise',
+        promised: readBallot(input),
+        lastIndex: input.u53(),
+        memberships: readPlacedMembers(input),
+      }
     default:
       throw new Malformed(`unknown Multi-Paxos message type ${tag}`)
   }
@@ -156,40 +202,48 @@ function writeRecord(record: Durable, out: Writer): void {
   out.u8(records[record.type])
   writeBallot(record.promised, out)
   out.u53(record.decided)
+
   switch (record.type) {
     case 'hard':
-      return undefined
+      break
     case 'accepted':
-      return writeList(record.accepted, writePlaced, out)
+      writeList(record.accepted, writePlaced, out)
+      break
     case 'snapshot':
       writeSnapshotId(record.snapshot, out)
-      return out.u53(record.through)
+      out.u53(record.through)
+      break
     case 'checkpoint':
       out.u53(record.last)
       writeOptional(record.snapshot, writeSnapshotId, out)
       writePlacedMemberships(record.memberships, out)
-      return writeOptional(record.repair, writeRepair, out)
+      writeOptional(record.repair, writeRepair, out)
+      break
     case 'repairing':
-      return writeRepair(record.repair, out)
+      writeRepair(record.repair, out)
+      break
     case 'repaired':
-      return out.u32(record.digest)
+      out.u32(record.digest)
+      break
   }
 }
 
 function readRecord(input: Reader): Durable {
   const tag = input.u8()
   const hardState = { promised: readBallot(input), decided: input.u53() }
+
   switch (tag) {
     case records.hard:
       return { type: 'hard', ...hardState }
     case records.accepted:
-      return { type: 'accepted', ...hardState, accepted: readList(input, 25, readPlaced) }
+      return { type: 'accepted', ...hardState, accepted: readList(input, bytesMin.placed, readPlaced) }
     case records.snapshot: {
       const snapshot = readSnapshotId(input)
       return { type: 'snapshot', ...hardState, snapshot, through: input.u53() }
     }
     case records.checkpoint: {
-      const [last, snapshot] = [input.u53(), readOptional(input, readSnapshotId)]
+      const last = input.u53()
+      const snapshot = readOptional(input, readSnapshotId)
       const memberships = readPlacedMemberships(input)
       const repair = readOptional(input, readRepair)
       return { type: 'checkpoint', ...hardState, last, snapshot, memberships, repair }
@@ -249,8 +303,12 @@ function writeRepair({ through, known, round, awaiting, told, members }: Repair,
 }
 
 function readRepair(input: Reader): Repair {
-  const [through, known] = [input.u53(), input.flag()]
-  const round = readOptional(input, () => input.u53())
-  const [awaiting, told] = [input.nodes(), input.nodes()]
-  return { through, known, round, awaiting, told, members: readPlacedMembers(input) }
+  return {
+    through: input.u53(),
+    known: input.flag(),
+    round: readOptional(input, () => input.u53()),
+    awaiting: input.nodes(),
+    told: input.nodes(),
+    members: readPlacedMembers(input),
+  }
 }

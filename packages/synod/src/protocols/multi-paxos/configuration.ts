@@ -1,6 +1,7 @@
 import {
   isJoint,
   membersOf,
+  present,
   simpleMembership,
   voteResult,
   type Electorate,
@@ -12,6 +13,16 @@ import {
 import type { PlacedMembership } from './messages.ts'
 import type { MultiPaxosState } from './state.ts'
 
+// Which members decide which slot. A slot's _electorate_ is the set of voters whose majority chooses its value. A
+// membership that is chosen in slot i governs the slots from i + α on. With α = 3:
+//
+//   slot         4     5     6     7     8
+//   value        ...   new   ...   ...   ...
+//   electorate   old   old   old   old   new
+//
+// A slot is _open_ if a leader may propose in it, so up to α slots after the last decided one. While both sets of
+// voters matter, the rest of Synod is shown a _joint_ membership, with the old voters as `outgoing`.
+
 type Configured = Pick<MultiPaxosState, 'memberships' | 'decided'>
 
 const noMembers: PlacedMembership = { index: 0, membership: simpleMembership([]) }
@@ -22,27 +33,31 @@ const noMembers: PlacedMembership = { index: 0, membership: simpleMembership([])
  * safe, because it requires both majorities, including the correct one.
  */
 export function electorateAt({ memberships }: Configured, slot: Index, alpha: number): Electorate {
-  const first = firstNamed(memberships)
+  const first = firstNonEmpty(memberships)
   for (let i = memberships.length - 1; i >= first; i--) {
-    const placed = memberships[i] ?? noMembers
+    const placed = present(memberships[i], 'the loop stays inside the list')
     const isInForce = slot >= placed.index + alpha
     if (!isInForce && i > first) continue
+
     const { voters, outgoing } = placed.membership
     return isInForce ? { voters, outgoing: [] } : { voters, outgoing }
   }
   return noMembers.membership
 }
 
-/** Called for every read. The lists are usually the same objects. */
-export function isSameElectorate(one: Electorate, other: Electorate): boolean {
+/** Called for every read. The lists are usually the same objects, so that is tested first. */
+export function isSameElectorate(a: Electorate, b: Electorate): boolean {
   const isSameList = (ids: readonly NodeId[], others: readonly NodeId[]): boolean =>
     ids === others || (ids.length === others.length && ids.every((id) => others.includes(id)))
 
-  return isSameList(one.voters, other.voters) && isSameList(one.outgoing, other.outgoing)
+  return isSameList(a.voters, b.voters) && isSameList(a.outgoing, b.outgoing)
 }
 
-/** An added member starts with an empty membership, and learns the initial members from the first slot (README). */
-function firstNamed([first, next]: readonly PlacedMembership[]): number {
+/**
+ * The position of the first membership that has voters. An added member starts with an empty one, and learns the
+ * initial members from the first slot.
+ */
+function firstNonEmpty([first, next]: readonly PlacedMembership[]): number {
   return first?.membership.voters.length === 0 && next !== undefined ? 1 : 0
 }
 
@@ -74,9 +89,9 @@ export function voteResultOfAll(
   let result: VoteResult = 'won'
   for (const electorate of electorates) {
     if (electorate.voters.length === 0) return 'lost'
-    const one = voteResult(electorate, votes)
-    if (one === 'lost') return 'lost'
-    if (one === 'pending') result = 'pending'
+    const outcome = voteResult(electorate, votes)
+    if (outcome === 'lost') return 'lost'
+    if (outcome === 'pending') result = 'pending'
   }
   return result
 }
@@ -88,10 +103,11 @@ function newestAt(
 ): readonly [PlacedMembership, PlacedMembership | undefined] {
   const at = memberships.findLastIndex((placed) => placed.index <= index)
   // A member whose snapshot is lost may know only a later membership, and uses that.
-  return at < 0 ? [memberships[0] ?? noMembers, undefined] : [memberships[at] ?? noMembers, memberships[at - 1]]
+  if (at < 0) return [memberships[0] ?? noMembers, undefined]
+  return [present(memberships[at], 'the membership was found'), memberships[at - 1]]
 }
 
-/** Called in every tick. */
+/** Whether two successive memberships have different voters. It runs in every tick, so it allocates no lists. */
 function changesVoters({ voters: before }: Membership, { voters: after }: Membership): boolean {
   if (before === after || before.length === 0) return false
   return before.length !== after.length || before.some((id, i) => id !== after[i])
@@ -99,8 +115,10 @@ function changesVoters({ voters: before }: Membership, { voters: after }: Member
 
 /** The membership for a snapshot at `index`. It is joint with the previous one until it applies to the next slot. */
 export function membershipAt(state: Configured, index: Index, alpha: number): Membership {
-  const [{ index: at, membership }, before] = newestAt(state, index)
-  const isInForce = index + 1 >= at + alpha
+  const [newest, before] = newestAt(state, index)
+  const { membership } = newest
+  const isInForce = index + 1 >= newest.index + alpha
+
   if (isJoint(membership)) return isInForce ? withoutOutgoing(membership) : membership
   if (isInForce || before === undefined || !changesVoters(before.membership, membership)) return membership
   return joint(withoutOutgoing(before.membership), membership)
@@ -116,6 +134,7 @@ export function activeMembership(
 ): MultiPaxosState['activeMembership'] {
   const [{ index, membership }, before] = newestAt(state, state.decided)
   const isStable = Math.min(state.decided, state.stable) >= index + alpha - 1
+
   if (isJoint(membership))
     return { index, membership: isStable ? withoutOutgoing(membership) : membership, settled: isStable }
   if (isStable || before === undefined || !changesVoters(before.membership, membership))
@@ -131,8 +150,8 @@ export function noOpsThrough({ memberships }: Configured, alpha: number): Index 
   const newest = memberships.at(-1) ?? noMembers
   const before = memberships.at(-2)
   const isChange =
-    before !== undefined && (isJoint(newest.membership) || changesVoters(before.membership, newest.membership))
-  return isChange || isJoint(newest.membership) ? newest.index + 2 * alpha : 0
+    isJoint(newest.membership) || (before !== undefined && changesVoters(before.membership, newest.membership))
+  return isChange ? newest.index + 2 * alpha : 0
 }
 
 /** The new voters, and the old ones until they are no longer needed. */
@@ -141,6 +160,7 @@ function joint(before: Membership, after: Membership): Membership {
   const staged = after.learners.filter((id) => outgoing.includes(id))
   const members = new Set([...membersOf(after), ...outgoing])
   const contacts = Object.entries({ ...before.contacts, ...after.contacts }).filter(([id]) => members.has(id))
+
   return {
     voters: after.voters,
     outgoing,
@@ -152,9 +172,10 @@ function joint(before: Membership, after: Membership): Membership {
   }
 }
 
-/** The new membership alone. */
+/** The new half of a joint membership, without the metadata of the members that leave. */
 function withoutOutgoing(membership: Membership): Membership {
   if (!isJoint(membership)) return membership
+
   const { voters, learners, learnersNext, joining, contacts } = membership
   const settled = { voters, outgoing: [], learners: [...learners, ...learnersNext].toSorted(), learnersNext: [] }
   const members = membersOf({ ...settled, autoLeave: false, joining, contacts })

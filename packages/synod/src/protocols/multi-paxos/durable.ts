@@ -4,9 +4,25 @@ import { acceptedAt, compactThrough, lastIndex, positionOf, put } from './log.ts
 import type { CheckpointRecord, Durable, Repair, SnapshotRecord } from './messages.ts'
 import { initialState, type MultiPaxosState } from './state.ts'
 
+// How journal records become the persistent state. A running member applies each record that it writes with `fold`. At
+// startup, the host passes the journal to `restore`, calls `loseRecords` for each unreadable part (a _gap_), and
+// `MultiPaxos.start` finishes with `connectLogToSnapshot`.
+//
+// - The journal consists of segments, and old ones are deleted. Each begins with a _head_: a checkpoint record with all
+//   persistent state except the log.
+// - `state.claimed` is the highest slot that the records say is decided.
+// - A gap sets `state.repair`, and repair.ts recovers the rest from the peers.
+
+/** A repair that has learned nothing yet. */
+const blankRepair: Repair = { through: 0, known: false, round: undefined, awaiting: [], told: [], members: [] }
+
+const fnvOffsetBasis = 0x811c9dc5
+const fnvPrime = 0x01000193
+
 /** Applies a record to the state. Records older than the state occur only when replaying the journal. */
 export function fold(state: MultiPaxosState, record: Durable): void {
   state.promised = highest(state.promised, record.promised)
+
   switch (record.type) {
     case 'hard':
       break
@@ -26,6 +42,8 @@ export function fold(state: MultiPaxosState, record: Durable): void {
       state.repair = undefined
       cutToSnapshot(state)
   }
+
+  // A head's decided slot is ignored, because the records with those values may still follow it.
   if (state.repair === undefined && record.type !== 'checkpoint')
     state.claimed = Math.max(state.claimed, record.decided)
 }
@@ -33,18 +51,22 @@ export function fold(state: MultiPaxosState, record: Durable): void {
 function foldSnapshot(state: MultiPaxosState, { snapshot, through }: SnapshotRecord): void {
   if (snapshot.index >= positionOf(state.snapshot).index) state.snapshot = snapshot
   if (through > state.compacted) compactThrough(state, through)
+
   const { memberships, decided } = state
   if (snapshot.index > decided) {
     // The snapshot was installed from a peer, or replayed. Its membership replaces all earlier ones.
     const later = memberships.filter(({ index }) => index > snapshot.index)
     state.memberships = [{ index: snapshot.index, membership: snapshot.membership }, ...later]
   }
+
   // Keep two memberships from before the compacted slot, because the older one applies for α slots after the newer one
   // was chosen.
   while ((state.memberships[2]?.index ?? Infinity) <= through) state.memberships.shift()
+
   if (state.repair === undefined) state.claimed = Math.max(state.claimed, snapshot.index)
 }
 
+/** Whether nothing was restored yet: every checkpoint has a membership. */
 function isFresh(state: MultiPaxosState): boolean {
   return state.memberships.length === 0
 }
@@ -54,22 +76,25 @@ function foldCheckpoint(state: MultiPaxosState, { last, snapshot, memberships, r
   if (repair !== undefined && last < state.compacted) {
     giveUpLog(state)
     state.repair = {
-      ...unknown,
+      ...blankRepair,
       through: Math.max(state.repair?.through ?? 0, repair.through),
       members: repair.members,
     }
     state.snapshot = snapshot
     state.compacted = last
   }
+
   if (isFresh(state)) {
     state.compacted = last
     state.log = []
     state.snapshot = snapshot
     if (repair !== undefined) state.repair = repair
   }
+
   // A chosen membership stays chosen, so a later segment head has all those that still matter.
-  if (memberships.at(-1) !== undefined && (memberships.at(-1)?.index ?? 0) >= (state.memberships.at(-1)?.index ?? 0))
-    state.memberships = [...memberships]
+  const newest = memberships.at(-1)
+  const newestKnown = state.memberships.at(-1)?.index ?? 0
+  if (newest !== undefined && newest.index >= newestKnown) state.memberships = [...memberships]
 }
 
 /**
@@ -78,13 +103,16 @@ function foldCheckpoint(state: MultiPaxosState, { last, snapshot, memberships, r
 export function restore(state: MultiPaxosState, record: Durable): void {
   const { repair } = state
   if (repair === undefined) return fold(state, record)
+
+  // A `repaired` record ends the repair only if the log is still the one that it describes.
   if (record.type === 'repaired' && record.digest === digestOf(state) && hasSlotsThrough(state, record.decided))
     return fold(state, record)
+
   fold(state, record.type === 'repaired' ? { ...record, type: 'hard' } : record)
   // Keep the results of an earlier recovery, if this record has them.
   const { through, members } = state.repair ?? repair
   state.repair = {
-    ...unknown,
+    ...blankRepair,
     through: Math.max(repair.through, through, record.decided, lastIndex(state)),
     members,
   }
@@ -97,11 +125,9 @@ function hasSlotsThrough(state: MultiPaxosState, through: Index): boolean {
   return true
 }
 
-const unknown: Repair = { through: 0, known: false, round: undefined, awaiting: [], told: [], members: [] }
-
 /** Called when part of the journal is unreadable. */
 export function loseRecords(state: MultiPaxosState): void {
-  state.repair = { ...unknown, through: Math.max(lastIndex(state), state.claimed) }
+  state.repair = { ...blankRepair, through: Math.max(lastIndex(state), state.claimed) }
 }
 
 /** Called when the latest snapshot is unreadable. The log is useless without it, so only its length is kept. */
@@ -112,7 +138,7 @@ export function loseSnapshot(state: MultiPaxosState): void {
 
 function giveUpLog(state: MultiPaxosState): void {
   const through = Math.max(state.repair?.through ?? 0, lastIndex(state), state.claimed)
-  state.repair = { ...unknown, through }
+  state.repair = { ...blankRepair, through }
   state.log = []
   state.compacted = 0
   state.claimed = 0
@@ -126,6 +152,7 @@ export function connectLogToSnapshot(state: MultiPaxosState): void {
     giveUpLog(state)
     compactThrough(state, base.index)
   }
+
   if (state.repair !== undefined) cutToSnapshot(state)
   state.claimed = Math.max(state.claimed, base.index)
 }
@@ -136,12 +163,15 @@ function cutToSnapshot(state: MultiPaxosState): void {
   if (base.index > state.compacted) compactThrough(state, base.index)
 }
 
-/** A digest of the values accepted after the snapshot. Slot and ballot suffice, because they determine the value. */
+/**
+ * An FNV-1a hash of the values accepted after the snapshot. Slot and ballot suffice, because they determine the value.
+ */
 export function digestOf({ log, compacted, snapshot }: MultiPaxosState): number {
-  let digest = 0x811c9dc5
+  let digest = fnvOffsetBasis
   const add = (number: number): void => {
-    digest = Math.imul(digest ^ (number % 0x1_0000_0000), 0x01000193) >>> 0
+    digest = Math.imul(digest ^ (number % 2 ** 32), fnvPrime) >>> 0
   }
+
   const base = positionOf(snapshot).index
   for (const [i, accepted] of log.entries()) {
     const slot = compacted + 1 + i

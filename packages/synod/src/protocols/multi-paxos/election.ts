@@ -20,6 +20,15 @@ import { becomeLeader, proceed } from './proposing.ts'
 import { electionResult, mayPromiseIn, mustNotCampaign, nextRound } from './recovery.ts'
 import { endRepairAsWinner, isRepairing } from './repair.ts'
 
+// Leader election, which is phase 1 of Paxos for all slots at once. `MultiPaxos` calls these rules when the election
+// timer fires, and for the messages below.
+//
+//   follower --timeout--> canvasser --quorum of `support`--> candidate --quorum of `promise`--> leader
+//                         sends `canvass`                    sends `prepare`
+//
+// The canvass is like Raft's Pre-Vote: it asks who would promise, and binds nobody. A _round_ is the number in a
+// ballot. repair.ts and recovery.ts have the rules for members that have lost records.
+
 /**
  * On a leader, checks that a quorum is still reachable. On any other member, restarts the election from its first step,
  * because no leader was heard from.
@@ -29,15 +38,15 @@ export function onElectionTimeout(paxos: MultiPaxosContext): void {
   if (state.role === 'leader') return checkQuorum(paxos)
   if (env.isSyncSlow?.() === true) return awaitDisk(paxos)
 
-  state.earlyRetriesLeft &&= state.earlyRetriesLeft - 1
+  if (state.earlyRetriesLeft !== undefined && state.earlyRetriesLeft > 0) state.earlyRetriesLeft--
   awaitElection(paxos)
   becomeFollower(paxos, undefined)
   if (mayCampaign(paxos)) canvass(paxos)
 }
 
 /**
- * A canvass would wait for the disk. Those of all members could then leave together, and start a duel. A candidate's
- * prepares may not even have left yet.
+ * Postpones the election while this member's disk is slow. Its canvass would wait for the disk, and those of all
+ * members could then leave together and compete. A candidate's prepares may not even have left yet.
  */
 function awaitDisk(paxos: MultiPaxosContext): void {
   if (paxos.state.role === 'candidate') return awaitPromises(paxos)
@@ -52,8 +61,11 @@ function awaitDisk(paxos: MultiPaxosContext): void {
  */
 export function suspectLeader({ state, env, options }: MultiPaxosContext): void {
   if (state.role === 'leader' || state.role === 'candidate') return
+
   state.heardFromLeader = false
   state.earlyRetriesLeft = earlyRetries + 1
+
+  // The remaining voters take turns in the order of their IDs, so that they do not compete.
   const voters = state.activeMembership.membership.voters.filter((id) => id !== state.leader)
   const rank = voters.filter((id) => id < env.self).length
   env.setTimer('election', ...firstElectionDelay(options, rank, longestRoundTrip(env, voters)))
@@ -70,6 +82,7 @@ export function mayCampaign(paxos: MultiPaxosContext): boolean {
 function canvass(paxos: MultiPaxosContext): void {
   const { state, env, options } = paxos
   state.role = 'canvasser'
+
   const round = nextRound(paxos)
   const { promised, decided } = state
   for (const id of electorsOf(openElectorates(state, options.alpha))) {
@@ -108,8 +121,8 @@ export function onCanvass(paxos: MultiPaxosContext, { round, decided }: Canvass,
  * Whether a candidate is no longer a voter, and does not know it. It might still win with a promise that another member
  * has forgotten, and a repair does not wait for removed members (README, "Repair").
  */
-function isFormerVoter({ state, options }: MultiPaxosContext, candidate: NodeId, itsDecided: Index): boolean {
-  return itsDecided < state.decided && !electorsOf(openElectorates(state, options.alpha)).includes(candidate)
+function isFormerVoter({ state, options }: MultiPaxosContext, candidate: NodeId, candidateDecided: Index): boolean {
+  return candidateDecided < state.decided && !electorsOf(openElectorates(state, options.alpha)).includes(candidate)
 }
 
 /** Whether the next campaign would be too far beyond `supported`, a round that a quorum knows of. */
@@ -130,8 +143,10 @@ export function onSupport(paxos: MultiPaxosContext, message: Support, from: Node
   const { state } = paxos
   state.highestRoundSeen = Math.max(state.highestRoundSeen, message.promised.round)
   if (state.role !== 'canvasser') return
+
   if (!message.granted && message.decided > state.decided) learnFrom(paxos, from)
   if (message.round <= state.promised.round || isTooFarBeyond(paxos, message.round)) return
+
   state.votes[from] ??= message.granted
   const result = electionResult(paxos, nextRound(paxos), state.votes)
   if (result === 'lost') becomeFollower(paxos, undefined)
@@ -153,12 +168,14 @@ export function campaign(paxos: MultiPaxosContext, transfer: boolean): void {
     !isRepairing(paxos) || state.recovery === 'due',
     'a member that has forgotten what it accepted does not campaign',
   )
+
   becomeFollower(paxos, undefined)
   const ballot = { round: nextRound(paxos), id: env.self }
   promise(paxos, ballot)
   state.role = 'candidate'
   state.adopted = {}
   awaitPromises(paxos)
+
   for (const id of electorsOf(openElectorates(state, options.alpha))) {
     if (id === env.self) env.send(id, promiseOf(paxos, state.decided + 1))
     else env.send(id, { type: 'prepare', ballot, from: state.decided + 1, transfer })
@@ -173,6 +190,7 @@ export function onPrepare(paxos: MultiPaxosContext, { ballot, from: first, trans
   const { state, env } = paxos
   assert(ballot.id === from, 'only its own member prepares a ballot')
   state.highestRoundSeen = Math.max(state.highestRoundSeen, ballot.round)
+
   // The winner of a recovery election also needs the promises of members that are added later.
   const isFromLeader = state.leader === from && isSame(ballot, state.promised) && !isRepairing(paxos)
   if (!isFromLeader && !mayPromiseIn(state, ballot.round)) return
@@ -192,38 +210,47 @@ export function onPrepare(paxos: MultiPaxosContext, { ballot, from: first, trans
   sendPromise(paxos, from, first)
 }
 
-/** Handles a promise. Even a late one counts, for slots in which nothing has been proposed yet. */
+/**
+ * Handles a promise, or one part of a large one. Even a late promise counts, for slots in which nothing has been
+ * proposed yet.
+ */
 export function onPromise(paxos: MultiPaxosContext, message: Promise, from: NodeId): void {
   const { state, env } = paxos
-  const isOwn = (state.role === 'candidate' || state.role === 'leader') && isSame(message.ballot, state.promised)
-  if (!isOwn || message.ballot.id !== env.self) return
+  const isCurrentBallot =
+    (state.role === 'candidate' || state.role === 'leader') && isSame(message.ballot, state.promised)
+  if (!isCurrentBallot || message.ballot.id !== env.self) return
+
   const before = state.promises[from]
   // Slots that were decided meanwhile need not be reported.
   const reported = Math.max(before?.through ?? 0, state.decided)
   if (before?.complete === true || message.from > reported + 1) return
+
   // An empty part only keeps a candidate waiting for the next values. See `sendPromise`.
   const isEmpty = message.through === message.from - 1
   if (isEmpty && (state.role === 'leader' || message.from <= (before?.through ?? 0))) return
+
   if (message.decided > state.decided) {
     // Promises omit chosen values. Learn them before proposing anything in their slots.
     learnFrom(paxos, from)
     if (state.role === 'leader') return
     state.mustLearnThrough = Math.max(state.mustLearnThrough, message.decided)
   }
+
   for (const { slot, ballot, value } of message.accepted) {
     assert(compare(ballot, state.promised) <= 0, 'a reported value was accepted in a lower ballot')
     adopt(paxos, slot, { ballot, value })
   }
+
   const { through } = message
   state.promises[from] = { through: through ?? 0, complete: through === undefined }
   if (through !== undefined) {
     // The candidate is making progress, so reset its timeout. With many open slots it could otherwise expire before all
     // reports arrive.
     if (state.role === 'candidate') awaitPromises(paxos)
-    const rest = { type: 'prepare', ballot: message.ballot, from: through + 1, transfer: false } as const
     if (from === env.self) env.send(from, promiseOf(paxos, through + 1))
-    else env.send(from, rest)
+    else env.send(from, { type: 'prepare', ballot: message.ballot, from: through + 1, transfer: false })
   }
+
   if (state.role === 'leader') proceed(paxos)
   else lead(paxos)
 }
@@ -247,23 +274,31 @@ export function onRefused(paxos: MultiPaxosContext, promised: Ballot): void {
   state.highestRoundSeen = Math.max(state.highestRoundSeen, promised.round)
   if (!isLower(state.promised, promised)) return
 
-  const led = state.role === 'leader'
+  const wasLeader = state.role === 'leader'
   if (state.role !== 'follower') becomeFollower(paxos, undefined)
 
   // Only a repair demands such a step. No other leader exists, so waiting for a timeout would just prolong the outage.
-  if (led && isTooFarBeyond(paxos, state.promised.round) && mayCampaign(paxos)) canvass(paxos)
+  if (wasLeader && isTooFarBeyond(paxos, state.promised.round) && mayCampaign(paxos)) canvass(paxos)
 }
 
 /** A leader that did not hear from a quorum within an election timeout steps down. */
 function checkQuorum(paxos: MultiPaxosContext): void {
   const { state, env, options } = paxos
   const active: Record<NodeId, boolean> = { [env.self]: true }
+
   for (const [id, progress] of Object.entries(state.progress)) {
     active[id] = id === env.self || progress.recentActive
     progress.wasActive = progress.recentActive
     progress.recentActive = false
-    if (progress.removedPeer !== undefined && --progress.removedPeer.timeoutsLeft === 0) delete state.progress[id]
+
+    // Give up on a removed member that has not responded for several timeouts.
+    const { removedPeer } = progress
+    if (removedPeer !== undefined) {
+      removedPeer.timeoutsLeft--
+      if (removedPeer.timeoutsLeft === 0) delete state.progress[id]
+    }
   }
+
   const [electorate] = openElectorates(state, options.alpha)
   if (electorate === undefined || voteResultOfAll([electorate], active) !== 'won') becomeFollower(paxos, undefined)
   else env.setTimer('election', options.electionTimeoutMin, options.electionTimeoutMin)

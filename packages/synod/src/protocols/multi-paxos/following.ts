@@ -4,13 +4,16 @@ import { hardState } from './durable.ts'
 import type { Ballot } from './messages.ts'
 import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
 
+// The transitions that elections, acceptors and learners share: setting the election timer, making a promise, and
+// becoming or remaining a follower.
+
 /** Sets a random timeout (by default in [T, 2T)), so that dueling candidates are rare and resolved quickly. */
 export function awaitElection(paxos: MultiPaxosContext): void {
   const { earlyRetriesLeft, activeMembership } = paxos.state
   const roundTrip = earlyRetriesLeft === undefined ? 0 : longestRoundTrip(paxos.env, activeMembership.membership.voters)
   const [min, max] = electionDelay(paxos.options, earlyRetriesLeft, roundTrip)
   paxos.env.setTimer('election', min, max)
-  paxos.state.isSendingPromise &&= undefined
+  if (paxos.state.isSendingPromise === true) paxos.state.isSendingPromise = undefined
 }
 
 /** An election that is in progress also gets the time that slow disks need for the promises. */
@@ -22,7 +25,8 @@ export function awaitPromises(paxos: MultiPaxosContext): void {
 /** Follows `leader`, which is undefined if unknown. A leader that steps down needs a new ballot to lead again. */
 export function becomeFollower(paxos: MultiPaxosContext, leader: NodeId | undefined): void {
   const { state, env } = paxos
-  const led = state.role === 'leader'
+  const wasLeader = state.role === 'leader'
+
   state.role = 'follower'
   state.leader = leader
   state.votes = {}
@@ -30,13 +34,15 @@ export function becomeFollower(paxos: MultiPaxosContext, leader: NodeId | undefi
   state.adopted = {}
   state.mustLearnThrough = 0
   if (leader === undefined) state.heardFromLeader = false
+
   if (state.learnBackoff !== undefined) {
     // An election must not wait for a long timeout.
     state.learnBackoff = undefined
     state.learning = false
     env.clearTimer('learn')
   }
-  if (!led) return
+
+  if (!wasLeader) return
   env.clearTimer('heartbeat')
   env.clearTimer('transfer')
   state.progress = {}
@@ -51,6 +57,7 @@ export function becomeFollower(paxos: MultiPaxosContext, leader: NodeId | undefi
 export function promise(paxos: MultiPaxosContext, ballot: Ballot): void {
   const { state } = paxos
   assert(!isLower(ballot, state.promised), 'an acceptor never goes back to a lower ballot')
+
   state.highestRoundSeen = Math.max(state.highestRoundSeen, ballot.round)
   if (!isSame(ballot, state.promised)) record(paxos, { type: 'hard', ...hardState(state), promised: ballot })
 }
@@ -61,11 +68,13 @@ export function recognizeLeader(paxos: MultiPaxosContext, ballot: Ballot, leader
   assert(ballot.id === leader, 'only its own member leads a ballot')
   const isNew = !isSame(ballot, state.promised)
   assert(isNew || state.role !== 'leader', 'a leader hears no other one in its ballot')
+
   promise(paxos, ballot)
   if (isNew || state.role !== 'follower' || state.leader !== leader) {
     becomeFollower(paxos, leader)
     state.missed = 0
   }
+
   state.earlyRetriesLeft = undefined
   state.heardFromLeader = true
   awaitElection(paxos)

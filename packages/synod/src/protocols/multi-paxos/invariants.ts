@@ -5,6 +5,13 @@ import { acceptedAt, isSameValue, lastIndex } from './log.ts'
 import type { Accepted, Ballot, Value } from './messages.ts'
 import type { MultiPaxosState } from './state.ts'
 
+// The safety properties of Multi-Paxos, which the simulator and the model checker check. `multiPaxosInvariants` at the
+// end lists them.
+//
+// An invariant's `watch` is called once per run, and holds what the invariant remembers. It returns the check, which is
+// called after each event with the node that handled it, and returns a description of the violation or undefined. The
+// `precondition` says whether a bug could violate the invariant in this state, which the simulator counts.
+
 /** One member as the invariants see it. */
 export interface MultiPaxosNode {
   readonly id: NodeId
@@ -17,12 +24,12 @@ export interface MultiPaxosNode {
   readonly alpha: number
 }
 
-function inWords({ term, command, membership }: Value): string {
+function valueText({ term, command, membership }: Value): string {
   if (command !== undefined) return `${command.origin}/${command.sequence} of term ${term}`
   return membership === undefined ? `nothing of term ${term}` : `members ${membership.voters.join(' ')} of term ${term}`
 }
 
-function ballotInWords({ round, id }: Ballot): string {
+function ballotText({ round, id }: Ballot): string {
   return `${round}.${id}`
 }
 
@@ -35,27 +42,35 @@ function isQuorum({ voters, outgoing }: Electorate, ids: readonly NodeId[]): boo
 
 type Accepting = Pick<MultiPaxosState, 'log' | 'compacted' | 'decided'>
 
+/** Checks one accepted value, and returns a description of the violation or undefined. */
+type AcceptedCheck = (slot: Index, accepted: Accepted) => string | undefined
+
 /**
- * Calls `visit` for each pair of slot and ballot that was accepted since the last call, in slots that were not settled
- * then.
+ * Returns a function that calls `visit` for each pair of slot and ballot that a node has accepted since the previous
+ * call, in slots that were not decided then. `stateOf` selects the node's memory or its disk.
  */
-function newlyAccepted(
+function trackNewlyAccepted(
   stateOf: (node: MultiPaxosNode) => Accepting,
-): (node: MultiPaxosNode, visit: (slot: Index, accepted: Accepted) => string | undefined) => string | undefined {
+): (node: MultiPaxosNode, visit: AcceptedCheck) => string | undefined {
   const seen = new Map<NodeId, { incarnation: number; from: Index; ballots: Map<Index, Ballot> }>()
   return (node, visit) => {
     const state = stateOf(node)
     let before = seen.get(node.id)
-    if (before?.incarnation !== node.incarnation)
-      seen.set(node.id, (before = { incarnation: node.incarnation, from: 1, ballots: new Map() }))
+    if (before?.incarnation !== node.incarnation) {
+      before = { incarnation: node.incarnation, from: 1, ballots: new Map() }
+      seen.set(node.id, before)
+    }
+
     for (let slot = Math.max(before.from, state.compacted + 1); slot <= lastIndex(state); slot++) {
       const accepted = acceptedAt(state, slot)
       const known = before.ballots.get(slot)
       if (accepted === undefined || (known !== undefined && isSame(known, accepted.ballot))) continue
+
       before.ballots.set(slot, accepted.ballot)
       const broken = visit(slot, accepted)
       if (broken !== undefined) return broken
     }
+
     const settled = Math.min(state.decided, lastIndex(state))
     for (; before.from <= settled; before.from++) before.ballots.delete(before.from)
     return undefined
@@ -68,23 +83,26 @@ export const oneValuePerBallot: Invariant<MultiPaxosNode> = {
   precondition: ({ state }) => state.role === 'follower' && state.decided > 0,
   watch: () => {
     const slots = new Map<Index, Map<string, { readonly id: NodeId; readonly value: Value }>>()
-    const visitNew = newlyAccepted(({ state }) => state)
+    const visitNew = trackNewlyAccepted(({ state }) => state)
     return (node) =>
       visitNew(node, (slot, { ballot, value }) => {
         let ballots = slots.get(slot)
-        if (ballots === undefined) slots.set(slot, (ballots = new Map()))
-        const was = ballots.get(ballotInWords(ballot))
-        if (was === undefined) ballots.set(ballotInWords(ballot), { id: node.id, value })
-        return was === undefined || isSameValue(was.value, value)
-          ? undefined
-          : `in slot ${slot} and ballot ${ballotInWords(ballot)} ${node.id} has ${inWords(value)}, and ${was.id} ${inWords(was.value)}`
+        if (ballots === undefined) {
+          ballots = new Map()
+          slots.set(slot, ballots)
+        }
+
+        const first = ballots.get(ballotText(ballot))
+        if (first === undefined) ballots.set(ballotText(ballot), { id: node.id, value })
+        if (first === undefined || isSameValue(first.value, value)) return undefined
+        return `in slot ${slot} and ballot ${ballotText(ballot)} ${node.id} has ${valueText(value)}, and ${first.id} ${valueText(first.value)}`
       })
   },
 }
 
 /**
- * P2c, by its purpose: once a quorum of a slot's electorate has durably accepted a value in one ballot, everything
- * accepted there in a higher ballot is the same value ("Paxos Made Simple", §2.2).
+ * The purpose of rule P2c in "Paxos Made Simple" (§2.2): once a quorum of a slot's electorate has durably accepted a
+ * value in one ballot, everything accepted there in a higher ballot is the same value.
  */
 export const p2c: Invariant<MultiPaxosNode> = {
   name: 'P2c',
@@ -95,27 +113,40 @@ export const p2c: Invariant<MultiPaxosNode> = {
       chosen: Accepted | undefined
     }
     const slots = new Map<Index, Slot>()
-    const visitNew = newlyAccepted(({ durable: { log, compacted, claimed } }) => ({ log, compacted, decided: claimed }))
+    const visitNew = trackNewlyAccepted(({ durable: { log, compacted, claimed } }) => ({
+      log,
+      compacted,
+      decided: claimed,
+    }))
     return (node, nodes) =>
       visitNew(node, (slot, { ballot, value }) => {
         let known = slots.get(slot)
-        if (known === undefined) slots.set(slot, (known = { ballots: new Map(), chosen: undefined }))
-        const name = ballotInWords(ballot)
+        if (known === undefined) {
+          known = { ballots: new Map(), chosen: undefined }
+          slots.set(slot, known)
+        }
+
+        const name = ballotText(ballot)
         const votes = known.ballots.get(name) ?? { ballot, value, by: new Set<NodeId>() }
         known.ballots.set(name, votes)
         votes.by.add(node.id)
+
         const { chosen } = known
-        if (chosen !== undefined)
-          return compare(ballot, chosen.ballot) < 0 || isSameValue(chosen.value, value)
-            ? undefined
-            : `in slot ${slot} ${inWords(chosen.value)} was chosen in ${ballotInWords(chosen.ballot)}, and ${node.id} accepts ${inWords(value)} in ${name}`
-        const knows = nodes.find(({ state, alpha }) => state.memberships.length > 0 && state.decided >= slot - alpha)
-        if (knows === undefined || !isQuorum(electorateAt(knows.state, slot, knows.alpha), [...votes.by]))
-          return undefined
+        if (chosen !== undefined) {
+          if (compare(ballot, chosen.ballot) < 0 || isSameValue(chosen.value, value)) return undefined
+          return `in slot ${slot} ${valueText(chosen.value)} was chosen in ${ballotText(chosen.ballot)}, and ${node.id} accepts ${valueText(value)} in ${name}`
+        }
+
+        // Only a node that has decided to within α slots of this one knows its electorate.
+        const informed = nodes.find(({ state, alpha }) => state.memberships.length > 0 && state.decided >= slot - alpha)
+        if (informed === undefined) return undefined
+        if (!isQuorum(electorateAt(informed.state, slot, informed.alpha), [...votes.by])) return undefined
+
+        // The value has just been chosen. Higher ballots may already have been accepted.
         known.chosen = { ballot, value }
         for (const other of known.ballots.values()) {
           if (isLower(ballot, other.ballot) && !isSameValue(value, other.value))
-            return `in slot ${slot} ${inWords(value)} is chosen in ${name}, and ${inWords(other.value)} was accepted in ${ballotInWords(other.ballot)}`
+            return `in slot ${slot} ${valueText(value)} is chosen in ${name}, and ${valueText(other.value)} was accepted in ${ballotText(other.ballot)}`
         }
         return undefined
       })
@@ -132,16 +163,20 @@ export const oneValueASlot: Invariant<MultiPaxosNode> = {
     const decidedTerms = new Map<Index, Term>()
     return ({ id, state, incarnation }) => {
       let before = seen.get(id)
-      if (before?.incarnation !== incarnation) seen.set(id, (before = { incarnation, decided: 0 }))
+      if (before?.incarnation !== incarnation) {
+        before = { incarnation, decided: 0 }
+        seen.set(id, before)
+      }
       const from = Math.max(before.decided, state.compacted) + 1
       before.decided = state.decided
+
       for (let slot = from; slot <= state.decided; slot++) {
         const value = acceptedAt(state, slot)?.value
         if (value === undefined) return `${id} decides slot ${slot}, but that slot is empty in its log`
-        const was = decided.get(slot)
-        if (was === undefined) decided.set(slot, value)
-        else if (!isSameValue(was, value))
-          return `${id} decides ${inWords(value)} in slot ${slot}, where ${inWords(was)} was decided`
+        const earlier = decided.get(slot)
+        if (earlier === undefined) decided.set(slot, value)
+        else if (!isSameValue(earlier, value))
+          return `${id} decides ${valueText(value)} in slot ${slot}, where ${valueText(earlier)} was decided`
       }
 
       const term = decidedTerms.get(state.decided) ?? state.decidedTerm
@@ -161,16 +196,17 @@ export const monotonicity: Invariant<MultiPaxosNode> = {
       const before = seen.get(id)
       const now = { incarnation, durable: durable.promised, promised: state.promised, decided: state.decided }
       seen.set(id, now)
+
       if (isLower(now.promised, now.durable)) return `${id} has a lower promise in memory than on disk`
       if (before === undefined) return undefined
+
       // A member asks its peers for a promise that it has lost. Until they have answered, it promises and accepts
       // nothing.
       if (isLower(now.durable, before.durable) && durable.repair === undefined)
-        return `${id} went back from ${ballotInWords(before.durable)} on its disk`
+        return `${id} went back from ${ballotText(before.durable)} on its disk`
       if (before.incarnation !== incarnation) return undefined
-      return isLower(now.promised, before.promised) || now.decided < before.decided
-        ? `${id} went back from ${ballotInWords(before.promised)}, decided ${before.decided}`
-        : undefined
+      if (!isLower(now.promised, before.promised) && now.decided >= before.decided) return undefined
+      return `${id} went back from ${ballotText(before.promised)}, decided ${before.decided}`
     }
   },
 }
@@ -188,27 +224,31 @@ export const durableQuorum: Invariant<MultiPaxosNode> = {
       const decidedBefore = seen.has(id) ? decidedAnywhere : Infinity
       seen.add(id)
       decidedAnywhere = Math.max(decidedAnywhere, state.decided)
+
       if (state.role !== 'leader' || state.decided <= checked) return undefined
       for (let slot = Math.max(checked, state.compacted) + 1; slot <= state.decided; slot++) {
         const accepted = acceptedAt(state, slot)
         // What was accepted before this ballot was counted by another leader.
         if (accepted === undefined || !isSame(accepted.ballot, state.promised)) continue
+
         // The value is chosen in this ballot, unless it was already decided and the leader has only learned that.
         const isFirstDecision = slot > decidedBefore
         const holds = ({ durable, state: live }: MultiPaxosNode): boolean => {
-          const own = acceptedAt(durable, slot)
+          const stored = acceptedAt(durable, slot)
           // A member that knows the value to be chosen may confirm it; and a member that is being repaired has lost
           // what it had accepted.
           if (slot <= durable.compacted || slot <= live.decided || durable.repair !== undefined) return true
-          if (own === undefined || (isFirstDecision && isLower(own.ballot, accepted.ballot))) return false
-          return isSameValue(own.value, accepted.value)
+          if (stored === undefined || (isFirstDecision && isLower(stored.ballot, accepted.ballot))) return false
+          return isSameValue(stored.value, accepted.value)
         }
+
         const others = nodes.filter((node) => node.id !== id)
-        const own = nodes.filter((node) => node.id === id && acceptedAt(node.durable, slot) !== undefined)
-        const holders = [...own, ...others.filter((node) => holds(node))].map((node) => node.id)
+        const leader = nodes.filter((node) => node.id === id && acceptedAt(node.durable, slot) !== undefined)
+        const holders = [...leader, ...others.filter((node) => holds(node))].map((node) => node.id)
         if (!isQuorum(electorateAt(state, slot, alpha), holders))
           return `${id} decides slot ${slot}, which is on the disks of ${holders.join(', ')} only`
       }
+
       checked = state.decided
       return undefined
     }
@@ -223,7 +263,7 @@ export const promisedByQuorum: Invariant<MultiPaxosNode> = {
   name: 'promised by a quorum',
   precondition: ({ state }) => state.role === 'leader',
   watch: () => {
-    const led = new Map<NodeId, Ballot>()
+    const ledBallots = new Map<NodeId, Ballot>()
     /** What each member had decided when it made its latest promise, which omits those slots. */
     const omitted = new Map<NodeId, { readonly ballot: Ballot; readonly through: Index }>()
     return ({ id, state, alpha }, nodes) => {
@@ -231,15 +271,16 @@ export const promisedByQuorum: Invariant<MultiPaxosNode> = {
       // The model checker shows each state without its past. A member may have decided more since it promised.
       if (last === undefined) omitted.set(id, { ballot: state.promised, through: 0 })
       else if (!isSame(last.ballot, state.promised)) omitted.set(id, { ballot: state.promised, through: state.decided })
+
       if (state.role !== 'leader') return undefined
-      const before = led.get(id)
+      const before = ledBallots.get(id)
       if (before !== undefined && isSame(before, state.promised)) return undefined
-      led.set(id, state.promised)
+      ledBallots.set(id, state.promised)
 
       for (const [promiser, { ballot, through }] of omitted) {
         const isCounted = isSame(ballot, state.promised) && state.promises[promiser]?.complete === true
         if (isCounted && through > state.decided)
-          return `${id} leads ${ballotInWords(ballot)} without slot ${through}, which the promise of ${promiser} omits`
+          return `${id} leads ${ballotText(ballot)} without slot ${through}, which the promise of ${promiser} omits`
       }
 
       // A member that has lost records may have promised this ballot before. It promises nothing else until its peers
@@ -248,9 +289,8 @@ export const promisedByQuorum: Invariant<MultiPaxosNode> = {
         durable.repair !== undefined || !isLower(durable.promised, state.promised)
       const promised = nodes.filter((node) => holds(node)).map((node) => node.id)
       const missing = openElectorates(state, alpha).find((electorate) => !isQuorum(electorate, promised))
-      return missing === undefined
-        ? undefined
-        : `${id} leads ${ballotInWords(state.promised)} with promises from ${promised.join(', ')}, which is not a quorum of ${missing.voters.join(', ')}`
+      if (missing === undefined) return undefined
+      return `${id} leads ${ballotText(state.promised)} with promises from ${promised.join(', ')}, which is not a quorum of ${missing.voters.join(', ')}`
     }
   },
 }
@@ -278,10 +318,10 @@ export const withinAlpha: Invariant<MultiPaxosNode> = {
   precondition: ({ state, alpha }) => state.role === 'leader' && state.nextSlot > state.decided + alpha,
   watch:
     () =>
-    ({ id, state, alpha }) =>
-      state.role === 'leader' && state.nextSlot > state.decided + alpha + 1
-        ? `${id} has decided ${state.decided}, and proposed in slot ${state.nextSlot - 1}`
-        : undefined,
+    ({ id, state, alpha }) => {
+      if (state.role !== 'leader' || state.nextSlot <= state.decided + alpha + 1) return undefined
+      return `${id} has decided ${state.decided}, and proposed in slot ${state.nextSlot - 1}`
+    },
 }
 
 /** What the papers promise, and what durability and membership changes add. */

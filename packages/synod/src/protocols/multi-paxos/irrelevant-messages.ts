@@ -11,9 +11,9 @@ export function isIrrelevant(message: Message, from: NodeId, state: MultiPaxosSt
   switch (message.type) {
     case 'support': {
       const { round, granted, promised, decided } = message
-      const tells =
-        promised.round > Math.max(state.highestRoundSeen, state.promised.round) || (!granted && decided > known(state))
-      return !tells && round <= state.promised.round
+      const reportsHigherRound = promised.round > Math.max(state.highestRoundSeen, state.promised.round)
+      const reportsDecisions = !granted && decided > lastDecided(state)
+      return !reportsHigherRound && !reportsDecisions && round <= state.promised.round
     }
     case 'promise':
       return isOver(message.ballot, state) || state.promises[from]?.complete === true
@@ -24,9 +24,9 @@ export function isIrrelevant(message: Message, from: NodeId, state: MultiPaxosSt
     case 'handOver':
       return isLower(message.ballot, state.promised)
     case 'chosen':
-      return message.first + message.values.length - 1 <= known(state)
+      return message.first + message.values.length - 1 <= lastDecided(state)
     case 'installSnapshot':
-      return message.snapshot.index <= known(state)
+      return message.snapshot.index <= lastDecided(state)
     // These requests always get a response, which is a refusal if their ballot is lower.
     case 'canvass':
     case 'prepare':
@@ -45,6 +45,6 @@ function isOver(ballot: Ballot, { promised, role }: MultiPaxosState): boolean {
 }
 
 /** The highest slot known to be decided, in memory or in the records from which a restart begins. */
-function known({ decided, claimed }: MultiPaxosState): Index {
+function lastDecided({ decided, claimed }: MultiPaxosState): Index {
   return Math.max(decided, claimed)
 }

@@ -7,19 +7,38 @@ import { acceptedAt, chosenAt, isSameValue, isVoid, positionOf, within } from '.
 import type { Accepted, Chosen, InstallSnapshot, Learn, Placed } from './messages.ts'
 import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
 
+// The learner's role. A value is _chosen_ once a quorum has accepted it, and a member _decides_ it when it knows that,
+// in slot order, by passing it to its host. A follower normally learns this from the leader's `accept` messages
+// (`decideThrough`). If it lacks a value, it sends `learn` to a member that is ahead, which responds with `chosen` or
+// with a snapshot.
+//
+// `state.claimed` is the highest decided slot that this member has written to its journal.
+
+/** How often the timeout of a `learn` request is doubled at most. */
 const learnBackoffMax = 3
+
+/** The size that is assumed for a value without a command. */
+const noOpBytes = 64
 
 /** Decides the next slot, which must be chosen and in the log. */
 export function decideNext(paxos: MultiPaxosContext): void {
   const { state, env } = paxos
-  const slot = ++state.decided
+  state.decided++
+  const slot = state.decided
   const { value } = chosenAt(state, slot)
+
   // A leader may also learn from another member that one of its slots is chosen.
   state.uncommittedBytes -= state.open[slot]?.bytes ?? 0
   delete state.open[slot]
+
   const { term, command, membership } = value
-  // The command's origin has abandoned it, and may already have proposed it again (README, "Terms").
-  if (isVoid(value, state.decidedTerm)) return env.decide(slot, 0, undefined)
+  // A void value is older than one decided before it, and counts as a no-op. The command's origin has abandoned it, and
+  // may already have proposed it again (README, "Terms").
+  if (isVoid(value, state.decidedTerm)) {
+    env.decide(slot, 0, undefined)
+    return
+  }
+
   state.decidedTerm = Math.max(state.decidedTerm, term)
   if (membership !== undefined) recordMembership(paxos, slot)
   env.decide(slot, term, command)
@@ -33,6 +52,7 @@ function recordMembership(paxos: MultiPaxosContext, slot: Index): void {
   if (membership === undefined || slot <= (newest?.index ?? -1)) return
   // The initial members already know the membership in the first slot.
   if (slot === 1 && newest !== undefined && newest.membership.voters.length > 0) return
+
   state.memberships.push({ index: slot, membership })
   refreshMembership(paxos)
 }
@@ -44,6 +64,7 @@ export function refreshMembership(paxos: MultiPaxosContext): void {
   const { activeMembership: before } = state
   const isNew = before.index !== next.index || before.settled !== next.settled || before.membership.voters.length === 0
   if (isNew) state.activeMembership = next
+
   if (state.claimed < state.decided && (isNew || isChanging(paxos))) reportDecided(paxos)
 }
 
@@ -60,6 +81,7 @@ export function isChanging({ state, options }: MultiPaxosContext): boolean {
 export function reportDecided(paxos: MultiPaxosContext): void {
   const { state, env } = paxos
   if (state.claimed < state.decided) record(paxos, { type: 'hard', ...hardState(state) })
+
   const { role, promised: ballot, decided, round } = state
   if (role === 'leader') env.send(env.self, { type: 'accepted', ballot, slots: [], decided, round })
 }
@@ -74,6 +96,7 @@ export function persistDecided(paxos: MultiPaxosContext): void {
 export function learnFrom(paxos: MultiPaxosContext, from: NodeId): void {
   const { state, env, options } = paxos
   if (state.learning) return
+
   state.learning = true
   const delay = (options.electionTimeoutMin / 2) * 2 ** (state.learnBackoff ?? 0) + (env.roundTrip?.(from) ?? 0)
   env.setTimer('learn', delay, delay)
@@ -81,8 +104,8 @@ export function learnFrom(paxos: MultiPaxosContext, from: NodeId): void {
 }
 
 /**
- * A follower that still hears its leader is more likely on a slow link than on a lossy one. Each retry would put another
- * copy of the values on that link, ahead of the ones that it needs next, so it backs off.
+ * A follower that still hears its leader is more likely on a slow link than on a lossy one. Each retry would put
+ * another copy of the values on that link, ahead of the ones that it needs next, so it backs off.
  */
 export function onLearnTimeout({ state }: MultiPaxosContext): void {
   state.learning = false
@@ -94,26 +117,30 @@ export function onLearnTimeout({ state }: MultiPaxosContext): void {
 export function onLearn(paxos: MultiPaxosContext, { from: first }: Learn, from: NodeId): void {
   const { state, env, options } = paxos
   if (first > state.decided) return
-  // The leader's heartbeats have overtaken these values. If they are lost, the member accepts a later one and asks again.
-  // That does not apply to a member which ignores them because it has lost records.
+
+  // The leader's heartbeats have overtaken these values. If they are lost, the member accepts a later one and asks
+  // again. That does not apply to a member which ignores them because it has lost records.
   const progress = state.progress[from]
   const isAccepting = progress !== undefined && (progress.recentActive || progress.wasActive)
   if (isAccepting && first > progress.accepted && isInTransit(env, from)) return
+
   // A candidate does not back off, and the previous response may still be on its way.
   const queuedFor = (env.backlog?.(from) ?? 0) - (env.roundTrip?.(from) ?? 0)
   if (state.role !== 'leader' && queuedFor > options.heartbeatInterval) return
+
   if (first <= state.compacted) {
     const { snapshot } = state
     if (snapshot !== undefined) env.sendAhead(from, { type: 'installSnapshot', snapshot })
     return
   }
-  const all: Accepted[] = []
+
+  const candidates: Accepted[] = []
   for (let slot = first, bytes = 0; slot <= state.decided && bytes <= options.maxMessageBytes; slot++) {
     const chosen = chosenAt(state, slot)
-    bytes += chosen.value.command?.bytes.length ?? 64
-    all.push(chosen)
+    bytes += chosen.value.command?.bytes.length ?? noOpBytes
+    candidates.push(chosen)
   }
-  const values = within(all, options.maxMessageBytes)
+  const values = within(candidates, options.maxMessageBytes)
   env.sendAhead(from, { type: 'chosen', first, values, decided: state.decided })
 }
 
@@ -122,24 +149,27 @@ export function onChosen(paxos: MultiPaxosContext, { first, values, decided }: C
   const { state, env } = paxos
   const last = first + values.length - 1
   if (first > state.decided + 1 || last <= state.decided) return
+
   // A member must not hold a value whose ballot is higher than its promise.
-  const top = values.reduce((ballot, value) => highest(ballot, value.ballot), state.promised)
-  const isHigher = isLower(state.promised, top)
+  const highestBallot = values.reduce((ballot, value) => highest(ballot, value.ballot), state.promised)
+  const isHigher = isLower(state.promised, highestBallot)
   // Phase 1 reported everything that was chosen before the leader's ballot, so a chosen value that it did not propose
   // means that it was deposed.
   const isDeposed = state.role === 'leader' && last >= state.nextSlot
   if (isDeposed || isHigher) becomeFollower(paxos, undefined)
-  if (isHigher) promise(paxos, top)
+  if (isHigher) promise(paxos, highestBallot)
+
   const accepted: Placed[] = []
   for (const [i, { ballot, value }] of values.entries()) {
     const slot = first + i
     if (slot <= state.decided) continue
-    const own = acceptedAt(state, slot)
-    const isNewer = own !== undefined && !isLower(own.ballot, ballot)
-    if (isNewer && !isSameValue(own.value, value)) assert(false, `one value a slot: ${slot} is chosen already`)
+    const existing = acceptedAt(state, slot)
+    const isNewer = existing !== undefined && !isLower(existing.ballot, ballot)
+    if (isNewer && !isSameValue(existing.value, value)) assert(false, `one value a slot: ${slot} is chosen already`)
     if (!isNewer) accepted.push({ slot, ballot, value })
   }
   if (accepted.length > 0) record(paxos, { type: 'accepted', ...hardState(state), accepted })
+
   while (state.decided < last) decideNext(paxos)
   state.learning = false
   env.clearTimer('learn')
@@ -150,7 +180,9 @@ export function onChosen(paxos: MultiPaxosContext, { first, values, decided }: C
 /** Called when missing slots have arrived. For a candidate this is progress, so its timeout is reset. */
 function continueAfterLearning(paxos: MultiPaxosContext): void {
   const { state } = paxos
-  for (const slot of Object.keys(state.adopted).map(Number)) if (slot <= state.decided) delete state.adopted[slot]
+  for (const slot of Object.keys(state.adopted).map(Number)) {
+    if (slot <= state.decided) delete state.adopted[slot]
+  }
   if (state.role === 'candidate') awaitElection(paxos)
 }
 
@@ -158,10 +190,12 @@ function continueAfterLearning(paxos: MultiPaxosContext): void {
 export function onInstallSnapshot(paxos: MultiPaxosContext, { snapshot }: InstallSnapshot): void {
   const { state, env } = paxos
   if (snapshot.index <= state.decided) return
+
   if (state.role === 'leader') becomeFollower(paxos, undefined)
   record(paxos, { type: 'snapshot', ...hardState(state), snapshot, through: snapshot.index })
   state.decided = snapshot.index
   state.decidedTerm = snapshot.term
+
   state.learning = false
   env.clearTimer('learn')
   env.install(snapshot)
@@ -184,6 +218,7 @@ export function decideAgain(paxos: MultiPaxosContext): void {
   const base = positionOf(state.snapshot)
   state.decided = base.index
   state.decidedTerm = base.term
+
   while (state.decided < state.claimed) {
     present(acceptedAt(state, state.decided + 1), 'what a record says to be decided is in those before it')
     decideNext(paxos)

@@ -3,6 +3,9 @@ import { isLower } from './ballot.ts'
 import type { Accepted, Placed, Value } from './messages.ts'
 import type { MultiPaxosState } from './state.ts'
 
+// Queries and edits of the in-memory log. Slots start at 1, and `state.log` holds only those after `state.compacted`.
+// It may have holes, because values are accepted in any order.
+
 type Log = Pick<MultiPaxosState, 'log' | 'compacted'>
 
 /** The highest slot in which a value was accepted, or the last compacted one if there is none. */
@@ -10,7 +13,7 @@ export function lastIndex(state: Log): Index {
   return state.compacted + state.log.length
 }
 
-/** The accepted value of a slot; undefined: there is none, or it is compacted. */
+/** The accepted value of a slot, or undefined if the slot is empty or compacted. */
 export function acceptedAt(state: Log, slot: Index): Accepted | undefined {
   return state.log[slot - state.compacted - 1]
 }
@@ -24,14 +27,18 @@ export function chosenAt(state: Log, slot: Index): Accepted {
 export function put(state: Log, { slot, ballot, value }: Placed): void {
   const at = slot - state.compacted - 1
   if (at < 0) return
+
   while (state.log.length < at) state.log.push(undefined)
   const known = state.log[at]
   if (known === undefined || !isLower(ballot, known.ballot)) state.log[at] = { ballot, value }
 }
 
+const valueOverheadBytes = 80
+const membershipBytes = 500
+
 /** The size of a value, for enforcing limits: its command plus an estimate of the overhead. */
 export function valueBytes({ command, membership }: Value): number {
-  return 80 + (command?.bytes.length ?? 0) + (membership === undefined ? 0 : 500)
+  return valueOverheadBytes + (command?.bytes.length ?? 0) + (membership === undefined ? 0 : membershipBytes)
 }
 
 /** As many of `values` as fit into `maxBytes`, at least one. */
@@ -49,7 +56,8 @@ export function within<T extends { readonly value: Value }>(values: readonly T[]
 /** Splits the values into batches of at most `maxBytes`. */
 export function pieces<T extends { readonly value: Value }>(values: readonly T[], maxBytes: number): (readonly T[])[] {
   const all: (readonly T[])[] = []
-  for (let rest = values; rest.length > 0;) {
+  let rest = values
+  while (rest.length > 0) {
     const piece = within(rest, maxBytes)
     all.push(piece)
     rest = rest.slice(piece.length)
@@ -61,9 +69,15 @@ export function pieces<T extends { readonly value: Value }>(values: readonly T[]
 export function isSameValue(a: Value, b: Value): boolean {
   if (a === b) return true
   if (a.term !== b.term) return false
-  const [one, other] = [a.command, b.command]
-  if (one === undefined || other === undefined) return one === other && isSameMembership(a.membership, b.membership)
-  return one.origin === other.origin && one.sequence === other.sequence && one.checksum === other.checksum
+
+  if (a.command === undefined || b.command === undefined) {
+    return a.command === b.command && isSameMembership(a.membership, b.membership)
+  }
+  return (
+    a.command.origin === b.command.origin &&
+    a.command.sequence === b.command.sequence &&
+    a.command.checksum === b.command.checksum
+  )
 }
 
 /** Whether a decided value is void: it was first proposed in an older term than a value that is decided before it. */
@@ -74,6 +88,7 @@ export function isVoid({ term }: Value, decidedTerm: Term): boolean {
 /** The highest term among the values decided up to `index`, which must not precede the latest snapshot. */
 export function termThrough(state: MultiPaxosState, index: Index): Term {
   if (index === state.decided) return state.decidedTerm
+
   const base = positionOf(state.snapshot)
   assert(index >= base.index, 'snapshots are taken one after the other')
   let { term } = base

@@ -1,5 +1,7 @@
 import type { Command, Index, Membership, NodeId, SnapshotId, Term } from '../../core/index.ts'
 
+// The messages that Multi-Paxos members exchange, followed by the records that they write to their journals.
+
 /**
  * Ballots are totally ordered, by round and then by server ID. A ballot is never reused, even after a restart ("Paxos
  * Made Live", §5.2). The lowest ballot has an empty ID.
@@ -93,7 +95,10 @@ export interface Accept {
   readonly decided: Index
   /** A quorum of the newest membership has decided up to here. */
   readonly stable: Index
-  /** Numbers the leader's rounds within its ballot. The response echoes it, so that the leader can match the two. */
+  /**
+   * Counts the leader's heartbeats, unlike `ballot.round`. The response echoes it, so that the leader can match the
+   * two.
+   */
   readonly round: number
 }
 
@@ -107,8 +112,8 @@ export interface AcceptedSlots {
 }
 
 /**
- * Not in the paper: the sender has promised a higher ballot, or may have forgotten such a promise. It saves the proposer
- * a timeout.
+ * Not in the paper: the sender has promised a higher ballot, or may have forgotten such a promise. It saves the
+ * proposer a timeout.
  */
 export interface Refused {
   readonly type: 'refused'
@@ -196,7 +201,9 @@ export interface Repair {
   readonly known: boolean
   /** This member has forgotten no promise or value above this round. Undefined until enough peers have responded. */
   readonly round: Term | undefined
+  /** The peers that have not responded yet. */
   readonly awaiting: readonly NodeId[]
+  /** The peers that have responded. */
   readonly told: readonly NodeId[]
   /** The members, according to the readable records. The peers' reports name any others. */
   readonly members: readonly PlacedMembers[]

@@ -64,6 +64,8 @@ import { continueTransfer, endTransfer, transfer } from './transfer.ts'
  *
  * The class performs no I/O: call `receive` and `timeout` as events occur, and it acts through its
  * `MultiPaxosEnvironment`. The constructor throws a `RangeError` if the options are invalid.
+ *
+ * It only routes each event to its rule in the neighboring files. `LogEngine` documents the methods.
  */
 export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>, MultiPaxosContext {
   state: MultiPaxosState = initialState()
@@ -101,8 +103,9 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
   restore(record: Durable): void {
     const { state, options } = this
     restore(state, record)
-    // The value that `start` will find. With a later one, known from the head of a segment alone, the members that were
-    // added since would look removed then.
+
+    // Use the decided slot that `start` will find. A segment head may name a later membership, and with that one, the
+    // members that were added in between would look removed once `start` goes back.
     const decided = Math.max(state.claimed, positionOf(state.snapshot).index)
     const { memberships, stable } = state
     state.activeMembership = activeMembership({ memberships, decided, stable }, options.alpha)
@@ -123,13 +126,17 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
 
   start(): void {
     const { state, env, options } = this
+
+    // Finish the state that `restore` has read, and decide again what is known to be decided.
     connectLogToSnapshot(state)
     state.activeMembership = initialState().activeMembership
     decideAgain(this)
     state.highestRoundSeen = state.promised.round
     refreshMembership(this)
+
     env.reconfigured(state.activeMembership.membership, state.activeMembership.index)
     beginRepair(this)
+
     const isAlone = electorsOf(openElectorates(state, options.alpha)).every((id) => id === env.self)
     // No other member could lead, so there is no reason to wait.
     if (isAlone && mayCampaign(this)) this.runHandler(() => campaign(this, false))
@@ -144,22 +151,27 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
     this.runHandler(() => {
       switch (timer) {
         case 'election':
-          return onElectionTimeout(this)
+          onElectionTimeout(this)
+          break
         case 'heartbeat':
           sendHeartbeats(this)
           proceedWithMembership(this)
-          return continueTransfer(this)
+          continueTransfer(this)
+          break
         case 'lease':
           this.state.heardFromLeader = false
-          return undefined
+          break
         case 'learn':
-          return onLearnTimeout(this)
+          onLearnTimeout(this)
+          break
         case 'transfer':
-          return endTransfer(this)
+          endTransfer(this)
+          break
         case 'repair':
-          return askPromises(this)
+          askPromises(this)
+          break
         default:
-          return assert(false, `Multi-Paxos sets no timer named ${timer}`)
+          assert(false, `Multi-Paxos sets no timer named ${timer}`)
       }
     })
   }
@@ -214,9 +226,11 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
   }
 
   change(changes: readonly MembershipChange[]): { index: Index } | ChangeRefused {
-    const asked: { outcome?: { index: Index } | ChangeRefused } = {}
-    this.runHandler(() => (asked.outcome = change(this, changes)))
-    return present(asked.outcome, 'a change has an outcome')
+    let outcome: { index: Index } | ChangeRefused | undefined
+    this.runHandler(() => {
+      outcome = change(this, changes)
+    })
+    return present(outcome, 'a change has an outcome')
   }
 
   private dispatch(message: Message, from: NodeId): void {
@@ -235,7 +249,8 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
         if (!onAccepted(this, message, from)) return undefined
         proceedWithReads(this)
         proceedWithMembership(this)
-        return from === this.state.transfer ? continueTransfer(this) : undefined
+        if (from === this.state.transfer) continueTransfer(this)
+        return undefined
       case 'refused':
         return onRefused(this, message.promised)
       case 'handOver':
@@ -256,18 +271,22 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
     }
   }
 
-  /** Runs a handler, checks its postconditions, and reports changes to the member. */
+  /** Runs a handler, checks its postconditions, and reports a new leader, round or membership to the host. */
   private runHandler(handle: () => void): void {
     const { state } = this
     const { promised, leader, decided, activeMembership: before } = state
+
     handle()
     endRepair(this)
+
     assert(!isLower(state.promised, promised), 'a promise is never taken back')
     assert(state.decided >= decided, 'what is decided stays decided')
     assert(isRepairing(this) || state.compacted <= state.decided, 'only what is decided is compacted')
+
     refreshMembership(this)
     if (state.promised.round !== promised.round || state.leader !== leader)
       this.env.led(state.leader, state.promised.round)
+
     if (state.activeMembership === before) return
     if (state.role === 'leader') trackMembers(this)
     if (state.activeMembership.membership !== before.membership)

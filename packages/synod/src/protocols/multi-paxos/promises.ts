@@ -4,7 +4,10 @@ import { acceptedAt, lastIndex, valueBytes, within } from './log.ts'
 import type { Accepted, Placed, Promise } from './messages.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 
-/** The accepted values from a slot on that are not known to be chosen, as many as fit into one message. */
+// Building, sending and collecting promises (phase 1b). election.ts decides whether to make one. A promise reports the
+// values that its sender has accepted, and comes in parts if they do not fit into one message.
+
+/** The promise with the undecided values from slot `first` on, as many as fit into one message. */
 export function promiseOf(paxos: MultiPaxosContext, first: Index): Promise {
   const { state, options } = paxos
   const all: Placed[] = []
@@ -12,12 +15,13 @@ export function promiseOf(paxos: MultiPaxosContext, first: Index): Promise {
     const accepted = acceptedAt(state, slot)
     if (accepted !== undefined) all.push({ slot, ...accepted })
   }
+
   const accepted = within(all, options.maxMessageBytes)
   const through = accepted.length < all.length ? accepted.at(-1)?.slot : undefined
   return { type: 'promise', ballot: state.promised, from: first, through, accepted, decided: state.decided }
 }
 
-/** This takes a tenth of the default election timeout on the narrowest supported link. */
+/** Sending this much takes a tenth of the default election timeout on the slowest supported link. */
 const largeBytes = 128 * 1024
 
 export function isLarge({ accepted }: Promise): boolean {
@@ -32,6 +36,7 @@ export function sendPromise(paxos: MultiPaxosContext, to: NodeId, first: Index):
   const { state, env } = paxos
   const message = promiseOf(paxos, first)
   if (!isLarge(message)) return env.send(to, message)
+
   if (!isInTransit(env, to)) {
     env.send(to, message)
     const { round } = state.promised
@@ -39,6 +44,7 @@ export function sendPromise(paxos: MultiPaxosContext, to: NodeId, first: Index):
     if (state.largePromise?.round === round && state.largePromise.first === first) return
     state.largePromise = { round, first }
   }
+
   env.send(to, { ...message, through: first - 1, accepted: [] })
   state.isSendingPromise = true
 }
@@ -46,11 +52,12 @@ export function sendPromise(paxos: MultiPaxosContext, to: NodeId, first: Index):
 /** Keeps the reported value with the highest ballot, as P2c requires, rather than the most frequent one. */
 export function adopt({ state }: MultiPaxosContext, slot: Index, reported: Accepted): void {
   if (slot <= state.decided || (state.role === 'leader' && slot < state.nextSlot)) return
+
   const known = state.adopted[slot]
   if (known === undefined || isLower(known.ballot, reported.ballot)) state.adopted[slot] = reported
 }
 
-/** The members that have reported everything. */
+/** The members whose promise is complete, in the form that `voteResult` takes. */
 export function promisers({ state }: MultiPaxosContext): Record<NodeId, boolean> {
   const complete: Record<NodeId, boolean> = {}
   for (const id in state.promises) if (state.promises[id]?.complete === true) complete[id] = true
@@ -66,5 +73,6 @@ export function prepareRest(paxos: MultiPaxosContext): void {
     const from = Math.max(state.decided, known?.through ?? 0) + 1
     env.send(id, { type: 'prepare', ballot: state.promised, from, transfer: false })
   }
+
   if (state.promises[env.self]?.complete !== true) env.send(env.self, promiseOf(paxos, state.decided + 1))
 }

@@ -21,6 +21,15 @@ import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
 import { prepareRest, promisers } from './promises.ts'
 import type { Progress } from './state.ts'
 
+// The leader's side of phase 2. It proposes values (`proceed`, `proposeNew`), sends those again that seem lost
+// (`sendHeartbeats`), counts the acceptances (`onAccepted`), and announces what is decided (`tellDecided`).
+//
+// - A slot is _open_ from its proposal until it is decided. At most α slots are open at a time.
+// - An _adopted_ value is one that phase 1 found, and that this leader must propose again.
+// - `state.round` counts heartbeats, and responses echo it. It is unrelated to the ballot's round,
+//   `state.promised.round`.
+// - A _distant_ member has a round trip of several milliseconds or more.
+
 /** The number of election timeouts for which a leader keeps sending to a removed member that does not respond. */
 const removedPeerTimeouts = 10
 
@@ -28,6 +37,7 @@ const removedPeerTimeouts = 10
 export function becomeLeader(paxos: MultiPaxosContext): void {
   const { state, env, options } = paxos
   assert(state.role === 'candidate' && state.promised.id === env.self, 'a leader has promised its own ballot')
+
   state.earlyRetriesLeft = undefined
   state.role = 'leader'
   state.leader = env.self
@@ -42,8 +52,10 @@ export function becomeLeader(paxos: MultiPaxosContext): void {
   state.reads = []
   state.transfer = undefined
   trackMembers(paxos)
+
   env.clearTimer('lease')
   env.setTimer('election', options.electionTimeoutMin, options.electionTimeoutMin)
+
   beginHeartbeatRound(paxos)
   proceed(paxos)
   for (const follower of followers(paxos)) sendAccept(paxos, follower, [])
@@ -53,10 +65,12 @@ export function becomeLeader(paxos: MultiPaxosContext): void {
 export function trackMembers({ state, env }: MultiPaxosContext): void {
   const { membership } = state.activeMembership
   const members = [...membersOf(membership), env.self]
+
   for (const id of members) {
     if (state.progress[id] === undefined || state.progress[id]?.removedPeer !== undefined)
       state.progress[id] = newProgress(state.nextSlot - 1)
   }
+
   for (const [id, progress] of Object.entries(state.progress)) {
     if (!members.includes(id)) progress.removedPeer ??= { round: state.round, timeoutsLeft: removedPeerTimeouts }
   }
@@ -113,28 +127,32 @@ export function canPropose(paxos: MultiPaxosContext, value: Value): boolean {
 export function proceed(paxos: MultiPaxosContext): void {
   const { state } = paxos
   if (state.role !== 'leader') return
+
   const proposals: Proposal[] = []
   const last = lastAdopted(paxos)
   const { round } = state.promised
-  const pushed = noOpsThrough(state, paxos.options.alpha)
+  const lastNoOp = noOpsThrough(state, paxos.options.alpha)
+
   for (let slot = state.nextSlot; mayPropose(paxos, slot); slot++) {
     const adopted = state.adopted[slot]
     let value: Value | undefined
-    if (adopted !== undefined) ({ value } = adopted)
-    else if (slot < last) value = filler(paxos, slot)
+    if (adopted !== undefined) value = adopted.value
+    else if (slot < last) value = noOpFor(paxos, slot)
     else if (state.termStart === 0) {
-      value = { ...filler(paxos, slot), term: round }
+      value = { ...noOpFor(paxos, slot), term: round }
       state.termStart = slot
-    } else if (slot <= pushed) value = { term: 0 }
+    } else if (slot <= lastNoOp) value = { term: 0 }
     if (value === undefined) break
+
     delete state.adopted[slot]
     proposals.push({ slot, value })
   }
+
   propose(paxos, proposals)
 }
 
 /** A no-op. In slot 1 it carries the initial membership, which members that join with an empty disk must learn. */
-function filler({ state }: MultiPaxosContext, slot: Index): Value {
+function noOpFor({ state }: MultiPaxosContext, slot: Index): Value {
   return slot === 1 ? { term: 0, membership: state.activeMembership.membership } : { term: 0 }
 }
 
@@ -153,6 +171,7 @@ export function proposeNew(paxos: MultiPaxosContext, value: Value): Index {
 function propose(paxos: MultiPaxosContext, proposals: readonly Proposal[]): void {
   const { state, env, options } = paxos
   if (proposals.length === 0) return
+
   for (const { slot, value } of proposals) {
     assert(slot === state.nextSlot && state.open[slot] === undefined, 'one value a slot and ballot')
     const accepted = acceptedAt(state, slot)
@@ -162,8 +181,10 @@ function propose(paxos: MultiPaxosContext, proposals: readonly Proposal[]): void
     state.open[slot] = { accepted: [], chosen: false, bytes, sent: state.round }
     state.uncommittedBytes += bytes
   }
+
   for (const piece of pieces(proposals, options.maxMessageBytes)) {
     for (const follower of followers(paxos)) sendAccept(paxos, follower, piece)
+
     const ballot = state.promised
     const accepted = piece.map(({ slot, value }) => ({ slot, ballot, value }))
     record(paxos, { type: 'accepted', ...hardState(state), accepted })
@@ -204,61 +225,79 @@ function beginHeartbeatRound(paxos: MultiPaxosContext): void {
 export function sendHeartbeats(paxos: MultiPaxosContext): void {
   const { state } = paxos
   assert(state.role === 'leader', 'only a leader sends heartbeats')
+
   beginHeartbeatRound(paxos)
   prepareRest(paxos)
   proceed(paxos)
   if (isChanging(paxos)) reportDecided(paxos)
+
   const late = Object.keys(state.open)
     .map(Number)
     .filter((slot) => (state.open[slot]?.sent ?? 0) < state.heartbeatRounds.previous)
+
+  // The late slots that some member may still be writing. They stay late, so the next heartbeat considers them again.
   const awaited: Index[] = []
   for (const follower of followers(paxos)) {
     sendAccept(paxos, follower, [])
-    if (isInTransit(paxos.env, follower)) progressOf(paxos, follower).overtakingRound = state.round
-    if (!isActive(progressOf(paxos, follower)) || isInTransit(paxos.env, follower)) continue
+    const progress = progressOf(paxos, follower)
+    if (isInTransit(paxos.env, follower)) progress.overtakingRound = state.round
+    if (!isActive(progress) || isInTransit(paxos.env, follower)) continue
+
     const lost: Index[] = []
-    for (const slot of late) (mayBeSyncing(paxos, follower, slot) ? awaited : lost).push(slot)
+    for (const slot of late) {
+      if (mayBeSyncing(paxos, follower, slot)) awaited.push(slot)
+      else lost.push(slot)
+    }
     sendAgain(paxos, follower, lost)
   }
+
   for (const slot of late) {
     const open = state.open[slot]
     if (open !== undefined && !awaited.includes(slot)) open.sent = state.round
   }
 }
 
-/** A member responds to a later heartbeat only after it has stored the value, unless the heartbeat overtook it. */
+/**
+ * Whether the member may have the value and still be writing it. It responds to a later heartbeat only after it has
+ * stored the value, unless the heartbeat overtook the value on the link.
+ */
 function mayBeSyncing(paxos: MultiPaxosContext, follower: NodeId, slot: Index): boolean {
   // Where links are not measured, messages may be lost at any time, so an early copy is worth its cost.
   if (paxos.env.backlog === undefined) return false
+
   const { round, accepted, overtakingRound = 0 } = progressOf(paxos, follower)
   if (round <= overtakingRound && slot > accepted) return true
   return round <= (paxos.state.open[slot]?.sent ?? 0)
 }
 
+/** Sends the values of those `late` slots that the member has not accepted. */
 function sendAgain(paxos: MultiPaxosContext, to: NodeId, late: readonly Index[]): void {
   const { state, options } = paxos
-  const missing = late.flatMap((slot) => {
+  const missing: Proposal[] = []
+  for (const slot of late) {
     const accepted = acceptedAt(state, slot)
-    return accepted === undefined || state.open[slot]?.accepted.includes(to) === true
-      ? []
-      : [{ slot, value: accepted.value }]
-  })
+    const isAcknowledged = state.open[slot]?.accepted.includes(to) === true
+    if (accepted !== undefined && !isAcknowledged) missing.push({ slot, value: accepted.value })
+  }
+
   for (const piece of pieces(missing, options.maxMessageBytes)) sendAccept(paxos, to, piece)
 }
 
 /**
- * Heartbeats resend nothing while the link is busy. It delivers in order, however, so a value was lost if the member has
- * accepted one that was sent later.
+ * Heartbeats resend nothing while the link is busy. It delivers in order, however, so a value was lost if the member
+ * has accepted one that was sent later.
  */
 function resendSkipped(paxos: MultiPaxosContext, to: NodeId): void {
   const { state, env } = paxos
   const progress = progressOf(paxos, to)
   if (progress.accepted < (progress.resentBefore ?? 0)) return
+
   const skipped: Index[] = []
   for (let slot = state.decided + 1; slot < progress.accepted; slot++) {
     const open = state.open[slot]
     if (open?.chosen === false && !open.accepted.includes(to)) skipped.push(slot)
   }
+
   if (skipped.length === 0 || !isInTransit(env, to)) return
   progress.resentBefore = state.nextSlot
   sendAgain(paxos, to, skipped)
@@ -272,10 +311,12 @@ export function onAccepted(paxos: MultiPaxosContext, message: AcceptedSlots, fro
   const { state, options } = paxos
   const progress = state.progress[from]
   if (state.role !== 'leader' || !isSame(message.ballot, state.promised) || progress === undefined) return false
+
   progress.recentActive = true
   progress.round = Math.max(progress.round, message.round)
   progress.decided = Math.max(progress.decided, message.decided)
   progress.accepted = Math.max(progress.accepted, ...message.slots)
+
   for (const slot of message.slots) {
     const open = state.open[slot]
     if (open === undefined || open.chosen || open.accepted.includes(from)) continue
@@ -284,22 +325,30 @@ export function onAccepted(paxos: MultiPaxosContext, message: AcceptedSlots, fro
     for (const id of open.accepted) votes[id] = true
     open.chosen = voteResult(electorateAt(state, slot, options.alpha), votes) === 'won'
   }
+
   if (from !== paxos.env.self) resendSkipped(paxos, from)
+
   const before = state.decided
-  advance(paxos)
-  if (state.decided > before) for (const follower of followers(paxos)) tellDecided(paxos, follower)
-  else if (from !== paxos.env.self) tellDecided(paxos, from)
+  decideChosen(paxos)
+  if (state.decided > before) {
+    for (const follower of followers(paxos)) tellDecided(paxos, follower)
+  } else if (from !== paxos.env.self) {
+    tellDecided(paxos, from)
+  }
+
+  // A removed member that responds to a round after its removal has been told of it.
   const { removedPeer } = progress
   if (removedPeer !== undefined && progress.round > removedPeer.round) delete state.progress[from]
   return true
 }
 
-/** Slots may be chosen in any order; they are decided in the order of the log. */
-function advance(paxos: MultiPaxosContext): void {
+/** Decides the chosen slots in the order of the log, although they may have been chosen in any order. */
+function decideChosen(paxos: MultiPaxosContext): void {
   const { state } = paxos
   const before = state.decided
   while (state.open[state.decided + 1]?.chosen === true) decideNext(paxos)
   state.stable = Math.max(state.stable, stableIndex(paxos))
+
   if (state.decided === before) return
   assert(state.decided <= lastIndex(state), 'nothing is decided that was not accepted')
   proceed(paxos)
@@ -311,10 +360,8 @@ function advance(paxos: MultiPaxosContext): void {
  */
 function stableIndex({ state }: MultiPaxosContext): Index {
   const { voters } = present(state.memberships.at(-1), 'a leader knows a membership').membership
-  return Math.min(
-    state.decided,
-    committedIndex({ voters, outgoing: [] }, (id) => state.progress[id]?.decided),
-  )
+  const decidedByQuorum = committedIndex({ voters, outgoing: [] }, (id) => state.progress[id]?.decided)
+  return Math.min(state.decided, decidedByQuorum)
 }
 
 /**
@@ -342,6 +389,7 @@ export function informSuccessor(paxos: MultiPaxosContext, to: NodeId): void {
  */
 function noClientWaits({ state }: MultiPaxosContext, to: NodeId, told: Index): boolean {
   if (to === state.transfer || told < state.compacted) return false
+
   for (let slot = told + 1; slot <= state.decided; slot++) {
     const { command } = chosenAt(state, slot).value
     if (command === undefined || command.origin === to) return false

@@ -12,12 +12,14 @@ import type { MultiPaxosContext } from './multi-paxos-context.ts'
 import { followers, sendAccept } from './proposing.ts'
 
 /**
- * A read may be served once everything decided at its arrival is applied, and a quorum has responded to a round that
- * started after its arrival. Those responses prove that none of these members had promised a higher ballot.
+ * Begins a linearizable read, or returns false if this member cannot serve one. A read may be served once everything
+ * decided at its arrival is applied, and a quorum has responded to a _round_ of heartbeats that started after its
+ * arrival. Those responses prove that none of these members had promised a higher ballot.
  */
 export function read(paxos: MultiPaxosContext, id: ReadId): boolean {
   const { state } = paxos
   if (state.role !== 'leader' || state.termStart === 0) return false
+
   assert(
     state.reads.every((pending) => pending.id !== id),
     'the id of a read is never used twice',
@@ -37,15 +39,24 @@ export function proceedWithReads(paxos: MultiPaxosContext): void {
   // first.
   if (state.role !== 'leader' || state.reads.length === 0 || state.termStart === 0) return
   if (state.decided < state.termStart) return
+
   answerConfirmed(paxos)
-  if (state.reads.every((pending) => pending.round > 0)) return
-  if (state.reads.some((pending) => pending.round > 0) && longestRoundTrip(paxos.env, followers(paxos)) === 0) return
+
+  // A read's round is 0 until one has begun for it.
+  const needsRound = state.reads.some((pending) => pending.round === 0)
+  if (!needsRound) return
+  const isRoundInFlight = state.reads.some((pending) => pending.round > 0)
+  if (isRoundInFlight && longestRoundTrip(paxos.env, followers(paxos)) === 0) return
+
   state.round++
   for (const pending of state.reads) pending.round ||= state.round
   for (const follower of followers(paxos)) sendAccept(paxos, follower, [])
+
+  // A single voter is a quorum by itself, and gets no responses.
   answerConfirmed(paxos)
 }
 
+/** Releases the reads whose round a quorum has responded to. */
 function answerConfirmed(paxos: MultiPaxosContext): void {
   const { state, env, options } = paxos
   const electorate = electorateAt(state, state.decided + 1, options.alpha)
@@ -53,6 +64,7 @@ function answerConfirmed(paxos: MultiPaxosContext): void {
   const isConfirmed = (round: number): boolean => round > 0 && round <= confirmed
   const answered = state.reads.filter((pending) => isConfirmed(pending.round))
   if (answered.length === 0) return
+
   state.reads = state.reads.filter((pending) => !isConfirmed(pending.round))
 
   for (const { id, index } of answered) {
@@ -83,8 +95,13 @@ export function onSignOfLife(paxos: MultiPaxosContext, from: NodeId, term: Term,
   proceedWithReads(paxos)
 }
 
-/** The conditions of a read, for a round to which only `peer` responds. */
+/**
+ * Whether the leader and `peer` alone are a quorum. A read request from `peer` then confirms the leadership as a
+ * response to a round would.
+ */
 export function isConfirmedBy({ state, env, options }: MultiPaxosContext, peer: NodeId): boolean {
   if (state.role !== 'leader' || state.termStart === 0 || state.termStart > state.decided) return false
-  return voteResult(electorateAt(state, state.decided + 1, options.alpha), { [env.self]: true, [peer]: true }) === 'won'
+
+  const electorate = electorateAt(state, state.decided + 1, options.alpha)
+  return voteResult(electorate, { [env.self]: true, [peer]: true }) === 'won'
 }

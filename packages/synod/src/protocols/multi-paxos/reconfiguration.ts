@@ -18,10 +18,12 @@ import { canPropose, followers, isActive, proposeMembership, sendAccept } from '
 import { mostCaughtUp } from './transfer.ts'
 
 /**
+ * Proposes a membership change on the leader, or says why it cannot.
+ *
  * A membership is a value like any other. If it is chosen in slot i, it takes effect at slot i + α ("Paxos Made
- * Simple", §3). Each slot has one electorate, which is known before anything is proposed for it, so any change can be
- * made in one step, without joint consensus. Only one change is allowed at a time, because a snapshot records a single
- * membership.
+ * Simple", §3). Each slot has one set of voters, which is known before anything is proposed for it, so any change can
+ * be made in one step, without joint consensus. Only one change is allowed at a time, because a snapshot records a
+ * single membership.
  */
 export function change(
   paxos: MultiPaxosContext,
@@ -37,21 +39,24 @@ export function change(
       `the leader of term ${state.promised.round} has not decided its first slot (${termStart}) yet`,
     )
   }
-  if (!isQuiet(paxos)) return refused('pending', 'the previous membership change has not taken effect yet')
+  if (!isLastChangeDone(paxos)) return refused('pending', 'the previous membership change has not taken effect yet')
+
   const { membership } = state.activeMembership
-  const plan = planChanges(membership, changes, (id) => lagOf(paxos, id))
+  const plan = planChanges(membership, changes, (id) => describeLag(paxos, id))
   if ('code' in plan) return plan
+
   const next = plan.result
   if (next.voters.length === 0) return refused('no-voters', 'it would leave no voter')
-  const lost = lossOfQuorum(paxos, membership, next)
-  if (lost !== undefined) return lost
+  const refusal = refuseIfQuorumLost(paxos, membership, next)
+  if (refusal !== undefined) return refusal
   if (!canPropose(paxos, { term: 0, membership: next }))
     return refused('pending', `all ${options.alpha} proposal slots are in use: try again shortly`)
+
   return { index: proposeMembership(paxos, next) }
 }
 
 /** Whether the last change has taken effect, and its old voters are no longer needed. */
-function isQuiet({ state, options }: MultiPaxosContext): boolean {
+function isLastChangeDone({ state, options }: MultiPaxosContext): boolean {
   const { decided, stable, changedAt, activeMembership } = state
   return (
     activeMembership.settled &&
@@ -69,13 +74,15 @@ function isCaughtUp(paxos: MultiPaxosContext, id: NodeId): boolean {
   const { state } = paxos
   const progress = state.progress[id]
   if (progress === undefined || !isActive(progress)) return false
-  return (
-    progress.decided >= Math.max(state.termStart, commitBeforeRoundTrip(paxos, id) ?? state.heartbeatRounds.decided)
-  )
+
+  const decidedEarlier = commitBeforeRoundTrip(paxos, id) ?? state.heartbeatRounds.decided
+  return progress.decided >= Math.max(state.termStart, decidedEarlier)
 }
 
-function lagOf(paxos: MultiPaxosContext, id: NodeId): string | undefined {
+/** Says why a learner cannot be promoted yet, or returns undefined if it can. */
+function describeLag(paxos: MultiPaxosContext, id: NodeId): string | undefined {
   if (isCaughtUp(paxos, id)) return undefined
+
   const { state } = paxos
   const progress = state.progress[id]
   if (progress === undefined || !isActive(progress)) return `${id} was not heard from for an election timeout`
@@ -83,7 +90,7 @@ function lagOf(paxos: MultiPaxosContext, id: NodeId): string | undefined {
 }
 
 /** Refuses a change if the leader cannot reach a quorum of the new voters, which could then decide nothing. */
-function lossOfQuorum(paxos: MultiPaxosContext, before: Membership, next: Membership): ChangeRefused | undefined {
+function refuseIfQuorumLost(paxos: MultiPaxosContext, before: Membership, next: Membership): ChangeRefused | undefined {
   const { state, env } = paxos
   if (before.voters.join() === next.voters.join()) return undefined
   return refuseWithoutQuorum({ voters: next.voters, outgoing: [] }, (id) => {
@@ -92,18 +99,25 @@ function lossOfQuorum(paxos: MultiPaxosContext, before: Membership, next: Member
   })
 }
 
-/** Called at each heartbeat, and after any event that may have put the latest membership into effect. */
+/**
+ * Steps down if this leader is no longer a voter, or else promotes one joining member that has caught up. Called at
+ * each heartbeat, and after any event that may have put the latest membership into effect.
+ */
 export function proceedWithMembership(paxos: MultiPaxosContext): void {
   const { state, env } = paxos
-  if (state.role !== 'leader' || state.termStart === 0 || state.decided < state.termStart || !isQuiet(paxos)) return
+  if (state.role !== 'leader' || state.termStart === 0 || state.decided < state.termStart || !isLastChangeDone(paxos))
+    return
+
   const { membership } = state.activeMembership
   if (!membership.voters.includes(env.self)) return stepDown(paxos)
+
   if (state.transfer !== undefined) return
   const id = membership.joining.find((joining) => isCaughtUp(paxos, joining) && env.mayPromote?.(joining) !== false)
   if (id === undefined) return
+
   const next = applyMembershipSteps(membership, [{ id, become: 'voter' }])
-  if (lossOfQuorum(paxos, membership, next) === undefined && canPropose(paxos, { term: 0, membership: next }))
-    proposeMembership(paxos, next)
+  const keepsQuorum = refuseIfQuorumLost(paxos, membership, next) === undefined
+  if (keepsQuorum && canPropose(paxos, { term: 0, membership: next })) proposeMembership(paxos, next)
 }
 
 /**

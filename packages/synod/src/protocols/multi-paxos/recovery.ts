@@ -5,8 +5,10 @@ import { lastIndex } from './log.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 import type { MultiPaxosState } from './state.ts'
 
-// The rules in which a recovery election differs from an ordinary one. "A reverted majority" in the README has the
-// argument.
+// If most voters have lost records, as after a restore of all their volumes, no ordinary election can succeed. With the
+// operator's consent (`state.recovery`), the members then hold a _recovery election_: those under repair take part, the
+// candidate needs every voter's promise, and a special round marks it. election.ts calls these rules wherever the two
+// kinds differ. "A reverted majority" in the README has the argument.
 
 /** The round in which this member would campaign. */
 export function nextRound({ state }: MultiPaxosContext): Term {

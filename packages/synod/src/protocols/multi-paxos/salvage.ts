@@ -4,13 +4,14 @@ import { isVoid, positionOf } from './log.ts'
 import type { MultiPaxosState } from './state.ts'
 
 /**
- * The accepted values after the snapshot, up to the first empty slot. Another member may have accepted a value there,
- * and the commands after it may depend on that value.
+ * The accepted commands after the snapshot, for disaster recovery. They end at the first empty slot: another member may
+ * have accepted a value there, and the commands after it may depend on that value.
  */
 export function salvage(state: MultiPaxosState): SalvagedLog {
   connectLogToSnapshot(state)
   const base = positionOf(state.snapshot)
   const slots = state.log.slice(base.index - state.compacted)
+
   const commands: (Command | undefined)[] = []
   let { term } = base
   for (const accepted of slots) {
@@ -18,6 +19,7 @@ export function salvage(state: MultiPaxosState): SalvagedLog {
     commands.push(isVoid(accepted.value, term) ? undefined : accepted.value.command)
     term = Math.max(term, accepted.value.term)
   }
+
   const omitted = slots.slice(commands.length).filter((accepted) => accepted !== undefined).length
   return { commands, decided: state.claimed, omitted }
 }

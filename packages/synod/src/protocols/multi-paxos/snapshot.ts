@@ -8,6 +8,7 @@ import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
 export function snapshotAt({ state, options }: MultiPaxosContext, index: Index): SnapshotId {
   assert(index <= state.decided, 'only what is decided is in a snapshot')
   if (state.snapshot?.index === index) return state.snapshot
+
   return { index, term: termThrough(state, index), membership: membershipAt(state, index, options.alpha) }
 }
 
@@ -16,6 +17,7 @@ export function compact(paxos: MultiPaxosContext, snapshot: SnapshotId, through:
   const { state } = paxos
   assert(snapshot.index <= state.decided && through <= snapshot.index, 'only what a snapshot covers is compacted')
   if (snapshot.index < positionOf(state.snapshot).index) return
+
   const until = Math.max(through, state.compacted)
   record(paxos, { type: 'snapshot', ...hardState(state), snapshot, through: until })
 }

@@ -24,7 +24,9 @@ export interface Progress {
   wasActive: boolean
   /** The latest round that the member has responded to. */
   round: number
-  /** The latest round for which it has sent a sign of life. Unlike `round`, it says nothing about what it has stored. */
+  /**
+   * The latest round for which it has sent a sign of life. Unlike `round`, it says nothing about what it has stored.
+   */
   liveRound?: number
   /** The member has decided up to here. */
   decided: Index
@@ -40,7 +42,9 @@ export interface Progress {
   removedPeer: RemovedPeer | undefined
 }
 
+/** The leader's view of a removed member, to which it keeps sending until that knows of its removal. */
 interface RemovedPeer {
+  /** The leader's round at the removal. A response to a later one shows that the member was told. */
   readonly round: number
   timeoutsLeft: number
 }
@@ -57,7 +61,9 @@ export interface OpenSlot {
 
 /** A linearizable read in progress. */
 export interface PendingRead {
+  /** The host's ID for the read. */
   readonly id: ReadId
+  /** The read may be served once this slot has been applied. */
   readonly index: Index
   /** A round that started after the read arrived, or 0 if none has started yet. */
   round: number
@@ -123,6 +129,7 @@ export interface MultiPaxosState {
 
   // Volatile, on canvassers and candidates.
 
+  /** The responses to the current canvass: true for support, false for a refusal. */
   votes: Record<NodeId, boolean>
   /** A member that promised has decided up to this slot. The candidate must learn those slots before it proposes. */
   mustLearnThrough: Index
@@ -137,6 +144,7 @@ export interface MultiPaxosState {
 
   progress: Record<NodeId, Progress>
   open: Record<Index, OpenSlot>
+  /** The slot of the next proposal. */
   nextSlot: Index
   /**
    * The slot of the no-op that starts the leader's ballot, after all slots found in phase 1. 0 until it is proposed.
@@ -144,10 +152,11 @@ export interface MultiPaxosState {
   termStart: Index
   /** The newest slot for which a membership is proposed. */
   changedAt: Index
+  /** Counts heartbeats and batches of reads, and responses echo it. It is unrelated to the round of a ballot. */
   round: number
   /** The rounds of the last two heartbeats, and the decided slot at the last one. */
   heartbeatRounds: { previous: number; latest: number; decided: Index }
-  /** If a member is distant: `heartbeatRounds.decided` at the heartbeats before the last one, newest first. */
+  /** If a member has a long round trip: `heartbeatRounds.decided` at earlier heartbeats, newest first. */
   earlierCommits?: readonly Index[]
   uncommittedBytes: number
   reads: PendingRead[]

@@ -10,7 +10,7 @@ import { lastIndex } from './log.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 import { isRepairing, isUnrepairable, repairWaitsFor } from './repair.ts'
 
-/** A live, read-only view of the state for the member. It is read in every tick, so it allocates no objects. */
+/** A live, read-only view of the engine's state for its host. It is read in every tick, so it allocates no objects. */
 export class MultiPaxosStatus implements EngineStatus {
   private readonly paxos: MultiPaxosContext
 

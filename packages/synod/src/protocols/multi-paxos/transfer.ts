@@ -2,17 +2,25 @@ import { transferSyncs, type NodeId } from '../../core/index.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 import { followers, informSuccessor, isActive, progressOf } from './proposing.ts'
 
-/** Leadership transfer: the leader stops proposing, and the target starts an election once it has caught up. */
+/**
+ * Leadership transfer: the leader stops proposing, and the target starts an election once it has caught up. Without
+ * `to`, the leader chooses the target. Returns false if no transfer has begun.
+ */
 export function transfer(paxos: MultiPaxosContext, to: NodeId | undefined): boolean {
   const { state, env, options } = paxos
   if (state.role !== 'leader') return false
+
   const target = to ?? mostCaughtUp(paxos)
   if (target === undefined || target === env.self || !state.activeMembership.membership.voters.includes(target))
     return false
+
   state.transfer = target
-  const timeout = options.electionTimeoutMin + 2 * (env.roundTrip?.(target) ?? 0) + (env.backlog?.(target) ?? 0)
+  const roundTrip = env.roundTrip?.(target) ?? 0
+  const backlog = env.backlog?.(target) ?? 0
+  const timeout = options.electionTimeoutMin + 2 * roundTrip + backlog
   env.setTimer('transfer', timeout, timeout)
   env.allowForSyncs?.('transfer', transferSyncs)
+
   informSuccessor(paxos, target)
   continueTransfer(paxos)
   return true
@@ -23,6 +31,7 @@ export function mostCaughtUp(paxos: MultiPaxosContext): NodeId | undefined {
   let best: NodeId | undefined
   for (const follower of followers(paxos)) {
     if (!paxos.state.activeMembership.membership.voters.includes(follower)) continue
+
     const progress = progressOf(paxos, follower)
     if (isActive(progress) && (best === undefined || progress.decided > progressOf(paxos, best).decided))
       best = follower
@@ -30,10 +39,14 @@ export function mostCaughtUp(paxos: MultiPaxosContext): NodeId | undefined {
   return best
 }
 
-/** Called after each acknowledgement and at each heartbeat, since the message to the target may be lost. */
+/**
+ * Tells the target to campaign if no slot is open and it has decided them all. Called after each acknowledgement and at
+ * each heartbeat, since the message may be lost.
+ */
 export function continueTransfer(paxos: MultiPaxosContext): void {
   const { state, env } = paxos
   if (state.role !== 'leader' || state.transfer === undefined) return
+
   const target = state.progress[state.transfer]
   if (target === undefined || state.nextSlot !== state.decided + 1 || target.decided < state.decided) return
   env.sendAhead(state.transfer, { type: 'handOver', ballot: state.promised })

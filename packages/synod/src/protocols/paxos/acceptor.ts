@@ -6,10 +6,11 @@ import { broadcast, remember, type Replica } from './replica.ts'
 // Paxos's safety rests on the acceptor's durable state. Even after a crash, an acceptor never takes part in a ballot
 // lower than one that it promised, and never forgets the last proposal that it accepted.
 
-/** Phase 1b. */
+/** Phase 1b: promises to ignore lower ballots, and reports the last accepted proposal. */
 export function onPrepare(paxos: Replica, { ballot }: Prepare, from: NodeId): void {
   const { state, env } = paxos
   if (isLower(ballot, state.promised)) return refuse(paxos, ballot, from)
+
   if (isLower(state.promised, ballot)) remember(paxos, { type: 'promised', ballot })
   env.send(from, { type: 'promise', ballot, accepted: state.accepted })
 }
@@ -18,6 +19,7 @@ export function onPrepare(paxos: Replica, { ballot }: Prepare, from: NodeId): vo
 export function onAccept(paxos: Replica, { ballot, value }: Accept, from: NodeId): void {
   const { state, env, options } = paxos
   if (isLower(ballot, state.promised)) return refuse(paxos, ballot, from)
+
   remember(paxos, { type: 'accepted', ballot, value })
   if (options.acceptedTo === 'everybody') broadcast(paxos, { type: 'accepted', ballot, value })
   else env.send(from, { type: 'accepted', ballot, value })

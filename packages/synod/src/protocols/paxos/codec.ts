@@ -20,19 +20,24 @@ function writeMessage(message: Message, out: Writer): void {
   out.u8(messages[message.type])
   switch (message.type) {
     case 'wish':
-      return out.command(message.value)
+      out.command(message.value)
+      break
     case 'prepare':
-      return writeBallot(message.ballot, out)
+      writeBallot(message.ballot, out)
+      break
     case 'promise':
       writeBallot(message.ballot, out)
-      return writeOptional(message.accepted, writeProposal, out)
+      writeOptional(message.accepted, writeProposal, out)
+      break
     case 'refused':
       writeBallot(message.ballot, out)
-      return writeBallot(message.promised, out)
+      writeBallot(message.promised, out)
+      break
     case 'accept':
     case 'accepted':
     case 'chosen':
-      return writeProposal(message, out)
+      writeProposal(message, out)
+      break
   }
 }
 
@@ -62,12 +67,15 @@ function writeRecord(record: Durable, out: Writer): void {
   out.u8(records[record.type])
   switch (record.type) {
     case 'began':
-      return out.u53(record.round)
+      out.u53(record.round)
+      break
     case 'promised':
-      return writeBallot(record.ballot, out)
+      writeBallot(record.ballot, out)
+      break
     case 'accepted':
     case 'chosen':
-      return writeProposal(record, out)
+      writeProposal(record, out)
+      break
   }
 }
 

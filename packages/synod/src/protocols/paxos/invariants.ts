@@ -2,6 +2,11 @@ import type { Command, Invariant, NodeId } from '../../core/index.ts'
 import { isLower, isSame, type Ballot, type Proposal } from './messages.ts'
 import type { PaxosState } from './state.ts'
 
+// The safety properties of single-decree Paxos, which the simulator and the model checker check.
+//
+// An invariant's `watch` is called once per run, and holds what the invariant remembers. It returns the check, which is
+// called after each event with the node that handled it, and returns a description of the violation or undefined.
+
 /** The view of a node that invariants check. */
 export interface PaxosNode {
   readonly id: NodeId
@@ -22,9 +27,11 @@ const p2c: Invariant<PaxosNode> = {
   watch: () => {
     const accepted = new Acceptances()
     return (node, nodes) => {
-      for (const one of nodes) accepted.observe(one)
+      for (const each of nodes) accepted.observe(each)
+
       const { attempt } = node.state
       if (attempt?.value === undefined) return undefined
+
       const { ballot, value, promises } = attempt
       const reports = Object.values(promises).filter((report) => report !== null)
       const lower = Object.keys(promises).flatMap((id) => accepted.below(ballot, id))
@@ -56,6 +63,7 @@ const oneValuePerBallot: Invariant<PaxosNode> = {
 const ballotsAreNew: Invariant<PaxosNode> = {
   name: 'ballots are new',
   watch: () => {
+    /** For each proposer: the last round that it began, and the highest such round that was seen on its disk. */
     const last = new Map<
       NodeId,
       { readonly lastDurable: number; readonly begun: number; readonly incarnation: number }
@@ -64,10 +72,14 @@ const ballotsAreNew: Invariant<PaxosNode> = {
       const before = last.get(id) ?? { lastDurable: 0, begun: 0, incarnation }
       const isRestarted = incarnation !== before.incarnation
       const begun = attempt?.ballot.round ?? (isRestarted ? 0 : before.begun)
-      const lastDurable = begun > 0 && durable.round >= begun ? Math.max(begun, before.lastDurable) : before.lastDurable
+      const isBegunDurable = begun > 0 && durable.round >= begun
+      const lastDurable = isBegunDurable ? Math.max(begun, before.lastDurable) : before.lastDurable
       last.set(id, { lastDurable, begun, incarnation })
+
       if (attempt === undefined) return undefined
       if (attempt.ballot.id !== id) return `${id} uses the ballot ${describeBallot(attempt.ballot)}`
+
+      // A restart may reuse a round that never became durable, because its prepares were never sent.
       const least = isRestarted ? before.lastDurable + 1 : before.begun
       return begun < least ? `${id} begins round ${begun} again, after round ${before.lastDurable}` : undefined
     }
@@ -82,16 +94,17 @@ const promisesAreKept: Invariant<PaxosNode> = {
     return ({ id, state, durable }) => {
       const before = last.get(id)
       last.set(id, { promised: durable.promised, accepted: durable.accepted })
+
       for (const { promised, accepted } of [durable, state]) {
         if (accepted !== undefined && isLower(promised, accepted.ballot))
           return `${id} has accepted ${describeBallot(accepted.ballot)}, but has promised only ${describeBallot(promised)}`
         if (before === undefined) continue
+
         if (isLower(promised, before.promised))
           return `${id} promised ${describeBallot(before.promised)}, but now remembers only ${describeBallot(promised)}`
-        if (
-          before.accepted !== undefined &&
-          (accepted === undefined || isLower(accepted.ballot, before.accepted.ballot))
-        )
+
+        if (before.accepted === undefined) continue
+        if (accepted === undefined || isLower(accepted.ballot, before.accepted.ballot))
           return `${id} accepted ${describeBallot(before.accepted.ballot)}, but has forgotten it`
       }
       return undefined
@@ -104,12 +117,14 @@ const durableQuorum: Invariant<PaxosNode> = {
   name: 'durable before sent',
   watch: () => (node, nodes) => {
     const { attempt, votes } = node.state
-    const disk = (id: NodeId): PaxosState | undefined => nodes.find((one) => one.id === id)?.durable
+    const disk = (id: NodeId): PaxosState | undefined => nodes.find((each) => each.id === id)?.durable
+
     for (const id of Object.keys(attempt?.promises ?? {})) {
       const promised = disk(id)?.promised
       if (attempt !== undefined && promised !== undefined && isLower(promised, attempt.ballot))
         return `${node.id} counts ${id}'s promise in ${describeBallot(attempt.ballot)}, which is not durable`
     }
+
     for (const { ballot, from } of votes) {
       for (const id of from) {
         const state = disk(id)
@@ -165,18 +180,20 @@ class Acceptances {
   }
 }
 
+/** Every proposal that a node knows of, in any of its roles. */
 function proposalsOf({ state, durable }: PaxosNode): Proposal[] {
   const { attempt } = state
-  const own = attempt?.value === undefined ? [] : [{ ballot: attempt.ballot, value: attempt.value }]
+  const proposed = attempt?.value === undefined ? [] : [{ ballot: attempt.ballot, value: attempt.value }]
   const others = [state.accepted, durable.accepted, state.chosen].filter((proposal) => proposal !== undefined)
-  return [...own, ...others, ...state.votes]
+  return [...proposed, ...others, ...state.votes]
 }
 
 function highestOf(proposals: readonly Proposal[]): Proposal | undefined {
-  return proposals.reduce<Proposal | undefined>(
-    (highest, one) => (highest === undefined || isLower(highest.ballot, one.ballot) ? one : highest),
-    undefined,
-  )
+  let highest: Proposal | undefined
+  for (const proposal of proposals) {
+    if (highest === undefined || isLower(highest.ballot, proposal.ballot)) highest = proposal
+  }
+  return highest
 }
 
 function isEqual(a: Command, b: Command): boolean {

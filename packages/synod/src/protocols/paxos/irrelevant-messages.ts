@@ -9,7 +9,7 @@ import type { PaxosState, Votes } from './state.ts'
 export function isIrrelevant(message: Message, from: NodeId, state: PaxosState): boolean {
   switch (message.type) {
     case 'promise':
-      return isOver(message.ballot, state) || state.attempt?.value !== undefined || isKnown(from, state)
+      return isOver(message.ballot, state) || state.attempt?.value !== undefined || isPromiseCounted(from, state)
     case 'refused':
       return isOver(message.ballot, state)
     case 'accepted':
@@ -31,7 +31,7 @@ function isOver(ballot: Ballot, { attempt, round }: PaxosState): boolean {
 }
 
 /** Whether this acceptor's promise has already been counted. */
-function isKnown(from: NodeId, { attempt }: PaxosState): boolean {
+function isPromiseCounted(from: NodeId, { attempt }: PaxosState): boolean {
   return attempt !== undefined && from in attempt.promises
 }
 

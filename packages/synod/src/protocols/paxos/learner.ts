@@ -5,17 +5,21 @@ import { armRetry } from './proposer.ts'
 import type { Votes } from './state.ts'
 
 /**
- * A value is chosen when a quorum has accepted it in the same ballot. To bound memory, only each acceptor's latest
- * acceptance is kept. If the learner misses the choice as a result, it finds the value by starting its own ballot.
+ * The learner's rule: a value is chosen when a quorum has accepted it in the same ballot. To bound memory, only each
+ * acceptor's latest acceptance (its _vote_) is kept. If the learner misses the choice as a result, it finds the value
+ * by starting its own ballot.
  */
 export function onAccepted(paxos: Replica, { ballot, value }: Accepted, from: NodeId): void {
   const { state, quorums, options } = paxos
   if (state.votes.some((votes) => votes.from.includes(from) && !isLower(votes.ballot, ballot))) return
+
+  // Move this acceptor's vote from its earlier ballot to this one.
   const rest = state.votes.map((votes) => without(from, votes)).filter((votes) => votes.from.length > 0)
   const same = rest.find((votes) => isSame(votes.ballot, ballot))
   const votes: Votes = { ballot, value, from: [...(same?.from ?? []), from].toSorted() }
-  const others = rest.filter((one) => one !== same)
+  const others = rest.filter((other) => other !== same)
   state.votes = [...others, votes].toSorted((a, b) => (isLower(a.ballot, b.ballot) ? -1 : 1))
+
   if (votes.from.length < quorums.accept) return armRetry(paxos)
   learn(paxos, { ballot, value })
   if (options.acceptedTo === 'proposer') announceChosen(paxos, { ballot, value })
@@ -29,10 +33,12 @@ function without(acceptor: NodeId, { ballot, value, from }: Votes): Votes {
 export function learn(paxos: Replica, { ballot, value }: Proposal): void {
   const { state, env } = paxos
   assert(state.chosen === undefined, 'the chosen value is learned only once')
+
   remember(paxos, { type: 'chosen', ballot, value })
   state.wish = undefined
   state.attempt = undefined
   state.votes = []
+
   env.clearTimer('retry')
   env.decide(1, ballot.round, value)
 }

@@ -9,6 +9,7 @@ export interface Ballot {
 /** A ballot lower than any that a proposer uses. */
 export const noBallot: Ballot = { round: 0, id: '' }
 
+/** Compares by round, then by node ID. */
 export function isLower(a: Ballot, b: Ballot): boolean {
   return a.round === b.round ? a.id < b.id : a.round < b.round
 }
@@ -31,25 +32,30 @@ export interface Wish {
   readonly type: 'wish'
   readonly value: Command
 }
+
 /** Phase 1a. */
 export interface Prepare {
   readonly type: 'prepare'
   readonly ballot: Ballot
 }
+
 /** Phase 1b: the sender will accept nothing below `ballot`. `accepted` is its highest-numbered accepted proposal. */
 export interface Promised {
   readonly type: 'promise'
   readonly ballot: Ballot
   readonly accepted: Proposal | undefined
 }
+
 /** Phase 2a. */
 export interface Accept extends Proposal {
   readonly type: 'accept'
 }
+
 /** Phase 2b, sent to every learner. */
 export interface Accepted extends Proposal {
   readonly type: 'accepted'
 }
+
 /**
  * Not in the paper's core: the sender has promised a higher ballot. Saves the proposer a timeout (§2.4: "probably a
  * good idea").
@@ -60,6 +66,7 @@ export interface Refused {
   readonly ballot: Ballot
   readonly promised: Ballot
 }
+
 /** The response to any request from a node that knows the chosen value. */
 export interface Chosen extends Proposal {
   readonly type: 'chosen'

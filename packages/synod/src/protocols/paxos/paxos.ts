@@ -7,7 +7,10 @@ import { armRetry, onPromise, onRefused, onRetry, onPropose } from './proposer.t
 import type { PaxosEnvironment, Replica } from './replica.ts'
 import { fold, initialState, type PaxosState } from './state.ts'
 
-/** A node of single-decree Paxos, which acts as proposer, acceptor and learner. It reports through `env.decide`. */
+/**
+ * A node of single-decree Paxos, in which the nodes agree on one value. It acts as proposer, acceptor and learner,
+ * whose rules are in the files of those names. It performs no I/O, and reports the chosen value through `env.decide`.
+ */
 export class Paxos implements Protocol<PaxosState, Message, Durable>, Replica {
   state: PaxosState = initialState()
   readonly env: PaxosEnvironment
@@ -44,6 +47,7 @@ export class Paxos implements Protocol<PaxosState, Message, Durable>, Replica {
 
   receive(message: Message, from: NodeId): void {
     if (this.state.chosen !== undefined) return this.replyWithChosen(message, from)
+
     switch (message.type) {
       case 'wish':
         return onPropose(this, message.value)
@@ -65,7 +69,9 @@ export class Paxos implements Protocol<PaxosState, Message, Durable>, Replica {
   /** Once a value is chosen, responds to every request with it. */
   private replyWithChosen({ type }: Message, from: NodeId): void {
     const { chosen } = this.state
-    if (chosen === undefined || (type !== 'wish' && type !== 'prepare' && type !== 'accept')) return
+    const isRequest = type === 'wish' || type === 'prepare' || type === 'accept'
+    if (chosen === undefined || !isRequest) return
+
     this.env.sendAhead(from, { type: 'chosen', ...chosen })
   }
 }

@@ -3,15 +3,23 @@ import { isLower, isSame, type Promised, type Proposal, type Refused } from './m
 import { broadcast, remember, type Replica } from './replica.ts'
 import type { Attempt } from './state.ts'
 
+// The proposer's role ("Paxos Made Simple", §2.2). It begins a ballot, collects a quorum of promises, and then asks the
+// acceptors to accept a value. `state.attempt` is the ballot in progress, and `state.wish` the value that it was asked
+// to propose. A refusal or a timeout leads to a higher ballot.
+
 /** Handles a request to propose a value. Only the first request has an effect. */
 export function onPropose(paxos: Replica, value: Command): void {
   const { state, env, options } = paxos
   if (state.wish !== undefined || state.chosen !== undefined) return
+
   state.wish = value
   const { distinguished = env.self } = options
-  if (distinguished === env.self) return beginBallot(paxos)
-  env.sendAhead(distinguished, { type: 'wish', value })
-  armRetry(paxos)
+  if (distinguished === env.self) {
+    beginBallot(paxos)
+  } else {
+    env.sendAhead(distinguished, { type: 'wish', value })
+    armRetry(paxos)
+  }
 }
 
 /**
@@ -32,6 +40,7 @@ function beginBallot(paxos: Replica): void {
   const { state, env, options } = paxos
   const round = Math.max(state.round, state.promised.round, state.heard) + 1
   remember(paxos, { type: 'began', round })
+
   const ballot = { round, id: env.self }
   assert(isLower(state.promised, ballot), 'a ballot is never used twice')
   state.attempt = { ballot, promises: {}, value: undefined }
@@ -44,15 +53,22 @@ export function onPromise(paxos: Replica, { ballot, accepted }: Promised, from: 
   const { state, quorums } = paxos
   const { attempt } = state
   if (attempt === undefined || !isSame(ballot, attempt.ballot) || attempt.value !== undefined) return
+
   assert(
     accepted === undefined || isLower(accepted.ballot, ballot),
     'a promise reports only a proposal from a lower ballot',
   )
+
   attempt.promises[from] = accepted ?? null
   if (Object.keys(attempt.promises).length < quorums.prepare) return
+
   const value = valueFor(attempt) ?? state.wish
-  // This ballot was started only to learn the chosen value, and no lower ballot can have chosen one.
-  if (value === undefined) return giveUp(paxos)
+  if (value === undefined) {
+    // This ballot was started only to learn the chosen value, and no lower ballot can have chosen one.
+    giveUp(paxos)
+    return
+  }
+
   attempt.value = value
   broadcast(paxos, { type: 'accept', ballot, value })
 }
@@ -74,6 +90,7 @@ function valueFor({ promises }: Attempt): Command | undefined {
 export function onRefused(paxos: Replica, { ballot, promised }: Refused): void {
   const { state, env, options } = paxos
   if (state.attempt === undefined || !isSame(ballot, state.attempt.ballot)) return
+
   state.heard = Math.max(state.heard, promised.round)
   state.attempt = undefined
   state.refusals++

@@ -33,6 +33,7 @@ export interface Attempt {
   value: Command | undefined
 }
 
+/** A proposal, and the acceptors whose latest acceptance it is. */
 export interface Votes extends Proposal {
   /** The acceptors that accepted this proposal, sorted. */
   readonly from: readonly NodeId[]

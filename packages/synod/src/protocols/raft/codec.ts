@@ -39,7 +39,13 @@ const records = {
   committed: 7,
 } as const
 
-/** Encodes and decodes Raft messages and journal records. Decoding throws `Malformed` for invalid input. */
+/** The least that an encoded entry occupies. `readList` uses it to reject a count that the input cannot hold. */
+const entryBytesMin = 9
+
+/**
+ * Encodes and decodes Raft messages and journal records. Each is a tag byte followed by its fields, and every record
+ * begins with the term and vote. Decoding throws `Malformed` for invalid input.
+ */
 export const raftCodec: Codec<Message, Durable> = {
   protocol: 'raft',
   message: writeMessage,
@@ -58,64 +64,78 @@ function writeMessage(message: Message, out: Writer): void {
       out.u53(message.lastLogIndex)
       out.u53(message.lastLogTerm)
       out.flag(message.preVote)
-      return out.flag(message.transfer)
+      out.flag(message.transfer)
+      break
     case 'vote':
       out.u53(message.term)
       out.flag(message.granted)
-      return out.flag(message.preVote)
+      out.flag(message.preVote)
+      break
     case 'appendEntries':
       out.u53(message.term)
       out.u53(message.prevLogIndex)
       out.u53(message.prevLogTerm)
       out.u53(message.leaderCommit)
       out.u53(message.round)
-      return writeList(message.entries, writeLogEntry, out)
+      writeList(message.entries, writeLogEntry, out)
+      break
     case 'appended':
       out.u53(message.term)
       out.u53(message.matchIndex)
       out.u53(message.round)
-      return writeOptional(message.rejection, writeRejection, out)
+      writeOptional(message.rejection, writeRejection, out)
+      break
     case 'installSnapshot':
       out.u53(message.term)
       out.u53(message.round)
-      return writeSnapshotId(message.snapshot, out)
+      writeSnapshotId(message.snapshot, out)
+      break
     case 'timeoutNow':
-      return out.u53(message.term)
+      out.u53(message.term)
+      break
     case 'tellTerm':
       out.u53(message.term)
       out.u53(message.lastIndex)
-      return writePlacedMembers(message.memberships, out)
+      writePlacedMembers(message.memberships, out)
+      break
     case 'askTerm':
-      return undefined
+      break
   }
 }
 
+/** The properties of each literal are evaluated in order, so they must stay in the order of `writeMessage`. */
 function readMessage(input: Reader): Message {
   const tag = input.u8()
   switch (tag) {
-    case messages.requestVote: {
-      const [term, lastLogIndex, lastLogTerm] = [input.u53(), input.u53(), input.u53()]
-      return { type: 'requestVote', term, lastLogIndex, lastLogTerm, preVote: input.flag(), transfer: input.flag() }
-    }
+    case messages.requestVote:
+      return {
+        type: 'requestVote',
+        term: input.u53(),
+        lastLogIndex: input.u53(),
+        lastLogTerm: input.u53(),
+        preVote: input.flag(),
+        transfer: input.flag(),
+      }
     case messages.vote:
       return { type: 'vote', term: input.u53(), granted: input.flag(), preVote: input.flag() }
-    case messages.appendEntries: {
-      const [term, prevLogIndex, prevLogTerm] = [input.u53(), input.u53(), input.u53()]
-      const [leaderCommit, round] = [input.u53(), input.u53()]
+    case messages.appendEntries:
       return {
         type: 'appendEntries',
-        term,
-        prevLogIndex,
-        prevLogTerm,
-        leaderCommit,
-        round,
-        entries: readList(input, 9, readLogEntry),
+        term: input.u53(),
+        prevLogIndex: input.u53(),
+        prevLogTerm: input.u53(),
+        leaderCommit: input.u53(),
+        round: input.u53(),
+        entries: readList(input, entryBytesMin, readLogEntry),
       }
-    }
-    case messages.appended: {
-      const [term, matchIndex, round] = [input.u53(), input.u53(), input.u53()]
-      return { type: 'appended', term, matchIndex, round, rejection: readOptional(input, readRejection) }
-    }
+    case messages.appended:
+      return {
+        type: 'appended',
+        term: input.u53(),
+        matchIndex: input.u53(),
+        round: input.u53(),
+        rejection: readOptional(input, readRejection),
+      }
     case messages.installSnapshot:
       return { type: 'installSnapshot', term: input.u53(), round: input.u53(), snapshot: readSnapshotId(input) }
     case messages.timeoutNow:
@@ -130,45 +150,59 @@ function readMessage(input: Reader): Message {
 }
 
 function writeRecord(record: Durable, out: Writer): void {
-  out.u8(record.type === 'hardState' && record.committed !== undefined ? records.committed : records[record.type])
+  // A hard state with a commit index has a tag of its own.
+  const hasCommitIndex = record.type === 'hardState' && record.committed !== undefined
+  out.u8(hasCommitIndex ? records.committed : records[record.type])
   out.u53(record.currentTerm)
   writeOptional(record.votedFor, (id) => out.text(id), out)
   out.flag(record.repairing === true)
+
   switch (record.type) {
     case 'hardState':
-      return record.committed && writePosition(record.committed, out)
+      if (record.committed !== undefined) writePosition(record.committed, out)
+      break
     case 'entries':
       out.u53(record.prevIndex)
       out.u53(record.prevTerm)
-      return writeList(record.entries, writeLogEntry, out)
+      writeList(record.entries, writeLogEntry, out)
+      break
     case 'snapshot':
       writeSnapshotId(record.snapshot, out)
-      return writePosition(record.through, out)
+      writePosition(record.through, out)
+      break
     case 'checkpoint':
       writePosition(record.last, out)
       writeOptional(record.snapshot, writeSnapshotId, out)
       writePlacedMemberships(record.memberships, out)
-      return writeOptional(record.repair, writeRepair, out)
+      writeOptional(record.repair, writeRepair, out)
+      break
     case 'repairing':
-      return writeRepair(record.repair, out)
+      writeRepair(record.repair, out)
+      break
     case 'repaired':
       writePosition(record.last, out)
-      return writeOptional(record.snapshot, writeSnapshotId, out)
+      writeOptional(record.snapshot, writeSnapshotId, out)
+      break
   }
 }
 
 function readRecord(input: Reader): Durable {
   const tag = input.u8()
-  const [currentTerm, votedFor] = [input.u53(), readOptional(input, () => input.text())]
-  const hardState: HardState = { currentTerm, votedFor, ...(input.flag() && { repairing: true }) }
+  const currentTerm = input.u53()
+  const votedFor = readOptional(input, () => input.text())
+  const repairing = input.flag()
+  const hardState: HardState = repairing ? { currentTerm, votedFor, repairing } : { currentTerm, votedFor }
+
   switch (tag) {
     case records.hardState:
       return { type: 'hardState', ...hardState }
     case records.committed:
       return { type: 'hardState', ...hardState, committed: readPosition(input) }
     case records.entries: {
-      const [prevIndex, prevTerm] = [input.u53(), input.u53()]
-      return { type: 'entries', ...hardState, prevIndex, prevTerm, entries: readList(input, 9, readLogEntry) }
+      const prevIndex = input.u53()
+      const prevTerm = input.u53()
+      const entries = readList(input, entryBytesMin, readLogEntry)
+      return { type: 'entries', ...hardState, prevIndex, prevTerm, entries }
     }
     case records.snapshot:
       return { type: 'snapshot', ...hardState, snapshot: readSnapshotId(input), through: readPosition(input) }
@@ -226,17 +260,14 @@ function writeRepair(repair: Repair, out: Writer): void {
 }
 
 function readRepair(input: Reader): Repair {
-  const [through, bounded, hardState] = [input.u53(), input.flag(), input.flag()]
-  const term = readOptional(input, () => input.u53())
-  const [noted, awaiting, told] = [input.flag(), input.nodes(), input.nodes()]
   return {
-    through,
-    bounded,
-    hardState,
-    term,
-    noted,
-    awaiting,
-    told,
+    through: input.u53(),
+    bounded: input.flag(),
+    hardState: input.flag(),
+    term: readOptional(input, () => input.u53()),
+    noted: input.flag(),
+    awaiting: input.nodes(),
+    told: input.nodes(),
     known: readPlacedMembers(input),
     committed: input.u53(),
   }

@@ -16,6 +16,16 @@ import {
 import type { CheckpointRecord, Durable, EntriesRecord, Repair, SnapshotRecord } from './messages.ts'
 import { initialState, type RaftState } from './state.ts'
 
+// How journal records become Raft's persistent state. A running member applies each record that it writes with `fold`.
+// At startup, the host passes the journal to `restore`, calls `loseRecords` for each unreadable part (a _gap_), and
+// `Raft.start` finishes with `connectLogToSnapshot`.
+//
+// - The journal consists of segments, and old ones are deleted. Each begins with a _head_: a checkpoint record with all
+//   persistent state except the log. The head may be newer than the records that were queued when it was written.
+// - A record _attaches_ if the log has the entry, by index and term, that the record continues from.
+// - A gap sets `state.repair`, which later records may narrow down or clear. Once a startup has written the loss to the
+//   journal, it is `noted`, and records after that no longer prove anything about the gap. repair.ts does the rest.
+
 /** Applies a record to the state. The record must attach to the log, which `restore` checks during recovery. */
 export function fold(state: RaftState, record: Durable): void {
   assert(record.currentTerm >= state.currentTerm, 'currentTerm never decreases (Figure 2)')
@@ -23,18 +33,23 @@ export function fold(state: RaftState, record: Durable): void {
     record.currentTerm > state.currentTerm || state.votedFor === undefined || record.votedFor === state.votedFor,
     'a vote is never erased or changed inside its term (§5.2)',
   )
+
   state.currentTerm = record.currentTerm
   state.votedFor = record.votedFor
+
   switch (record.type) {
     case 'hardState':
       state.committed = record.committed ?? state.committed
       return
     case 'entries':
-      return foldEntries(state, record)
+      foldEntries(state, record)
+      return
     case 'snapshot':
-      return foldSnapshot(state, record)
+      foldSnapshot(state, record)
+      return
     case 'checkpoint':
-      return foldCheckpoint(state, record)
+      foldCheckpoint(state, record)
+      return
     case 'repairing':
       state.repair = record.repair
       return
@@ -62,6 +77,7 @@ function foldEntries(state: RaftState, { prevIndex, prevTerm, entries }: Entries
 function foldSnapshot(state: RaftState, { snapshot, through }: SnapshotRecord): void {
   if (snapshot.index >= positionOf(state.snapshot).index) state.snapshot = snapshot
   if (snapshot.index < state.compacted.index) return
+
   if (termAt(state, snapshot.index) === snapshot.term) {
     compactThrough(state, Math.max(through.index, state.compacted.index))
   } else {
@@ -69,6 +85,7 @@ function foldSnapshot(state: RaftState, { snapshot, through }: SnapshotRecord): 
   }
 }
 
+/** Only the first checkpoint is needed. Later ones repeat what the records before them have established. */
 function foldCheckpoint(state: RaftState, record: CheckpointRecord): void {
   if (!isFresh(state)) return
   beginAsWritten(state, record)
@@ -97,11 +114,14 @@ function attaches(state: RaftState, index: Index, term: Term): boolean {
 export function restore(state: RaftState, written: Durable): void {
   // In the term of its repair, a member votes only for its leader, even if an earlier vote is readable again.
   if (written.type === 'repaired' && written.currentTerm === state.currentTerm) state.votedFor = written.votedFor
+
   // An older term follows a newer one only if the record was still queued when the segment head was written.
   const overtaken = written.currentTerm < state.currentTerm
   const record = withNewestHardState(state, written)
+
   // Remember that the loss was recorded, even if the `repairing` record itself is lost too.
   if (written.repairing === true && state.repair !== undefined) state.repair = { ...state.repair, noted: true }
+
   switch (record.type) {
     case 'entries':
       restoreEntries(state, record, overtaken)
@@ -122,6 +142,7 @@ export function restore(state: RaftState, written: Durable): void {
     case 'snapshot':
       fold(state, record)
   }
+
   // Records written after the loss was found only repeat what was known then, which may omit a lost vote.
   const { repair } = state
   if (repair !== undefined && !repair.noted) state.repair = { ...repair, hardState: true }
@@ -153,12 +174,15 @@ function foldHardState(state: RaftState, { currentTerm, votedFor }: Durable): vo
 function restoreEntries(state: RaftState, record: EntriesRecord, overtaken: boolean): void {
   const { prevIndex, prevTerm, entries } = record
   const { repair } = state
+
   if (isFresh(state)) {
+    // The first head was lost, so there is no log to attach to.
     assert(repair !== undefined, 'a journal begins with a checkpoint')
     foldHardState(state, record)
     state.repair = reaching(repair, prevIndex + entries.length)
   } else if (attaches(state, prevIndex, prevTerm)) {
     fold(state, record)
+    // The gap held nothing that the log needs.
     if (repair?.noted === false) state.repair = undefined
   } else if (repair !== undefined || !overtaken) {
     assert(repair !== undefined, `entries after ${prevIndex} attach to the log, unless a part of it was lost`)
@@ -167,20 +191,25 @@ function restoreEntries(state: RaftState, record: EntriesRecord, overtaken: bool
   }
 }
 
+/** A head after a gap shows where the log ended. If it attaches, the gap held nothing that the log needs. */
 function restoreCheckpoint(state: RaftState, record: CheckpointRecord): void {
   const { repair } = state
   const { last } = record
-  const fresh = isFresh(state)
+  const wasFresh = isFresh(state)
   fold(state, record)
+
   if (record.repair !== undefined) {
     // The writer had lost records, so this head proves nothing about the log. Compacted entries are never truncated, so
     // a writer whose log ended before them had lost its snapshot and started a new log.
     const isNewLog = last.index < state.compacted.index
     const through = Math.max(record.repair.through, isNewLog ? lastIndex(state) : last.index)
     if (isNewLog) beginAsWritten(state, record)
-    return restoreRepairing(state, { ...record.repair, through, noted: true })
+    restoreRepairing(state, { ...record.repair, through, noted: true })
+    return
   }
-  if (fresh || repair === undefined) return
+
+  if (wasFresh || repair === undefined) return
+
   if (!attaches(state, last.index, last.term)) {
     state.repair = { ...reaching(repair, last.index), known: placedMembers(record.memberships) }
   } else if (!repair.noted) {
@@ -190,12 +219,12 @@ function restoreCheckpoint(state: RaftState, record: CheckpointRecord): void {
 }
 
 /** Combines an earlier recovery's findings with any further loss found by this one. */
-function restoreRepairing(state: RaftState, noted: Repair): void {
+function restoreRepairing(state: RaftState, recorded: Repair): void {
   const lost = state.repair
   state.repair = {
-    ...noted,
-    through: Math.max(noted.through, lost?.through ?? 0),
-    bounded: noted.bounded && (lost?.bounded ?? true),
+    ...recorded,
+    through: Math.max(recorded.through, lost?.through ?? 0),
+    bounded: recorded.bounded && (lost?.bounded ?? true),
   }
 }
 
@@ -203,9 +232,10 @@ function restoreRepairing(state: RaftState, noted: Repair): void {
 function restoreRepaired(state: RaftState, record: Durable & { type: 'repaired' }): void {
   const { repair } = state
   const { last } = record
-  const whole = attaches(state, last.index, last.term)
+  const isComplete = attaches(state, last.index, last.term)
   fold(state, record)
-  if (!whole && repair !== undefined) state.repair = { ...reaching(repair, last.index), noted: false, bounded: true }
+  if (!isComplete && repair !== undefined)
+    state.repair = { ...reaching(repair, last.index), noted: false, bounded: true }
 }
 
 /** Raises the known length of the lost log. Records written after the loss was recorded give no upper bound. */
@@ -237,6 +267,7 @@ export function loseSnapshot(state: RaftState): void {
   if (!isFresh(state)) beginAfter(state, { index: 0, term: 0 }, { index: 0, membership })
 }
 
+/** Begins or extends a repair that must recover the whole log. Unlike a gap, this loses no term or vote. */
 function giveUpLog(state: RaftState): void {
   const { repair } = state
   state.repair = {
@@ -268,7 +299,9 @@ export function connectLogToSnapshot(state: RaftState): void {
 /** If the log has no membership change up to the snapshot, it starts with the snapshot's membership. */
 function placeSnapshot({ snapshot, memberships }: RaftState): void {
   const [first, next] = memberships
-  if (snapshot === undefined || first === undefined || (next?.index ?? Infinity) <= snapshot.index) return
+  if (snapshot === undefined || first === undefined) return
+  if (next !== undefined && next.index <= snapshot.index) return
+
   memberships[0] = { index: first.index, membership: snapshot.membership }
 }
 
@@ -279,7 +312,8 @@ function reachSnapshot(state: RaftState): void {
 
 function beginAfterSnapshot(state: RaftState): void {
   const base = positionOf(state.snapshot)
-  beginAfter(state, base, { index: base.index, membership: state.snapshot?.membership ?? membershipOf(state) })
+  const membership = state.snapshot?.membership ?? membershipOf(state)
+  beginAfter(state, base, { index: base.index, membership })
 }
 
 /** A copy of the persistent part of a state, to which further records can be applied. */

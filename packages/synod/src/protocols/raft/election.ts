@@ -18,6 +18,14 @@ import { endRepairAsWinner, isRepairing } from './repair.ts'
 import { appendAsLeader, beginHeartbeatRound, trackMembers } from './replication.ts'
 import { record, type RaftContext } from './raft-context.ts'
 
+// Leader election (§5.2), with Pre-Vote and CheckQuorum (Ongaro §9.6, §6.2). `Raft` calls these rules when the election
+// timer fires, and for vote requests and votes.
+//
+//   follower --timeout--> preCandidate --quorum of pre-votes--> candidate --quorum of votes--> leader
+//
+// Any role becomes a follower again when it sees a later term. The rules for members that have lost records, and for
+// the recovery election after most have, are in repair.ts and recovery.ts.
+
 /** Sets a random timeout (by default in [T, 2T)), so that split votes are rare and resolved quickly (§5.2). */
 export function awaitElection(raft: RaftContext): void {
   const { earlyRetriesLeft } = raft.state
@@ -39,8 +47,11 @@ function awaitVotes(raft: RaftContext): void {
 export function suspectLeader(raft: RaftContext): void {
   const { state, env, options } = raft
   if (state.role === 'leader' || state.role === 'candidate' || !options.preVote || !options.checkQuorum) return
+
   state.heardFromLeader = false
   state.earlyRetriesLeft = earlyRetries + 1
+
+  // The remaining voters take turns in the order of their IDs, so that they do not split the vote.
   const voters = membershipOf(state).voters.filter((id) => id !== state.leader)
   const rank = voters.filter((id) => id < env.self).length
   env.setTimer('election', ...firstElectionDelay(options, rank, longestRoundTrip(env, voters)))
@@ -53,15 +64,18 @@ export function suspectLeader(raft: RaftContext): void {
 export function becomeFollower(raft: RaftContext, term: Term, leader: NodeId | undefined): void {
   const { state, env } = raft
   assert(term >= state.currentTerm, 'currentTerm never decreases (Figure 2)')
-  const led = state.role === 'leader'
+
+  const wasLeader = state.role === 'leader'
   if (term > state.currentTerm) record(raft, { type: 'hardState', currentTerm: term, votedFor: undefined })
-  else if (!led && state.role === 'follower' && state.leader === leader) return
+  else if (!wasLeader && state.role === 'follower' && state.leader === leader) return
+
   state.role = 'follower'
   state.leader = leader
   state.votes = {}
   state.verified = state.commitIndex
   if (leader === undefined) state.heardFromLeader = false
-  if (!led) return
+
+  if (!wasLeader) return
   env.clearTimer('heartbeat')
   env.clearTimer('transfer')
   state.progress = {}
@@ -78,6 +92,7 @@ export function recognizeLeader(raft: RaftContext, term: Term, leader: NodeId): 
     assert(term > state.currentTerm || state.role !== 'leader', 'election safety: at most one leader a term (§5.2)')
     becomeFollower(raft, term, leader)
   }
+
   assert(state.leader === undefined || state.leader === leader, 'election safety: at most one leader a term (§5.2)')
   state.leader = leader
   state.earlyRetriesLeft = undefined
@@ -95,17 +110,19 @@ export function onElectionTimeout(raft: RaftContext): void {
   if (state.role === 'leader') return checkQuorum(raft)
   if (env.isSyncSlow?.() === true) return awaitDisk(raft)
 
-  state.earlyRetriesLeft &&= state.earlyRetriesLeft - 1
+  if (state.earlyRetriesLeft !== undefined && state.earlyRetriesLeft > 0) state.earlyRetriesLeft--
   awaitElection(raft)
+
   if (state.ineligible === true) return becomeFollower(raft, state.currentTerm, undefined)
   if (mustNotCampaign(state) || !mayCampaign(state, env.self)) return becomeFollower(raft, state.currentTerm, undefined)
+
   if (options.preVote || state.recovery === 'due') startPreVote(raft)
   else campaign(raft, false)
 }
 
 /**
- * Requests for votes would wait for the disk. Those of all members could then leave together, and split the vote. A
- * candidate's earlier requests may not even have left yet.
+ * Postpones the election while this member's disk is slow. Its vote requests would wait for the disk, and those of all
+ * members could then leave together and split the vote. A candidate's earlier requests may not even have left yet.
  */
 function awaitDisk(raft: RaftContext): void {
   const { state } = raft
@@ -133,23 +150,26 @@ export function campaign(raft: RaftContext, transfer: boolean): void {
   const { state, env } = raft
   assert(state.role !== 'leader', 'a leader does not campaign (§5.2)')
   assert(!isRepairing(raft) || state.recovery === 'due', 'a member with a gap in its log must not start an election')
+
   record(raft, { type: 'hardState', currentTerm: nextTerm(state), votedFor: env.self })
   state.role = 'candidate'
   state.leader = undefined
   state.heardFromLeader = false
   state.votes = {}
   state.verified = state.commitIndex
+
   awaitVotes(raft)
   requestVotes(raft, { term: state.currentTerm, preVote: false, transfer })
 }
 
-function requestVotes(raft: RaftContext, ask: Pick<RequestVote, 'term' | 'preVote' | 'transfer'>): void {
+function requestVotes(raft: RaftContext, request: Pick<RequestVote, 'term' | 'preVote' | 'transfer'>): void {
   const { state, env } = raft
   const { index: lastLogIndex, term: lastLogTerm } = lastPosition(state)
   const { voters, outgoing } = membershipOf(state)
   for (const voter of new Set([...voters, ...outgoing])) {
-    if (voter === env.self) env.send(voter, { type: 'vote', term: ask.term, granted: true, preVote: ask.preVote })
-    else env.send(voter, { type: 'requestVote', ...ask, lastLogIndex, lastLogTerm })
+    if (voter === env.self)
+      env.send(voter, { type: 'vote', term: request.term, granted: true, preVote: request.preVote })
+    else env.send(voter, { type: 'requestVote', ...request, lastLogIndex, lastLogTerm })
   }
 }
 
@@ -157,6 +177,7 @@ function requestVotes(raft: RaftContext, ask: Pick<RequestVote, 'term' | 'preVot
 export function onRequestVote(raft: RaftContext, message: RequestVote, from: NodeId): void {
   const { state, env } = raft
   if (message.term > state.currentTerm && !message.transfer && hasLiveLeader(raft)) return
+
   const electable = isUpToDate(raft, message) && mayVoteIn(state, message.term) && !isRemoved(raft, message, from)
   if (message.preVote) {
     const granted = message.term > state.currentTerm && electable
@@ -164,9 +185,11 @@ export function onRequestVote(raft: RaftContext, message: RequestVote, from: Nod
     env.send(from, { type: 'vote', term: granted ? message.term : state.currentTerm, granted, preVote: true })
     return
   }
+
   if (message.term > state.currentTerm) becomeFollower(raft, message.term, undefined)
-  const granted =
-    message.term === state.currentTerm && (state.votedFor === undefined || state.votedFor === from) && electable
+
+  const isVoteFree = state.votedFor === undefined || state.votedFor === from
+  const granted = message.term === state.currentTerm && isVoteFree && electable
   if (granted) {
     // Voting for another candidate ends our own pre-vote.
     becomeFollower(raft, state.currentTerm, state.leader)
@@ -177,6 +200,7 @@ export function onRequestVote(raft: RaftContext, message: RequestVote, from: Nod
     if (isRepairing(raft)) state.votedInRecovery = true
     awaitVotes(raft)
   }
+
   env.send(from, { type: 'vote', term: state.currentTerm, granted, preVote: false })
 }
 
@@ -216,6 +240,7 @@ export function onVote(raft: RaftContext, message: Vote, from: NodeId): void {
   if (message.preVote) {
     if (!isPreVote || (message.granted && message.term !== nextTerm(state))) return
   } else if (message.term < state.currentTerm || state.role !== 'candidate') return
+
   state.votes[from] ??= message.granted
   const result = electionResult(state, isPreVote ? nextTerm(state) : state.currentTerm)
   if (result === 'lost') becomeFollower(raft, state.currentTerm, undefined)
@@ -223,26 +248,34 @@ export function onVote(raft: RaftContext, message: Vote, from: NodeId): void {
   else if (result === 'won') becomeLeader(raft)
 }
 
-/** The term begins with a no-op: committing it commits everything before it (§5.4.2), and allows reads (Ongaro §6.4). */
+/**
+ * The term begins with a no-op: committing it commits everything before it (§5.4.2), and allows reads (Ongaro §6.4).
+ */
 function becomeLeader(raft: RaftContext): void {
   const { state, env, options } = raft
   assert(state.votedFor === env.self, 'election safety: a leader has voted for itself (§5.2)')
   if (isRecoveryTerm(state.currentTerm)) endRepairAsWinner(raft)
   assert(!isRepairing(raft), 'a member with a gap in its log must not become the leader')
+
   state.role = 'leader'
   state.leader = env.self
   state.earlyRetriesLeft = undefined
   state.votes = {}
+
   trackAllMembers(raft)
   state.termStart = lastIndex(state) + 1
   state.uncommittedBytes = entriesFrom(state, state.commitIndex + 1, Infinity).bytes
   state.reads = []
   state.transfer = undefined
+
   env.clearTimer('lease')
   env.setTimer('election', options.electionTimeoutMin, options.electionTimeoutMin)
   beginHeartbeatRound(raft)
+
   // The first entry carries the initial membership, which members that join with an empty disk must learn.
-  appendAsLeader(raft, { term: state.currentTerm, ...(lastIndex(state) === 0 && { membership: membershipOf(state) }) })
+  const term = state.currentTerm
+  const isLogEmpty = lastIndex(state) === 0
+  appendAsLeader(raft, isLogEmpty ? { term, membership: membershipOf(state) } : { term })
 }
 
 /** Tracks all members, including those that an uncommitted change removes, which may not know of it yet. */
@@ -256,14 +289,20 @@ function trackAllMembers(raft: RaftContext): void {
 function checkQuorum(raft: RaftContext): void {
   const { state, env, options } = raft
   const active: Record<NodeId, boolean> = {}
+
   for (const [id, progress] of Object.entries(state.progress)) {
     active[id] = id === env.self || progress.recentActive
     progress.wasActive = progress.recentActive
     progress.recentActive = false
+
+    // Give up on a removed member that has not responded for several timeouts since its removal was committed.
     const { removedPeer } = progress
-    if (removedPeer !== undefined && removedPeer.removedAt <= state.commitIndex && --removedPeer.timeoutsLeft === 0)
-      delete state.progress[id]
+    if (removedPeer !== undefined && removedPeer.removedAt <= state.commitIndex) {
+      removedPeer.timeoutsLeft--
+      if (removedPeer.timeoutsLeft === 0) delete state.progress[id]
+    }
   }
+
   if (options.checkQuorum && quorumVotes(state, active) !== 'won') {
     becomeFollower(raft, state.currentTerm, undefined)
   } else {

@@ -15,20 +15,32 @@ import type { Entry, PlacedMembership } from './messages.ts'
 import type { Role } from './state.ts'
 import type { RaftNode, WatchedState } from './watched-state.ts'
 
+// Raft's safety properties, which the simulator and the model checker check. `raftInvariants` at the end lists them.
+//
+// An invariant's `watch` is called once per run, and holds what the invariant remembers. It returns the check, which is
+// called after each event with the node that handled it, and returns a description of the violation or undefined. The
+// `precondition` says whether a bug could violate the invariant in this state, which the simulator counts.
+
 /**
  * Compares entries of two nodes, which are different objects: each node has read its own from its disk or from a
  * message.
  */
-function isSame(a: Entry, b: Entry): boolean {
+function isSameEntry(a: Entry, b: Entry): boolean {
   if (a === b) return true
   if (a.term !== b.term) return false
-  const [one, other] = [a.command, b.command]
-  if (one === undefined || other === undefined) return one === other && isSameMembership(a.membership, b.membership)
-  return one.origin === other.origin && one.sequence === other.sequence && one.checksum === other.checksum
+
+  if (a.command === undefined || b.command === undefined) {
+    return a.command === b.command && isSameMembership(a.membership, b.membership)
+  }
+  return (
+    a.command.origin === b.command.origin &&
+    a.command.sequence === b.command.sequence &&
+    a.command.checksum === b.command.checksum
+  )
 }
 
 /** Describes an entry in a violation's message. */
-function identity({ term, command, membership }: Entry): string {
+function entryText({ term, command, membership }: Entry): string {
   if (command !== undefined)
     return `the term ${term} command ${command.sequence} from ${command.origin} (checksum ${command.checksum})`
   return `the term ${term} ${membership === undefined ? 'no-op' : `membership (${membershipText(membership)})`}`
@@ -36,11 +48,11 @@ function identity({ term, command, membership }: Entry): string {
 
 function membershipText({ voters, outgoing, learners, learnersNext, joining, autoLeave }: Membership): string {
   const lists = Object.entries({ voters, outgoing, learners, learnersNext, joining })
-  const said = lists.filter(([, ids]) => ids.length > 0).map(([name, ids]) => `${name} ${ids.join(' ')}`)
-  return `${said.join(', ')}${autoLeave ? ', leaves by itself' : ''}`
+  const parts = lists.filter(([, ids]) => ids.length > 0).map(([name, ids]) => `${name} ${ids.join(' ')}`)
+  return `${parts.join(', ')}${autoLeave ? ', leaves by itself' : ''}`
 }
 
-/** Memberships never change, and there are few. */
+/** A cache for `fullText`. Memberships never change, and there are few. */
 const texts = new WeakMap<Membership, string>()
 
 /** Includes each member's metadata, so two memberships are equal exactly if their texts are. */
@@ -63,11 +75,11 @@ export const electionSafety: Invariant<RaftNode> = {
     const leaders = new Map<Term, NodeId>()
     return ({ id, state }) => {
       if (state.role !== 'leader') return undefined
+
       const leader = leaders.get(state.currentTerm)
       if (leader === undefined) leaders.set(state.currentTerm, id)
-      return leader === undefined || leader === id
-        ? undefined
-        : `${leader} and ${id} both lead term ${state.currentTerm}`
+      if (leader === undefined || leader === id) return undefined
+      return `${leader} and ${id} both lead term ${state.currentTerm}`
     }
   },
 }
@@ -77,9 +89,14 @@ export const leaderAppendOnly: Invariant<RaftNode> = {
   name: 'leader append-only',
   precondition: ({ state }) => state.role === 'leader',
   watch: () => {
+    /** Each leader's last index at the previous check, and the term of that entry. */
     const leaders = new Map<NodeId, { incarnation: number; leaderTerm: Term; last: Index; term: Term | undefined }>()
     return ({ id, state, incarnation }) => {
-      if (state.role !== 'leader') return void leaders.delete(id)
+      if (state.role !== 'leader') {
+        leaders.delete(id)
+        return undefined
+      }
+
       const last = lastIndex(state)
       const before = leaders.get(id)
       if (before === undefined || before.leaderTerm !== state.currentTerm || before.incarnation !== incarnation) {
@@ -87,6 +104,7 @@ export const leaderAppendOnly: Invariant<RaftNode> = {
         return undefined
       }
       if (last === before.last) return undefined
+
       const kept =
         last > before.last && (before.last < state.compacted.index || termAt(state, before.last) === before.term)
       before.last = last
@@ -96,22 +114,28 @@ export const leaderAppendOnly: Invariant<RaftNode> = {
   },
 }
 
-/** Calls `visit` for each index at which a node has an entry that was not there at the last call. */
-function newEntries(): (
-  node: RaftNode,
-  visit: (index: Index, entry: Entry) => string | undefined,
-) => string | undefined {
+/** Checks one entry, and returns a description of the violation or undefined. */
+type EntryCheck = (index: Index, entry: Entry) => string | undefined
+
+/** Returns a function that calls `visit` for each entry that a node did not have at the previous call. */
+function trackNewEntries(): (node: RaftNode, visit: EntryCheck) => string | undefined {
   const seen = new Map<NodeId, { last: Index; term: Term | undefined }>()
   return ({ id, state }, visit) => {
     const last = lastIndex(state)
     const term = termAt(state, last)
     let before = seen.get(id)
     if (before?.last === last && before.term === term) return undefined
-    if (before === undefined) seen.set(id, (before = { last: 0, term: undefined }))
+    if (before === undefined) {
+      before = { last: 0, term: undefined }
+      seen.set(id, before)
+    }
+
+    // If the previous last entry is gone, the log was truncated at an unknown point, so visit all of it.
     const kept = termAt(state, before.last) === before.term
     const first = kept ? Math.max(before.last, state.compacted.index) + 1 : state.compacted.index + 1
     before.last = last
     before.term = term
+
     for (let index = first; index <= last; index++) {
       const broken = visit(index, entryAt(state, index))
       if (broken !== undefined) return broken
@@ -128,25 +152,35 @@ export const logMatching: Invariant<RaftNode> = {
   name: 'log matching',
   precondition: ({ state }) => state.role === 'follower' && state.commitIndex > 0,
   watch: () => {
-    const terms = new Map<Term, Map<Index, { readonly entry: Entry; readonly after: Term | undefined }>>()
-    const visitNew = newEntries()
+    /** The first entry seen with each term and index, and the term of the entry before it. */
+    const terms = new Map<Term, Map<Index, { readonly entry: Entry; readonly previousTerm: Term | undefined }>>()
+    const visitNew = trackNewEntries()
     return (node) =>
       visitNew(node, (index, entry) => {
-        const after = termAt(node.state, index - 1)
         let entries = terms.get(entry.term)
-        if (entries === undefined) terms.set(entry.term, (entries = new Map()))
-        const was = entries.get(index)
-        if (was === undefined) return void entries.set(index, { entry, after })
-        if (was.after === after && isSame(was.entry, entry)) return undefined
-        const text = (it: Entry, term: Term | undefined): string => `${identity(it)} after term ${term}`
-        return `entry ${index} of ${node.id} is ${text(entry, after)}, elsewhere it is ${text(was.entry, was.after)}`
+        if (entries === undefined) {
+          entries = new Map()
+          terms.set(entry.term, entries)
+        }
+
+        const previousTerm = termAt(node.state, index - 1)
+        const first = entries.get(index)
+        if (first === undefined) {
+          entries.set(index, { entry, previousTerm })
+          return undefined
+        }
+        if (first.previousTerm === previousTerm && isSameEntry(first.entry, entry)) return undefined
+
+        const here = `${entryText(entry)} after term ${previousTerm}`
+        const elsewhere = `${entryText(first.entry)} after term ${first.previousTerm}`
+        return `entry ${index} of ${node.id} is ${here}, elsewhere it is ${elsewhere}`
       })
   },
 }
 
 /**
- * The committed entry of each index, and the term in which it was committed: the leader that commits it is the first to
- * know.
+ * Collects the committed entry of each index in `known`, with the term in which it was committed: the leader that
+ * commits it is the first to know. `learn` adds a node's new commits, and reports one that contradicts an earlier one.
  */
 function committedEntries(): {
   readonly known: ReadonlyMap<Index, { readonly entry: Entry; readonly term: Term }>
@@ -156,16 +190,19 @@ function committedEntries(): {
   const seen = new Map<NodeId, { incarnation: number; commitIndex: Index }>()
   const learn = ({ id, state, incarnation }: RaftNode): string | undefined => {
     let before = seen.get(id)
-    if (before === undefined || before.incarnation !== incarnation)
-      seen.set(id, (before = { incarnation, commitIndex: 0 }))
+    if (before === undefined || before.incarnation !== incarnation) {
+      before = { incarnation, commitIndex: 0 }
+      seen.set(id, before)
+    }
+
     const from = before.commitIndex
     before.commitIndex = state.commitIndex
     for (let index = Math.max(from, state.compacted.index) + 1; index <= state.commitIndex; index++) {
       const entry = entryAt(state, index)
-      const was = known.get(index)
-      if (was === undefined) known.set(index, { entry, term: state.currentTerm })
-      else if (!isSame(entry, was.entry))
-        return `${id} decides ${identity(entry)} at ${index}, where ${identity(was.entry)} was decided`
+      const earlier = known.get(index)
+      if (earlier === undefined) known.set(index, { entry, term: state.currentTerm })
+      else if (!isSameEntry(entry, earlier.entry))
+        return `${id} decides ${entryText(entry)} at ${index}, where ${entryText(earlier.entry)} was decided`
     }
     return undefined
   }
@@ -186,21 +223,23 @@ export const leaderCompleteness: Invariant<RaftNode> = {
   watch: () => {
     const { known, learn } = committedEntries()
     const elected = new Map<NodeId, { incarnation: number; leaderTerm: Term }>()
-    const complete = ({ id, state, incarnation }: RaftNode): string | undefined => {
+    const checkNewLeader = ({ id, state, incarnation }: RaftNode): string | undefined => {
       if (state.role !== 'leader') return undefined
+
       const before = elected.get(id)
       if (before?.leaderTerm === state.currentTerm && before.incarnation === incarnation) return undefined
       elected.set(id, { incarnation, leaderTerm: state.currentTerm })
+
       for (const [index, committed] of known) {
         if (index <= state.compacted.index || committed.term >= state.currentTerm) continue
-        const has = index <= lastIndex(state) && isSame(entryAt(state, index), committed.entry)
-        if (!has)
-          return `${id} leads term ${state.currentTerm} without ${identity(committed.entry)}, committed at ${index}`
+        const hasEntry = index <= lastIndex(state) && isSameEntry(entryAt(state, index), committed.entry)
+        if (!hasEntry)
+          return `${id} leads term ${state.currentTerm} without ${entryText(committed.entry)}, committed at ${index}`
       }
       return undefined
     }
     return (node) => {
-      const broken = complete(node)
+      const broken = checkNewLeader(node)
       // Another invariant reports two nodes that decide differently.
       learn(node)
       return broken
@@ -217,14 +256,20 @@ export const monotonicity: Invariant<RaftNode> = {
       const { currentTerm: term, commitIndex } = state
       const { currentTerm: durableTerm } = durable
       if (term < durableTerm) return `${id} is in term ${term}, and on its disk in ${durableTerm}`
+
       const before = seen.get(id)
-      if (before === undefined) return void seen.set(id, { incarnation, durableTerm, term, commitIndex })
+      if (before === undefined) {
+        seen.set(id, { incarnation, durableTerm, term, commitIndex })
+        return undefined
+      }
+
       // If the hard state could not be read, the known term begins anew. Such a member does not vote until it is
       // repaired.
       if (durableTerm < before.durableTerm && durable.repair === undefined)
         return `${id} went back from term ${before.durableTerm} on its disk`
       if (before.incarnation === incarnation && (term < before.term || commitIndex < before.commitIndex))
         return `${id} went back from term ${before.term}, commit index ${before.commitIndex}`
+
       before.incarnation = incarnation
       before.durableTerm = durableTerm
       before.term = term
@@ -235,10 +280,11 @@ export const monotonicity: Invariant<RaftNode> = {
 }
 
 /**
- * A durable vote stays the same for its term (§5.2). A disk that has lost a candidate's vote for itself also ends the
- * candidacy: the candidate never counts the votes of others. A repair may replace a lost vote with one for the member
- * that has already won the term, which elects nobody. A repair that ends in an earlier term has made sure that the
- * candidate cannot win, so the vote is void unless it has won already.
+ * A durable vote stays the same for its term (§5.2). Disk damage allows three exceptions:
+ *
+ * 1. A disk that has lost a candidate's vote for itself also ends the candidacy, so that vote elects nobody.
+ * 2. A repair that ends in an earlier term has made sure that the candidate cannot win, unless it has won already.
+ * 3. A repair may replace a lost vote with one for the member that has already won the term.
  */
 export const oneVoteATerm: Invariant<RaftNode> = {
   name: 'one vote a term',
@@ -251,48 +297,67 @@ export const oneVoteATerm: Invariant<RaftNode> = {
     const underRepair = new Set<NodeId>()
     return ({ id, state, durable: { votedFor, currentTerm, repair } }) => {
       if (state.role === 'leader') leaders.set(state.currentTerm, id)
+
       const hadLostVote = withoutVote.delete(id)
       if (repair !== undefined && votedFor === undefined) withoutVote.add(id)
-      let before = seen.get(id)
-      if (before === undefined) seen.set(id, (before = { term: currentTerm, votes: new Map() }))
-      const own = before.votes
-      if (currentTerm < before.term)
-        for (const [term, vote] of own) if (term > currentTerm && vote === id) own.delete(term)
-      before.term = currentTerm
-
       const isRepairEnd = underRepair.delete(id) && repair === undefined
       if (repair !== undefined) underRepair.add(id)
-      if (isRepairEnd) for (const term of own.keys()) if (term > currentTerm && !leaders.has(term)) own.delete(term)
+
+      let before = seen.get(id)
+      if (before === undefined) {
+        before = { term: currentTerm, votes: new Map() }
+        seen.set(id, before)
+      }
+      const { votes } = before
+
+      // Exception 1.
+      if (currentTerm < before.term) {
+        for (const [term, vote] of votes) if (term > currentTerm && vote === id) votes.delete(term)
+      }
+      before.term = currentTerm
+
+      // Exception 2.
+      if (isRepairEnd) {
+        for (const term of votes.keys()) if (term > currentTerm && !leaders.has(term)) votes.delete(term)
+      }
 
       if (votedFor === undefined) return undefined
-      if (hadLostVote && leaders.get(currentTerm) === votedFor) own.delete(currentTerm)
-      const vote = own.get(currentTerm)
-      if (vote === undefined) own.set(currentTerm, votedFor)
-      return vote === undefined || vote === votedFor
-        ? undefined
-        : `${id} votes for ${vote} and ${votedFor} in ${currentTerm}`
+
+      // Exception 3.
+      if (hadLostVote && leaders.get(currentTerm) === votedFor) votes.delete(currentTerm)
+
+      const vote = votes.get(currentTerm)
+      if (vote === undefined) votes.set(currentTerm, votedFor)
+      if (vote === undefined || vote === votedFor) return undefined
+      return `${id} votes for ${vote} and ${votedFor} in ${currentTerm}`
     }
   },
 }
 
-/** Whatever is committed is on the disks of a quorum (§5.3): the copies that a leader counts survive a loss of power. */
+/**
+ * Whatever is committed is on the disks of a quorum (§5.3): the copies that a leader counts survive a loss of power.
+ */
 export const durableQuorum: Invariant<RaftNode> = {
   name: 'durable quorum',
   precondition: ({ state }) => state.role === 'leader' && state.commitIndex > 0,
   watch: () => {
     let checked = 0
+    /** Each node's membership at the previous check. */
     const inForce = new Map<NodeId, PlacedMembership>()
     /** How long the log on each disk was when it was last whole. */
     const reached = new Map<NodeId, Index>()
     return ({ id, state, durable }, nodes) => {
       const index = state.commitIndex
+
       if (durable.repair === undefined) reached.set(id, lastIndex(durable))
       const now = placedMembership(state)
       const before = inForce.get(id) ?? now
       inForce.set(id, now)
+
       if (index <= checked || state.role !== 'leader') return undefined
       checked = index
-      const isBehind = ({ membership }: PlacedMembership, committed: Index): boolean => {
+
+      const isOnQuorum = ({ membership }: PlacedMembership, committed: Index): boolean => {
         const term = termAt(state, committed)
         const holds = ({ durable: disk }: RaftNode): boolean =>
           committed < disk.compacted.index || termAt(disk, committed) === term
@@ -303,9 +368,10 @@ export const durableQuorum: Invariant<RaftNode> = {
         const holders = nodes.filter((node) => holds(node) || mayHaveLost(node)).map((node) => node.id)
         return isQuorum(membership, holders)
       }
+
       // A leader that commits may append the next membership in the same event. Then the rest is counted by the new
       // one, but only if the one before it is committed.
-      if (isBehind(before, index) || (isBehind(before, before.index) && isBehind(now, index))) return undefined
+      if (isOnQuorum(before, index) || (isOnQuorum(before, before.index) && isOnQuorum(now, index))) return undefined
       return `${id} commits ${index}, which is not on the disks of a quorum of ${membershipText(before.membership)}`
     }
   },
@@ -313,9 +379,11 @@ export const durableQuorum: Invariant<RaftNode> = {
 
 /** Counts votes by itself: a mistake in the protocol's own count must not hide in its check. */
 function isQuorum({ voters, outgoing }: Electorate, ids: readonly NodeId[]): boolean {
-  return [voters, outgoing].every(
-    (half) => half.length === 0 || 2 * half.filter((id) => ids.includes(id)).length > half.length,
-  )
+  const hasMajorityOf = (half: readonly NodeId[]): boolean => {
+    const count = half.filter((id) => ids.includes(id)).length
+    return half.length === 0 || 2 * count > half.length
+  }
+  return hasMajorityOf(voters) && hasMajorityOf(outgoing)
 }
 
 /**
@@ -326,6 +394,7 @@ export const electedByQuorum: Invariant<RaftNode> = {
   name: 'elected by a quorum',
   precondition: ({ state }) => state.role === 'leader',
   watch: () => {
+    /** The voters for each term and candidate. */
     const votes = new Map<string, NodeId[]>()
     const last = new Map<NodeId, { readonly term: Term; readonly vote: NodeId | undefined }>()
     const elected = new Map<NodeId, Term>()
@@ -341,18 +410,19 @@ export const electedByQuorum: Invariant<RaftNode> = {
         if (vote !== undefined) count(id, term, vote)
         for (const earlier of durableVotes) count(id, earlier.term, earlier.vote)
       }
+
       if (state.role !== 'leader' || elected.get(id) === state.currentTerm) return undefined
       elected.set(id, state.currentTerm)
+
       const voted = votes.get(`${state.currentTerm} ${id}`) ?? []
-      return isQuorum(membershipOf(state), voted)
-        ? undefined
-        : `${id} leads term ${state.currentTerm} with votes from ${voted.join(', ')}, which is not a quorum of ${membershipText(membershipOf(state))}`
+      if (isQuorum(membershipOf(state), voted)) return undefined
+      return `${id} leads term ${state.currentTerm} with votes from ${voted.join(', ')}, which is not a quorum of ${membershipText(membershipOf(state))}`
     }
   },
 }
 
 /**
- * A node that is no voter in the last committed membership, nor in any later one, does not campaign (Ongaro §4.2.2).
+ * A node that is not a voter in the last committed membership, nor in any later one, does not campaign (Ongaro §4.2.2).
  * Such nodes are learners and removed members.
  */
 export const onlyVotersCampaign: Invariant<RaftNode> = {
@@ -369,7 +439,10 @@ export const onlyVotersCampaign: Invariant<RaftNode> = {
   },
 }
 
-/** Whether the node votes in the last committed membership or in a later one. Called only when a node begins to campaign. */
+/**
+ * Whether the node votes in the last committed membership or in a later one. Called only when a node begins to
+ * campaign.
+ */
 function isAnyVoter({ memberships, commitIndex }: WatchedState, id: NodeId): boolean {
   const committed = memberships.findLastIndex(({ index }) => index <= commitIndex)
   return memberships.some(
@@ -377,7 +450,7 @@ function isAnyVoter({ memberships, commitIndex }: WatchedState, id: NodeId): boo
   )
 }
 
-/** A leader that is no voter in the committed membership has stepped down (Ongaro §4.2.2). */
+/** A leader that is not a voter in the committed membership has stepped down (Ongaro §4.2.2). */
 export const removedLeaderStepsDown: Invariant<RaftNode> = {
   name: 'a removed leader goes',
   precondition: ({ id, state }) => state.role === 'leader' && !membershipOf(state).voters.includes(id),
@@ -387,9 +460,8 @@ export const removedLeaderStepsDown: Invariant<RaftNode> = {
       if (state.role !== 'leader') return undefined
       const { index, membership } = placedMembership(state)
       if (membership.voters.includes(id) || membership.outgoing.includes(id)) return undefined
-      return state.commitIndex < Math.max(index, state.termStart)
-        ? undefined
-        : `${id} leads, but is not a voter in ${membershipText(membership)}, committed at ${index}`
+      if (state.commitIndex < Math.max(index, state.termStart)) return undefined
+      return `${id} leads, but is not a voter in ${membershipText(membership)}, committed at ${index}`
     },
 }
 
@@ -406,6 +478,7 @@ export const stepByStep: Invariant<RaftNode> = {
     return ({ id, state: { memberships } }) => {
       const newest = memberships.at(-1)
       if (newest === undefined || seen.get(id) === newest) return undefined
+
       seen.set(id, newest)
       for (const [i, { index, membership }] of memberships.entries()) {
         const before = memberships[i - 1]
@@ -430,6 +503,7 @@ function isStep(before: Membership, after: Membership): boolean {
   if (isJoint(after) && !isJoint(before)) return same(after.outgoing, before.voters)
   if (isJoint(before))
     return same(after.voters, before.voters) && (!isJoint(after) || same(after.outgoing, before.outgoing))
+
   const gone = before.voters.filter((id) => !after.voters.includes(id))
   const come = after.voters.filter((id) => !before.voters.includes(id))
   return gone.length + come.length <= 1
@@ -448,14 +522,15 @@ export const oneChangeAtATime: Invariant<RaftNode> = {
       const { index } = placedMembership(state)
       const before = seen.get(id)
       seen.set(id, index)
+
       if (state.role !== 'leader' || index === before || index <= Math.max(1, state.compacted.index)) return undefined
       if (entryAt(state, index).term !== state.currentTerm) return undefined
+
       if (state.commitIndex < state.termStart)
         return `${id} changes the membership at ${index} before an entry of term ${state.currentTerm} is committed`
       const open = state.memberships.find((placed) => placed.index > state.commitIndex && placed.index < index)
-      return open === undefined
-        ? undefined
-        : `${id} changes the membership at ${index}, but the change at ${open.index} is not committed`
+      if (open === undefined) return undefined
+      return `${id} changes the membership at ${index}, but the change at ${open.index} is not committed`
     }
   },
 }
@@ -468,7 +543,7 @@ export const membershipsOfTheLog: Invariant<RaftNode> = {
   name: 'memberships of the log',
   precondition: ({ state }) => placedMembership(state).index > 1,
   watch: () => {
-    const visitNew = newEntries()
+    const visitNew = trackNewEntries()
     return (node) => {
       const { id, state } = node
       for (const { index, membership } of state.memberships) {
@@ -477,6 +552,7 @@ export const membershipsOfTheLog: Invariant<RaftNode> = {
         if (isSameMembership(entry, membership)) continue
         return `${id} uses the membership "${membershipText(membership)}" from entry ${index}, but has no such entry`
       }
+
       return visitNew(node, (index, { membership }) => {
         const isKnown = membership === undefined || state.memberships.some((placed) => placed.index === index)
         return isKnown ? undefined : `${id} does not use the membership at ${index}`
@@ -497,15 +573,17 @@ export const snapshotMembership: Invariant<RaftNode> = {
         const isEntry = index > state.compacted.index || (index === 0 && membership.voters.length > 0)
         if (isEntry && index <= state.commitIndex && !decided.has(index)) decided.set(index, fullText(membership))
       }
+
       const { snapshot } = state
       if (snapshot === undefined || checked.get(id) === snapshot) return undefined
       checked.set(id, snapshot)
+
       const last = Math.max(...[...decided.keys()].filter((index) => index <= snapshot.index))
-      const is = fullText(snapshot.membership)
-      const was = decided.get(last)
-      // The world may begin with a disk that already has a snapshot.
-      if (was === undefined) return undefined
-      return is === was ? undefined : `${id} has a snapshot at ${snapshot.index} with "${is}"; decided was "${was}"`
+      const actual = fullText(snapshot.membership)
+      const expected = decided.get(last)
+      // A run may begin with a disk that already has a snapshot, whose membership was never seen in a log.
+      if (expected === undefined || actual === expected) return undefined
+      return `${id} has a snapshot at ${snapshot.index} with "${actual}"; decided was "${expected}"`
     }
   },
 }
@@ -521,14 +599,21 @@ export const leaderTracksMembers: Invariant<RaftNode> = {
     const members = new WeakMap<Membership, ReadonlySet<NodeId>>()
     return ({ id, state }) => {
       if (state.role !== 'leader') return undefined
+
       const membership = membershipOf(state)
       let expected = members.get(membership)
-      if (expected === undefined) members.set(membership, (expected = new Set(membersOf(membership))))
+      if (expected === undefined) {
+        expected = new Set(membersOf(membership))
+        members.set(membership, expected)
+      }
+
       for (const other in state.progress) {
         const isRemoved = state.progress[other]?.removedPeer !== undefined
-        if ((expected.has(other) || other === id) === isRemoved)
-          return `${id} tracks ${other}${isRemoved ? ' as removed, but it is a member' : ', which is not a member'}`
+        const isMember = expected.has(other) || other === id
+        if (isMember && isRemoved) return `${id} tracks ${other} as removed, but it is a member`
+        if (!isMember && !isRemoved) return `${id} tracks ${other}, which is not a member`
       }
+
       for (const other of expected) if (state.progress[other] === undefined) return `${id} does not track ${other}`
       return state.progress[id] === undefined ? `${id} does not track itself` : undefined
     }

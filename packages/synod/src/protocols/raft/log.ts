@@ -15,6 +15,9 @@ import {
 import type { Entry, PlacedMembers, PlacedMembership, Position } from './messages.ts'
 import type { RaftState } from './state.ts'
 
+// Queries and edits of Raft's in-memory log, and of the memberships in it. Indexes start at 1, and `state.log` holds
+// only the entries after `state.compacted`. A _placed_ membership is one together with the index of its entry.
+
 /** The parts of a state that these rules need. */
 type Log = Pick<RaftState, 'log' | 'compacted'>
 type Memberships = Pick<RaftState, 'memberships' | 'commitIndex'>
@@ -42,9 +45,11 @@ export function entryAt(state: Log, index: Index): Entry {
   return present(state.log[index - state.compacted.index - 1], 'the log holds the entry')
 }
 
+const entryOverheadBytes = 64
+
 /** The size of an entry, for enforcing limits: its command plus an estimate of the overhead. */
 export function entryBytes(entry: Entry): number {
-  return 64 + (entry.command?.bytes.length ?? 0)
+  return entryOverheadBytes + (entry.command?.bytes.length ?? 0)
 }
 
 /** The first index with a term of at least `term`, or the index after the last entry. Terms never decrease in a log. */
@@ -61,9 +66,9 @@ export function firstIndexFrom(state: RaftState, term: Term): Index {
 
 /** The entries from `first`, as many as fit into `maxBytes`, but at least one. Copies only these. */
 export function entriesFrom(state: RaftState, first: Index, maxBytes: number): { entries: Entry[]; bytes: number } {
+  const start = first - state.compacted.index - 1
+  let end = start
   let bytes = 0
-  let end = first - state.compacted.index - 1
-  const start = end
   for (let entry = state.log[end]; entry !== undefined; entry = state.log[++end]) {
     const size = entryBytes(entry)
     if (end > start && bytes + size > maxBytes) break
@@ -77,6 +82,7 @@ export function truncateAfter(state: RaftState, index: Index): void {
   const length = index - state.compacted.index
   // Most appends truncate nothing, and setting a length is slow even then.
   if (length < state.log.length) state.log.length = length
+
   while (state.memberships.length > 1 && present(state.memberships.at(-1), 'a membership').index > index) {
     state.memberships.pop()
   }
@@ -109,6 +115,8 @@ export function compactThrough(state: RaftState, through: Index): void {
   const term = present(termAt(state, through), `the log holds entry ${through}`)
   state.log.splice(0, through - state.compacted.index)
   state.compacted = { index: through, term }
+
+  // Keep the membership that is in effect at `through`, and all later ones.
   while ((state.memberships[1]?.index ?? Infinity) <= through) state.memberships.shift()
 }
 
@@ -143,12 +151,8 @@ export function membershipAt(state: RaftState, index: Index): Membership {
 
 /** The memberships that may end up in effect: the last committed one, and all later ones. */
 export function openMemberships(state: Memberships): readonly PlacedMembership[] {
-  return state.memberships.slice(
-    Math.max(
-      0,
-      state.memberships.findLastIndex(({ index }) => index <= state.commitIndex),
-    ),
-  )
+  const lastCommitted = state.memberships.findLastIndex(({ index }) => index <= state.commitIndex)
+  return state.memberships.slice(Math.max(0, lastCommitted))
 }
 
 /** The members in each of these memberships. */

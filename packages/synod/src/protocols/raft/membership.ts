@@ -8,6 +8,8 @@ import {
   type NodeId,
 } from '../../core/index.ts'
 
+// Pure functions that compute the next membership (Ongaro §4). reconfiguration.ts decides when the leader appends it.
+
 /** The reason why a change would not result in a valid membership. */
 export interface Impossible {
   readonly impossible: 'joint' | 'not-joint' | 'several-voters' | 'no-voters'
@@ -22,8 +24,10 @@ export type NextMembership = Membership | Impossible
  */
 export function simpleChange(membership: Membership, steps: readonly MembershipStep[]): NextMembership {
   if (isJoint(membership)) return impossible('joint', 'a joint phase is under way: it must be left first')
+
   const next = applyMembershipSteps(membership, steps)
   if (next.voters.length === 0) return impossible('no-voters', 'it would leave no voter')
+
   const changed = difference(membership.voters, next.voters)
   if (changed.length > 1) {
     return impossible('several-voters', `${changed.join(', ')}: only one voter may change without a joint phase`)
@@ -42,6 +46,7 @@ export function enterJoint(
 ): NextMembership {
   if (isJoint(membership)) return impossible('joint', 'a joint phase is under way already')
   if (membership.voters.length === 0) return impossible('no-voters', 'there is no voter yet')
+
   const next = applyMembershipSteps({ ...membership, outgoing: membership.voters, autoLeave }, steps)
   return next.voters.length === 0 ? impossible('no-voters', 'it would leave no voter') : checked(next)
 }
@@ -52,10 +57,10 @@ export function enterJoint(
  */
 export function leaveJoint(membership: Membership): NextMembership {
   if (!isJoint(membership)) return impossible('not-joint', 'there is no joint phase')
+
   const learners = [...membership.learners, ...membership.learnersNext].toSorted()
-  return checked(
-    applyMembershipSteps({ ...membership, learners, outgoing: [], learnersNext: [], autoLeave: false }, []),
-  )
+  const left = { ...membership, learners, outgoing: [], learnersNext: [], autoLeave: false }
+  return checked(applyMembershipSteps(left, []))
 }
 
 /** Whether the change leads to no valid membership. */

@@ -1,5 +1,8 @@
 import type { Command, Index, Membership, NodeId, SnapshotId, Term } from '../../core/index.ts'
 
+// The messages that Raft members exchange, followed by the records that they write to their journals. "§5.2" cites the
+// Raft paper, and "Ongaro §9.6" the dissertation.
+
 /**
  * A log entry: a command, a membership, or the no-op that starts a leader's term. It is immutable, because logs,
  * records and messages share it.
@@ -41,7 +44,10 @@ export interface Vote {
   readonly preVote: boolean
 }
 
-/** AppendEntries RPC (§5.3). Without entries it is a heartbeat, a commit notice, or a round that confirms leadership (Ongaro §6.4). */
+/**
+ * AppendEntries RPC (§5.3). Without entries it is a heartbeat, a commit notice, or a round that confirms leadership
+ * (Ongaro §6.4).
+ */
 export interface AppendEntries {
   readonly type: 'appendEntries'
   readonly term: Term
@@ -94,6 +100,7 @@ export interface InstallSnapshot {
 export interface AskTerm {
   readonly type: 'askTerm'
 }
+
 /** The response to `AskTerm`. */
 export interface TellTerm {
   readonly type: 'tellTerm'

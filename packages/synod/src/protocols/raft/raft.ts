@@ -65,6 +65,8 @@ import { continueTransfer, endTransfer, transfer } from './transfer.ts'
  *
  * The class performs no I/O: call `receive` and `timeout` as events occur, and it acts through its `RaftEnvironment`.
  * The constructor throws a `RangeError` if the options are invalid.
+ *
+ * It only routes each event to its rule in the neighboring files. `LogEngine` documents the methods.
  */
 export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext {
   state: RaftState = initialState()
@@ -118,12 +120,15 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
 
   start(): void {
     const { state, env } = this
+    // Finish the state that `restore` has read, and decide again what is known to be committed.
     connectLogToSnapshot(state)
     state.commitIndex = positionOf(state.snapshot).index
     advanceCommitIndex(this, recordedCommitIndex(state))
     state.verified = state.commitIndex
+
     env.reconfigured(membershipOf(state), placedMembership(state).index)
     beginRepair(this)
+
     const { voters, outgoing } = membershipOf(state)
     const alone = voters.length === 1 && outgoing.length === 0 && isVoter(state, env.self)
     // No other member could lead, so there is no reason to wait.
@@ -139,20 +144,24 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
     this.runHandler(() => {
       switch (timer) {
         case 'election':
-          return onElectionTimeout(this)
+          onElectionTimeout(this)
+          break
         case 'heartbeat':
           sendHeartbeats(this)
           proceedWithMembership(this)
-          return continueTransfer(this)
+          continueTransfer(this)
+          break
         case 'lease':
           this.state.heardFromLeader = false
-          return undefined
+          break
         case 'transfer':
-          return endTransfer(this)
+          endTransfer(this)
+          break
         case 'repair':
-          return askTerms(this)
+          askTerms(this)
+          break
         default:
-          return assert(false, `Raft sets no timer named ${timer}`)
+          assert(false, `Raft sets no timer named ${timer}`)
       }
     })
   }
@@ -160,10 +169,12 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
   propose(command: Command): boolean {
     const { state, options } = this
     if (state.role !== 'leader' || state.transfer !== undefined) return false
+
     const entry = { term: state.currentTerm, command }
     // If everything is committed, a command of any size is accepted.
     const empty = state.commitIndex === lastIndex(state)
     if (!empty && state.uncommittedBytes + entryBytes(entry) > options.maxUncommittedBytes) return false
+
     appendAsLeader(this, entry)
     return true
   }
@@ -213,9 +224,11 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
   }
 
   change(changes: readonly MembershipChange[]): { index: Index } | ChangeRefused {
-    const asked: { outcome?: { index: Index } | ChangeRefused } = {}
-    this.runHandler(() => (asked.outcome = change(this, changes)))
-    return present(asked.outcome, 'a change has an outcome')
+    let outcome: { index: Index } | ChangeRefused | undefined
+    this.runHandler(() => {
+      outcome = change(this, changes)
+    })
+    return present(outcome, 'a change has an outcome')
   }
 
   private dispatch(message: Message, from: NodeId): void {
@@ -240,7 +253,8 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
         onAppended(this, message, from)
         proceedWithReads(this)
         proceedWithMembership(this)
-        return from === this.state.transfer ? continueTransfer(this) : undefined
+        if (from === this.state.transfer) continueTransfer(this)
+        return undefined
       case 'timeoutNow':
         return this.onTimeoutNow(message.term, from)
       case 'askTerm':
@@ -277,20 +291,24 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
   /** Leadership transfer (Ongaro §3.10): starts an election immediately, without a pre-vote. */
   private onTimeoutNow(term: number, from: NodeId): void {
     const { state, env } = this
-    const invited = state.role === 'follower' && term === state.currentTerm && state.leader === from
     if (state.ineligible === true) return
+
+    const invited = state.role === 'follower' && term === state.currentTerm && state.leader === from
     if (invited && mayCampaign(state, env.self) && !isRepairing(this)) campaign(this, true)
   }
 
-  /** Runs a handler, checks its postconditions, and reports changes to the member. */
+  /** Runs a handler, checks its postconditions, and reports a new leader, term or membership to the host. */
   private runHandler(handle: () => void): void {
     const { state } = this
     const { currentTerm, leader, commitIndex } = state
     const before = placedMembership(state)
+
     handle()
+
     assert(state.currentTerm >= currentTerm && state.commitIndex >= commitIndex, 'term and commit index never decrease')
     assert(state.commitIndex <= lastIndex(state), 'commitIndex is at most the last index')
     assert(state.compacted.index <= state.commitIndex, 'only what is committed is compacted (§7)')
+
     if (state.currentTerm !== currentTerm || state.leader !== leader) this.env.led(state.leader, state.currentTerm)
     const placed = placedMembership(state)
     if (placed.membership !== before.membership) this.env.reconfigured(placed.membership, placed.index)

@@ -4,8 +4,9 @@ import { followers, sendHeartbeat } from './replication.ts'
 import type { RaftContext } from './raft-context.ts'
 
 /**
- * ReadIndex (Ongaro §6.4). A read may be served once everything committed at its arrival is applied, and a quorum has
- * responded to a round that started after its arrival. Those responses prove that there was no newer leader.
+ * Begins a linearizable read with ReadIndex (Ongaro §6.4), or returns false if this member is not the leader. A read
+ * may be served once everything committed at its arrival is applied, and a quorum has responded to a _round_ of
+ * heartbeats that started after its arrival. Those responses prove that there was no newer leader.
  *
  * Rounds restart with the process, but a term has one leader and ends when that restarts. A response therefore counts
  * only if its request was sent in the current term (term-notice.ts).
@@ -17,6 +18,7 @@ export function read(raft: RaftContext, id: ReadId): boolean {
     state.reads.every((pending) => pending.id !== id),
     'the id of a read is never used twice',
   )
+
   state.reads.push({ id, index: Math.max(state.commitIndex, state.termStart), round: 0 })
   proceedWithReads(raft)
   return true
@@ -30,27 +32,40 @@ export function proceedWithReads(raft: RaftContext): void {
   const { state } = raft
   // Until it commits an entry from its own term, a leader does not know which entries are committed (§8).
   if (state.role !== 'leader' || state.reads.length === 0 || state.commitIndex < state.termStart) return
+
   answerConfirmed(raft)
-  if (state.reads.every((pending) => pending.round > 0)) return
-  if (state.reads.some((pending) => pending.round > 0) && longestRoundTrip(raft.env, followers(raft)) === 0) return
+
+  // A read's round is 0 until one has begun for it.
+  const needsRound = state.reads.some((pending) => pending.round === 0)
+  if (!needsRound) return
+  const isRoundInFlight = state.reads.some((pending) => pending.round > 0)
+  if (isRoundInFlight && longestRoundTrip(raft.env, followers(raft)) === 0) return
+
   state.round++
   for (const pending of state.reads) pending.round ||= state.round
   // Include learners: the read may come from a learner's client, and the learner needs the commit index.
   for (const follower of followers(raft)) sendHeartbeat(raft, follower)
+
+  // A single voter is a quorum by itself, and gets no responses.
   answerConfirmed(raft)
 }
 
+/** Releases the reads whose round a quorum has responded to. */
 function answerConfirmed(raft: RaftContext): void {
   const { state, env } = raft
   const confirmed = quorumReached(state, (id) => (id === env.self ? state.round : state.progress[id]?.round))
   const isConfirmed = (round: number): boolean => round > 0 && round <= confirmed
   const answered = state.reads.filter((pending) => isConfirmed(pending.round))
   if (answered.length === 0) return
+
   state.reads = state.reads.filter((pending) => !isConfirmed(pending.round))
   for (const { id, index } of answered) env.readable(id, index)
 }
 
-/** The conditions of a read, for a round to which only `peer` responds. */
+/**
+ * Whether the leader and `peer` alone are a quorum. A read request from `peer` then confirms the leadership as a
+ * response to a round would.
+ */
 export function isConfirmedBy({ state, env }: RaftContext, peer: NodeId): boolean {
   if (state.role !== 'leader' || state.termStart > state.commitIndex) return false
   return quorumVotes(state, { [env.self]: true, [peer]: true }) === 'won'

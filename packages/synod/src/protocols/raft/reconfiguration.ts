@@ -34,17 +34,25 @@ export function change(raft: RaftContext, changes: readonly MembershipChange[]):
       `the leader of term ${currentTerm} has not committed its first entry (${termStart}) yet`,
     )
   }
+
   const { membership, index } = placedMembership(state)
   if (index > commitIndex) return refused('pending', `the membership change at index ${index} is not committed yet`)
   if (isJoint(membership) && (membership.autoLeave || changes.length > 0)) {
     return refused('pending', `the membership change at index ${index} is still in joint consensus`)
   }
-  const next = isJoint(membership) ? possible(leaveJoint(membership)) : nextMembership(raft, membership, changes)
+
+  // An empty list of changes ends a joint phase that does not end by itself.
+  const next = isJoint(membership)
+    ? refuseIfImpossible(leaveJoint(membership))
+    : nextMembership(raft, membership, changes)
   if ('code' in next) return next
-  return lossOfQuorum(raft, membership, next) ?? { index: appendMembership(raft, next) }
+  const refusal = refuseIfQuorumLost(raft, membership, next)
+  if (refusal !== undefined) return refusal
+
+  return { index: appendMembership(raft, next) }
 }
 
-function possible(next: NextMembership): Membership | ChangeRefused {
+function refuseIfImpossible(next: NextMembership): Membership | ChangeRefused {
   return isImpossible(next) ? refused('no-voters', next.message) : next
 }
 
@@ -54,11 +62,12 @@ function nextMembership(
   membership: Membership,
   changes: readonly MembershipChange[],
 ): Membership | ChangeRefused {
-  const plan = planChanges(membership, changes, (id) => lagOf(raft, id))
+  const plan = planChanges(membership, changes, (id) => describeLag(raft, id))
   if ('code' in plan) return plan
+
   const next = simpleChange(membership, plan.steps)
   const several = isImpossible(next) && next.impossible === 'several-voters'
-  return possible(several ? enterJoint(membership, true, plan.steps) : next)
+  return refuseIfImpossible(several ? enterJoint(membership, true, plan.steps) : next)
 }
 
 /**
@@ -69,14 +78,15 @@ function isCaughtUp(raft: RaftContext, id: NodeId): boolean {
   const { state } = raft
   const progress = state.progress[id]
   if (progress === undefined || progress.mode !== 'replicate' || !isActive(progress)) return false
-  return (
-    progress.matchIndex >=
-    Math.max(state.termStart, commitBeforeRoundTrip(raft, id) ?? state.heartbeatRounds.commitIndex)
-  )
+
+  const committedEarlier = commitBeforeRoundTrip(raft, id) ?? state.heartbeatRounds.commitIndex
+  return progress.matchIndex >= Math.max(state.termStart, committedEarlier)
 }
 
-function lagOf(raft: RaftContext, id: NodeId): string | undefined {
+/** Says why a learner cannot be promoted yet, or returns undefined if it can. */
+function describeLag(raft: RaftContext, id: NodeId): string | undefined {
   if (isCaughtUp(raft, id)) return undefined
+
   const { state } = raft
   const progress = state.progress[id]
   if (progress === undefined || !isActive(progress)) return `${id} was not heard from for an election timeout`
@@ -84,7 +94,7 @@ function lagOf(raft: RaftContext, id: NodeId): string | undefined {
 }
 
 /** Refuses a change if the leader cannot reach a quorum of the new voters, because it could then commit nothing. */
-function lossOfQuorum(raft: RaftContext, membership: Membership, next: Membership): ChangeRefused | undefined {
+function refuseIfQuorumLost(raft: RaftContext, membership: Membership, next: Membership): ChangeRefused | undefined {
   const { state, env } = raft
   if (difference(membership.voters, next.voters).length === 0) return undefined
   return refuseWithoutQuorum(next, (id) => {
@@ -108,9 +118,11 @@ export function proceedWithMembership(raft: RaftContext): void {
   const { membership, index } = placedMembership(state)
   if (state.role !== 'leader' || state.commitIndex < Math.max(index, state.termStart)) return
   if (!isVoter(state, env.self)) return stepDown(raft)
+
   // A change appended now would be one more entry that the successor must receive first.
   if (state.transfer !== undefined) return
   if (!isJoint(membership)) return promoteNext(raft, membership)
+
   if (!membership.autoLeave) return
   const next = leaveJoint(membership)
   assert(!isImpossible(next), 'a joint phase can be left (Ongaro §4.3)')
@@ -121,9 +133,10 @@ export function proceedWithMembership(raft: RaftContext): void {
 function promoteNext(raft: RaftContext, membership: Membership): void {
   const id = membership.joining.find((joining) => isCaughtUp(raft, joining) && raft.env.mayPromote?.(joining) !== false)
   if (id === undefined) return
+
   const next = simpleChange(membership, [{ id, become: 'voter' }])
   assert(!isImpossible(next), 'one learner can become a voter (Ongaro §4.1)')
-  if (lossOfQuorum(raft, membership, next) === undefined) appendMembership(raft, next)
+  if (refuseIfQuorumLost(raft, membership, next) === undefined) appendMembership(raft, next)
 }
 
 /**

@@ -13,6 +13,7 @@ export function persistCommitIndex(raft: RaftContext): void {
   const { state } = raft
   const index = state.commitIndex
   if (index <= (state.committed?.index ?? 0)) return
+
   const term = present(termAt(state, index), 'the log reaches the commit index')
   record(raft, { type: 'hardState', ...hardState(state), committed: { index, term } })
 }
@@ -28,6 +29,7 @@ export function recordedCommitIndex(state: RaftState): Index {
   return Math.max(base, committed.index)
 }
 
+/** The commands after the snapshot, and how far they are known to be committed, for disaster recovery. */
 export function salvage(state: RaftState): SalvagedLog {
   connectLogToSnapshot(state)
   const entries = state.log.slice(positionOf(state.snapshot).index - state.compacted.index)

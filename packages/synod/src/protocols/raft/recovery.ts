@@ -3,8 +3,10 @@ import type { Term, VoteResult } from '../../core/index.ts'
 import { lastIndex, membershipOf, quorumVotes } from './log.ts'
 import type { RaftState } from './state.ts'
 
-// The rules in which a recovery election differs from an ordinary one. "A reverted majority" in the README has the
-// argument.
+// If most voters have lost records, as after a restore of all their volumes, no ordinary election can succeed. With the
+// operator's consent (`state.recovery`), the members then hold a _recovery election_: those under repair take part, the
+// candidate needs every vote, and a special term marks it. election.ts calls these rules wherever the two kinds differ.
+// "A reverted majority" in the README has the argument.
 
 /** The term in which this member would campaign. */
 export function nextTerm({ currentTerm, recovery }: RaftState): Term {

@@ -9,7 +9,8 @@ import type { RaftState } from './state.ts'
 // A member that has lost records recovers in three steps, of which its readable records may spare it the first two.
 // "Repair" in the README has the argument.
 //
-// 1. It makes sure that a forgotten vote or term cannot matter (`Repair.hardState`). Until then, it acknowledges nothing.
+// 1. It makes sure that a forgotten vote or term cannot matter (`Repair.hardState`). Until then, it acknowledges
+//    nothing.
 // 2. It learns how far the lost log can have reached (`bounded` and `through`).
 // 3. It gets those entries from the leader. Only then does it vote again.
 
@@ -62,9 +63,9 @@ export function beginRepair(raft: RaftContext): void {
 
 /** The members according to the log. If an added member has lost its whole log, those named after the gap. */
 function knownMembers({ memberships, repair }: RaftState): readonly PlacedMembers[] {
-  const own = placedMembers(memberships)
-  const namesMembers = own.some(({ members }) => members.length > 0)
-  return namesMembers ? own : (repair?.known ?? own)
+  const inLog = placedMembers(memberships)
+  const namesMembers = inLog.some(({ members }) => members.length > 0)
+  return namesMembers ? inLog : (repair?.known ?? inLog)
 }
 
 /** Repeated until the member may acknowledge entries. */
@@ -126,7 +127,9 @@ export function onTellTerm(raft: RaftContext, message: TellTerm, from: NodeId): 
   recordLoss(raft, state.repair, longestLog)
 }
 
-/** Keeps the length that a peer first reported in each term. A busy leader's commit index could never pass the latest. */
+/**
+ * Keeps the length that a peer first reported in each term. A busy leader's commit index could never pass the latest.
+ */
 function withReport(reports: Record<NodeId, TellTerm>, report: TellTerm, from: NodeId): Record<NodeId, TellTerm> {
   const earlier = reports[from]
   if (earlier === undefined || earlier.term < report.term) return { ...reports, [from]: report }
@@ -135,8 +138,8 @@ function withReport(reports: Record<NodeId, TellTerm>, report: TellTerm, from: N
 
 /**
  * The second way, which needs only a leader. Its log has every entry that this member can have helped to commit. If it
- * commits a later entry while this member is silent, a quorum of the others has an entry from after the loss. A candidate
- * with a forgotten vote lacks that entry, and cannot win.
+ * commits a later entry while this member is silent, a quorum of the others has an entry from after the loss. A
+ * candidate with a forgotten vote lacks that entry, and cannot win.
  */
 export function learnLossFromLeader(raft: RaftContext, message: AppendEntries | InstallSnapshot, from: NodeId): void {
   const { state, env } = raft

@@ -20,9 +20,20 @@ import {
   quorumReached,
   termAt,
 } from './log.ts'
+import { isAppendLost } from './lost-appends.ts'
 import type { AppendEntries, Appended, Entry, Rejection } from './messages.ts'
 import { hardState, record, type RaftContext } from './raft-context.ts'
 import type { Progress } from './state.ts'
+
+// Log replication (§5.3). `Raft` calls these rules for proposals, heartbeat timers, appends and their responses. The
+// file follows an entry on its way:
+//
+// 1. The leader appends it and sends it (`appendAsLeader`, `sendEntries`).
+// 2. A follower checks that it continues its log, stores it and responds (`onAppendEntries`).
+// 3. The leader updates that follower's `Progress` (`onAppended`), and commits what a quorum has (`commit`).
+//
+// A follower's _window_ limits its unacknowledged appends. A _round_ numbers the leader's heartbeats, and each response
+// echoes the round of its request. A _distant_ follower has a round trip of several milliseconds or more.
 
 /** A new leader's initial view of a member (Figure 2): no entry is known to match, but all are assumed to. */
 export function newProgress(raft: RaftContext): Progress {
@@ -52,10 +63,12 @@ const removedPeerTimeouts = 10
 export function trackMembers(raft: RaftContext, membership: Membership): void {
   const { state, env } = raft
   const members = [...membersOf(membership), env.self]
+
   for (const id of members) {
     const progress = state.progress[id]
     if (progress === undefined || progress.removedPeer !== undefined) state.progress[id] = newProgress(raft)
   }
+
   for (const [id, progress] of Object.entries(state.progress)) {
     if (members.includes(id)) continue
     const removedAt = lastIndex(state) + 1
@@ -63,7 +76,9 @@ export function trackMembers(raft: RaftContext, membership: Membership): void {
   }
 }
 
-/** The nodes that a leader sends to: voters, learners, and removed members that have not learned of their removal yet. */
+/**
+ * The nodes that a leader sends to: voters, learners, and removed members that have not learned of their removal yet.
+ */
 export function followers(raft: RaftContext): NodeId[] {
   return Object.keys(raft.state.progress).filter((id) => id !== raft.env.self)
 }
@@ -72,6 +87,8 @@ export function followers(raft: RaftContext): NodeId[] {
 export function isActive({ recentActive, wasActive }: Progress): boolean {
   return recentActive || wasActive
 }
+
+// The leader sends
 
 /**
  * Leader Append-Only: a leader only adds entries at the end of its log (Figure 3). It sends them to the followers
@@ -82,10 +99,14 @@ export function appendAsLeader(raft: RaftContext, entry: Entry): void {
   assert(state.role === 'leader' && entry.term === state.currentTerm, 'a leader appends entries of its own term (§5.3)')
   const last = lastPosition(state)
   assert(last.term <= entry.term, 'terms never fall along a log (§5.3)')
+
   if (entry.membership !== undefined) trackMembers(raft, entry.membership)
   record(raft, { type: 'entries', ...hardState(state), prevIndex: last.index, prevTerm: last.term, entries: [entry] })
   state.uncommittedBytes += entryBytes(entry)
+
   for (const follower of followers(raft)) sendEntries(raft, follower)
+
+  // The leader's acknowledgement to itself is delivered once the entry is durable.
   const matchIndex = lastIndex(state)
   env.send(env.self, {
     type: 'appended',
@@ -101,32 +122,47 @@ export function sendEntries(raft: RaftContext, to: NodeId): void {
   const { state, options } = raft
   const progress = progressOf(raft, to)
   if (progress.mode === 'snapshot') return
+
   while (progress.nextIndex <= lastIndex(state) && windowIsOpen(raft, progress)) {
-    if (progress.nextIndex <= state.compacted.index) return offerSnapshot(raft, to, progress)
+    if (progress.nextIndex <= state.compacted.index) {
+      offerSnapshot(raft, to, progress)
+      return
+    }
+
     const { entries, bytes } = entriesFrom(state, progress.nextIndex, options.maxMessageBytes)
     sendAppend(raft, to, progress, progress.nextIndex - 1, entries)
+
     const last = progress.nextIndex + entries.length - 1
     progress.inflight.push({ lastIndex: last, bytes, round: state.round })
     progress.inflightBytes += bytes
     if (progress.mode === 'replicate') progress.nextIndex = last + 1
   }
+
   // A follower with waiting clients gets the commit index immediately, not with the next heartbeat.
   const idle = progress.mode === 'replicate' && progress.inflight.length === 0
   if (idle && progress.toldCommit < state.commitIndex)
     sendHeartbeat(raft, to, noClientWaits(raft, to, progress.toldCommit))
 }
 
-/** Called when the commit index has advanced. Entries are nearly always in flight to a distant follower. */
+/**
+ * Tells a follower that the commit index has advanced from `before`. `sendEntries` does so only with new entries or
+ * when nothing is in flight. Entries are nearly always in flight to a distant follower, so it gets an extra heartbeat.
+ */
 function announceCommit(raft: RaftContext, to: NodeId, before: Index): void {
   sendEntries(raft, to)
+
   const { mode, inflight } = progressOf(raft, to)
   if (mode === 'replicate' && inflight.length > 0 && isDistant(raft.env, to))
     sendHeartbeat(raft, to, noClientWaits(raft, to, before))
 }
 
-/** Whether all unannounced commits are other members' commands, so that no client at `to` is waiting for them. */
+/**
+ * Whether all unannounced commits are other members' commands, so that no client at `to` is waiting for them. The
+ * announcement is then _deferrable_: the host may hold it back briefly, in case new entries follow.
+ */
 function noClientWaits({ state }: RaftContext, to: NodeId, toldCommit: Index): boolean {
   if (toldCommit < state.compacted.index) return false
+
   for (let index = toldCommit + 1; index <= state.commitIndex; index++) {
     const { command } = entryAt(state, index)
     if (command === undefined || command.origin === to) return false
@@ -158,6 +194,7 @@ function sendAppend(
     leaderCommit: state.commitIndex,
     round: state.round,
   }
+
   env.sendAhead(to, message, deferrable)
   // The follower applies the commit index only as far as it has entries, and a heartbeat may overtake them.
   progress.toldCommit = Math.max(progress.toldCommit, Math.min(state.commitIndex, prevLogIndex + entries.length))
@@ -169,8 +206,13 @@ function sendAppend(
  */
 export function sendHeartbeat(raft: RaftContext, to: NodeId, deferrable = false): void {
   const progress = progressOf(raft, to)
-  const known = termAt(raft.state, progress.matchIndex) !== undefined
-  if (known) return sendAppend(raft, to, progress, progress.matchIndex, [], deferrable)
+  const isMatchInLog = termAt(raft.state, progress.matchIndex) !== undefined
+  if (isMatchInLog) {
+    sendAppend(raft, to, progress, progress.matchIndex, [], deferrable)
+    return
+  }
+
+  // The matching entry is compacted, so use index 0, where all logs match.
   const { state, env } = raft
   const { currentTerm: term, commitIndex: leaderCommit, round } = state
   env.sendAhead(to, { type: 'appendEntries', term, prevLogIndex: 0, prevLogTerm: 0, entries: [], leaderCommit, round })
@@ -179,12 +221,16 @@ export function sendHeartbeat(raft: RaftContext, to: NodeId, deferrable = false)
 /** Sends a heartbeat to all members (§5.2). The responses reveal lost messages. */
 export function sendHeartbeats(raft: RaftContext): void {
   assert(raft.state.role === 'leader', 'only a leader sends heartbeats (§5.2)')
+
   beginHeartbeatRound(raft)
   for (const follower of followers(raft)) {
     sendHeartbeat(raft, follower)
     const progress = progressOf(raft, follower)
+
     if (isInTransit(raft.env, follower)) progress.overtakingRound = raft.state.round
     if (progress.mode === 'snapshot') offerSnapshot(raft, follower, progress)
+
+    // This heartbeat and all later ones tell a removed member that its removal is committed.
     const { removedPeer } = progress
     if (removedPeer !== undefined && removedPeer.removedAt <= raft.state.commitIndex)
       removedPeer.round ??= raft.state.round
@@ -207,10 +253,12 @@ export function beginHeartbeatRound(raft: RaftContext): void {
 /** Offers a snapshot, because the entries that the follower needs have been compacted (§7). */
 function offerSnapshot(raft: RaftContext, to: NodeId, progress: Progress): void {
   const { state, env } = raft
+
   progress.mode = 'snapshot'
   // Always offer the latest snapshot. An older one may be gone from disk, and a fetch in progress completes anyway.
   progress.snapshot = present(state.snapshot, 'what is compacted is in a snapshot')
   forgetInflight(progress)
+
   const { currentTerm: term, round } = state
   env.sendAhead(to, { type: 'installSnapshot', term, snapshot: progress.snapshot, round })
 }
@@ -232,11 +280,14 @@ function probe(progress: Progress, nextIndex: Index): void {
   forgetInflight(progress)
 }
 
+// The follower receives
+
 /** AppendEntries RPC, receiver (Figure 2); the sender is recognized as the leader already. */
 export function onAppendEntries(raft: RaftContext, message: AppendEntries, from: NodeId): void {
   const { state, env } = raft
   const { term, round } = message
   assert(term === state.currentTerm && state.leader === from, 'appends come from the leader of the term')
+
   const rejection = conflictWith(raft, message)
   if (rejection === undefined) {
     mergeEntries(raft, message)
@@ -244,17 +295,19 @@ export function onAppendEntries(raft: RaftContext, message: AppendEntries, from:
     // Commit only as far as our log is known to match the leader's. Later entries may differ.
     advanceCommitIndex(raft, Math.min(message.leaderCommit, state.verified))
   }
+
   env.send(from, { type: 'appended', term, matchIndex: state.verified, rejection, round })
   if (message.entries.length === 0 && env.isSyncSlow?.() === true) env.sendSignOfLife?.(from, term, round)
 }
 
 /**
- * Not in the paper: a follower whose response waits for a slow disk counts for CheckQuorum and for reads meanwhile. Both
- * need to know only that it was still in this term when the round arrived.
+ * Not in the paper: a follower whose response waits for a slow disk counts for CheckQuorum and for reads meanwhile.
+ * Both need to know only that it was still in this term when the round arrived.
  */
 export function onSignOfLife({ state }: RaftContext, from: NodeId, term: Term, round: number): void {
   const progress = state.progress[from]
   if (state.role !== 'leader' || term !== state.currentTerm || progress === undefined) return
+
   progress.recentActive = true
   progress.round = Math.max(progress.round, round)
 }
@@ -262,48 +315,64 @@ export function onSignOfLife({ state }: RaftContext, from: NodeId, term: Term, r
 /** The consistency check (§5.3). Returns undefined if the logs match up to `prevLogIndex`, as committed entries do. */
 function conflictWith(raft: RaftContext, { prevLogIndex, prevLogTerm }: AppendEntries): Rejection | undefined {
   const { state } = raft
-  const own = termAt(state, prevLogIndex)
-  if (own === prevLogTerm) return undefined
+  const localTerm = termAt(state, prevLogIndex)
+  if (localTerm === prevLogTerm) return undefined
+
   if (prevLogIndex <= state.commitIndex) {
-    assert(own === undefined, 'leader completeness: a leader has everything that is committed (§5.4)')
+    assert(localTerm === undefined, 'leader completeness: a leader has everything that is committed (§5.4)')
     return undefined
   }
-  const conflictIndex = own === undefined ? lastIndex(state) + 1 : firstIndexFrom(state, own)
-  return { prevLogIndex, conflictTerm: own, conflictIndex: Math.max(conflictIndex, state.commitIndex + 1) }
+
+  const conflictIndex = localTerm === undefined ? lastIndex(state) + 1 : firstIndexFrom(state, localTerm)
+  return { prevLogIndex, conflictTerm: localTerm, conflictIndex: Math.max(conflictIndex, state.commitIndex + 1) }
 }
 
 /** Appends new entries, truncating only at a conflict. A delayed message must not undo later acknowledged entries. */
 function mergeEntries(raft: RaftContext, { prevLogIndex, prevLogTerm, entries }: AppendEntries): void {
   const { state } = raft
+  // Skip the entries that the log already has: first the committed ones, then those with the same term.
   let known = Math.max(0, Math.min(entries.length, state.commitIndex - prevLogIndex))
   while (known < entries.length && termAt(state, prevLogIndex + 1 + known) === entries[known]?.term) known++
   if (known === entries.length) return
+
   const prevIndex = prevLogIndex + known
   assert(prevIndex >= state.commitIndex, 'state machine safety: what is committed is never truncated (Figure 3)')
   assert(prevIndex >= state.verified, "leader append-only: what equals the leader's log stays (Figure 3)")
+
   const prevTerm = known === 0 ? prevLogTerm : present(entries[known - 1], 'the entry before').term
   record(raft, { type: 'entries', ...hardState(state), prevIndex, prevTerm, entries: entries.slice(known) })
 }
+
+// The leader handles responses
 
 /** Handles an acknowledgement from a follower, or from the leader's own disk (Figure 2, Rules for Leaders). */
 export function onAppended(raft: RaftContext, message: Appended, from: NodeId): void {
   const { state } = raft
   const progress = state.progress[from]
   if (state.role !== 'leader' || message.term !== state.currentTerm || progress === undefined) return
+
   assert(
     message.matchIndex <= lastIndex(state),
     'log matching: no follower has more of a log than its leader (Figure 3)',
   )
+
   progress.recentActive = true
   progress.round = Math.max(progress.round, message.round)
   if (message.rejection === undefined) acknowledge(raft, from, message.matchIndex)
   else handleRejection(raft, progress, message.rejection, message.round)
-  if (progress.mode !== 'snapshot' && isLost(raft, from, message.round)) probe(progress, progress.matchIndex + 1)
+  if (progress.mode !== 'snapshot' && isAppendLost(raft, from, progress, message.round)) {
+    probe(progress, progress.matchIndex + 1)
+  }
+
   const before = state.commitIndex
   commit(raft)
   if (knowsOfRemoval(progress, message)) delete state.progress[from]
-  if (state.commitIndex > before) for (const follower of followers(raft)) announceCommit(raft, follower, before)
-  else if (from !== raft.env.self && from in state.progress) sendEntries(raft, from)
+
+  if (state.commitIndex > before) {
+    for (const follower of followers(raft)) announceCommit(raft, follower, before)
+  } else if (from !== raft.env.self && from in state.progress) {
+    sendEntries(raft, from)
+  }
 }
 
 /** Whether a removed member has its removal entry and knows that it is committed, so the leader can stop sending. */
@@ -311,6 +380,7 @@ function knowsOfRemoval({ removedPeer }: Progress, { matchIndex, round }: Append
   return removedPeer?.round !== undefined && round >= removedPeer.round && matchIndex >= removedPeer.removedAt
 }
 
+/** Records a successful response, frees the window, and resumes normal replication after a probe or a snapshot. */
 function acknowledge(raft: RaftContext, follower: NodeId, matchIndex: Index): void {
   const { state } = raft
   const progress = progressOf(raft, follower)
@@ -318,9 +388,14 @@ function acknowledge(raft: RaftContext, follower: NodeId, matchIndex: Index): vo
     progress.matchIndex = matchIndex
     progress.matchRound = state.round
   }
-  while ((progress.inflight[0]?.lastIndex ?? Infinity) <= progress.matchIndex) {
-    progress.inflightBytes -= progress.inflight.shift()?.bytes ?? 0
+
+  let oldest = progress.inflight[0]
+  while (oldest !== undefined && oldest.lastIndex <= progress.matchIndex) {
+    progress.inflight.shift()
+    progress.inflightBytes -= oldest.bytes
+    oldest = progress.inflight[0]
   }
+
   // A heartbeat that overtakes a probe must not end it. Rejections of earlier appends may still follow, and each would
   // resend the whole window.
   const isOvertaken = progress.mode === 'probe' && progress.inflight.length > 0 && isInTransit(raft.env, follower)
@@ -332,6 +407,7 @@ function acknowledge(raft: RaftContext, follower: NodeId, matchIndex: Index): vo
     forgetInflight(progress)
     progress.nextIndex = progress.matchIndex + 1
   }
+
   progress.nextIndex = Math.max(progress.nextIndex, progress.matchIndex + 1)
 }
 
@@ -346,9 +422,16 @@ function handleRejection(raft: RaftContext, progress: Progress, rejection: Rejec
     if (progress.mode !== 'snapshot') probe(progress, progress.matchIndex + 1)
     return
   }
-  if (progress.mode === 'replicate') probe(progress, progress.matchIndex + 1)
-  else if (progress.mode === 'probe' && prevLogIndex === progress.nextIndex - 1) {
-    probe(progress, Math.max(progress.matchIndex + 1, Math.min(prevLogIndex, afterConflict(raft, rejection))))
+
+  if (progress.mode === 'replicate') {
+    probe(progress, progress.matchIndex + 1)
+    return
+  }
+
+  const rejectsCurrentProbe = progress.mode === 'probe' && prevLogIndex === progress.nextIndex - 1
+  if (rejectsCurrentProbe) {
+    const hint = Math.min(prevLogIndex, afterConflict(raft, rejection))
+    probe(progress, Math.max(progress.matchIndex + 1, hint))
   }
 }
 
@@ -358,24 +441,9 @@ function handleRejection(raft: RaftContext, progress: Progress, rejection: Rejec
  */
 function afterConflict(raft: RaftContext, { conflictTerm, conflictIndex }: Rejection): Index {
   if (conflictTerm === undefined) return conflictIndex
+
   const after = firstIndexFrom(raft.state, conflictTerm + 1)
   return termAt(raft.state, after - 1) === conflictTerm ? after : conflictIndex
-}
-
-/**
- * Whether an append was lost: it is unacknowledged after a full heartbeat, the follower has responded to a round that
- * began well after it, and that round did not overtake it. The round need not be the latest, to which a distant follower
- * never responds in time. While later appends keep the link busy, their rejection reveals a loss.
- */
-function isLost(raft: RaftContext, follower: NodeId, answered: number): boolean {
-  const oldest = progressOf(raft, follower).inflight[0]
-  if (oldest === undefined || oldest.round >= raft.state.heartbeatRounds.previous) return false
-  return answered >= oldest.round + 2 && !mayHaveOvertaken(raft, follower, answered)
-}
-
-/** The link may have become idle since a heartbeat overtook the appends, because its response waited for the disk. */
-function mayHaveOvertaken(raft: RaftContext, follower: NodeId, round: number): boolean {
-  return isInTransit(raft.env, follower) || round <= (progressOf(raft, follower).overtakingRound ?? 0)
 }
 
 /**
@@ -386,6 +454,7 @@ function commit(raft: RaftContext): void {
   const { state } = raft
   // Most responses are to heartbeats, when everything is already committed.
   if (state.commitIndex === lastIndex(state)) return
+
   const replicated = quorumReached(state, (voter) => state.progress[voter]?.matchIndex)
   if (replicated > state.commitIndex && termAt(state, replicated) === state.currentTerm) {
     advanceCommitIndex(raft, replicated)
@@ -396,8 +465,10 @@ function commit(raft: RaftContext): void {
 export function advanceCommitIndex(raft: RaftContext, index: Index): void {
   const { state, env } = raft
   assert(index <= lastIndex(state), 'nothing is committed beyond the log')
+
   while (state.commitIndex < index) {
-    const entry = entryAt(state, ++state.commitIndex)
+    state.commitIndex++
+    const entry = entryAt(state, state.commitIndex)
     if (state.role === 'leader') state.uncommittedBytes -= entryBytes(entry)
     env.decide(state.commitIndex, entry.term, entry.command)
   }

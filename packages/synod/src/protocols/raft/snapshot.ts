@@ -4,11 +4,14 @@ import type { InstallSnapshot } from './messages.ts'
 import { hardState, record, type RaftContext } from './raft-context.ts'
 import { advanceCommitIndex } from './replication.ts'
 
+// Snapshots and log compaction (§7). The host writes and transfers a snapshot's bytes. Raft handles only its ID.
+
 /** The ID for a snapshot at `index` (§7): the last included index and term, and the membership at that point. */
 export function snapshotAt(raft: RaftContext, index: Index): SnapshotId {
   const { state } = raft
   assert(index <= state.commitIndex, 'only what is committed is in a snapshot (§7)')
   if (state.snapshot?.index === index) return state.snapshot
+
   const term = present(termAt(state, index), `entry ${index} is not compacted yet`)
   return { index, term, membership: membershipAt(state, index) }
 }
@@ -25,20 +28,27 @@ export function compact(raft: RaftContext, snapshot: SnapshotId, through: Index)
     'only what a snapshot covers is compacted (§7)',
   )
   if (snapshot.index < positionOf(state.snapshot).index) return
+
   let until = Math.max(through, state.compacted.index)
+  // Only a leader has followers. Those that are offered a snapshot limit how far it compacts.
   for (const progress of Object.values(state.progress)) {
     if (progress.snapshot === undefined) continue
-    if (!progress.recentActive || progress.snapshot.index !== state.snapshot?.index) progress.snapshot = snapshot
+    const keepsOffer = progress.recentActive && progress.snapshot.index === state.snapshot?.index
+    if (!keepsOffer) progress.snapshot = snapshot
     until = Math.max(state.compacted.index, Math.min(until, progress.snapshot.index))
   }
+
   const term = present(termAt(state, until), `entry ${until} is not compacted yet`)
   record(raft, { type: 'snapshot', ...hardState(state), snapshot, through: { index: until, term } })
 }
 
-/** InstallSnapshot RPC, receiver (Figure 13); the sender is recognized as the leader, and the bytes are durable here. */
+/**
+ * InstallSnapshot RPC, receiver (Figure 13); the sender is recognized as the leader, and the bytes are durable here.
+ */
 export function onInstallSnapshot(raft: RaftContext, { snapshot, term, round }: InstallSnapshot, from: NodeId): void {
   const { state, env } = raft
   assert(term === state.currentTerm && state.leader === from, 'snapshots come from the leader of the term')
+
   if (snapshot.index > state.commitIndex) {
     if (termAt(state, snapshot.index) === snapshot.term) {
       // The log already has all these entries. They were just not known to be committed.
@@ -49,6 +59,7 @@ export function onInstallSnapshot(raft: RaftContext, { snapshot, term, round }: 
       env.install(snapshot)
     }
   }
+
   state.verified = Math.max(state.verified, snapshot.index)
   assert(state.verified <= lastIndex(state), 'a snapshot, or the log, reaches what is verified')
   env.send(from, { type: 'appended', term, matchIndex: state.verified, rejection: undefined, round })

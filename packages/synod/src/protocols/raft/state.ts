@@ -112,6 +112,7 @@ export interface RaftState {
 
   // Volatile state on candidates.
 
+  /** The responses in the current election or pre-vote: true for a vote, false for a refusal. */
   votes: Record<NodeId, boolean>
 
   // Volatile state on leaders, reset in each term.
@@ -119,12 +120,13 @@ export interface RaftState {
   progress: Record<NodeId, Progress>
   /** The index of the no-op that starts the leader's term. */
   termStart: Index
-  /** The newest round that has begun. */
+  /** The newest round. A heartbeat or a batch of reads begins a round, and responses echo its number. */
   round: number
   /** The rounds of the last two heartbeats, and the commit index at the last one. */
   heartbeatRounds: { previous: number; latest: number; commitIndex: Index }
-  /** If a member is distant: `heartbeatRounds.commitIndex` at the heartbeats before the last one, newest first. */
+  /** If a member has a long round trip: `heartbeatRounds.commitIndex` at earlier heartbeats, newest first. */
   earlierCommits?: readonly Index[]
+  /** The total size of the entries after `commitIndex`, which `maxUncommittedBytes` limits. */
   uncommittedBytes: number
   /** Reads in progress, in order of arrival. */
   reads: PendingRead[]

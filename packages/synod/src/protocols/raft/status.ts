@@ -3,7 +3,7 @@ import { lastIndex, membershipAt, membershipOf } from './log.ts'
 import type { RaftContext } from './raft-context.ts'
 import { isRepairing, repairWaitsFor } from './repair.ts'
 
-/** A live, read-only view of the state for the member. It is read in every tick, so it allocates no objects. */
+/** A live, read-only view of Raft's state for its host. It is read in every tick, so it allocates no objects. */
 export class RaftStatus implements EngineStatus {
   private readonly raft: RaftContext
 

@@ -5,17 +5,22 @@ import type { RaftContext } from './raft-context.ts'
 
 /**
  * Leadership transfer (Ongaro §3.10): the leader stops accepting proposals, and the target starts an election as soon
- * as it has caught up.
+ * as it has caught up. Without `to`, the leader chooses the target. Returns false if no transfer has begun.
  */
 export function transfer(raft: RaftContext, to: NodeId | undefined): boolean {
   const { state, env, options } = raft
   if (state.role !== 'leader') return false
+
   const target = to ?? mostCaughtUp(raft)
   if (target === undefined || target === env.self || !membershipOf(state).voters.includes(target)) return false
+
   state.transfer = target
-  const timeout = options.electionTimeoutMin + 2 * (env.roundTrip?.(target) ?? 0) + (env.backlog?.(target) ?? 0)
+  const roundTrip = env.roundTrip?.(target) ?? 0
+  const backlog = env.backlog?.(target) ?? 0
+  const timeout = options.electionTimeoutMin + 2 * roundTrip + backlog
   env.setTimer('transfer', timeout, timeout)
   env.allowForSyncs?.('transfer', transferSyncs)
+
   sendEntries(raft, target)
   continueTransfer(raft)
   return true
@@ -30,16 +35,22 @@ function mostCaughtUpOf(raft: RaftContext, activity: 'recentActive' | 'wasActive
   let best: NodeId | undefined
   for (const follower of followers(raft)) {
     if (!membershipOf(raft.state).voters.includes(follower)) continue
-    const { [activity]: active, matchIndex } = progressOf(raft, follower)
-    if (active && (best === undefined || matchIndex > progressOf(raft, best).matchIndex)) best = follower
+
+    const progress = progressOf(raft, follower)
+    if (!progress[activity]) continue
+    if (best === undefined || progress.matchIndex > progressOf(raft, best).matchIndex) best = follower
   }
   return best
 }
 
-/** Called after each acknowledgement and at each heartbeat, since the message to the target may be lost. */
+/**
+ * Tells the target to campaign if it has the whole log. Called after each acknowledgement and at each heartbeat, since
+ * the message may be lost.
+ */
 export function continueTransfer(raft: RaftContext): void {
   const { state, env } = raft
   if (state.role !== 'leader' || state.transfer === undefined) return
+
   const { matchIndex } = progressOf(raft, state.transfer)
   assert(matchIndex <= lastIndex(state), 'log matching: no follower has more of a log than its leader (Figure 3)')
   if (matchIndex === lastIndex(state)) env.sendAhead(state.transfer, { type: 'timeoutNow', term: state.currentTerm })

@@ -34,8 +34,8 @@ export interface RaftNode {
 }
 
 /**
- * Detects whether any state that invariants and coverage goals read has changed since the last call. Most events, such
- * as heartbeats, their responses and timers, change none of it.
+ * Detects whether any state that invariants and coverage goals read has changed since the last call, so that the
+ * simulator can skip them otherwise. Most events, such as heartbeats, their responses and timers, change none of it.
  *
  * Every field of `WatchedState` is compared by value, or by identity if it is immutable (entries, memberships and
  * snapshot IDs). For the log, only its length, its ends and its membership entries are compared, because it changes
@@ -50,6 +50,7 @@ export class WatchedStateChanges {
   changed({ state, durable, incarnation }: RaftNode, sameDisk = false): boolean {
     const restarted = incarnation !== this.incarnation
     this.incarnation = incarnation
+
     // Do not short-circuit: each call also remembers the current state.
     const live = this.live.differs(state)
     const disk = !sameDisk && this.disk.differs(durable)
@@ -77,19 +78,22 @@ class LastSeen {
   private readonly memberships: (PlacedMembership | undefined)[] = []
   /** The log's entry at the index of each membership. */
   private readonly entries: (Membership | undefined)[] = []
+  /** The leader's `progress`, as three parallel lists. */
   private readonly tracked: NodeId[] = []
   private readonly modes: Progress['mode'][] = []
   private readonly removedPeers: (RemovedPeer | undefined)[] = []
 
+  /** Whether `state` differs from the one of the last call. Remembers it for the next call. */
   differs(state: WatchedState): boolean {
     const { log } = state
     const last = log.length > 0 ? log[log.length - 1] : undefined
+
     // Do not short-circuit: each call also remembers the current values.
-    const memberships = this.differInMemberships(state)
-    const progress = this.differInProgress(state.progress)
-    if (
-      !memberships &&
-      !progress &&
+    const membershipsDiffer = this.differInMemberships(state)
+    const progressDiffers = this.differInProgress(state.progress)
+    const isUnchanged =
+      !membershipsDiffer &&
+      !progressDiffers &&
       this.role === state.role &&
       this.currentTerm === state.currentTerm &&
       this.votedFor === state.votedFor &&
@@ -105,8 +109,8 @@ class LastSeen {
       this.termStart === state.termStart &&
       this.transfer === state.transfer &&
       this.reads === state.reads.length
-    )
-      return false
+    if (isUnchanged) return false
+
     this.role = state.role
     this.currentTerm = state.currentTerm
     this.votedFor = state.votedFor
@@ -128,11 +132,13 @@ class LastSeen {
   private differInMemberships({ memberships, compacted, log }: WatchedState): boolean {
     let differ = this.memberships.length !== memberships.length
     if (differ) this.memberships.length = memberships.length
+
     for (let i = 0; i < memberships.length; i++) {
       const placed = memberships[i]
       const offset = (placed?.index ?? 0) - compacted.index
       const entry = offset > 0 ? log[offset - 1]?.membership : undefined
       if (this.memberships[i] === placed && this.entries[i] === entry) continue
+
       differ = true
       this.memberships[i] = placed
       this.entries[i] = entry
@@ -146,6 +152,7 @@ class LastSeen {
     for (const id in progress) {
       const tracked = progress[id]
       if (tracked === undefined) continue
+
       const { mode, removedPeer } = tracked
       if (this.tracked[i] !== id || this.modes[i] !== mode || this.removedPeers[i] !== removedPeer) {
         differ = true
@@ -155,6 +162,7 @@ class LastSeen {
       }
       i++
     }
+
     if (this.tracked.length === i) return differ
     this.tracked.length = i
     return true
