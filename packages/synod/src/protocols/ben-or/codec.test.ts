@@ -32,6 +32,8 @@ test('invalid bytes throw Malformed', () => {
     return bytes
   }
   const report: Message = { type: 'report', round: 1, value: 0 }
+
+  // Byte 0 is the type, bytes 1 to 8 are the round, and byte 9 is the value.
   expect(() => read(changed(report, 0, 9))).toThrow(Malformed)
   expect(() => read(changed(report, 1, 0))).toThrow('no round 0')
   expect(() => read(changed(report, 9, 2))).toThrow('expected a bit, but got 2')

@@ -2,12 +2,14 @@ import { expect, test } from 'vitest'
 import { benOrInvariants, type BenOrNode } from './invariants.ts'
 import { initialState, type BenOrState } from './state.ts'
 
-// Goal: each invariant detects its violation. Method: constructed states that violate it, and states that do not.
+// Goal: each invariant detects its violation. Method: constructed states that violate it, and states that do not. A
+// node's own votes are in `said`, one entry per round, and those that it has received are in `heard`.
 
 function node(id: string, state: Partial<BenOrState>, durable: Partial<BenOrState> = state): BenOrNode {
   return { id, incarnation: 1, state: { ...initialState(), ...state }, durable: { ...initialState(), ...durable } }
 }
 
+/** Shows the invariant each snapshot of the nodes in turn, and returns the first violation that it reports. */
 function violationOf(name: string, ...snapshots: BenOrNode[][]): string | undefined {
   const watch = benOrInvariants.find((invariant) => invariant.name === name)?.watch()
   let violation: string | undefined
@@ -17,33 +19,42 @@ function violationOf(name: string, ...snapshots: BenOrNode[][]): string | undefi
 
 test('at most one value is proposed per round', () => {
   const name = 'one value is proposed a round'
-  const one = node('a', { said: [{ proposal: 1 }] })
-  expect(violationOf(name, [one, node('b', { said: [{ proposal: 0 }] })])).toBe('both values are proposed in round 1')
-  expect(violationOf(name, [one, node('b', { said: [{ proposal: '?' }, { proposal: 0 }] })])).toBe(undefined)
+  const proposesOne = node('a', { said: [{ proposal: 1 }] })
+  const proposesZero = node('b', { said: [{ proposal: 0 }] })
+  const proposesZeroLater = node('b', { said: [{ proposal: '?' }, { proposal: 0 }] })
+
+  expect(violationOf(name, [proposesOne, proposesZero])).toBe('both values are proposed in round 1')
+  expect(violationOf(name, [proposesOne, proposesZeroLater])).toBe(undefined)
 })
 
 test('a decision locks its value', () => {
   const name = 'a decision locks its value'
   const decided = node('a', { decided: { type: 'decided', round: 1, value: 1 } })
-  expect(violationOf(name, [decided, node('b', { said: [{ report: 0 }, { report: 0 }] })])).toContain(
-    'b reports 0 in round 2',
-  )
-  expect(violationOf(name, [decided, node('b', { said: [{ report: 0 }, { report: 1 }] })])).toBe(undefined)
+  const keepsZero = node('b', { said: [{ report: 0 }, { report: 0 }] })
+  const adoptsOne = node('b', { said: [{ report: 0 }, { report: 1 }] })
+
+  expect(violationOf(name, [decided, keepsZero])).toContain('b reports 0 in round 2')
+  expect(violationOf(name, [decided, adoptsOne])).toBe(undefined)
 })
 
 test('a durable vote never changes', () => {
+  const name = 'votes are kept'
   const before = [node('a', { said: [{ report: 1 }] })]
-  expect(violationOf('votes are kept', before, [node('a', { said: [{ report: 0 }] })])).toBe(
-    'a voted 1 (report 1), and now 0',
-  )
-  expect(violationOf('votes are kept', before, [node('a', {})])).toContain('and now undefined')
-  expect(violationOf('votes are kept', before, [node('a', { said: [{ report: 1, proposal: 1 }] })])).toBe(undefined)
+  const changed = [node('a', { said: [{ report: 0 }] })]
+  const forgotten = [node('a', {})]
+  const extended = [node('a', { said: [{ report: 1, proposal: 1 }] })]
+
+  expect(violationOf(name, before, changed)).toBe('a voted 1 (report 1), and now 0')
+  expect(violationOf(name, before, forgotten)).toContain('and now undefined')
+  expect(violationOf(name, before, extended)).toBe(undefined)
 })
 
-test('durable before sent', () => {
-  const heard = node('a', { heard: [{ round: 1, report: { b: 1 }, proposal: {}, confirmation: {} }] })
-  expect(violationOf('durable before sent', [heard, node('b', { said: [{ report: 1 }] }, {})])).toContain(
-    'report from b',
-  )
-  expect(violationOf('durable before sent', [heard, node('b', { said: [{ report: 1 }] })])).toBe(undefined)
+test('a vote is durable before another node counts it', () => {
+  const name = 'durable before sent'
+  const receiver = node('a', { heard: [{ round: 1, report: { b: 1 }, proposal: {}, confirmation: {} }] })
+  const senderWithEmptyDisk = node('b', { said: [{ report: 1 }] }, {})
+  const senderWithDurableVote = node('b', { said: [{ report: 1 }] })
+
+  expect(violationOf(name, [receiver, senderWithEmptyDisk])).toContain('report from b')
+  expect(violationOf(name, [receiver, senderWithDurableVote])).toBe(undefined)
 })

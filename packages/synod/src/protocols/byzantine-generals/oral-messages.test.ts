@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { choose, seeded } from '../../core/index.ts'
+import { choose, present, seeded } from '../../core/index.ts'
 import { LockStepRun, messagesOf, type Envelope } from '../../../test/fixtures/lock-step/lock-step-run.ts'
 import type { OralMessage } from './messages.ts'
 import { orders } from './options.ts'
@@ -13,6 +13,7 @@ import { SignedMessages } from './signed-messages.ts'
 
 const generals = ['a', 'b', 'c', 'd', 'e', 'f', 'g']
 
+/** Runs OM(2), in which the commander a orders an attack. Returns the different decisions of the loyal generals. */
 function decisions(
   traitors: readonly string[],
   falseOrder: (envelope: Envelope<OralMessage>) => string,
@@ -21,6 +22,7 @@ function decisions(
   const run = new LockStepRun(generals, 'attack', (env) => new OralMessages(env, generals, options), traitors)
   // Traitors send an order on each path, as loyal generals do, but not the one that they have received.
   const loyal = new LockStepRun(generals, 'attack', (env) => new OralMessages(env, generals, options))
+
   while (!run.isOver) {
     const forged = loyal
       .send()
@@ -29,6 +31,7 @@ function decisions(
         const { from, to, message } = envelope
         return { from, to, message: { path: message.path, order: falseOrder(envelope) } }
       })
+
     const sent = run.send()
     run.deliver([...sent, ...forged])
     loyal.deliver(sent)
@@ -44,7 +47,10 @@ test('two traitors that send random orders cannot make loyal generals disagree',
   const stream = seeded(1)
   for (let run = 0; run < 100; run++) {
     const traitors = run % 2 === 0 ? ['a', 'g'] : ['f', 'g']
-    const decided = decisions(traitors, () => ['retreat', 'attack', 'no order'][choose(stream, 3)] ?? '')
+    const randomOrder = (): string => present(['retreat', 'attack', 'no order'][choose(stream, 3)], 'there are three')
+
+    const decided = decisions(traitors, randomOrder)
+
     expect(decided.size, `run ${run}`).toBe(1)
   }
 })
@@ -75,11 +81,13 @@ test.each([4, 5, 7, 10])('SM(m) with %i generals sends (n − 1)² messages', (n
 test('mostMessages equals the number of messages that a loyal general sends', () => {
   const options = { commander: 'a', traitors: 2, orders }
   const run = new LockStepRun(generals, 'attack', (env) => new OralMessages(env, generals, options))
-  const own = new OralMessages({ self: 'c' }, generals, options)
+  const general = new OralMessages({ self: 'c' }, generals, options)
+
   for (let round = 1; !run.isOver; round++) {
     const envelopes = run.send()
     const from = round === 1 ? 'a' : 'b'
-    expect(envelopes.filter((one) => one.from === from && one.to === 'c')).toHaveLength(own.mostMessages(round))
+    const toC = envelopes.filter((envelope) => envelope.from === from && envelope.to === 'c')
+    expect(toC).toHaveLength(general.mostMessages(round))
     run.deliver(envelopes)
   }
 })

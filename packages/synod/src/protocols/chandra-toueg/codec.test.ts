@@ -35,43 +35,59 @@ const strong: fc.Arbitrary<StrongMessage> = fc.oneof(
   detector,
 )
 
+/** Encodes something, decodes it again, and checks that no bytes are left over. */
 function roundTrip<T>(write: (out: Writer) => void, read: (input: Reader) => T): T {
   const out = new Writer()
   write(out)
+
   const payload = new Uint8Array(out.payloadLength)
   let at = 0
   for (const bytes of out.payload) {
     payload.set(bytes, at)
     at += bytes.length
   }
+
   const input = new Reader(out.control.slice(0, out.length), payload)
   const found = read(input)
   input.done()
   return found
 }
 
-test('messages and records survive a round trip', () => {
+test('messages survive a round trip', () => {
   fc.assert(
-    fc.property(message, record, strong, (sent, written, strongSent) => {
-      const codec = chandraTouegCodec
-      expect(
-        roundTrip(
-          (out) => codec.message(sent, out),
-          (input) => codec.readMessage(input),
-        ),
-      ).toEqual(sent)
-      expect(
-        roundTrip(
-          (out) => codec.record(written, out),
-          (input) => codec.readRecord(input),
-        ),
-      ).toEqual(written)
-      expect(
-        roundTrip(
-          (out) => strongCodec.message(strongSent, out),
-          (input) => strongCodec.readMessage(input),
-        ),
-      ).toEqual(strongSent)
+    fc.property(message, (sent) => {
+      const decoded = roundTrip(
+        (out) => chandraTouegCodec.message(sent, out),
+        (input) => chandraTouegCodec.readMessage(input),
+      )
+
+      expect(decoded).toEqual(sent)
+    }),
+  )
+})
+
+test('records survive a round trip', () => {
+  fc.assert(
+    fc.property(record, (written) => {
+      const decoded = roundTrip(
+        (out) => chandraTouegCodec.record(written, out),
+        (input) => chandraTouegCodec.readRecord(input),
+      )
+
+      expect(decoded).toEqual(written)
+    }),
+  )
+})
+
+test('the messages of StrongConsensus survive a round trip', () => {
+  fc.assert(
+    fc.property(strong, (sent) => {
+      const decoded = roundTrip(
+        (out) => strongCodec.message(sent, out),
+        (input) => strongCodec.readMessage(input),
+      )
+
+      expect(decoded).toEqual(sent)
     }),
   )
 })
@@ -83,6 +99,7 @@ test('decoding arbitrary bytes throws only Malformed', () => {
     (input) => strongCodec.readMessage(input),
     (input) => strongCodec.readRecord(input),
   ]
+
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       for (const read of readers) {

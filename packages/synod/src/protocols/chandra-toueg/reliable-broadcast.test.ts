@@ -7,7 +7,7 @@ import { valueOf } from '../../../test/fixtures/chandra-toueg/chandra-toueg-scri
 // actions, and let a sender crash after its first message.
 
 /** Creates a process that logs its actions, in order, to `actions`. */
-function process(self: NodeId, actions: string[], out: [NodeId, BroadcastMessage][] = []): ReliableBroadcast {
+function createProcess(self: NodeId, actions: string[], out: [NodeId, BroadcastMessage][] = []): ReliableBroadcast {
   const state = { ...initialBroadcastState }
   const send = (to: NodeId, message: BroadcastMessage): void => {
     actions.push(`to ${to}`)
@@ -25,27 +25,35 @@ function process(self: NodeId, actions: string[], out: [NodeId, BroadcastMessage
 
 const message = { origin: 'a', sequence: 1, value: valueOf('red') }
 
-test('relays, and only then delivers', () => {
+test('a process relays a message before it delivers it', () => {
   const actions: string[] = []
-  process('b', actions).receive(message)
+
+  createProcess('b', actions).receive(message)
+
   expect(actions).toEqual(['to a', 'to c', 'delivers red'])
 })
 
-test('delivers once', () => {
+test('a process delivers each message once', () => {
   const actions: string[] = []
-  const b = process('b', actions)
+  const b = createProcess('b', actions)
+
   b.receive(message)
   b.receive(message)
   b.receive({ ...message, sequence: 2 })
-  expect(actions.filter((what) => what.startsWith('delivers'))).toHaveLength(2)
+
+  expect(actions.filter((action) => action.startsWith('delivers'))).toHaveLength(2)
 })
 
 test('if one process delivers a message, all do, even if the sender crashed during the broadcast', () => {
-  const out: [NodeId, BroadcastMessage][] = []
-  process('a', []).broadcast(valueOf('red'))
-  const [actions, actionsOfC]: [string[], string[]] = [[], []]
-  process('b', actions, out).receive(message)
-  const c = process('c', actionsOfC)
-  for (const [to, relayed] of out) if (to === 'c') c.receive(relayed)
+  createProcess('a', []).broadcast(valueOf('red'))
+  const sentByB: [NodeId, BroadcastMessage][] = []
+  const actionsOfC: string[] = []
+  const b = createProcess('b', [], sentByB)
+  const c = createProcess('c', actionsOfC)
+
+  // Only b receives the message from a.
+  b.receive(message)
+  for (const [to, relayed] of sentByB) if (to === 'c') c.receive(relayed)
+
   expect(actionsOfC).toContain('delivers red')
 })

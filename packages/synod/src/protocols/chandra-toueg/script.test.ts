@@ -15,6 +15,7 @@ describe('a fault-free run with n processes', () => {
   })
 })
 
+/** Runs `ChandraToueg` ('processes') or `StrongConsensus` until all n processes decide, and counts the messages. */
 function sentBy(kind: 'processes' | 'strong', n: number): number {
   const world = new ScriptWorld(kind, 'abcdefg'.slice(0, n).split(''))
   for (const id of world.ids) world.run('propose', [id, id])
@@ -24,10 +25,12 @@ function sentBy(kind: 'processes' | 'strong', n: number): number {
 
 test('with ◊S, a process that suspects all others skips to the round that it coordinates (L11)', () => {
   const world = new ScriptWorld('processes', ['a', 'b', 'c'])
+
   for (const id of world.ids) {
     world.run('suspect', [id, ...world.ids.filter((other) => other !== id)])
     world.run('propose', [id, id])
   }
+
   const rounds = world.ids.map((id) => world.node(id).state.round)
   expect(rounds).toEqual([3, 1, 2])
 })

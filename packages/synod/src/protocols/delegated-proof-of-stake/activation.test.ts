@@ -15,8 +15,9 @@ import { delegatedProofOfStakeCodec } from './codec.ts'
 import type { Durable } from './messages.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
 
-// Goal: stored chains keep their election rules until their operators choose a slot. Method: f has too little stake to
-// win under the safe rules, and wins as the first voter under the earlier ones.
+// Goal: stored chains keep their election rules until their operators choose a slot, `safeElectionsFrom`. Method: f has
+// too little stake to win under the safe rules, and wins as the first voter under the earlier ones. A string such as
+// 'abcd' stands for the producers a, b, c and d.
 
 interface Chain {
   readonly world: Producers
@@ -37,6 +38,7 @@ function chainBegunWith(safeElectionsFrom: number | undefined): Chain {
   return { world, restartWith }
 }
 
+/** f votes for these producers. Returns the schedule twelve turns later. */
 function scheduleAfterVote(world: Producers, names: string): string {
   vote(world, 'f', names)
   world.runFor(12 * turn)

@@ -42,14 +42,21 @@ const record: fc.Arbitrary<Durable> = fc.oneof(
   fc.record({ type: fc.constant('rules' as const), safeElectionsFrom: fc.maxSafeNat() }),
 )
 
+function readerOf(out: Writer): Reader {
+  return new Reader(out.control.slice(0, out.length))
+}
+
 test('messages and records survive a round trip', () => {
   fc.assert(
     fc.property(message, record, (sent, written) => {
-      const [one, other] = [new Writer(), new Writer()]
-      delegatedProofOfStakeCodec.message(sent, one)
-      delegatedProofOfStakeCodec.record(written, other)
-      expect(delegatedProofOfStakeCodec.readMessage(new Reader(one.control.slice(0, one.length)))).toEqual(sent)
-      expect(delegatedProofOfStakeCodec.readRecord(new Reader(other.control.slice(0, other.length)))).toEqual(written)
+      const messageOut = new Writer()
+      const recordOut = new Writer()
+
+      delegatedProofOfStakeCodec.message(sent, messageOut)
+      delegatedProofOfStakeCodec.record(written, recordOut)
+
+      expect(delegatedProofOfStakeCodec.readMessage(readerOf(messageOut))).toEqual(sent)
+      expect(delegatedProofOfStakeCodec.readRecord(readerOf(recordOut))).toEqual(written)
     }),
     { numRuns: 20 },
   )

@@ -11,7 +11,7 @@ import {
 
 const hours = 3_600_000
 
-/** Runs the chain with these clock errors for ten turns, between times with right clocks. */
+/** Runs the chain with correct clocks, then for ten turns with these clock errors, and then corrects the clocks. */
 function afterClockErrors(wrong: Record<string, number>, before: (world: Producers) => void = () => {}): Producers {
   const errors: Record<string, number> = {}
   const world = startProducers('abc', chainOptions('abc', {}), errors)

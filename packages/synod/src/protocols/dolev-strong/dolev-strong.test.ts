@@ -1,5 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { expect, test } from 'vitest'
+import { present } from '../../core/index.ts'
 import { Ed25519Signatures } from '../../runtime/index.ts'
 import { LockStepRun, messagesOf, type Envelope } from '../../../test/fixtures/lock-step/lock-step-run.ts'
 import { countersigned } from '../lock-step/index.ts'
@@ -11,25 +12,28 @@ import type { Message } from './messages.ts'
 
 test("with real Ed25519 signatures, all nodes decide the sender's value", () => {
   const nodes = ['a', 'b', 'c']
-  const pairs = nodes.map((id) => [id, generateKeyPairSync('ed25519')] as const)
-  const publicKeys = Object.fromEntries(pairs.map(([id, { publicKey }]) => [id, publicKey]))
+  const keyPairs = new Map(nodes.map((id) => [id, generateKeyPairSync('ed25519')]))
+  const publicKeys = Object.fromEntries([...keyPairs].map(([id, { publicKey }]) => [id, publicKey]))
   const run = new LockStepRun(nodes, 'red', ({ self }) => {
-    const pair = pairs.find(([id]) => id === self)?.[1] ?? generateKeyPairSync('ed25519')
+    const pair = present(keyPairs.get(self), 'each node has a key')
     const signatures = new Ed25519Signatures(pair.privateKey, publicKeys)
     return new DolevStrong(Object.assign(signatures, { self }), nodes, { instance: 'real', sender: 'a', faults: 1 })
   })
+
   while (!run.isOver) run.deliver(run.send())
+
   expect([...run.decisions().values()]).toEqual(['red', 'red', 'red'])
   expect(run.sent).toBe(4)
 })
 
 const sizes = [2, 3, 4, 5, 7, 10]
 
-test.each(sizes)('n = %i: (n − 1)² messages', (n) => {
-  const make = (faults: number): number =>
+test.each(sizes)('n = %i: a broadcast from an honest sender takes (n − 1)² messages', (n) => {
+  const messagesTolerating = (faults: number): number =>
     messagesOf(n, 'red', (env, nodes) => new DolevStrong(env, nodes, { instance: 'counted', sender: 'n0', faults }))
-  expect(make(1)).toBe((n - 1) ** 2)
-  expect(make(n - 1)).toBe((n - 1) ** 2)
+
+  expect(messagesTolerating(1)).toBe((n - 1) ** 2)
+  expect(messagesTolerating(n - 1)).toBe((n - 1) ** 2)
 })
 
 test.each(sizes)(
@@ -43,13 +47,16 @@ test.each(sizes)(
       (env) => new DolevStrong(env, nodes, { instance: 'counted', sender: 'n0', faults: n - 1 }),
       ['n0'],
     )
+
     const port = { self: 'n0', ...run.signatures.port('n0') }
     const conflicting = nodes.slice(1).map((to): Envelope<Message> => {
       return { from: 'n0', to, message: countersigned(port, scope, { value: to, signatures: [] }) }
     })
+
     run.send()
     run.deliver(conflicting)
     while (!run.isOver) run.deliver(run.send())
+
     expect(new Set(run.decisions().values()).size).toBe(1)
     expect(run.sent).toBeLessThan(2 * n * (n - 1))
   },

@@ -5,6 +5,8 @@ import { AccrualDetector, initialAccrualState, type AccrualOptions } from './acc
 import { arrived, noArrivals, phi, phiExponential, phiNormal, type Arrivals } from './phi.ts'
 import { RecordingEnvironment, heartbeat } from '../../../test/fixtures/failure-detectors/recording-environment.ts'
 
+// φ measures how unlikely a process's silence is: if it is alive, a silence this long has probability 10^−φ.
+//
 // Goal: pitfalls L3, L4 and L5: φ matches its closed form however late a heartbeat is, and is defined before the first
 // heartbeat. Method: reference values, and one detector with a manual clock.
 
@@ -23,6 +25,7 @@ const options: AccrualOptions = {
   threshold: 8,
 }
 
+/** The statistics after `times` heartbeats that are `every` milliseconds apart. */
 function regularArrivals(times: number, every: number): Arrivals {
   let arrivals = noArrivals(0, options)
   for (let i = 1; i <= times; i++) arrivals = arrived(arrivals, i * every, false, options)
@@ -60,13 +63,16 @@ describe('φ', () => {
 
   test('uses the minimum deviation for perfectly regular heartbeats (L3)', () => {
     const arrivals = regularArrivals(30, 100)
+
     expect(arrivals).toMatchObject({ mean: 100, deviation: options.deviationMin })
     expect(phi(arrivals, arrivals.last + 105, 'normal')).toBeCloseTo(phiNormal(1), 12)
   })
 
   test('has no negative variance with large timestamps (L3)', () => {
     let arrivals = noArrivals(1e15, options)
+
     for (const at of [1e15 + 1e8, 1e15 + 2e8, 1e15 + 3e8]) arrivals = arrived(arrivals, at, false, options)
+
     expect(arrivals.deviation).toBeGreaterThan(0)
   })
 
@@ -100,7 +106,9 @@ describe('φ', () => {
 
   test('ignores intervals outside the sample window', () => {
     let arrivals = regularArrivals(5, 1000)
+
     for (let i = 1; i <= options.samples; i++) arrivals = arrived(arrivals, 5000 + i * 100, false, options)
+
     expect(arrivals.intervals).toHaveLength(options.samples)
     expect(arrivals.mean).toBe(100)
   })
@@ -127,16 +135,20 @@ describe('the accrual detector', () => {
     const a = started()
     pollUntil(a, 200)
     expect(a.detector.suspected).toEqual([])
+
     a.detector.receive(heartbeat(1), 'b')
     pollUntil(a, 260)
+
     expect(a.detector.phi('c')).toBeGreaterThan(options.threshold)
     expect(a.detector.suspected).toEqual(['c'])
   })
 
   test('does not count its own pause as silence from other processes (L5)', () => {
     const a = started()
+
     a.env.time = 100_000
     a.env.fire(a.detector, 'look')
+
     expect(a.detector.suspected).toEqual([])
   })
 
@@ -155,6 +167,7 @@ describe('the accrual detector', () => {
     const a = started()
     pollUntil(a, 400)
     expect(a.detector.suspected).toEqual(['b', 'c'])
+
     a.detector.receive(heartbeat(1), 'b')
     pollUntil(a, 800)
     expect(a.detector.suspected).toEqual(['c'])
@@ -163,9 +176,12 @@ describe('the accrual detector', () => {
   test("does not count a peer's downtime as a heartbeat interval (L6)", () => {
     const a = started()
     a.detector.receive(heartbeat(1, 1), 'b')
+
+    // b returns in its second incarnation, and then falls silent.
     a.env.time = 100_000
     a.detector.receive(heartbeat(1, 2), 'b')
     a.env.time += 500
+
     expect(a.detector.phi('b')).toBeGreaterThan(options.threshold)
   })
 })

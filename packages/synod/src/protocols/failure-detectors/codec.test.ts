@@ -29,8 +29,10 @@ test('messages and records survive a round trip', () => {
       const input = new Reader(written((out) => detectorCodec.message(sent, out)))
       expect(detectorCodec.readMessage(input)).toEqual(sent)
       input.done()
+
       const record = { type: 'life' as const, incarnation }
-      expect(detectorCodec.readRecord(new Reader(written((out) => detectorCodec.record(record, out))))).toEqual(record)
+      const recordInput = new Reader(written((out) => detectorCodec.record(record, out)))
+      expect(detectorCodec.readRecord(recordInput)).toEqual(record)
     }),
   )
 })
@@ -38,9 +40,9 @@ test('messages and records survive a round trip', () => {
 test('decoding arbitrary bytes throws only Malformed', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
-      for (const what of ['readMessage', 'readRecord'] as const) {
+      for (const method of ['readMessage', 'readRecord'] as const) {
         try {
-          detectorCodec[what](new Reader(bytes))
+          detectorCodec[method](new Reader(bytes))
         } catch (error) {
           expect(error).toBeInstanceOf(Malformed)
         }

@@ -5,6 +5,7 @@ import { RecordingEnvironment, heartbeat } from '../../../test/fixtures/failure-
 
 // Goal: pitfalls L1, L5 and L6: the detector of figure 10 increases its timeout after each false suspicion, does not
 // suspect others because of its own pause, and distinguishes incarnations. Method: one manually driven detector.
+// `heartbeat(sequence, incarnation)` builds a message.
 
 const options = { intervalMin: 50, intervalMax: 100, timeout: 200, growth: 70, grace: 10 }
 
@@ -16,7 +17,8 @@ function started(): { env: RecordingEnvironment; detector: HeartbeatDetector; st
   return { env, detector, state }
 }
 
-function silent({ env, detector }: ReturnType<typeof started>, id: string): void {
+/** Lets the timeout for this process pass, and then its grace period. */
+function timeOut({ env, detector }: ReturnType<typeof started>, id: string): void {
   env.fire(detector, `silence ${id}`)
   env.fire(detector, `doubt ${id}`)
 }
@@ -24,7 +26,9 @@ function silent({ env, detector }: ReturnType<typeof started>, id: string): void
 describe('◊P with heartbeats', () => {
   test('sends periodic heartbeats to all other processes', () => {
     const { env, detector } = started()
+
     env.fire(detector, 'beat')
+
     expect(env.sent.map(({ to, message }) => `${to} ${message.type} ${message.sequence}`)).toEqual([
       'b heartbeat 1',
       'c heartbeat 1',
@@ -35,14 +39,17 @@ describe('◊P with heartbeats', () => {
 
   test('suspects the silent process, and no other', () => {
     const a = started()
-    silent(a, 'b')
+
+    timeOut(a, 'b')
+
     expect(a.detector.suspected).toEqual(['b'])
   })
 
   test('increases the timeout after every false suspicion (L1)', () => {
     const a = started()
+
     for (const [i, timeout] of [270, 340, 410].entries()) {
-      silent(a, 'b')
+      timeOut(a, 'b')
       a.detector.receive(heartbeat(i + 1), 'b')
       expect(a.detector.suspected).toEqual([])
       expect(a.env.timers.get('silence b')).toBe(timeout)
@@ -52,9 +59,11 @@ describe('◊P with heartbeats', () => {
 
   test('processes pending heartbeats after its own pause, before suspecting anyone (L5)', () => {
     const { env, detector } = started()
+
     // When the process resumes, its timers fire before it reads the messages that arrived during the pause.
     for (const id of ['b', 'c']) env.fire(detector, `silence ${id}`)
     for (const id of ['b', 'c']) detector.receive(heartbeat(1), id)
+
     expect(detector.suspected).toEqual([])
     expect([...env.timers.keys()]).not.toContain('doubt b')
   })
@@ -62,8 +71,10 @@ describe('◊P with heartbeats', () => {
   test('trusts a restarted process again without increasing its timeout (L6)', () => {
     const a = started()
     a.detector.receive(heartbeat(5, 1), 'b')
-    silent(a, 'b')
+    timeOut(a, 'b')
+
     a.detector.receive(heartbeat(1, 2), 'b')
+
     expect(a.detector.suspected).toEqual([])
     expect(a.env.timers.get('silence b')).toBe(options.timeout)
   })
@@ -71,9 +82,11 @@ describe('◊P with heartbeats', () => {
   test('ignores reordered heartbeats and those from an earlier incarnation (L6)', () => {
     const a = started()
     a.detector.receive(heartbeat(3, 2), 'b')
-    silent(a, 'b')
+    timeOut(a, 'b')
+
     a.detector.receive(heartbeat(9, 1), 'b')
     a.detector.receive(heartbeat(2, 2), 'b')
+
     expect(a.detector.suspected).toEqual(['b'])
   })
 })

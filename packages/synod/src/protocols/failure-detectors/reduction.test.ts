@@ -20,35 +20,43 @@ describe('◊W with a ring', () => {
     detector.start(1)
     return { env, detector }
   }
-  const asked = ({ env }: ReturnType<typeof started>): string =>
-    env.sent
-      .splice(0)
-      .map(({ to }) => to)
-      .join(' ')
+
+  /** The receivers of the messages that were sent since the last call. */
+  function takeReceivers({ env }: ReturnType<typeof started>): string {
+    const sent = env.sent.splice(0)
+    return sent.map(({ to }) => to).join(' ')
+  }
+
   const alive = (sequence: number, incarnation = 1): DetectorMessage => ({ type: 'alive', sequence, incarnation })
-  function silent({ env, detector }: ReturnType<typeof started>, id: string): void {
+
+  /** Lets the timeout for this process pass, and then its grace period. */
+  function timeOut({ env, detector }: ReturnType<typeof started>, id: string): void {
     env.fire(detector, `silence ${id}`)
     env.fire(detector, `doubt ${id}`)
   }
 
   test('polls its successors only up to the first one that it trusts', () => {
     const b = started()
-    expect(asked(b)).toBe('c')
-    silent(b, 'c')
+    expect(takeReceivers(b)).toBe('c')
+
+    timeOut(b, 'c')
     b.env.fire(b.detector, 'ask')
-    expect(asked(b)).toBe('c d')
-    silent(b, 'd')
-    silent(b, 'a')
+    expect(takeReceivers(b)).toBe('c d')
+
+    timeOut(b, 'd')
+    timeOut(b, 'a')
     b.env.fire(b.detector, 'ask')
-    expect(asked(b)).toBe('c d a')
+    expect(takeReceivers(b)).toBe('c d a')
     expect(b.detector.suspected).toEqual(['a', 'c', 'd'])
   })
 
   test('after a false suspicion, increases the timeout and stops monitoring later successors (L1)', () => {
     const b = started()
-    silent(b, 'c')
-    silent(b, 'd')
+    timeOut(b, 'c')
+    timeOut(b, 'd')
+
     b.detector.receive(alive(1), 'c')
+
     expect(b.detector.suspected).toEqual([])
     expect([...b.env.timers.keys()].filter((timer) => timer !== 'ask')).toEqual(['silence c'])
     expect(b.env.timers.get('silence c')).toBe(270)
@@ -56,20 +64,22 @@ describe('◊W with a ring', () => {
 
   test('responds to a poll from any process', () => {
     const b = started()
-    asked(b)
+    takeReceivers(b)
+
     b.detector.receive({ type: 'ask', sequence: 1, incarnation: 1 }, 'd')
+
     expect(b.env.sent).toMatchObject([{ to: 'd', message: { type: 'alive' } }])
   })
 })
 
 describe('◊S from ◊W with gossip', () => {
-  function started(own: readonly string[]): { env: RecordingEnvironment; detector: GossipDetector } {
+  function started(innerSuspects: readonly string[]): { env: RecordingEnvironment; detector: GossipDetector } {
     const inner: FailureDetector = {
       start: () => undefined,
       receive: () => undefined,
       timeout: () => undefined,
-      suspects: (id) => own.includes(id),
-      suspected: own,
+      suspects: (id) => innerSuspects.includes(id),
+      suspected: innerSuspects,
     }
     const env = new RecordingEnvironment('a')
     const state = { ...initialDetectorState }
@@ -77,6 +87,7 @@ describe('◊S from ◊W with gossip', () => {
     detector.start(1)
     return { env, detector }
   }
+
   const suspicions = (sequence: number, ...suspected: string[]): DetectorMessage => ({
     type: 'suspicions',
     suspected,
@@ -86,6 +97,7 @@ describe('◊S from ◊W with gossip', () => {
 
   test('broadcasts and adopts the suspicions of its inner detector', () => {
     const { env, detector } = started(['c'])
+
     expect(env.sent).toMatchObject([
       { to: 'b', message: { type: 'suspicions', suspected: ['c'] } },
       { to: 'c', message: { type: 'suspicions', suspected: ['c'] } },
@@ -95,32 +107,40 @@ describe('◊S from ◊W with gossip', () => {
 
   test('adopts the suspicions of other processes, but never suspects itself (L2)', () => {
     const { detector } = started([])
+
     detector.receive(suspicions(1, 'a', 'c'), 'b')
+
     expect(detector.suspected).toEqual(['c'])
   })
 
   test('stops suspecting the sender of a gossip message (L2)', () => {
     const { detector } = started([])
     detector.receive(suspicions(1, 'c'), 'b')
+
     detector.receive(suspicions(1, 'b'), 'c')
+
     expect(detector.suspected).toEqual(['b'])
   })
 
   test('ignores reordered gossip (L6)', () => {
     const { detector } = started([])
     detector.receive(suspicions(2), 'b')
+
     detector.receive(suspicions(1, 'c'), 'b')
+
     expect(detector.suspected).toEqual([])
   })
 })
 
-test('P never withdraws a suspicion', () => {
+test('the perfect detector never withdraws a suspicion', () => {
   const env = new RecordingEnvironment('a')
   const state = { ...initialDetectorState }
   const detector = new PerfectDetector(env, ['a', 'b'], { ...interval, delayMax: 400 }, () => state)
   detector.start(1)
   expect(env.timers.get('silence b')).toBe(500)
+
   env.fire(detector, 'silence b')
   detector.receive(heartbeat(1), 'b')
+
   expect(detector.suspected).toEqual(['b'])
 })

@@ -20,17 +20,22 @@ function bytesOf<Message>(
   return out.control.slice(0, out.length)
 }
 
+/** Checks the round trip of both message types, and the rejection of truncated and invalid bytes. */
 function expectCoded<Message>(codec: Codec<LockStepMessage<Message>, Joined>, message: Message): void {
-  const [begin, said] = [{ type: 'begin', instance: 'x' } as const, { type: 'said', instance: 'x', round: 3 } as const]
-  for (const one of [begin, { ...said, message }]) {
-    const bytes = bytesOf(codec, one)
+  const begin = { type: 'begin', instance: 'x' } as const
+  const inRound = { type: 'said', instance: 'x', round: 3, message } as const
+
+  for (const sent of [begin, inRound]) {
+    const bytes = bytesOf(codec, sent)
     const input = new Reader(bytes)
-    expect(codec.readMessage(input)).toEqual(one)
+    expect(codec.readMessage(input)).toEqual(sent)
     input.done()
+
     for (let length = 0; length < bytes.length; length++)
       expect(() => codec.readMessage(new Reader(bytes.slice(0, length)))).toThrow(Malformed)
   }
-  expect(() => codec.readMessage(new Reader(bytesOf(codec, { ...said, round: 0, message })))).toThrow('no round 0')
+
+  expect(() => codec.readMessage(new Reader(bytesOf(codec, { ...inRound, round: 0 })))).toThrow('no round 0')
   expect(() => codec.readMessage(new Reader(Uint8Array.of(9, 0, 0, 0, 0)))).toThrow('unknown lock-step message type 9')
 }
 

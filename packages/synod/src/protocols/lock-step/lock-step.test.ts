@@ -9,7 +9,9 @@ import type { Incoming, Synchronous } from './synchronous.ts'
 // messages are dropped, and a traitor cannot exhaust memory. Method: a two-round algorithm that decides the list of
 // messages it received, and a manual clock.
 
-const [delayMax, length] = [50, 100]
+const delayMax = 50
+/** Without clock drift, a round takes twice the longest delay. */
+const roundLength = 100
 
 /**
  * Each node sends its name and the round number. It decides the list of received messages, each tagged with the round
@@ -78,20 +80,24 @@ test('once one node starts, all run the rounds and decide after the last one', (
   const timed = new TimedWorld()
   timed.world.ask('a', (node) => expect(node.propose('')).toBe(true))
   timed.world.ask('a', (node) => expect(node.propose('')).toBe(false))
+
   timed.world.deliverAll()
-  timed.endRound(length)
+  timed.endRound(roundLength)
   expect(timed.decided()).toEqual([])
+
   timed.world.deliverAll()
-  timed.endRound(2 * length)
+  timed.endRound(2 * roundLength)
   expect(timed.decided()).toEqual(['a: b1@1 c1@1 b2@2 c2@2', 'b: a1@1 c1@1 a2@2 c2@2', 'c: a1@1 b1@1 a2@2 b2@2'])
 })
 
 test('a node relays the start of an instance to nodes that missed it', () => {
   const { world } = new TimedWorld()
   world.ask('a', (node) => node.propose(''))
+
   // a crashes while it sends: c receives nothing from it.
-  for (const one of world.underWay.filter(({ to }) => to === 'c')) world.lose(one)
+  for (const envelope of world.underWay.filter(({ to }) => to === 'c')) world.lose(envelope)
   world.deliverAll(({ message }) => message.type === 'begin')
+
   expect(world.node('c').state.round).toBe(1)
 })
 
@@ -99,13 +105,15 @@ test('an early message waits for its round', () => {
   const timed = new TimedWorld(['a', 'b'])
   timed.world.ask('a', (node) => node.propose(''))
   timed.world.deliverAll()
-  timed.world.now = length
+
+  timed.world.now = roundLength
   timed.world.fire('a', 'round')
   // b is still in its first round.
   timed.world.deliverAll()
   timed.world.fire('b', 'round')
   timed.world.deliverAll()
-  timed.endRound(2 * length)
+  timed.endRound(2 * roundLength)
+
   expect(timed.decided()).toEqual(['a: b1@1 b2@2', 'b: a1@1 a2@2'])
 })
 
@@ -113,26 +121,33 @@ test('a late message is dropped', () => {
   const timed = new TimedWorld(['a', 'b'])
   timed.world.ask('a', (node) => node.propose(''))
   timed.world.deliverAll(({ message }) => message.type === 'begin')
-  timed.endRound(length)
+
+  timed.endRound(roundLength)
   // The first round's messages arrive only now, in the second round.
   timed.world.deliverAll()
-  timed.endRound(2 * length)
+  timed.endRound(2 * roundLength)
+
   expect(timed.decided()).toEqual(['a: b2@2', 'b: a2@2'])
 })
 
 test('a node buffers no more messages per sender and round than an honest node sends', () => {
   const { world } = new TimedWorld()
   world.ask('a', (node) => node.propose(''))
+
+  // b sends a message for each of 100 rounds, and c sends 100 messages for round 1.
   for (let round = 0; round < 100; round++)
     world.ask('a', (node) => node.receive({ type: 'said', instance: 'roll', round, message: 'x' }, 'b'))
   for (let i = 0; i < 100; i++)
     world.ask('a', (node) => node.receive({ type: 'said', instance: 'roll', round: 1, message: 'y' }, 'c'))
+
   expect(world.node('a').state.heard.map(({ round, from }) => `${round}${from}`)).toEqual(['1b', '2b', '1c'])
 })
 
 test('a message for another instance is ignored', () => {
   const { world } = new TimedWorld()
+
   world.ask('a', (node) => node.receive({ type: 'begin', instance: 'other' }, 'b'))
+
   expect(world.node('a').state.round).toBe(0)
 })
 
@@ -141,7 +156,7 @@ test('a node reports its decision again after a restart', () => {
   timed.world.ask('a', (node) => node.propose(''))
   for (const round of [1, 2]) {
     timed.world.deliverAll()
-    timed.endRound(round * length)
+    timed.endRound(round * roundLength)
   }
 
   timed.world.crash('a')
@@ -154,10 +169,12 @@ test('a node reports its decision again after a restart', () => {
 test('a node that is restarted during the rounds no longer participates', () => {
   const timed = new TimedWorld()
   timed.world.ask('a', (node) => node.propose(''))
+
   timed.world.crash('a')
   timed.world.start('a')
   timed.world.ask('a', (node) => expect(node.propose('')).toBe(false))
   timed.world.deliverAll()
+
   expect(timed.world.node('a').state.round).toBe(0)
   expect(timed.decided()).toEqual([])
   expect(timed.world.timers('a')).toEqual([])
@@ -167,8 +184,10 @@ test('a node withdraws if its own timer exceeds the delay bound', () => {
   const timed = new TimedWorld()
   timed.world.ask('a', (node) => node.propose(''))
   timed.world.deliverAll()
-  timed.world.now = length + delayMax + 1
+
+  timed.world.now = roundLength + delayMax + 1
   timed.world.fire('a', 'round')
+
   expect(timed.world.underWay).toEqual([])
   expect(timed.world.timers('a')).toEqual([])
 })

@@ -9,17 +9,20 @@ const signatures = new VirtualSignatures()
 const nodes = ['a', 'b', 'c']
 const scope: Scope = { protocol: 'test', instance: 'one', sender: 'a' }
 
-function signed(by: readonly string[], where: Scope = scope, value = 'red'): SignedValue {
-  const none: SignedValue = { value, signatures: [] }
-  return by.reduce((before, self) => countersigned({ self, ...signatures.port(self) }, where, before), none)
+/** A value that these nodes have signed, in this order. */
+function signed(signers: readonly string[], where: Scope = scope, value = 'red'): SignedValue {
+  let result: SignedValue = { value, signatures: [] }
+  for (const self of signers) result = countersigned({ self, ...signatures.port(self) }, where, result)
+  return result
 }
 
-function isValid(one: SignedValue, where: Scope = scope): boolean {
-  return isSound(signatures.port('c'), nodes, where, one)
+function isValid(signedValue: SignedValue, where: Scope = scope): boolean {
+  return isSound(signatures.port('c'), nodes, where, signedValue)
 }
 
 test('signatures are valid only for their value and scope', () => {
   const both = signed(['a', 'b'])
+
   expect(isValid(both)).toBe(true)
   expect(isValid({ ...both, value: 'blue' })).toBe(false)
   for (const other of [{ instance: 'two' }, { protocol: 'other' }, { sender: 'b' }])
@@ -28,9 +31,12 @@ test('signatures are valid only for their value and scope', () => {
 
 test('moving a character from one signed field to the next invalidates the signature', () => {
   const shifted = signed(['a'], { ...scope, protocol: 'tes', instance: 'tone' })
+
   expect(isValid(shifted)).toBe(false)
 })
 
 test('the sender must sign first, and duplicate or unknown signers are rejected', () => {
-  for (const by of [[], ['b'], ['b', 'a'], ['a', 'a'], ['a', 'x']]) expect(isValid(signed(by)), by.join()).toBe(false)
+  const invalidSigners = [[], ['b'], ['b', 'a'], ['a', 'a'], ['a', 'x']]
+
+  for (const signers of invalidSigners) expect(isValid(signed(signers)), signers.join()).toBe(false)
 })

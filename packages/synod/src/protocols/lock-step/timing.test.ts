@@ -16,12 +16,16 @@ test.each([
   [2, 200, 0.001],
   [5, 50, 0.01],
   [8, 1000, 0.05],
-])('%i rounds, delays up to %i ms, clock drift %f', (rounds, delayMax, driftMax) => {
-  const length = roundLength({ delayMax, driftMax }, rounds)
-  for (let round = 1; round <= rounds; round++)
-    expect(lateness(length, round, delayMax, driftMax)).toBeLessThanOrEqual(1e-6)
-  expect(lateness(0.999 * length, rounds, delayMax, driftMax)).toBeGreaterThan(0)
-})
+])(
+  'the round is just long enough for %i rounds, delays up to %i ms and clock drift %f',
+  (rounds, delayMax, driftMax) => {
+    const length = roundLength({ delayMax, driftMax }, rounds)
+
+    for (let round = 1; round <= rounds; round++)
+      expect(lateness(length, round, delayMax, driftMax)).toBeLessThanOrEqual(1e-6)
+    expect(lateness(0.999 * length, rounds, delayMax, driftMax)).toBeGreaterThan(0)
+  },
+)
 
 test('excessive drift and a zero delay bound are rejected', () => {
   expect(() => roundLength({ delayMax: 200, driftMax: 0.1 }, 6)).toThrow('driftMax must be at least 0 and below 1/11')

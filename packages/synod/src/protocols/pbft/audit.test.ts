@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { present } from '../../core/index.ts'
 import {
   emptyViewChange,
   keyOf,
@@ -20,27 +21,53 @@ import { newViewStatement, signedPhase } from './statements.ts'
 // one.
 // Method: two of four replicas are faulty, and undo a decision in each of the two possible ways.
 
+function newAudit(world: PbftWorld): Audit {
+  const { env, options } = keyOf(world, '')
+  return new Audit({ env, options, groups: new Map([[0, { replicas: world.ids }]]) })
+}
+
+/** Audits the journals of the honest replicas, followed by any forged records. */
 function auditOf(
   world: PbftWorld,
   honest: readonly string[],
   forged: readonly Durable[] = [],
 ): readonly Contradiction[] {
-  const { env, options } = keyOf(world, '')
-  const audit = new Audit({ env, options, groups: new Map([[0, { replicas: world.ids }]]) })
+  const audit = newAudit(world)
   for (const id of honest) for (const record of world.disk(id)) audit.add(record)
   for (const record of forged) audit.add(record)
   return audit.contradictions
 }
 
 /** Sends votes from a and b to a single honest replica, which then decides the proposal. */
-function decide(world: PbftWorld, id: string, what: ReturnType<typeof prePrepareOf>, backup: string): void {
-  tell(world, backup, id, signedPhase(keyOf(world, backup), 'prepare', what))
+function decide(world: PbftWorld, id: string, proposal: ReturnType<typeof prePrepareOf>, backup: string): void {
+  tell(world, backup, id, signedPhase(keyOf(world, backup), 'prepare', proposal))
   world.deliverAll(({ from, to }) => from === id && to === id)
-  for (const by of ['a', 'b']) tell(world, by, id, signedPhase(keyOf(world, by), 'commit', what))
+  for (const by of ['a', 'b']) tell(world, by, id, signedPhase(keyOf(world, by), 'commit', proposal))
+}
+
+/** The faulty a and b make c decide its own request at sequence number 1 in view 0. */
+function decideAtC(world: PbftWorld): void {
+  const request = requestOf(world, 'c', 'x')
+  const prePrepare = prePrepareOf(world, 'a', 0, 1, request)
+  tell(world, 'a', 'c', request, prePrepare)
+  decide(world, 'c', prePrepare, 'b')
+}
+
+/** They then start view 1 as if nothing was prepared, and make d decide another request at the same number. */
+function undoAtD(world: PbftWorld): void {
+  const viewChanges = ['a', 'b', 'd'].map((signer) => emptyViewChange(world, signer, 1))
+  const signature = keyOf(world, 'b').env.sign(newViewStatement('', { view: 1, viewChanges }))
+  tell(world, 'b', 'd', { type: 'newView', view: 1, viewChanges, prePrepares: [], signature })
+
+  const request = requestOf(world, 'd', 'y')
+  const prePrepare = prePrepareOf(world, 'b', 1, 1, request)
+  tell(world, 'b', 'd', request, prePrepare)
+  decide(world, 'd', prePrepare, 'a')
 }
 
 test('detects two votes for the same view and sequence number', () => {
   const world = pbftWorld('abcd')
+
   for (const [id, text] of [
     ['c', 'x'],
     ['d', 'y'],
@@ -50,6 +77,7 @@ test('detects two votes for the same view and sequence number', () => {
     tell(world, 'a', id, request, proposal)
     decide(world, id, proposal, 'b')
   }
+
   expect(world.decided.map(({ id, index }) => [id, index])).toEqual([
     ['c', 1],
     ['d', 1],
@@ -60,34 +88,33 @@ test('detects two votes for the same view and sequence number', () => {
   ])
 })
 
-test.each(['x', 'y'])("a forged vote for %s in a faulty replica's journal hides no evidence", (said) => {
+test.each(['x', 'y'])("a forged vote for %s in a faulty replica's journal hides no evidence", (forgedText) => {
   const world = pbftWorld('abcd')
-  const [x, y, z] = ['x', 'y', 'z'].map((text) => prePrepareOf(world, 'a', 0, 1, requestOf(world, 'a', text)))
-  if (x === undefined || y === undefined || z === undefined) throw new Error('three proposals')
-  const { env, options } = keyOf(world, '')
-  const audit = new Audit({ env, options, groups: new Map([[0, { replicas: world.ids }]]) })
-  const forged = { ...(said === 'x' ? x : y), signature: z.signature }
+  const prePrepareFor = (text: string) => prePrepareOf(world, 'a', 0, 1, requestOf(world, 'a', text))
+  const y = prePrepareFor('y')
+  const z = prePrepareFor('z')
+  const forged = { ...prePrepareFor(forgedText), signature: z.signature }
+  const audit = newAudit(world)
+
   for (const prePrepare of [forged, y, z]) audit.add({ type: 'prePrepared', prePrepare, request: undefined })
+
   expect(audit.contradictions).toMatchObject([{ signer: 'a' }])
 })
 
 test('detects a view-change message that omits a request that its signer committed', () => {
   const world = pbftWorld('abcd')
-  const [x, y] = [requestOf(world, 'c', 'x'), requestOf(world, 'd', 'y')]
-  const first = prePrepareOf(world, 'a', 0, 1, x)
-  tell(world, 'a', 'c', x, first)
-  decide(world, 'c', first, 'b')
-  const viewChanges = ['a', 'b', 'd'].map((signer) => emptyViewChange(world, signer, 1))
-  const signature = keyOf(world, 'b').env.sign(newViewStatement('', { view: 1, viewChanges }))
-  const second = prePrepareOf(world, 'b', 1, 1, y)
-  tell(world, 'b', 'd', { type: 'newView', view: 1, viewChanges, prePrepares: [], signature }, y, second)
-  decide(world, 'd', second, 'a')
+  decideAtC(world)
+  undoAtD(world)
   expect(world.decided).toHaveLength(2)
+  // The status timer writes the decisions to the journals.
   for (const id of ['c', 'd']) world.fire(id, 'status')
+
   // a's journal has its view-change message with altered content.
-  const own = emptyViewChange(world, 'a', 1)
-  const viewChange = { ...own, stable: { ...own.stable, sequence: 32 } }
-  expect(auditOf(world, ['c', 'd'], [{ type: 'viewChange', viewChange }])).toMatchObject([
+  const genuine = emptyViewChange(world, 'a', 1)
+  const altered = { ...genuine, stable: { ...genuine.stable, sequence: 32 } }
+  const contradictions = auditOf(world, ['c', 'd'], [{ type: 'viewChange', viewChange: altered }])
+
+  expect(contradictions).toMatchObject([
     { signer: 'a', second: expect.stringMatching(/does not report that request as prepared/) },
     { signer: 'b' },
   ])
@@ -97,33 +124,34 @@ test('detects a view-change message that omits a request that its signer committ
 // only that the faulty replicas sent prepares for x, which does not imply that they had a certificate to report.
 test('a decision that is lost in a power failure is not evidence', () => {
   const world = pbftWorld('abcd')
-  const [x, y] = [requestOf(world, 'c', 'x'), requestOf(world, 'd', 'y')]
-  const first = prePrepareOf(world, 'a', 0, 1, x)
-  tell(world, 'a', 'c', x, first)
-  decide(world, 'c', first, 'b')
+  decideAtC(world)
+
   world.crash('c')
-  const viewChanges = ['a', 'b', 'd'].map((signer) => emptyViewChange(world, signer, 1))
-  const signature = keyOf(world, 'b').env.sign(newViewStatement('', { view: 1, viewChanges }))
-  const second = prePrepareOf(world, 'b', 1, 1, y)
-  tell(world, 'b', 'd', { type: 'newView', view: 1, viewChanges, prePrepares: [], signature }, y, second)
-  decide(world, 'd', second, 'a')
+  undoAtD(world)
   world.fire('d', 'status')
+
   expect(world.decided.map(({ command }) => command?.origin)).toEqual(['c', 'd'])
   expect(auditOf(world, ['c', 'd'])).toEqual([])
 })
 
 test('honest replicas are never accused, despite message loss, view changes and restarts', () => {
   const world = pbftWorld('abcd', { checkpointInterval: 2, window: 8 })
+
   for (const [round, text] of ['u', 'v', 'w', 'x', 'y', 'z'].entries()) {
-    const [gone = 'a', at = 'b'] = [world.ids[round % 4], world.ids[(round + 1) % 4]]
-    propose(world, at, text)
-    world.deliverAll(({ from, to }) => from !== gone && to !== gone)
+    // In each round, a different replica misses a request. The others then change the view, and it restarts.
+    const isolated = present(world.ids[round % 4], 'there are four replicas')
+    const proposer = present(world.ids[(round + 1) % 4], 'there are four replicas')
+    propose(world, proposer, text)
+    world.deliverAll(({ from, to }) => from !== isolated && to !== isolated)
     loseAll(world)
-    for (const id of world.ids) if (id !== gone) world.ask(id, (pbft) => pbft.resign())
+
+    for (const id of world.ids) if (id !== isolated) world.ask(id, (pbft) => pbft.resign())
     world.deliverAll()
-    world.crash(gone)
-    world.start(gone)
+
+    world.crash(isolated)
+    world.start(isolated)
   }
+
   expect(world.decided.length).toBeGreaterThan(6)
   expect(auditOf(world, world.ids)).toEqual([])
 })
@@ -131,18 +159,23 @@ test('honest replicas are never accused, despite message loss, view changes and 
 test('after a membership change, the audit checks the new primaries and does not require earlier votes to be reported', () => {
   const world = pbftWorld('abcde')
   const { env, options } = keyOf(world, '')
-  const [first, later] = ['abcde', 'bcde'].map((names) => ({ replicas: names.split('') }))
-  if (first === undefined || later === undefined) throw new Error('two configurations')
+  const first = { replicas: ['a', 'b', 'c', 'd', 'e'] }
+  const later = { replicas: ['b', 'c', 'd', 'e'] }
   const groups = new Map([first, later].entries())
   const audit = new Audit({ env, options, groups })
   const view = firstViewOf(1)
-  const [x, y] = ['x', 'y'].map((text) => requestOf(world, 'c', text))
-  if (x === undefined || y === undefined) throw new Error('two requests')
+  const x = requestOf(world, 'c', 'x')
+  const y = requestOf(world, 'c', 'y')
+
+  // d commits x in the first configuration, and omits it from a view-change message in the next.
   const before = prePrepareOf(world, 'a', 0, 1, x)
   const commits = [{ signer: 'd', signature: signedPhase(keyOf(world, 'd'), 'commit', before).signature }]
   audit.add({ type: 'decided', certificate: { ...before, commits }, request: x })
   audit.add({ type: 'viewChange', viewChange: emptyViewChange(world, 'd', view + 1) })
+
   expect(audit.contradictions).toEqual([])
+
+  // The primary of the next configuration assigns one sequence number to two requests.
   const primary = primaryOf(later, view)
   for (const request of [x, y])
     audit.add({ type: 'prePrepared', prePrepare: prePrepareOf(world, primary, view, 1, request), request })

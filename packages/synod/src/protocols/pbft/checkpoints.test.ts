@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { sha256 } from '../../core/index.ts'
+import { present, sha256 } from '../../core/index.ts'
 import {
   keyOf,
   loseAll,
@@ -15,9 +15,9 @@ import type { PbftOptions } from './options.ts'
 import { decidedOf } from './state.ts'
 import { checkpointStatement, stateDigest } from './statements.ts'
 
-// §4.3, and how a lagging replica catches up.
+// §4.3, and how a lagging replica catches up. No time passes: the tests deliver messages and fire timers by hand.
 
-function vote(world: PbftWorld, id: string, sequence: number, digest: string): Checkpoint {
+function checkpointVote(world: PbftWorld, id: string, sequence: number, digest: string): Checkpoint {
   const signature = keyOf(world, id).env.sign(checkpointStatement('', { sequence, digest }))
   return { type: 'checkpoint', sequence, digest, signature }
 }
@@ -26,13 +26,15 @@ test('pitfall I16: a checkpoint is stable once a quorum sends the same digest, a
   const world = pbftWorld('abcd', { checkpointInterval: 1, window: 2 })
   propose(world, 'a', 'x')
   world.deliverAll(({ message }) => message.type !== 'checkpoint')
-  const [own] = said(world, 'checkpoint')
+  const { digest } = present(said(world, 'checkpoint')[0], 'a replica has voted for the checkpoint')
   loseAll(world)
-  const digest = own?.digest ?? ''
-  tell(world, 'd', 'a', vote(world, 'd', 1, 'f'.repeat(64)))
-  for (const id of ['a', 'b']) tell(world, id, 'a', vote(world, id, 1, digest))
+
+  // One wrong and two correct votes are not enough.
+  tell(world, 'd', 'a', checkpointVote(world, 'd', 1, 'f'.repeat(64)))
+  for (const id of ['a', 'b']) tell(world, id, 'a', checkpointVote(world, id, 1, digest))
   expect(world.node('a').state.stable.sequence).toBe(0)
-  tell(world, 'c', 'a', vote(world, 'c', 1, digest))
+
+  tell(world, 'c', 'a', checkpointVote(world, 'c', 1, digest))
   expect(world.node('a').state.stable).toMatchObject({ sequence: 1, digest })
   expect(world.node('a').state.slots).toEqual({})
 })
@@ -41,6 +43,7 @@ test('pitfall I28: equal states have equal digests, regardless of insertion orde
   const env = { digest: sha256 }
   const digest = (lastExecuted: Record<string, number>): string =>
     stateDigest(env, 5, { history: 'a'.repeat(64), lastExecuted })
+
   expect(digest({ a: 1, b: 2 })).toBe(digest({ b: 2, a: 1 }))
   expect(digest({ a: 1, b: 2 })).not.toBe(digest({ a: 2, b: 1 }))
 })
@@ -56,39 +59,48 @@ function aheadOfD(options: Partial<PbftOptions> = {}): PbftWorld {
   return world
 }
 
+/** a, b and c tell d that they have decided three requests. */
+function reportProgressToD(world: PbftWorld): void {
+  for (const id of ['a', 'b', 'c'])
+    tell(world, id, 'd', { type: 'status', view: 0, changing: false, decided: 3, stable: 0 })
+}
+
 test('pitfall I29: forged decisions are rejected, and the next replica is asked', () => {
   const world = aheadOfD()
   tell(world, 'd', 'a', { type: 'fetch', after: 0 })
-  const [answer] = said(world, 'entries')
+  const { entries } = present(said(world, 'entries')[0], 'a responds')
   loseAll(world)
-  const entries = answer?.entries ?? []
   expect(entries).toHaveLength(3)
-  const other = requestOf(world, 'a', 'a lie')
-  tell(world, 'c', 'd', { type: 'entries', entries: entries.map((entry) => ({ ...entry, request: other })) })
-  tell(world, 'c', 'd', {
-    type: 'entries',
-    entries: entries
-      .map(({ request, certificate }) => ({ request, certificate: { ...certificate, sequence: 1 } }))
-      .slice(1),
-  })
+
+  // c sends the genuine certificates with another request, and then with another sequence number.
+  const otherRequest = requestOf(world, 'a', 'a lie')
+  const withOtherRequest = entries.map((entry) => ({ ...entry, request: otherRequest }))
+  const renumbered = entries
+    .slice(1)
+    .map(({ request, certificate }) => ({ request, certificate: { ...certificate, sequence: 1 } }))
+  tell(world, 'c', 'd', { type: 'entries', entries: withOtherRequest })
+  tell(world, 'c', 'd', { type: 'entries', entries: renumbered })
   expect(decidedOf(world.node('d').state)).toBe(0)
-  const askedBy = (): string[] => {
-    for (const id of ['a', 'b', 'c'])
-      tell(world, id, 'd', { type: 'status', view: 0, changing: false, decided: 3, stable: 0 })
+
+  // In three status intervals, d asks each of its peers.
+  for (let interval = 0; interval < 3; interval++) {
+    reportProgressToD(world)
     world.fire('d', 'status')
-    return world.underWay.flatMap(({ to, message }) => (message.type === 'fetch' ? [to] : []))
   }
-  expect(new Set([...askedBy(), ...askedBy(), ...askedBy()]).size).toBe(3)
+  const askedPeers = world.underWay.filter(({ message }) => message.type === 'fetch').map(({ to }) => to)
+  expect(new Set(askedPeers).size).toBe(3)
+
   world.deliverAll()
   expect(decidedOf(world.node('d').state)).toBe(3)
 })
 
 test('a lagging replica fetches batch after batch without waiting for the next status message', () => {
   const world = aheadOfD({ maxMessageBytes: 1 })
-  for (const id of ['a', 'b', 'c'])
-    tell(world, id, 'd', { type: 'status', view: 0, changing: false, decided: 3, stable: 0 })
+
+  reportProgressToD(world)
   world.fire('d', 'status')
   world.deliverAll()
+
   expect(decidedOf(world.node('d').state)).toBe(3)
 })
 
@@ -97,15 +109,17 @@ test('a lagging replica fetches batch after batch without waiting for the next s
 test('pitfall I9: a certificate is still valid when another replica forwards it', () => {
   const world = aheadOfD()
   tell(world, 'd', 'b', { type: 'fetch', after: 0 })
-  const [answer] = said(world, 'entries')
-  if (answer === undefined) throw new Error('b answers')
-  const reader = pbftWorld('abcd')
+  const response = present(said(world, 'entries')[0], 'b responds')
+
   // A fresh d, which knows only the keys.
+  const freshWorld = pbftWorld('abcd')
   const keys = world.signatures.port('d')
   const verify: typeof keys.verify = (signer, statement, signature) => keys.verify(signer, statement, signature)
-  Object.assign(reader.node('d').env, { verify })
-  tell(reader, 'c', 'd', answer)
-  expect(reader.decided.map(({ index }) => index)).toEqual([1, 2, 3])
+  Object.assign(freshWorld.node('d').env, { verify })
+
+  tell(freshWorld, 'c', 'd', response)
+
+  expect(freshWorld.decided.map(({ index }) => index)).toEqual([1, 2, 3])
 })
 
 test('a snapshot is kept even if later ones became due while it was being written', () => {
@@ -114,8 +128,10 @@ test('a snapshot is kept even if later ones became due while it was being writte
     propose(world, 'a', text)
     world.deliverAll()
   }
+
   const { membership } = world.node('a').state
   for (const id of 'ab') world.ask(id, (pbft) => pbft.compact({ index: 1, term: 0, membership }, 1))
   world.deliverAll()
+
   expect(world.node('a').status).toMatchObject({ snapshot: { index: 1 }, compacted: 1, decided: 3 })
 })

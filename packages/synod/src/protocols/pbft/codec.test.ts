@@ -6,6 +6,8 @@ import { bundleMax, type Durable, type Message, type SingleMessage } from './mes
 import { executedOf, initialState } from './state.ts'
 
 // Goal: messages and records survive a round trip, and foreign or corrupted bytes either decode or throw `Malformed`.
+// Method: fast-check generates the messages and records from the following descriptions.
+
 const signature = fc.uint8Array({ maxLength: 64 })
 const id = fc.string({ maxLength: 8 })
 const number = fc.maxSafeNat()
@@ -15,11 +17,11 @@ const few = { maxLength: 3 }
 const proposal = { view: number, sequence: number, digest }
 const request = fc
   .record({ origin: id, sequence: number, bytes: fc.uint8Array({ maxLength: 20 }), signature })
-  .map(({ origin, sequence, bytes, signature: own }) => ({
+  .map(({ origin, sequence, bytes, signature: requestSignature }) => ({
     type: 'request' as const,
     command: { origin, sequence, bytes, checksum: crc32(bytes) },
     content: 'operations' as const,
-    signature: own,
+    signature: requestSignature,
   }))
 const prePrepare = fc.record({ type: fc.constant('prePrepare' as const), ...proposal, signature })
 const checkpoint = fc.record({ type: fc.constant('checkpoint' as const), sequence: number, digest, signature })
@@ -97,15 +99,15 @@ function bytesOf(write: (out: Writer) => void): Bytes {
   return [out.control.slice(0, out.length), new Uint8Array(Buffer.concat(out.payload))]
 }
 
-function messageBytes(said: Message): Bytes {
-  return bytesOf((out) => pbftCodec.message(said, out))
+function messageBytes(sent: Message): Bytes {
+  return bytesOf((out) => pbftCodec.message(sent, out))
 }
 
 function recordBytes(written: Durable): Bytes {
   return bytesOf((out) => pbftCodec.record(written, out))
 }
 
-function isReadOrMalformed(read: (input: Reader) => unknown, [control, payload]: Bytes): void {
+function expectDecodedOrMalformed(read: (input: Reader) => unknown, [control, payload]: Bytes): void {
   try {
     read(new Reader(control, payload, crc32))
   } catch (error) {
@@ -115,12 +117,16 @@ function isReadOrMalformed(read: (input: Reader) => unknown, [control, payload]:
 
 test('messages and records survive a round trip', () => {
   fc.assert(
-    fc.property(message, record, (said, written) => {
-      const [one, other] = [new Reader(...messageBytes(said), crc32), new Reader(...recordBytes(written), crc32)]
-      expect(pbftCodec.readMessage(one)).toEqual(said)
-      expect(pbftCodec.readRecord(other)).toEqual(written)
-      one.done()
-      other.done()
+    fc.property(message, record, (sent, written) => {
+      const messageInput = new Reader(...messageBytes(sent), crc32)
+      const recordInput = new Reader(...recordBytes(written), crc32)
+
+      expect(pbftCodec.readMessage(messageInput)).toEqual(sent)
+      expect(pbftCodec.readRecord(recordInput)).toEqual(written)
+
+      // No bytes are left over.
+      messageInput.done()
+      recordInput.done()
     }),
   )
 })
@@ -129,10 +135,9 @@ test('oversized and nested bundles are rejected', () => {
   const fetch = { type: 'fetch', after: 1 } as const
   const inner = { type: 'bundle', messages: [fetch] } as const
   const nested = { type: 'bundle', messages: [inner as unknown as SingleMessage] } as const
-  for (const bundle of [
-    nested,
-    { type: 'bundle', messages: Array.from({ length: bundleMax + 1 }, () => fetch) } as const,
-  ])
+  const oversized = { type: 'bundle', messages: Array.from({ length: bundleMax + 1 }, () => fetch) } as const
+
+  for (const bundle of [nested, oversized])
     expect(() => pbftCodec.readMessage(new Reader(...messageBytes(bundle), crc32))).toThrow(Malformed)
 })
 
@@ -144,6 +149,7 @@ test('an offer inside a bundle is malformed, because it would be installed witho
     vouchers: [],
   }
   const bytes = messageBytes({ type: 'bundle', messages: [{ type: 'offer', snapshot }] })
+
   expect(() => pbftCodec.readMessage(new Reader(...bytes, crc32))).toThrow('must not contain a snapshot offer')
 })
 
@@ -154,32 +160,41 @@ test('signature size is limited, because replicas forward request signatures wit
     digest: '0'.repeat(64),
     signature: new Uint8Array(257),
   })
+
   expect(() => pbftCodec.readMessage(new Reader(...bytes, crc32))).toThrow('a signature has 257 bytes')
 })
 
 test('a decoded request does not retain its frame', () => {
   const bytes = messageBytes({ type: 'bundle', messages: fc.sample(request, 5) })
-  const read = pbftCodec.readMessage(new Reader(...bytes, crc32))
-  const commands = read.type === 'bundle' ? read.messages.flatMap((one) => ('command' in one ? [one.command] : [])) : []
-  expect(commands.map((command) => command.bytes.buffer.byteLength - command.bytes.length)).toEqual([0, 0, 0, 0, 0])
+
+  const bundle = pbftCodec.readMessage(new Reader(...bytes, crc32))
+
+  const messages = bundle.type === 'bundle' ? bundle.messages : []
+  const commands = messages.flatMap((decoded) => ('command' in decoded ? [decoded.command] : []))
+  const extraBytes = commands.map((command) => command.bytes.buffer.byteLength - command.bytes.length)
+  expect(extraBytes).toEqual([0, 0, 0, 0, 0])
 })
 
 test('random bytes either decode or throw Malformed', () => {
+  // PBFT's tags start at 65, so most of these inputs get past the first byte.
+  const tags = Array.from({ length: 18 }, (_, i) => 64 + i)
+
   fc.assert(
-    fc.property(fc.constantFrom(...Array.from({ length: 18 }, (_, i) => 64 + i)), fc.uint8Array(), (tag, bytes) => {
+    fc.property(fc.constantFrom(...tags), fc.uint8Array(), (tag, bytes) => {
       const control = Uint8Array.of(tag, ...bytes)
-      isReadOrMalformed((input) => pbftCodec.readMessage(input), [control, new Uint8Array(0)])
-      isReadOrMalformed((input) => pbftCodec.readRecord(input), [control, new Uint8Array(0)])
+      expectDecodedOrMalformed((input) => pbftCodec.readMessage(input), [control, new Uint8Array(0)])
+      expectDecodedOrMalformed((input) => pbftCodec.readRecord(input), [control, new Uint8Array(0)])
     }),
   )
 })
 
 test('corrupted messages and records either decode or throw Malformed', () => {
   fc.assert(
-    fc.property(message, record, fc.nat(), fc.nat(255), (said, written, at, value) => {
-      const edited = ([control, payload]: Bytes): Bytes => [control.with(at % control.length, value), payload]
-      isReadOrMalformed((input) => pbftCodec.readMessage(input), edited(messageBytes(said)))
-      isReadOrMalformed((input) => pbftCodec.readRecord(input), edited(recordBytes(written)))
+    fc.property(message, record, fc.nat(), fc.nat(255), (sent, written, at, value) => {
+      const withChangedByte = ([control, payload]: Bytes): Bytes => [control.with(at % control.length, value), payload]
+
+      expectDecodedOrMalformed((input) => pbftCodec.readMessage(input), withChangedByte(messageBytes(sent)))
+      expectDecodedOrMalformed((input) => pbftCodec.readRecord(input), withChangedByte(recordBytes(written)))
     }),
   )
 })

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { present } from '../../core/index.ts'
 import {
   emptyViewChange,
   keyOf,
@@ -16,29 +17,41 @@ import { inheritanceOf } from './new-view.ts'
 import { initialState } from './state.ts'
 import { newViewStatement, nullRequest, signedPhase, viewChangeStatement } from './statements.ts'
 
-// §4.4: starting a new view.
+// §4.4: starting a new view. a, b and c are the primaries of views 0, 1 and 2, and `resign` requests the next view. No
+// time passes: the tests deliver messages and fire timers by hand.
 
-const nothing = new Uint8Array(0)
-const [p, q, r] = ['a', 'b', 'c'].map((digit) => digit.repeat(64)) as [string, string, string]
+const noSignature = new Uint8Array(0)
+const digestP = 'a'.repeat(64)
+const digestQ = 'b'.repeat(64)
+const digestR = 'c'.repeat(64)
 
 function prepared(sequence: number, view: number, digest: string): PreparedCertificate {
-  return { sequence, view, digest, prePrepare: nothing, prepares: [] }
+  return { sequence, view, digest, prePrepare: noSignature, prepares: [] }
 }
 
-function asked(signer: string, stable: number, ...certificates: PreparedCertificate[]): ViewChange {
+function viewChangeOf(signer: string, stable: number, ...certificates: PreparedCertificate[]): ViewChange {
   const checkpoint: StableCheckpoint = { sequence: stable, digest: nullRequest, votes: [] }
-  return { type: 'viewChange', view: 9, signer, stable: checkpoint, prepared: certificates, signature: nothing }
+  return { type: 'viewChange', view: 9, signer, stable: checkpoint, prepared: certificates, signature: noSignature }
 }
 
 test('pitfall I6: a new view starts at the highest stable checkpoint, takes the highest-view certificates, and fills gaps', () => {
   const viewChanges = [
-    asked('a', 2, prepared(3, 1, p), prepared(4, 5, q)),
-    asked('b', 3, prepared(4, 7, r)),
-    asked('c', 0, prepared(1, 8, p), prepared(2, 8, p), prepared(4, 2, p), prepared(6, 1, p)),
+    viewChangeOf('a', 2, prepared(3, 1, digestP), prepared(4, 5, digestQ)),
+    viewChangeOf('b', 3, prepared(4, 7, digestR)),
+    viewChangeOf(
+      'c',
+      0,
+      prepared(1, 8, digestP),
+      prepared(2, 8, digestP),
+      prepared(4, 2, digestP),
+      prepared(6, 1, digestP),
+    ),
   ]
+
   for (const order of [viewChanges, viewChanges.toReversed()]) {
     const { stable, digests } = inheritanceOf(order)
-    expect([stable.sequence, digests]).toEqual([3, [r, nullRequest, p]])
+    expect(stable.sequence).toBe(3)
+    expect(digests).toEqual([digestR, nullRequest, digestP])
   }
 })
 
@@ -46,20 +59,21 @@ test('pitfall I6: a new view starts at the highest stable checkpoint, takes the 
  * All replicas prepare x in view 0, but none executes it, and a fails. Returns the correct new-view message of b, the
  * primary of view 1, for the tests to tamper with.
  */
-function interrupted(): { readonly world: PbftWorld; readonly newView: NewView } {
+function interruptedView(): { readonly world: PbftWorld; readonly newView: NewView } {
   const world = pbftWorld('abcd')
   propose(world, 'a', 'x')
   world.deliverAll(({ message }) => message.type !== 'commit')
   loseAll(world)
+
   for (const id of ['b', 'c', 'd']) world.ask(id, (pbft) => pbft.resign())
   world.deliverAll(({ message }) => message.type === 'viewChange')
-  const [newView] = said(world, 'newView')
-  if (newView === undefined) throw new Error('b has begun view 1')
+  const newView = present(said(world, 'newView')[0], 'b has started view 1')
   loseAll(world)
   return { world, newView }
 }
 
-function begins(world: PbftWorld, newView: NewView): boolean {
+/** Signs the new-view message as b, and sends it to c. Returns whether c has entered the view. */
+function isAcceptedByC(world: PbftWorld, newView: NewView): boolean {
   const key = keyOf(world, 'b')
   const signature = key.env.sign(newViewStatement('', newView))
   tell(world, 'b', 'c', { ...newView, signature })
@@ -67,61 +81,76 @@ function begins(world: PbftWorld, newView: NewView): boolean {
 }
 
 test('pitfall I7: a backup rejects a new view that does not follow from its view-change messages', () => {
-  const { world, newView } = interrupted()
+  const { world, newView } = interruptedView()
   expect(newView.prePrepares).toHaveLength(1)
-  const prePrepares = newView.prePrepares.map((one) =>
-    signedPhase(keyOf(world, 'b'), 'prePrepare', { ...one, digest: nullRequest }),
+
+  const prePrepares = newView.prePrepares.map((prePrepare) =>
+    signedPhase(keyOf(world, 'b'), 'prePrepare', { ...prePrepare, digest: nullRequest }),
   )
-  expect(begins(world, { ...newView, prePrepares })).toBe(false)
-  expect(begins(world, { ...newView, prePrepares: [] })).toBe(false)
-  expect(begins(world, newView)).toBe(true)
+
+  expect(isAcceptedByC(world, { ...newView, prePrepares })).toBe(false)
+  expect(isAcceptedByC(world, { ...newView, prePrepares: [] })).toBe(false)
+  expect(isAcceptedByC(world, newView)).toBe(true)
 })
 
 test('pitfall I7: a backup rejects a new view that contains an invalid certificate', () => {
-  const { world, newView } = interrupted()
-  const [own, ...others] = newView.viewChanges.toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
-  if (own?.signer !== 'b') throw new Error('the view-change of b is among them')
-  const [certificate] = own.prepared
-  if (certificate === undefined) throw new Error('b has prepared x')
-  const forged = (change: Partial<PreparedCertificate>): boolean => {
-    const claim = { ...own, prepared: [{ ...certificate, ...change }] }
+  const { world, newView } = interruptedView()
+  const [fromB, ...others] = newView.viewChanges.toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
+  if (fromB?.signer !== 'b') throw new Error("b's view-change message must be among them")
+  const certificate = present(fromB.prepared[0], 'b has prepared x')
+  const first = present(certificate.prepares[0], 'two backups have prepared x')
+  expect(certificate.prepares[1]).toBeDefined()
+
+  const isAcceptedWith = (change: Partial<PreparedCertificate>): boolean => {
+    const claim = { ...fromB, prepared: [{ ...certificate, ...change }] }
     const signature = keyOf(world, 'b').env.sign(viewChangeStatement('', claim))
-    return begins(world, { ...newView, viewChanges: [{ ...claim, signature }, ...others] })
+    return isAcceptedByC(world, { ...newView, viewChanges: [{ ...claim, signature }, ...others] })
   }
-  const [first, second] = certificate.prepares
-  if (first === undefined || second === undefined) throw new Error('two backups have prepared x')
-  expect(forged({ prepares: [first] }), 'one prepare').toBe(false)
-  expect(forged({ prepares: [first, first] }), 'the same prepare twice').toBe(false)
-  expect(forged({ prepares: [first, { signer: 'a', signature: certificate.prePrepare }] }), 'the primary').toBe(false)
-  expect(forged({ sequence: 2 }), 'a different sequence number').toBe(false)
-  expect(forged({}), 'unmodified').toBe(true)
+
+  expect(isAcceptedWith({ prepares: [first] }), 'one prepare').toBe(false)
+  expect(isAcceptedWith({ prepares: [first, first] }), 'the same prepare twice').toBe(false)
+  expect(isAcceptedWith({ prepares: [first, { signer: 'a', signature: certificate.prePrepare }] }), 'the primary').toBe(
+    false,
+  )
+  expect(isAcceptedWith({ sequence: 2 }), 'a different sequence number').toBe(false)
+  expect(isAcceptedWith({}), 'unmodified').toBe(true)
 })
 
 test('pitfall I3: a duplicated view-change message counts only once', () => {
-  const { world, newView } = interrupted()
-  const [first, second] = newView.viewChanges
-  if (first === undefined || second === undefined) throw new Error('a quorum has asked')
-  expect(begins(world, { ...newView, viewChanges: [first, second, second] })).toBe(false)
+  const { world, newView } = interruptedView()
+  const first = present(newView.viewChanges[0], 'a quorum has requested the view')
+  const second = present(newView.viewChanges[1], 'a quorum has requested the view')
+
+  expect(isAcceptedByC(world, { ...newView, viewChanges: [first, second, second] })).toBe(false)
 })
 
 // Goal: a request that may have been decided survives two failed views, even if no replica prepares it in the first.
 // Method: view 1 starts, and its primary fails before anything else arrives. View 2 must inherit from view 0.
 test('pitfall I8: a request that was prepared two views ago is still proposed', () => {
-  const { world } = interrupted()
+  const { world } = interruptedView()
+
+  // View 1 starts everywhere, but its votes are lost.
   world.fire('b', 'status')
   world.fire('c', 'status')
   world.fire('d', 'status')
   world.deliverAll(({ message }) => message.type === 'status' || message.type === 'newView')
   loseAll(world)
   expect(['b', 'c', 'd'].map((id) => world.node(id).state.changing)).toEqual([undefined, undefined, undefined])
+
+  // Three replicas send a view-change message to all four, each with the certificate from view 0.
   for (const id of ['b', 'c', 'd']) world.ask(id, (pbft) => pbft.resign())
-  expect(said(world, 'viewChange').map(({ prepared: [first] }) => first?.view)).toEqual(
-    Array.from({ length: 12 }, () => 0),
-  )
+  const certificateViews = said(world, 'viewChange').map(({ prepared: [first] }) => first?.view)
+  expect(certificateViews).toEqual(Array.from({ length: 12 }, () => 0))
+
   world.deliverAll()
-  expect(world.decided.map(({ id, index, term, command }) => [id, index, term, command?.origin])).toEqual(
-    expect.arrayContaining(['b', 'c', 'd'].map((id) => [id, 1, 2, 'a'])),
-  )
+  const decisions = world.decided.map(({ id, index, term, command }) => ({
+    id,
+    index,
+    view: term,
+    origin: command?.origin,
+  }))
+  const expected = ['b', 'c', 'd'].map((id) => ({ id, index: 1, view: 2, origin: 'a' }))
+  expect(decisions).toEqual(expect.arrayContaining(expected))
   expect(world.node('c').state.stable).toEqual(initialState([]).stable)
 })
 
@@ -129,15 +158,22 @@ test('pitfall I8: a request that was prepared two views ago is still proposed', 
 // Method: c may hold a certificate for x and withhold it until view 2. In view 1, b assigns that sequence number to y.
 test('a request is kept as long as any replica may hold a certificate for it', () => {
   const world = pbftWorld('abcd')
+
+  // Only c receives the prepares for x.
   propose(world, 'a', 'x')
   world.deliverAll(({ message, to }) => message.type !== 'commit' && (message.type !== 'prepare' || to === 'c'))
   loseAll(world)
+
+  // The others start view 1 without c.
   for (const id of ['a', 'b', 'd']) world.ask(id, (pbft) => pbft.resign())
   world.deliverAll(({ message, to }) => (message.type === 'viewChange' || message.type === 'newView') && to !== 'c')
+
   const y = requestOf(world, 'b', 'y')
   tell(world, 'b', 'd', y, prePrepareOf(world, 'b', 1, 1, y))
+
   const { accepted, requests = {} } = world.node('d').state.slots[1] ?? {}
-  expect([accepted?.view, Object.keys(requests).length]).toEqual([1, 2])
+  expect(accepted?.view).toBe(1)
+  expect(Object.keys(requests)).toHaveLength(2)
 })
 
 // Goal: a faulty replica cannot block view changes with a certificate for a request that the others have forgotten.
@@ -150,20 +186,25 @@ test('a new view omits a view-change message for a lost request if the others fo
     const { signature } = signedPhase(keyOf(world, signer), 'prepare', lost)
     return { signer, signature }
   })
-  const { view: _, type: __, signature: prePrepare, ...proposal } = { ...lost }
-  const claim = { view: 1, stable, prepared: [{ ...proposal, view: 0, prePrepare, prepares }] }
+  const certificate = { view: 0, sequence: lost.sequence, digest: lost.digest, prePrepare: lost.signature, prepares }
+  const claim = { view: 1, stable, prepared: [certificate] }
   const signature = keyOf(world, 'a').env.sign(viewChangeStatement('', claim))
+
+  // b, a and c form a quorum, but b waits, because it lacks the request in a's certificate.
   world.ask('b', (pbft) => pbft.resign())
   world.deliverAll(({ from, to }) => from === 'b' && to === 'b')
   tell(world, 'a', 'b', { type: 'viewChange', signer: 'a', ...claim, signature })
   tell(world, 'c', 'b', emptyViewChange(world, 'c', 1))
   expect(said(world, 'newView')).toEqual([])
-  const late = structuredClone(world.node('b').state)
+  const waitingState = structuredClone(world.node('b').state)
+
+  // With d's message, b can start the view without a's.
   tell(world, 'd', 'b', emptyViewChange(world, 'd', 1))
   expect(said(world, 'newView').map(({ prePrepares }) => prePrepares)).toEqual([[], [], []])
+
   // Without the last view-change message, the view starts after one status interval.
   loseAll(world)
-  world.node('b').state = late
+  world.node('b').state = waitingState
   world.fire('b', 'status')
   expect(said(world, 'newView').map(({ prePrepares }) => prePrepares.length)).toEqual([1, 1, 1])
 })

@@ -11,13 +11,15 @@ import {
 // Goal: a primary that responds just before the timeout is replaced, but one that is only as slow as the others is not.
 // Method: there is no clock. The status timers fire a given number of times before a request's messages are delivered.
 
-function decide(world: PbftWorld, requests: number, intervals: number): void {
+/** Decides requests one after another, each after a wait of `intervals` status intervals. */
+function decide(world: PbftWorld, { requests, intervals }: { requests: number; intervals: number }): void {
   for (let left = requests; left > 0; left--) {
     propose(world, 'd', `request ${left}`)
     world.deliverAll(({ message }) => message.type === 'request')
     for (let passed = 0; passed < intervals; passed++) for (const id of world.ids) world.fire(id, 'status')
     world.deliverAll()
   }
+
   for (const id of world.ids) world.fire(id, 'status')
   world.deliverAll()
 }
@@ -28,44 +30,60 @@ function views(world: PbftWorld): number[] {
 
 test('pitfall I21: a primary that delays every request, but stays below the timeout, is replaced', () => {
   const world = pbftWorld('abcd')
-  decide(world, 10, 1)
+  decide(world, { requests: 10, intervals: 1 })
   expect(views(world)).toEqual([0, 0, 0, 0])
-  decide(world, 8, 8)
+
+  decide(world, { requests: 8, intervals: 8 })
+
   expect(views(world)).toEqual([1, 1, 1, 1])
   expect(world.node('b').status.leading).toBe(true)
 })
 
 test('pitfall I21: a primary that is no slower than its predecessors is kept', () => {
   const world = pbftWorld('abcd')
-  decide(world, 8, 8)
+  // The first slow primary has no predecessor to be compared with, so it is replaced.
+  decide(world, { requests: 8, intervals: 8 })
   expect(views(world)).toEqual([1, 1, 1, 1])
-  decide(world, 30, 8)
+
+  decide(world, { requests: 30, intervals: 8 })
+
   expect(views(world)).toEqual([1, 1, 1, 1])
 })
 
 test('a faulty member that keeps replacing its request at the backups does not make the primary appear slow', () => {
   const world = pbftWorld('abcd')
   const honest = ['a', 'b', 'c']
+
   for (let interval = 1; interval <= 100; interval++) {
     for (const id of ['b', 'c']) tell(world, 'd', id, requestOf(world, 'd', 'again', interval))
     if (interval % 10 === 0) propose(world, 'b', 'honest')
     for (const id of honest) world.fire(id, 'status')
     world.deliverAll(({ to }) => to !== 'd')
   }
+
   expect(views(world)).toEqual([0, 0, 0, 0])
 })
 
 test('backups time an ignored request even while the primary keeps ordering its own', () => {
   const world = pbftWorld('abcd')
   const backups = ['b', 'c', 'd']
-  const own = (sequence: number): ReturnType<typeof requestOf> => requestOf(world, 'a', 'own', sequence)
-  for (const id of backups) tell(world, 'a', id, own(1))
+  const primaryRequest = (sequence: number): ReturnType<typeof requestOf> => requestOf(world, 'a', 'own', sequence)
+  for (const id of backups) tell(world, 'a', id, primaryRequest(1))
+
+  // In each status interval, the faulty primary orders one request of its own, and sends the next.
   for (let sequence = 1; sequence <= 6; sequence++) {
     if (sequence === 3) propose(world, 'b', 'ignored')
     for (const id of backups)
-      tell(world, 'a', id, prePrepareOf(world, 'a', 0, sequence, own(sequence)), own(sequence + 1))
+      tell(
+        world,
+        'a',
+        id,
+        prePrepareOf(world, 'a', 0, sequence, primaryRequest(sequence)),
+        primaryRequest(sequence + 1),
+      )
     world.deliverAll(({ to }) => to !== 'a')
     for (const id of backups) world.fire(id, 'status')
   }
+
   expect(world.node('c').state).toMatchObject({ lastExecuted: { a: 6 }, awaited: { origin: 'b' } })
 })

@@ -4,6 +4,9 @@ import type { PbftWorld } from '../../../test/fixtures/pbft/pbft-world.ts'
 import type { Request } from './messages.ts'
 import { queueOf } from './pipelining.ts'
 
+// A distant member sends further requests while its first is in flight. A "pipelined" request names its predecessor in
+// `after`, and a "plain" one does not. a is the primary. The tests deliver messages and fire timers by hand.
+
 /** The distant member d has three requests in flight. */
 function pipelining(): PbftWorld {
   const world = pbftWorld('abcd')
@@ -14,12 +17,18 @@ function pipelining(): PbftWorld {
 
 const plain = (world: PbftWorld, sequence: number): Request => requestOf(world, 'd', 'x', sequence)
 const pipelined = (world: PbftWorld, sequence: number): Request => ({ ...plain(world, sequence), after: sequence - 1 })
-const executed = (world: PbftWorld) => world.decided.filter(({ id }) => id === 'd').map((one) => one.command?.sequence)
+
+/** The numbers of the commands that d has executed, in order. */
+function executed(world: PbftWorld): (number | undefined)[] {
+  return world.decided.filter(({ id }) => id === 'd').map(({ command }) => command?.sequence)
+}
 
 test('the primary orders pipelined requests in turn, whichever arrives first', () => {
   const world = pipelining()
+
   tell(world, 'd', 'a', pipelined(world, 3), plain(world, 1), pipelined(world, 2))
   expect(world.node('a').state.lastOrdered).toBe(3)
+
   world.deliverAll()
   expect(executed(world)).toEqual([1, 2, 3])
   expect(world.node('b').state.queues).toEqual({})
@@ -28,10 +37,15 @@ test('the primary orders pipelined requests in turn, whichever arrives first', (
 test('late requests are resent together, and pause the pipeline for a while', () => {
   const world = pipelining()
   loseAll(world)
+
   for (let i = 0; i < 2; i++) world.fire('d', 'status')
   world.deliverAll()
   expect(executed(world)).toEqual([1, 2, 3])
-  expect([4, 5].map((sequence) => propose(world, 'd', 'x', sequence))).toEqual([true, false])
+
+  // During the pause, d has only one request in flight.
+  expect(propose(world, 'd', 'x', 4)).toBe(true)
+  expect(propose(world, 'd', 'x', 5)).toBe(false)
+
   for (let i = 0; i < 100; i++) world.fire('d', 'status')
   expect(propose(world, 'd', 'x', 6)).toBe(true)
 })
@@ -39,22 +53,30 @@ test('late requests are resent together, and pause the pipeline for a while', ()
 test('no request is pipelined behind a higher number that a peer has forwarded', () => {
   const world = pipelining()
   world.deliverAll()
+
   tell(world, 'c', 'd', plain(world, 1000))
+
   expect(propose(world, 'd', 'x', 4)).toBe(false)
 })
 
 test('a skipped request pauses the pipeline', () => {
   const world = pipelining()
+
+  // Request 2 reaches the primary first, without the note that it follows request 1.
   tell(world, 'c', 'a', plain(world, 2))
   world.deliverAll()
+
   expect(executed(world)).toEqual([2, 3])
-  expect([4, 5].map((sequence) => propose(world, 'd', 'x', sequence))).toEqual([true, false])
+  expect(propose(world, 'd', 'x', 4)).toBe(true)
+  expect(propose(world, 'd', 'x', 5)).toBe(false)
 })
 
 test('the pipeline drains for metadata, and no command follows metadata', () => {
   const world = pipelining()
+
   world.ask('d', (pbft) => expect(pbft.publishContact('new', 4)).toBe(false))
   expect(propose(world, 'd', 'x', 5)).toBe(false)
+
   world.deliverAll()
   for (let i = 0; i < 2; i++) world.fire('d', 'status')
   world.ask('d', (pbft) => expect(pbft.publishContact('new', 6)).toBe(true))
@@ -63,19 +85,27 @@ test('the pipeline drains for metadata, and no command follows metadata', () => 
 
 test('a queue is bounded, and only its own member can add to it', () => {
   const world = pbftWorld('abcd')
+
+  // c forwards d's requests to a, while d itself sends them to b.
   for (let sequence = 2; sequence < 50; sequence++) {
     tell(world, 'c', 'a', pipelined(world, sequence))
     tell(world, 'd', 'b', pipelined(world, sequence))
   }
-  expect(['a', 'b'].map((id) => queueOf(world.node(id).state, 'd').length)).toEqual([0, 32])
+
+  expect(queueOf(world.node('a').state, 'd')).toHaveLength(0)
+  expect(queueOf(world.node('b').state, 'd')).toHaveLength(32)
 })
 
 test('a faulty member cannot keep the request that backups time behind its pipeline', () => {
   const world = pipelining()
   world.deliverAll(({ message }) => message.type === 'request' || message.type === 'prePrepare')
+
+  // d sends request 100 only to b, which forwards it after two status intervals.
   tell(world, 'd', 'b', plain(world, 100))
   for (let i = 0; i < 2; i++) world.fire('b', 'status')
   expect(said(world, 'request')).toEqual([plain(world, 100)])
+
+  // The primary orders it, although d tries to continue its pipeline.
   tell(world, 'b', 'a', plain(world, 100))
   tell(world, 'd', 'a', pipelined(world, 4))
   world.deliverAll()

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { checkOptions, checkReplicas, defaultPbftOptions } from './options.ts'
 import { faultsOf, quorumOf } from './quorums.ts'
 
+/** Groups of 4 to 13 replicas, named a, b, c and so on. */
 const groups = Array.from({ length: 10 }, (_, i) => ({
   replicas: Array.from({ length: 4 + i }, (_replica, id) => String.fromCharCode('a'.charCodeAt(0) + id)),
 }))
@@ -11,22 +12,27 @@ const groups = Array.from({ length: 10 }, (_, i) => ({
 // Method: check the arithmetic for each cluster size.
 test('pitfall I5: any two quorums share an honest replica, and the honest replicas form a quorum', () => {
   for (const group of groups) {
-    const [n, f, quorum] = [group.replicas.length, faultsOf(group), quorumOf(group)]
+    const n = group.replicas.length
+    const f = faultsOf(group)
+    const quorum = quorumOf(group)
+
     expect(2 * quorum - n, `shared by two quorums of ${n}`).toBeGreaterThan(f)
     expect(n - f, `honest replicas of ${n}`).toBeGreaterThanOrEqual(quorum)
   }
+
   expect(groups.map(quorumOf)).toEqual([3, 4, 4, 5, 6, 6, 7, 8, 8, 9])
 })
 
-test('invalid options and replica sets are rejected with a reason', () => {
-  const options =
-    (given: object): (() => void) =>
-    () =>
-      checkOptions({ ...defaultPbftOptions, ...given })
-  expect(options({ checkpointInterval: 128, window: 200 })).toThrow('at least twice checkpointInterval (128)')
-  expect(options({ statusInterval: 300 })).toThrow('at most a fifth of viewChangeTimeout (1000 ms)')
-  expect(options({ viewChangeTimeoutMax: 10 })).toThrow('must not be below viewChangeTimeout')
-  expect(options({ window: Number.NaN })).toThrow('window must be positive, not NaN')
+test.each([
+  { given: { checkpointInterval: 128, window: 200 }, reason: 'at least twice checkpointInterval (128)' },
+  { given: { statusInterval: 300 }, reason: 'at most a fifth of viewChangeTimeout (1000 ms)' },
+  { given: { viewChangeTimeoutMax: 10 }, reason: 'must not be below viewChangeTimeout' },
+  { given: { window: Number.NaN }, reason: 'window must be positive, not NaN' },
+])('invalid options are rejected with a reason: $reason', ({ given, reason }) => {
+  expect(() => checkOptions({ ...defaultPbftOptions, ...given })).toThrow(reason)
+})
+
+test('too few replicas and duplicate names are rejected with a reason', () => {
   expect(() => checkReplicas(['a', 'b', 'c'])).toThrow('needs 4 to 13 replicas, not 3')
   expect(() => checkReplicas(['a', 'b', 'c', 'c'])).toThrow('different names')
 })

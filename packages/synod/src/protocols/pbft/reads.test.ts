@@ -15,9 +15,12 @@ function aheadOfD(): PbftWorld {
 
 test('pitfall I17: a lagging replica serves a read only after executing what the others had committed', () => {
   const world = aheadOfD()
+
   world.ask('d', (pbft) => pbft.read(1))
   world.deliverAll()
   expect(world.answered).toEqual([])
+
+  // d learns that it lags, and fetches the request.
   tell(world, 'a', 'd', { type: 'status', view: 0, changing: false, decided: 1, stable: 0 })
   world.fire('d', 'status')
   world.deliverAll()
@@ -26,17 +29,23 @@ test('pitfall I17: a lagging replica serves a read only after executing what the
 
 test('a replica with too few responses does not serve a read', () => {
   const world = aheadOfD()
+
   world.ask('d', (pbft) => pbft.read(1))
-  world.deliverAll(({ from, to }) => from !== 'a' && to !== 'a' && from !== 'b' && to !== 'b')
+  const unreachable = ['a', 'b']
+  world.deliverAll(({ from, to }) => !unreachable.includes(from) && !unreachable.includes(to))
+
   expect(world.answered).toEqual([])
 })
 
 test("an invented sequence number delays a read only until the reader's next request is executed", () => {
   const world = pbftWorld('abcd')
   world.ask('d', (pbft) => pbft.read(1))
+
+  // The faulty a responds with a huge number, b responds truthfully, and c does not respond.
   tell(world, 'a', 'd', { type: 'tellCommitted', id: 1, sequence: 2 ** 40 })
   world.deliverAll(({ from, to }) => (from === 'b' && to === 'd') || (from === 'd' && to === 'b'))
   expect(world.answered).toEqual([])
+
   loseAll(world)
   propose(world, 'd', 'x')
   world.deliverAll()
@@ -45,11 +54,13 @@ test("an invented sequence number delays a read only until the reader's next req
 
 test('with all responses, f faulty replicas cannot choose the read index', () => {
   const four = { replicas: ['a', 'b', 'c', 'd'] }
+
   expect(readIndexOf(four, [7, 7, 7, 2 ** 40])).toBe(7)
   expect(readIndexOf(four, [7, 7, 6, 0])).toBe(7)
   // One response is missing, and that replica may have committed more than the others.
   expect(readIndexOf(four, [7, 6, 0])).toBe(7)
   expect(readIndexOf(four, [7, 7])).toBe(undefined)
+
   const five = { replicas: ['a', 'b', 'c', 'd', 'e'] }
   expect(readIndexOf(five, [7, 7, 7, 6, 0])).toBe(7)
   expect(readIndexOf(five, [9, 7, 6, 0])).toBe(7)

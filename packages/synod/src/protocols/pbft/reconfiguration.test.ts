@@ -1,13 +1,14 @@
 import { expect, test } from 'vitest'
-import { sha256, type MembershipChange } from '../../core/index.ts'
+import { present, sha256, type MembershipChange } from '../../core/index.ts'
 import { loseAll, pbftWorld, propose, said, tell, type PbftWorld } from '../../../test/fixtures/pbft/pbft-world.ts'
 import { firstViewOf } from './configuration.ts'
 import { durablePart, fold, headOf } from './durable.ts'
-import { decidedOf, executedOf, initialState } from './state.ts'
+import { decidedOf, executedOf, initialState, type PbftState } from './state.ts'
 
 // Goal: membership changes by the consent of a quorum, at the same sequence number on all replicas, and two
 // configurations never decide or serve reads at the same time.
-// Method: five replicas without members around them, of which one is removed.
+// Method: replicas without members around them, usually five, of which e is removed. A string such as 'abc' stands for
+// the replicas a, b and c. The voters change at sequence number 8.
 
 const options = {
   checkpointInterval: 2,
@@ -19,42 +20,49 @@ const options = {
   },
 }
 
+/** Each of the replicas `by` publishes metadata that consents to a change, such as 'remove e'. */
 function consent(world: PbftWorld, by: string, contact: string): void {
   for (const id of by) world.ask(id, (pbft) => pbft.publishContact(contact, (pbft.state.lastExecuted[id] ?? 0) + 1))
 }
 
-function all<T>(world: PbftWorld, read: (state: ReturnType<typeof initialState>) => T, ids = 'abcde'): T[] {
+/** Reads one value from the state of each replica. */
+function ofEach<T>(world: PbftWorld, read: (state: PbftState) => T, ids = 'abcde'): T[] {
   return ids.split('').map((id) => read(world.node(id).state))
 }
 
 test('a change needs the consent of a quorum, and takes effect at a checkpoint at least one window later', () => {
   const world = pbftWorld('abcde', options)
+
   consent(world, 'abc', 'remove e')
   world.deliverAll()
-  expect(all(world, ({ next }) => next)).toEqual([undefined, undefined, undefined, undefined, undefined])
+  expect(ofEach(world, ({ next }) => next)).toEqual([undefined, undefined, undefined, undefined, undefined])
+
   consent(world, 'd', 'remove e')
   world.deliverAll(({ message }) => message.type !== 'checkpoint')
   // The change was agreed at 4. The primary continues with null requests, up to the end of the window.
-  expect(all(world, decidedOf)).toEqual([6, 6, 6, 6, 6])
-  expect(all(world, ({ next }) => next?.at)).toEqual([8, 8, 8, 8, 8])
+  expect(ofEach(world, decidedOf)).toEqual([6, 6, 6, 6, 6])
+  expect(ofEach(world, ({ next }) => next?.at)).toEqual([8, 8, 8, 8, 8])
 })
 
 test('the next configuration starts once a quorum has proved that the current one has ended', () => {
   const world = pbftWorld('abcde', options)
   consent(world, 'abcd', 'remove e')
   world.deliverAll(({ message }) => message.type !== 'checkpoint' || message.sequence < 8)
-  expect(all(world, decidedOf)).toEqual([8, 8, 8, 8, 8])
+  expect(ofEach(world, decidedOf)).toEqual([8, 8, 8, 8, 8])
+
+  // Without the checkpoint votes, the old configuration has ended and the new one has not begun.
   propose(world, 'a', 'x', 9)
   world.deliverAll(({ message }) => message.type !== 'checkpoint')
-  expect(all(world, decidedOf)).toEqual([8, 8, 8, 8, 8])
+  expect(ofEach(world, decidedOf)).toEqual([8, 8, 8, 8, 8])
+
   world.deliverAll()
-  expect(all(world, ({ replicas, view }) => [replicas.join(''), view], 'abcd')).toEqual(
-    Array.from({ length: 4 }, () => ['abcd', firstViewOf(1)]),
-  )
+  expect(ofEach(world, ({ replicas }) => replicas.join(''), 'abcd')).toEqual(['abcd', 'abcd', 'abcd', 'abcd'])
+  expect(ofEach(world, ({ view }) => view, 'abcd')).toEqual(Array.from({ length: 4 }, () => firstViewOf(1)))
+
   for (const id of 'abcd') world.fire(id, 'status')
   world.deliverAll()
   // Null requests lead to the next checkpoint, which has the new configuration's first snapshot.
-  expect(all(world, decidedOf, 'abcd')).toEqual([10, 10, 10, 10])
+  expect(ofEach(world, decidedOf, 'abcd')).toEqual([10, 10, 10, 10])
 })
 
 test('the handover lasts until a quorum of the new voters has the configuration on disk', () => {
@@ -66,7 +74,7 @@ test('the handover lasts until a quorum of the new voters has the configuration 
   }
   consent(world, 'abcd', 'remove e')
   for (let round = 0; round < 100 && world.node('a').state.configuration === 0; round++) syncAndDeliver('abcde')
-  expect(all(world, ({ configuration }) => configuration)).toEqual([1, 1, 1, 1, 1])
+  expect(ofEach(world, ({ configuration }) => configuration)).toEqual([1, 1, 1, 1, 1])
 
   for (const id of 'abcd') world.fire(id, 'status')
   syncAndDeliver('bc')
@@ -82,11 +90,14 @@ test('replicas in the next configuration do not respond to a read from the old o
   // d executes the last sequence number, but does not learn that the others have moved on.
   world.deliverAll(({ to, message }) => to !== 'd' || message.type !== 'checkpoint' || message.sequence < 8)
   loseAll(world)
-  expect(all(world, ({ configuration }) => configuration)).toEqual([1, 1, 1, 0, 1])
+  expect(ofEach(world, ({ configuration }) => configuration)).toEqual([1, 1, 1, 0, 1])
+
   world.ask('d', (pbft) => pbft.read(7))
   world.deliverAll(({ message }) => message.type === 'askCommitted')
   expect(said(world, 'tellCommitted')).toEqual([])
   expect(world.node('d').state.reads).toMatchObject([{ answers: {} }])
+
+  // In two status intervals, d reaches the new configuration, and completes the read there.
   for (const id of 'abcdabcd') {
     world.fire(id, 'status')
     world.deliverAll()
@@ -98,40 +109,47 @@ test('an added member does not count toward the quorum until it has caught up', 
   const world = pbftWorld('abcd', options)
   consent(world, 'abc', 'add e')
   world.deliverAll()
-  expect(all(world, ({ membership }) => membership.joining, 'abcd')).toEqual([['e'], ['e'], ['e'], ['e']])
+  expect(ofEach(world, ({ membership }) => membership.joining, 'abcd')).toEqual([['e'], ['e'], ['e'], ['e']])
+
   // e was never started and d is down, but three of the four voters continue.
   world.crash('d')
   for (const text of ['x', 'y', 'z', 'u', 'v', 'w']) {
     propose(world, 'b', text)
     world.deliverAll()
   }
-  expect(all(world, decidedOf, 'abc')).toEqual([10, 10, 10])
-  expect(all(world, ({ replicas }) => replicas.join(''), 'abc')).toEqual(['abcd', 'abcd', 'abcd'])
+
+  expect(ofEach(world, decidedOf, 'abc')).toEqual([10, 10, 10])
+  expect(ofEach(world, ({ replicas }) => replicas.join(''), 'abc')).toEqual(['abcd', 'abcd', 'abcd'])
 })
 
 test('records that were still queued do not restore votes from an earlier configuration', () => {
-  const world = pbftWorld('abcde', options)
-  world.ask('a', (pbft) => pbft.resign())
-  const asked = world.disk('a').at(-1)
-  loseAll(world)
+  const earlier = pbftWorld('abcde', options)
+  earlier.ask('a', (pbft) => pbft.resign())
+  const oldViewChange = present(earlier.disk('a').at(-1), 'a has stored its view-change message')
+
   const later = pbftWorld('abcde', options)
   consent(later, 'abcd', 'remove e')
   later.deliverAll()
   const { state } = later.node('a')
   expect(state.configuration).toBe(1)
-  const read = { state: initialState([]), env: { digest: sha256 }, options: later.node('a').options }
-  fold(read, headOf(state))
-  if (asked !== undefined) fold(read, asked)
-  expect(read.state).toMatchObject({ view: firstViewOf(1), changing: undefined })
-  expect(durablePart(read.state).replicas).toEqual(['a', 'b', 'c', 'd'])
+
+  // Replay a journal in which the old record follows a segment head from the new configuration.
+  const restored = { state: initialState([]), env: { digest: sha256 }, options: later.node('a').options }
+  fold(restored, headOf(state))
+  fold(restored, oldViewChange)
+
+  expect(restored.state).toMatchObject({ view: firstViewOf(1), changing: undefined })
+  expect(durablePart(restored.state).replicas).toEqual(['a', 'b', 'c', 'd'])
 })
 
 test('old consents do not remove or add a member again', () => {
   const world = pbftWorld('abcdef', options)
   consent(world, 'abcd', 'remove f')
   world.deliverAll()
-  expect(all(world, ({ replicas }) => replicas.join(''), 'abcde')).toEqual(Array.from({ length: 5 }, () => 'abcde'))
+  expect(ofEach(world, ({ replicas }) => replicas.join(''), 'abcde')).toEqual(Array.from({ length: 5 }, () => 'abcde'))
+
   expect(world.node('a').change([{ type: 'addVoter', id: 'f', contact: '' }])).toMatchObject({ code: 'exists' })
+
   consent(world, 'a', 'something else')
   world.deliverAll()
   expect(world.node('b').state).toMatchObject({ configuration: 1, next: undefined })
@@ -139,10 +157,12 @@ test('old consents do not remove or add a member again', () => {
 
 test('a member that missed two changes follows them in order, without help from the removed members', () => {
   const world = pbftWorld('abcdefg', options)
-  const pass = (ids: string): void => {
+  const runStatusInterval = (ids: string): void => {
     for (const id of ids) world.fire(id, 'status')
     world.deliverAll()
   }
+
+  // While g is down, a and then b are removed and shut down. Nobody takes a snapshot.
   world.crash('g')
   for (const [removed, others] of [
     ['a', 'bcdef'],
@@ -150,15 +170,17 @@ test('a member that missed two changes follows them in order, without help from 
   ] as const) {
     consent(world, others, `remove ${removed}`)
     world.deliverAll()
-    pass(others)
+    runStatusInterval(others)
     world.crash(removed)
   }
-  expect(all(world, ({ configuration, snapshot }) => [configuration, snapshot], 'cdef')).toEqual(
+  expect(ofEach(world, ({ configuration, snapshot }) => [configuration, snapshot], 'cdef')).toEqual(
     Array.from({ length: 4 }, () => [2, undefined]),
   )
+
   world.start('g')
-  for (let i = 0; i < 6; i++) pass('cdefg')
-  expect(all(world, ({ replicas }) => replicas.join(''), 'cg')).toEqual(['cdefg', 'cdefg'])
+  for (let i = 0; i < 6; i++) runStatusInterval('cdefg')
+
+  expect(ofEach(world, ({ replicas }) => replicas.join(''), 'cg')).toEqual(['cdefg', 'cdefg'])
 })
 
 test('a replica ignores votes from a configuration that it has not reached', () => {
@@ -166,22 +188,28 @@ test('a replica ignores votes from a configuration that it has not reached', () 
   consent(world, 'abcd', 'remove f')
   // e misses the change, and learns that a later checkpoint is stable.
   world.deliverAll(({ to, message }) => to !== 'e' && (message.type !== 'checkpoint' || message.sequence < 8))
-  for (const one of world.underWay.filter(({ to }) => to === 'e')) world.lose(one)
+  for (const envelope of world.underWay.filter(({ to }) => to === 'e')) world.lose(envelope)
   const { state } = world.node('e')
   tell(world, 'a', 'e', { type: 'stabilized', stable: world.node('a').state.stable })
   world.deliverAll(({ to }) => to !== 'e')
-  expect([state.stable.sequence, world.node('a').state.configuration]).toEqual([6, 1])
+  expect(state.stable.sequence).toBe(6)
+  expect(world.node('a').state.configuration).toBe(1)
+
+  // e executes up to the end of its configuration, while the others continue in the next one.
   for (const id of 'ab') {
     propose(world, id, 'x')
     world.deliverAll(({ to, message }) => to !== 'e' || message.type === 'request' || message.type === 'commit')
   }
   tell(world, 'a', 'e', { type: 'entries', entries: world.node('a').state.log.slice(0, 8) })
-  expect([decidedOf(state), state.configuration]).toEqual([8, 0])
+  expect(decidedOf(state)).toBe(8)
+  expect(state.configuration).toBe(0)
   loseAll(world)
+
   // These messages have a checkpoint that e can verify. If e joined their view change, it would wrongly report that it
   // has prepared nothing in that configuration.
   for (const id of 'ab') world.ask(id, (pbft) => pbft.resign())
   world.deliverAll(({ to }) => to === 'e')
+
   expect(state.view).toBe(0)
 })
 
@@ -190,13 +218,21 @@ test('a replica that missed a change is deceived by a removed and a current faul
   consent(world, 'abcd', 'remove e')
   world.deliverAll(({ to }) => to !== 'd')
   const { state } = world.node('a')
-  expect([state.replicas.join(''), world.node('d').state.replicas.join('')]).toEqual(['abcd', 'abcde'])
+  expect(state.replicas.join('')).toBe('abcd')
+  expect(world.node('d').state.replicas.join('')).toBe('abcde')
+
   const id = { index: 100, term: 0, membership: state.membership, digest: 'f'.repeat(64) }
   const offer = { type: 'offer', snapshot: { id, executed: executedOf(state), vouchers: [] } } as const
-  const heard: number[] = []
-  for (const liar of 'eebe') {
-    tell(world, liar, 'd', offer)
-    heard.push(decidedOf(world.node('d').state))
+  const decidedAfterOfferFrom = (sender: string): number => {
+    tell(world, sender, 'd', offer)
+    return decidedOf(world.node('d').state)
   }
-  expect(heard).toEqual([0, 0, 0, 100])
+
+  // The removed e alone cannot make d accept the forged snapshot.
+  expect(decidedAfterOfferFrom('e')).toBe(0)
+  expect(decidedAfterOfferFrom('e')).toBe(0)
+
+  // With b, f + 1 of the voters that d knows have offered it, so the next offer installs it.
+  expect(decidedAfterOfferFrom('b')).toBe(0)
+  expect(decidedAfterOfferFrom('e')).toBe(100)
 })

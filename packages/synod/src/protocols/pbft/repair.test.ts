@@ -14,12 +14,14 @@ import type { Snapshot } from './messages.ts'
 import { decidedOf, executedOf, initialState } from './state.ts'
 
 // Goal: a replica that has lost its records never contradicts anything that it may have signed.
-// Method: K = 2, L = 4, and a is the primary of view 0. The tests inspect everything that the damaged replica sends.
+// Method: checkpoints are 2 apart, the window is 4, and a is the primary of view 0. The tests inspect everything that
+// the damaged replica sends.
 
 const options = { checkpointInterval: 2, window: 4, commitDelay: 0 }
-const votes = ['prePrepare', 'prepare', 'commit', 'checkpoint', 'viewChange', 'newView', 'tellCommitted']
+const voteTypes = ['prePrepare', 'prepare', 'commit', 'checkpoint', 'viewChange', 'newView', 'tellCommitted']
 
-function lose(world: PbftWorld, id: NodeId): void {
+/** Restarts the replica as if its journal was damaged. It remembers only the initial membership. */
+function loseRecords(world: PbftWorld, id: NodeId): void {
   world.ask(id, (pbft) => {
     pbft.state.first = initialState(world.ids).membership
     pbft.lost()
@@ -31,24 +33,29 @@ function lose(world: PbftWorld, id: NodeId): void {
 function votesOf(world: PbftWorld, id: NodeId): string[] {
   const seen = new Set<string>()
   world.deliverAll(({ from, message }) => {
-    if (from === id) for (const { type } of message.type === 'bundle' ? message.messages : [message]) seen.add(type)
+    const messages = message.type === 'bundle' ? message.messages : [message]
+    if (from === id) for (const { type } of messages) seen.add(type)
     return true
   })
-  return votes.filter((type) => seen.has(type))
+  return voteTypes.filter((type) => seen.has(type))
 }
 
 test('a replica that has lost records abstains until a checkpoint one window after its own request is stable', () => {
   const world = pbftWorld('abcd', options)
-  lose(world, 'd')
+  loseRecords(world, 'd')
+
   // Its first request gets sequence number 1, so it may have voted up to 5.
   for (let sequence = 1; sequence <= 5; sequence++) {
+    // Each of these events would normally make it vote.
     propose(world, 'd', '')
     world.ask('b', (pbft) => pbft.read(sequence))
     world.ask('d', (pbft) => pbft.resign())
     world.fire('d', 'status')
+
     expect(votesOf(world, 'd')).toEqual([])
     expect(world.node('d').status).toMatchObject({ decided: sequence, repairing: true })
   }
+
   propose(world, 'd', '')
   world.deliverAll()
   expect(world.node('d').status.repairing).toBe(false)
@@ -57,7 +64,7 @@ test('a replica that has lost records abstains until a checkpoint one window aft
 /** d has lost its records and completed the repair. */
 function repaired(): PbftWorld {
   const world = pbftWorld('abcd', options)
-  lose(world, 'd')
+  loseRecords(world, 'd')
   while (world.node('d').status.repairing) {
     propose(world, 'd', '')
     world.deliverAll()
@@ -67,8 +74,11 @@ function repaired(): PbftWorld {
 
 test('a repaired replica abstains in the view of its repair, and votes in the next one', () => {
   const world = repaired()
+
   propose(world, 'b', 'x')
   expect(votesOf(world, 'd')).not.toContain('prepare')
+
+  // Without a, the next view needs d.
   world.crash('a')
   propose(world, 'b', 'y')
   world.ask('c', (pbft) => pbft.resign())
@@ -80,8 +90,11 @@ test("a request signed before the loss does not set the repair's bound", () => {
   const world = pbftWorld('abcd', options)
   propose(world, 'd', 'old')
   world.deliverAll(({ message }) => message.type === 'request')
-  lose(world, 'd')
+
+  loseRecords(world, 'd')
   world.deliverAll()
+
+  // Nine more requests are decided, which is well beyond one window.
   for (let i = 0; i < 9; i++) {
     propose(world, 'b', 'x')
     world.deliverAll()
@@ -90,6 +103,7 @@ test("a request signed before the loss does not set the repair's bound", () => {
   world.deliverAll()
   world.fire('d', 'status')
   world.deliverAll()
+
   expect(world.node('d').status).toMatchObject({ decided: 10, repairing: true })
 })
 
@@ -98,24 +112,35 @@ test('a primary that has lost records orders nothing, and does not report itself
   propose(world, 'b', 'x')
   world.deliverAll(({ to }) => to === 'a')
   loseAll(world)
-  lose(world, 'a')
+
+  loseRecords(world, 'a')
   propose(world, 'c', 'y')
+
   expect(votesOf(world, 'a')).toEqual([])
   expect(world.node('a').status.leading).toBe(false)
 })
 
-test('a restart neither ends a repair nor resumes a finished one', () => {
+test('a restart does not end a repair', () => {
   const world = pbftWorld('abcd', options)
-  lose(world, 'd')
+  loseRecords(world, 'd')
+
   world.crash('d')
   world.start('d')
+
   const x = requestOf(world, 'b', 'x')
   tell(world, 'a', 'd', x, prePrepareOf(world, 'a', 0, 1, x))
-  expect([world.node('d').status.repairing, said(world, 'prepare')]).toEqual([true, []])
-  const later = repaired()
-  later.crash('d')
-  later.start('d')
-  expect(later.node('d').status).toMatchObject({ repairing: false, decided: 6, term: 1 })
+
+  expect(world.node('d').status.repairing).toBe(true)
+  expect(said(world, 'prepare')).toEqual([])
+})
+
+test('a restart does not resume a finished repair', () => {
+  const world = repaired()
+
+  world.crash('d')
+  world.start('d')
+
+  expect(world.node('d').status).toMatchObject({ repairing: false, decided: 6, term: 1 })
 })
 
 test('a repair trusts the newest voters on disk, even after the gap, and rejects snapshots from earlier ones', () => {
@@ -124,17 +149,24 @@ test('a repair trusts the newest voters on disk, even after the gap, and rejects
     const executed = { ...executedOf(initialState(voters.split(''))), configuration }
     return { id: { index: 8, term: 0, membership: executed.membership }, executed, vouchers: [] }
   }
-  const [old, present] = [snapshotOf('abcde', 0), snapshotOf('abcd', 1)]
+  const beforeRemoval = snapshotOf('abcde', 0)
+  const afterRemoval = snapshotOf('abcd', 1)
+
   world.ask('d', (pbft) => {
     pbft.lost()
-    pbft.restore({ type: 'snapshot', snapshot: present, through: 8 })
+    pbft.restore({ type: 'snapshot', snapshot: afterRemoval, through: 8 })
     pbft.start()
   })
-  const decidedAfter = (snapshot: Snapshot, from: string): number => {
+
+  const decidedAfterOffers = (snapshot: Snapshot, from: string): number => {
     for (const id of from) tell(world, id, 'd', { type: 'offer', snapshot }, { type: 'offer', snapshot })
     return world.node('d').status.decided
   }
-  expect([decidedAfter(old, 'ab'), decidedAfter(present, 'ae'), decidedAfter(present, 'b')]).toEqual([0, 0, 8])
+
+  // A snapshot from the earlier configuration is rejected, and the removed e does not count toward f + 1.
+  expect(decidedAfterOffers(beforeRemoval, 'ab')).toBe(0)
+  expect(decidedAfterOffers(afterRemoval, 'ae')).toBe(0)
+  expect(decidedAfterOffers(afterRemoval, 'b')).toBe(8)
 })
 
 test('a repair takes the initial membership from a segment head after the gap, and replays from the first request', () => {
@@ -143,16 +175,20 @@ test('a repair takes the initial membership from a segment head after the gap, a
   propose(world, 'b', 'x')
   world.deliverAll()
   const head = world.node('d').checkpoint()
+
+  // d loses everything, and then finds a segment head after the gap.
   world.ask('d', (pbft) => {
     pbft.state.first = undefined
     pbft.lost()
     pbft.restore(head)
     pbft.start()
   })
+
   for (const id of world.ids) world.fire(id, 'status')
   world.deliverAll()
   world.fire('d', 'status')
   world.deliverAll()
+
   expect(world.node('d').status).toMatchObject({ decided: 1, repairing: true })
 })
 
@@ -163,29 +199,37 @@ test('a repair uses the newest peer addresses on disk until execution has caught
   world.ask('b', (pbft) => pbft.publishContact('moved', 1))
   world.deliverAll()
   const head = world.node('d').checkpoint()
+
+  // d starts over, and only the segment head after the gap has b's new address.
   world.ask('d', (pbft) => {
     pbft.state.membership = initialState(world.ids).membership
     pbft.lost()
     pbft.restore(head)
     pbft.start()
   })
+
   const contactOfB = (): string | undefined => world.node('d').status.membership.contacts['b']
-  expect([decidedOf(state), contactOfB()]).toEqual([0, 'moved'])
+  expect(decidedOf(state)).toBe(0)
+  expect(contactOfB()).toBe('moved')
+
   world.ask('b', (pbft) => pbft.publishContact('moved again', 2))
   propose(world, 'd', '')
   for (let round = 0; round < 3; round++) {
     for (const id of world.ids) world.fire(id, 'status')
     world.deliverAll()
   }
-  expect([world.node('d').status.repairing, contactOfB()]).toEqual([true, 'moved again'])
+  expect(world.node('d').status.repairing).toBe(true)
+  expect(contactOfB()).toBe('moved again')
 })
 
 test('a segment that starts during a repair records the repair', () => {
   const world = pbftWorld('abcd', options)
-  lose(world, 'd')
+  loseRecords(world, 'd')
+
   const head = world.node('d').checkpoint()
   const reader = pbftWorld('abcd', options).node('d')
   reader.state = initialState([])
   reader.restore(head)
+
   expect(reader.status).toMatchObject({ repairing: true, unrepairable: false })
 })

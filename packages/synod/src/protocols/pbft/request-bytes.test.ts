@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { present } from '../../core/index.ts'
 import { virtualDigests } from '../../simulator/index.ts'
 import {
   keyOf,
@@ -27,14 +28,22 @@ function largeWorld(): PbftWorld {
 }
 
 /** The primary assigns this sequence number to its own request of `length` bytes. */
-function order(world: PbftWorld, sequence: number, length: number, to: readonly string[], own = sequence): void {
+function order(
+  world: PbftWorld,
+  sequence: number,
+  length: number,
+  to: readonly string[],
+  commandNumber = sequence,
+): void {
   const { options, env: port } = keyOf(world, 'a')
   const env = { ...port, digest }
-  const command = { ...requestOf(world, 'a', '', own).command, bytes: zeros.subarray(0, length) }
-  const named = digestOf(env, command)
-  const signature = env.sign(requestStatement(options.instance, named))
+  const command = { ...requestOf(world, 'a', '', commandNumber).command, bytes: zeros.subarray(0, length) }
+
+  const requestDigest = digestOf(env, command)
+  const signature = env.sign(requestStatement(options.instance, requestDigest))
   const request: Request = { type: 'request', command, content: 'operations', signature }
-  const prePrepare = signedPhase({ env, options }, 'prePrepare', { view: 0, sequence, digest: named })
+
+  const prePrepare = signedPhase({ env, options }, 'prePrepare', { view: 0, sequence, digest: requestDigest })
   for (const id of to) tell(world, 'a', id, request, prePrepare, request)
 }
 
@@ -43,18 +52,24 @@ test.each([
   [requestBytesMax + 1, 0],
 ])('a request of %i bytes gets %i prepares from a backup', (length, prepares) => {
   const world = largeWorld()
+
   order(world, 1, length, ['b'])
+
   expect(said(world, 'prepare')).toHaveLength(prepares)
 })
 
 test('after an undecided sequence number, a backup stores four maximum-size requests and defers the rest', () => {
   const world = largeWorld()
   const backups = ['b', 'c', 'd']
+
+  // The primary skips sequence number 1, so nothing can be executed.
   for (let sequence = 2; sequence <= 7; sequence++) order(world, sequence, requestBytesMax, backups)
   const holding = Object.entries(world.node('b').state.slots).filter(
     ([, { accepted, arrived }]) => accepted !== undefined || arrived !== undefined,
   )
   expect(holding.map(([sequence]) => sequence)).toEqual(['2', '3', '4', '5'])
+
+  // It then fills the gap, and sends the deferred request again.
   for (let round = 0; round < 3; round++) {
     order(world, 1, 10, backups)
     order(world, 6, requestBytesMax, backups)
@@ -67,14 +82,17 @@ test('a replica that repeatedly fetches a large request gets it at most twice pe
   const world = largeWorld()
   order(world, 1, requestBytesMax, ['b', 'c', 'd'])
   world.deliverAll(({ to }) => to !== 'a')
-  const named = world.node('b').state.log[0]?.certificate.digest ?? ''
-  for (const question of [
+  const requestDigest = present(world.node('b').state.log[0], 'b has decided the request').certificate.digest
+
+  for (const query of [
     { type: 'fetch', after: 0 },
-    { type: 'fetchRequest', sequence: 1, digest: named },
+    { type: 'fetchRequest', sequence: 1, digest: requestDigest },
   ] as const) {
     world.fire('b', 'status')
     loseAll(world)
-    for (let i = 0; i < 100; i++) tell(world, 'a', 'b', question)
+
+    for (let i = 0; i < 100; i++) tell(world, 'a', 'b', query)
+
     expect(world.underWay.length).toBeGreaterThan(0)
     expect(world.underWay.length).toBeLessThanOrEqual(2)
   }
@@ -86,9 +104,12 @@ test('a request deferred by the size limit is prepared once a snapshot covers th
   order(world, 2, requestBytesMax, ['b'], 7)
   const { state } = world.node('b')
   expect(state.slots[2]?.accepted).toBe(undefined)
+
+  // Offers from c and d confirm a snapshot at 1, and the third offer installs it.
   state.stable = { ...state.stable, sequence: 1 }
   const id = { index: 1, term: 0, membership: state.membership }
   for (const from of 'cdc')
     tell(world, from, 'b', { type: 'offer', snapshot: { id, executed: executedOf(state), vouchers: [] } })
+
   expect(said(world, 'prepare').filter(({ sequence }) => sequence === 2)).toHaveLength(4)
 })

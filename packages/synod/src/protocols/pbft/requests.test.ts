@@ -12,34 +12,43 @@ import {
 } from '../../../test/fixtures/pbft/pbft-world.ts'
 import { decidedOf } from './state.ts'
 
-// §4.1: the guarantees that members get as clients.
+// §4.1: the guarantees that members get as clients. a is the primary. No time passes: the tests deliver messages and
+// fire timers by hand.
 
+/** The text of each command that this replica has decided. Undefined stands for a request that had no effect. */
 function executed(world: PbftWorld, id: string): (string | undefined)[] {
   return world.decided
-    .filter((one) => one.id === id)
+    .filter((decision) => decision.id === id)
     .map(({ command }) => (command === undefined ? undefined : decodeUtf8(command.bytes)))
 }
 
 test('pitfall I19: a request is executed once if ordered twice, and not at all if ordered after a newer one', () => {
   const world = pbftWorld('abcd')
-  const [one, two, three] = [1, 2, 3].map((sequence) => requestOf(world, 'd', `number ${sequence}`, sequence))
-  if (one === undefined || two === undefined || three === undefined) throw new Error('there are three')
+  const one = requestOf(world, 'd', 'number 1', 1)
+  const two = requestOf(world, 'd', 'number 2', 2)
+  const three = requestOf(world, 'd', 'number 3', 3)
+
+  // The faulty primary orders them as 2, 2, 1, 3.
   for (const [i, request] of [two, two, one, three].entries())
     for (const id of ['b', 'c', 'd']) tell(world, 'a', id, prePrepareOf(world, 'a', 0, i + 1, request), request)
   for (let i = 0; i < 3; i++) {
     world.deliverAll()
     for (const id of ['b', 'c', 'd']) world.fire(id, 'status')
   }
+
   expect(executed(world, 'b')).toEqual(['number 2', undefined, undefined, 'number 3'])
 })
 
 test('pitfall I19: a backup forwards a waiting request before it suspects the primary', () => {
   const world = pbftWorld('abcd')
   tell(world, 'd', 'b', requestOf(world, 'd', 'x'))
+
   world.fire('b', 'status')
   expect(world.timers('b')).toEqual(['status'])
+
   world.fire('b', 'status')
-  expect(world.underWay.flatMap(({ to, message }) => (message.type === 'request' ? [to] : []))).toEqual(['a'])
+  const forwardedTo = world.underWay.filter(({ message }) => message.type === 'request').map(({ to }) => to)
+  expect(forwardedTo).toEqual(['a'])
   expect(world.timers('b')).toEqual(['status', 'viewChange'])
 })
 
@@ -47,65 +56,83 @@ test('pitfall I20: no replica orders a forged request', () => {
   const world = pbftWorld('abcd')
   const genuine = requestOf(world, 'd', 'x')
   const forged = { ...genuine, command: requestOf(world, 'd', 'y').command }
+
   tell(world, 'c', 'a', forged)
   expect(said(world, 'prePrepare')).toEqual([])
+
   tell(world, 'c', 'a', genuine)
   expect(said(world, 'prePrepare')).toHaveLength(3)
 })
 
 test('a member has one command in flight, and resends it unchanged', () => {
   const world = pbftWorld('abcd')
-  expect([propose(world, 'd', 'x', 7), propose(world, 'd', 'y', 8)]).toEqual([true, false])
+  expect(propose(world, 'd', 'x', 7)).toBe(true)
+  expect(propose(world, 'd', 'y', 8)).toBe(false)
   const [first] = said(world, 'request')
+
   loseAll(world)
   for (let i = 0; i < 2; i++) world.fire('d', 'status')
   expect(said(world, 'request')).toEqual([first, first, first])
+
   world.deliverAll()
-  expect([executed(world, 'd'), propose(world, 'd', 'y', 8)]).toEqual([['x'], true])
+  expect(executed(world, 'd')).toEqual(['x'])
+  expect(propose(world, 'd', 'y', 8)).toBe(true)
 })
 
 test('a replica fetches a missing request instead of preparing it', () => {
   const world = pbftWorld('abcd')
   const x = requestOf(world, 'd', 'x')
+
   tell(world, 'a', 'b', prePrepareOf(world, 'a', 0, 1, x))
   expect(said(world, 'prepare')).toEqual([])
   expect(said(world, 'fetchRequest')).toHaveLength(1)
+
   world.fire('b', 'status')
   expect(said(world, 'fetchRequest')).toHaveLength(2)
+
   tell(world, 'c', 'b', x)
   expect(said(world, 'prepare')).toHaveLength(4)
 })
 
 test('a command that is much smaller than the last one waits for more operations, as long as it grows', () => {
   const world = pbftWorld('abcd')
-  const offer = (bytes: number): boolean => propose(world, 'd', 'x'.repeat(bytes))
-  expect(offer(100)).toBe(true)
+  const proposeBytes = (bytes: number): boolean => propose(world, 'd', 'x'.repeat(bytes))
+  expect(proposeBytes(100)).toBe(true)
   world.deliverAll()
-  expect([offer(10), offer(40), offer(75)]).toEqual([false, false, true])
+
+  // A growing command is accepted at three quarters of the previous size.
+  expect([proposeBytes(10), proposeBytes(40), proposeBytes(75)]).toEqual([false, false, true])
   world.deliverAll()
-  expect([offer(10), offer(10)]).toEqual([false, true])
+
+  // A command that has stopped growing is accepted too.
+  expect([proposeBytes(10), proposeBytes(10)]).toEqual([false, true])
   world.deliverAll()
+
   // A single client never waits.
-  expect(offer(10)).toBe(true)
+  expect(proposeBytes(10)).toBe(true)
 })
 
 test('the primary sends its own request with the pre-prepare', () => {
   const world = pbftWorld('abcd')
+
   propose(world, 'a', 'x')
   expect(world.underWay.map(({ to, message }) => [to, message.type])).toEqual(
     ['b', 'c', 'd'].map((to) => [to, 'bundle']),
   )
+
   world.deliverAll()
   expect(executed(world, 'b')).toEqual(['x'])
 })
 
 test('a faulty member that sends its requests only to the primary does not delay other members', () => {
   const world = pbftWorld('abcd')
+
   for (const sequence of [1, 2, 3]) {
     tell(world, 'd', 'a', requestOf(world, 'd', 'x', sequence))
     propose(world, 'b', 'y')
     world.deliverAll(({ from, to }) => from !== 'd' && to !== 'd')
   }
+
   expect(['a', 'b', 'c'].map((id) => decidedOf(world.node(id).state))).toEqual([6, 6, 6])
 })
 
@@ -116,10 +143,13 @@ test.each([
   'a request from a node that $is gets $prepares prepares from a backup that has to fetch it',
   ({ origin, prepares }) => {
     const world = pbftWorld('abcd')
-    world.ask('c', ({ state }) => void (state.lastExecuted['x'] = 0))
+    // Only a former member has a command number without being in the membership.
+    world.node('c').state.lastExecuted['x'] = 0
     const request = { ...requestOf(world, origin, 'late'), signature: new Uint8Array(4) }
+
     tell(world, 'a', 'c', request)
     world.ask('c', ({ state }) => expect(state.waiting).toEqual({}))
+
     tell(world, 'a', 'c', prePrepareOf(world, 'a', 0, 1, request), request)
     expect(said(world, 'prepare')).toHaveLength(prepares)
   },
@@ -132,8 +162,10 @@ test('a backup stops waiting for the request of a learner that was removed', () 
   state.membership = { ...membership, learners: ['x'] }
   tell(world, 'x', 'c', requestOf(world, 'x', 'late'))
   expect(Object.keys(state.waiting)).toEqual(['x'])
+
   state.membership = membership
   propose(world, 'a', 'y')
   world.deliverAll()
+
   expect(state.waiting).toEqual({})
 })

@@ -17,13 +17,18 @@ test('restored replicas agree on later requests, even with a view change before 
       pbft.start()
     })
   expect(world.node('a').status).toMatchObject({ snapshot, compacted: 1, decided: 1 })
+
   const decided = (): readonly number[] => world.ids.map((id) => decidedOf(world.node(id).state))
   propose(world, 'b', 'x')
   world.deliverAll(({ message }) => message.type !== 'checkpoint')
   expect(decided()).toEqual([2, 2, 2, 2])
+
+  // The view changes while the restored state is still the only stable checkpoint.
   for (const id of ['b', 'c', 'd']) world.ask(id, (pbft) => pbft.resign())
   world.deliverAll()
   expect(world.ids.map((id) => world.node(id).status.leader)).toEqual(['b', 'b', 'b', 'b'])
+
+  // The new view reaches a stable checkpoint of its own.
   for (const text of ['y', 'z']) {
     propose(world, 'c', text)
     world.deliverAll()

@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest'
+import { present } from '../../core/index.ts'
 import { loseAll, pbftWorld, propose, said, tell, type PbftWorld } from '../../../test/fixtures/pbft/pbft-world.ts'
 import type { Offer } from './messages.ts'
 import { decidedOf, executedOf } from './state.ts'
 import { digestOfSnapshot } from './vouchers.ts'
 
-// Snapshots replace requests, which replicas must not discard too early.
+// Snapshots replace requests, which replicas must not discard too early. `compacted` is the last discarded sequence
+// number. A snapshot is due at every second one, and a "voucher" is a replica's signed attestation of its snapshot.
 
 const options = { checkpointInterval: 2, window: 8, snapshotInterval: 2 }
 
@@ -19,12 +21,14 @@ function withoutCheckpoint(): PbftWorld {
   return world
 }
 
-function write(world: PbftWorld, id: string, index: number, digest = '1'.repeat(64)): void {
+/** Tells a replica that its snapshot is written, and delivers the attestations to all but d. */
+function writeSnapshot(world: PbftWorld, id: string, index: number, digest = '1'.repeat(64)): void {
   const { membership } = world.node(id).state
   world.ask(id, (pbft) => pbft.compact({ index, term: 0, membership, digest }, index))
   world.deliverAll(({ to, message }) => to !== 'd' && message.type === 'vouch')
 }
 
+/** Lets a, b and c resend their checkpoint votes, which makes the checkpoint stable, and then their attestations. */
 function repeatCheckpointVotes(world: PbftWorld): void {
   for (const type of ['checkpoint', 'vouch']) {
     for (const id of ['a', 'b', 'c']) world.fire(id, 'status')
@@ -35,36 +39,42 @@ function repeatCheckpointVotes(world: PbftWorld): void {
 
 test('requests are replaced by a snapshot once its checkpoint is stable', () => {
   const world = withoutCheckpoint()
-  for (const id of 'ab') write(world, id, 2)
+
+  for (const id of 'ab') writeSnapshot(world, id, 2)
   expect(world.node('a').status).toMatchObject({ snapshot: undefined, compacted: 0, decided: 2 })
+
   repeatCheckpointVotes(world)
   expect(world.node('a').status).toMatchObject({ snapshot: { index: 2 }, compacted: 2, decided: 2 })
 })
 
 test('a replica does not install a snapshot beyond its stable checkpoint, which would discard its certificates', () => {
   const world = withoutCheckpoint()
-  for (const id of ['a', 'b', 'c']) write(world, id, 2)
+  for (const id of ['a', 'b', 'c']) writeSnapshot(world, id, 2)
   repeatCheckpointVotes(world)
   const { snapshot, stable } = world.node('a').state
-  if (snapshot === undefined) throw new Error('a has a snapshot')
+  if (snapshot === undefined) throw new Error('a must have a snapshot')
   const offer: Offer = { type: 'offer', snapshot }
+
   for (const from of ['a', 'b', 'c']) tell(world, from, 'd', offer)
   expect(decidedOf(world.node('d').state)).toBe(0)
+
   tell(world, 'a', 'd', { type: 'stabilized', stable }, offer)
   expect(decidedOf(world.node('d').state)).toBe(2)
 })
 
 test('a view change continues after a snapshot is installed during it', () => {
   const world = withoutCheckpoint()
-  for (const id of ['a', 'b', 'c']) write(world, id, 2)
+  for (const id of ['a', 'b', 'c']) writeSnapshot(world, id, 2)
   repeatCheckpointVotes(world)
   const { snapshot, stable } = world.node('b').state
-  if (snapshot === undefined) throw new Error('b has a snapshot')
+  if (snapshot === undefined) throw new Error('b must have a snapshot')
+
   world.crash('a')
   world.ask('d', (pbft) => pbft.resign())
   const offer: Offer = { type: 'offer', snapshot }
   tell(world, 'b', 'd', { type: 'stabilized', stable }, offer, offer)
   expect(world.node('d').status).toMatchObject({ decided: 2, leader: undefined, term: 1 })
+
   world.ask('c', (pbft) => pbft.resign())
   propose(world, 'd', 'z')
   world.deliverAll()
@@ -74,9 +84,11 @@ test('a view change continues after a snapshot is installed during it', () => {
 test('a snapshot that was interrupted by a crash is taken again', () => {
   const world = withoutCheckpoint()
   repeatCheckpointVotes(world)
+
   world.crash('a')
   world.start('a')
-  for (const id of 'ab') write(world, id, 2)
+  for (const id of 'ab') writeSnapshot(world, id, 2)
+
   expect(world.node('a').status).toMatchObject({ snapshot: { index: 2 } })
 })
 
@@ -87,10 +99,12 @@ test('a primary that restarts right after a checkpoint continues ordering', () =
     world.deliverAll()
   }
   expect(world.node('a').state).toMatchObject({ stable: { sequence: 2 }, slots: {} })
+
   world.crash('a')
   world.start('a')
   propose(world, 'b', 'z')
   expect(said(world, 'request')).toHaveLength(3)
+
   world.deliverAll()
   expect(world.ids.map((id) => decidedOf(world.node(id).state))).toEqual([3, 3, 3, 3])
 })
@@ -100,12 +114,16 @@ test('an offer from a voter that has since been removed does not count toward a 
   const { state } = world.node('a')
   const id = { index: 1000, term: 0, membership: state.membership, digest: '1'.repeat(64) }
   const offer: Offer = { type: 'offer', snapshot: { id, executed: executedOf(state), vouchers: [] } }
+
+  // e makes its offer, and is then removed.
   tell(world, 'e', 'a', offer)
   state.replicas = ['a', 'b', 'c', 'd']
   tell(world, 'd', 'a', offer)
   expect(world.node('a').expectsSnapshot(id)).toBe(false)
+
   tell(world, 'c', 'a', offer)
   expect(world.node('a').expectsSnapshot(id)).toBe(true)
+
   // A different term would mean a different file.
   expect(world.node('a').expectsSnapshot({ ...id, term: 1 })).toBe(false)
 })
@@ -113,10 +131,12 @@ test('an offer from a voter that has since been removed does not count toward a 
 test('requests are kept until f + 1 replicas attest to the same snapshot', () => {
   const world = withoutCheckpoint()
   repeatCheckpointVotes(world)
-  write(world, 'a', 2)
-  write(world, 'b', 2, '2'.repeat(64))
+
+  writeSnapshot(world, 'a', 2)
+  writeSnapshot(world, 'b', 2, '2'.repeat(64))
   expect(world.node('a').status).toMatchObject({ snapshot: undefined, compacted: 0 })
-  write(world, 'c', 2)
+
+  writeSnapshot(world, 'c', 2)
   expect(world.node('a').state.snapshot?.vouchers).toMatchObject([{ signer: 'a' }, { signer: 'c' }])
   expect(world.node('b').status.compacted).toBe(0)
 })
@@ -124,57 +144,69 @@ test('requests are kept until f + 1 replicas attest to the same snapshot', () =>
 test('a replica that has lost the attestations gets them from one that adopted the snapshot', () => {
   const world = withoutCheckpoint()
   repeatCheckpointVotes(world)
-  for (const id of 'ab') write(world, id, 2)
+  for (const id of 'ab') writeSnapshot(world, id, 2)
+
   world.crash('c')
   world.start('c')
-  write(world, 'c', 2)
+  writeSnapshot(world, 'c', 2)
+
   expect(world.node('c').status.compacted).toBe(2)
 })
 
 test('one replica can prove a snapshot, even after a restart, but not with forged or duplicate attestations', () => {
   const world = withoutCheckpoint()
   repeatCheckpointVotes(world)
-  for (const id of 'ab') write(world, id, 2)
+  for (const id of 'ab') writeSnapshot(world, id, 2)
   world.crash('a')
   world.start('a')
-  const { snapshot } = world.node('a').state
-  const own = snapshot?.vouchers[0]
-  if (snapshot === undefined || own === undefined) throw new Error('a has a snapshot')
+  const snapshot = present(world.node('a').state.snapshot, 'a has a snapshot')
+  const voucher = present(snapshot.vouchers[0], 'the snapshot has attestations')
+
   const isBelieved = (vouchers: typeof snapshot.vouchers): boolean => {
     tell(world, 'a', 'd', { type: 'offer', snapshot: { ...snapshot, vouchers } })
     return world.node('d').expectsSnapshot(snapshot.id)
   }
-  const tried = [[own, own], [own, { ...own, signer: 'c' }], snapshot.vouchers]
-  expect(tried.map((vouchers) => isBelieved(vouchers))).toEqual([false, false, true])
+
+  expect(isBelieved([voucher, voucher]), 'duplicate').toBe(false)
+  expect(isBelieved([voucher, { ...voucher, signer: 'c' }]), 'forged').toBe(false)
+  expect(isBelieved(snapshot.vouchers), 'genuine').toBe(true)
 })
 
 test('no attestation is sent before its checkpoint is stable', () => {
   const world = withoutCheckpoint()
-  write(world, 'a', 2)
+
+  writeSnapshot(world, 'a', 2)
+
   expect(world.node('b').state.taking[0]?.vouchers).toEqual({})
 })
 
 test('attestations for one snapshot are not valid for the next', () => {
   const world = withoutCheckpoint()
   repeatCheckpointVotes(world)
-  for (const id of 'ab') write(world, id, 2)
+  for (const id of 'ab') writeSnapshot(world, id, 2)
   for (const text of ['z', 'w']) {
     propose(world, 'a', text)
     world.deliverAll(({ to }) => to !== 'd')
   }
-  const { snapshot } = world.node('a').state
-  if (snapshot === undefined) throw new Error('a has a snapshot')
+
+  // The faulty d replays the attestations for the snapshot at 2 as if they were for the one at 4.
+  const snapshot = present(world.node('a').state.snapshot, 'a has a snapshot')
   const digest = digestOfSnapshot(world.node('a'), snapshot)
   tell(world, 'd', 'a', { type: 'vouch', index: 4, digest, vouchers: snapshot.vouchers, asks: false })
-  for (const id of 'ab') write(world, id, 4)
+  for (const id of 'ab') writeSnapshot(world, id, 4)
+
   expect(world.node('a').status.compacted).toBe(4)
 })
 
 test('a replica keeps its requests until it sees the stable checkpoint, even with enough attestations', () => {
   const world = withoutCheckpoint()
+  // Only b and c learn that the checkpoint is stable.
   for (const id of 'abc') world.fire(id, 'status')
   world.deliverAll(({ to, message }) => 'bc'.includes(to) && message.type === 'checkpoint')
   loseAll(world)
-  for (const id of 'abc') write(world, id, 2)
-  expect(['a', 'b'].map((id) => world.node(id).status.compacted)).toEqual([0, 2])
+
+  for (const id of 'abc') writeSnapshot(world, id, 2)
+
+  expect(world.node('a').status.compacted).toBe(0)
+  expect(world.node('b').status.compacted).toBe(2)
 })

@@ -10,11 +10,12 @@ import type { ProofOfStakeOptions } from './options.ts'
 const four = ['a', 'b', 'c', 'd']
 const stake = 32_000_000
 
-function conflictBetween(one: string[], other: string[], rules: Partial<ProofOfStakeOptions>): Conflict {
+/** Runs two separate networks with these validators, and returns the first conflict between their final blocks. */
+function conflictBetween(firstSide: string[], secondSide: string[], rules: Partial<ProofOfStakeOptions>): Conflict {
   const signatures = new VirtualSignatures()
   const conflictsOf = watchConflicts(rulesFor(four, rules))
 
-  const conflicts = [one, other].flatMap((nodes) => {
+  const conflicts = [firstSide, secondSide].flatMap((nodes) => {
     const world = new StakeWorld(four, { nodes, signatures, rules })
     const { env, state } = present(world.nodes[0], 'a node runs')
     world.passUntil(() => state.decided.length > 2, 40)

@@ -43,14 +43,21 @@ const record: fc.Arbitrary<Durable> = fc.oneof(
   fc.record({ type: fc.constant('trusted' as const), checkpoint }),
 )
 
+function readerOf(out: Writer): Reader {
+  return new Reader(out.control.slice(0, out.length))
+}
+
 test('messages and records survive a round trip', () => {
   fc.assert(
     fc.property(message, record, (sent, written) => {
-      const [one, other] = [new Writer(), new Writer()]
-      proofOfStakeCodec.message(sent, one)
-      proofOfStakeCodec.record(written, other)
-      expect(proofOfStakeCodec.readMessage(new Reader(one.control.slice(0, one.length)))).toEqual(sent)
-      expect(proofOfStakeCodec.readRecord(new Reader(other.control.slice(0, other.length)))).toEqual(written)
+      const messageOut = new Writer()
+      const recordOut = new Writer()
+
+      proofOfStakeCodec.message(sent, messageOut)
+      proofOfStakeCodec.record(written, recordOut)
+
+      expect(proofOfStakeCodec.readMessage(readerOf(messageOut))).toEqual(sent)
+      expect(proofOfStakeCodec.readRecord(readerOf(recordOut))).toEqual(written)
     }),
     { numRuns: 20 },
   )
@@ -63,6 +70,7 @@ test('decoding arbitrary bytes throws only Malformed', () => {
         (input) => proofOfStakeCodec.readMessage(input),
         (input) => proofOfStakeCodec.readRecord(input),
       ]
+
       for (const read of readers) {
         try {
           read(new Reader(bytes))

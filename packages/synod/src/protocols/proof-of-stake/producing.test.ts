@@ -4,18 +4,24 @@ import { present } from '../../core/index.ts'
 import { StakeWorld } from '../../lab/proof-of-stake/stake-world.ts'
 import { proofOfStakeBlocks } from './block.ts'
 
+// Four validators run for some slots (`pass`). The test then signs a second block in the name of a slot's producer.
+
 test('a proposer that equivocates but votes honestly is slashed, and finality continues', () => {
   const world = new StakeWorld(['a', 'b', 'c', 'd'])
   world.pass(9)
   const { chain, state } = world.node('a')
   const { block } = present(chain.tree.get(chain.head), 'the head is in the tree')
   const { producer } = block
+
+  // The producer of the head signs another block for the same slot.
   const parent = present(chain.at(7), 'the chain has nine blocks')
   const content = { ...block, parent, votes: [] }
   const rival = proofOfStakeBlocks.sign(state.ledger.chain, content, world.signatures.port(producer))
+
   for (const id of world.ids)
     world.ask(id, (node) => node.receive({ type: 'blocks', blocks: [rival], wanted: rival.id }, producer))
   world.pass(16)
+
   expect(chain.tree.get(chain.head)?.stakes[producer]).toBe(0)
   expect(state.decided.length).toBeGreaterThan(9)
 })
@@ -25,13 +31,17 @@ test('a block is rejected if a payment was not signed by its sender', () => {
   world.pass(2)
   const { chain, state } = world.node('a')
   const { block } = present(chain.tree.get(chain.head), 'the head is in the tree')
-  const { chain: name } = state.ledger
+  const { chain: chainId } = state.ledger
+
   const isAccepted = (signer: string, amount: number): boolean => {
-    const payment = { chain: name, from: 'b', to: 'c', amount, sequence: 1, expiry: 100 }
+    const payment = { chain: chainId, from: 'b', to: 'c', amount, sequence: 1, expiry: 100 }
+
     const payments = [signPayment(payment, world.signatures.port(signer))]
-    const rival = proofOfStakeBlocks.sign(name, { ...block, payments }, world.signatures.port(block.producer))
+    const rival = proofOfStakeBlocks.sign(chainId, { ...block, payments }, world.signatures.port(block.producer))
     world.ask('a', (node) => node.receive({ type: 'blocks', blocks: [rival], wanted: rival.id }, 'b'))
     return chain.tree.get(rival.id) !== undefined
   }
-  expect([isAccepted('c', 1), isAccepted('b', 2)]).toEqual([false, true])
+
+  expect(isAccepted('c', 1), "c signs b's payment").toBe(false)
+  expect(isAccepted('b', 2), 'b signs its own payment').toBe(true)
 })

@@ -40,14 +40,21 @@ const record: fc.Arbitrary<Durable> = fc.oneof(
   fc.record({ type: fc.constant('decided' as const), id }),
 )
 
+function readerOf(out: Writer): Reader {
+  return new Reader(out.control.slice(0, out.length))
+}
+
 test('messages and records survive a round trip', () => {
   fc.assert(
     fc.property(message, record, (sent, written) => {
-      const [one, other] = [new Writer(), new Writer()]
-      proofOfWorkCodec.message(sent, one)
-      proofOfWorkCodec.record(written, other)
-      expect(proofOfWorkCodec.readMessage(new Reader(one.control.slice(0, one.length)))).toEqual(sent)
-      expect(proofOfWorkCodec.readRecord(new Reader(other.control.slice(0, other.length)))).toEqual(written)
+      const messageOut = new Writer()
+      const recordOut = new Writer()
+
+      proofOfWorkCodec.message(sent, messageOut)
+      proofOfWorkCodec.record(written, recordOut)
+
+      expect(proofOfWorkCodec.readMessage(readerOf(messageOut))).toEqual(sent)
+      expect(proofOfWorkCodec.readRecord(readerOf(recordOut))).toEqual(written)
     }),
     { numRuns: 30 },
   )
@@ -60,6 +67,7 @@ test('decoding arbitrary bytes throws only Malformed', () => {
         (input) => proofOfWorkCodec.readMessage(input),
         (input) => proofOfWorkCodec.readRecord(input),
       ]
+
       for (const read of readers) {
         try {
           read(new Reader(bytes))

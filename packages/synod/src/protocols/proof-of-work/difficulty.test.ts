@@ -1,12 +1,13 @@
 import { expect, test } from 'vitest'
 import { BlockTree, initialTree, targetOf, type BlockTreeState, type TreeEntry } from '../../chain/index.ts'
+import { present } from '../../core/index.ts'
 import type { Block } from './block.ts'
 import { medianTime, nextBits } from './difficulty.ts'
 import type { Branch } from './most-work.ts'
 import type { DifficultyRules, Genesis } from './options.ts'
 
 // Goal: the target tracks the hash rate using its own branch's timestamps, and false timestamps cannot inflate it.
-// Method: blocks with chosen timestamps and no proof of work.
+// Method: blocks with chosen timestamps and no proof of work. A period has 12 blocks, which should be 600 s apart.
 
 type Entry = TreeEntry<Block, Branch>
 
@@ -39,6 +40,7 @@ class Branches {
     return entry as Entry
   }
 
+  /** Adds `length` blocks that are `interval` seconds apart, and returns the last one. */
   chain(length: number, interval: number, from = this.first): Entry {
     let head = from
     for (let i = 0; i < length; i++) head = this.after(head, head.block.time + interval)
@@ -51,15 +53,17 @@ function blockAt(id: string, parent: string, time: number, bits: number): Block 
 }
 
 /** The ratio of two blocks' targets. */
-function ratio(one: Entry, other: Entry): number {
-  const [a = 0n, b = 1n] = [targetOf(one.block.bits), targetOf(other.block.bits)]
-  return Number((a * 1000n) / b) / 1000
+function ratio(entry: Entry, reference: Entry): number {
+  const target = present(targetOf(entry.block.bits), 'the block has a target')
+  const referenceTarget = present(targetOf(reference.block.bits), 'the block has a target')
+  return Number((target * 1000n) / referenceTarget) / 1000
 }
 
 test('the target scales with the block interval, and changes only at the end of a period', () => {
   const branches = new Branches()
   const last = branches.chain(11, 300)
   expect(ratio(last, branches.first)).toBe(1)
+
   // The first period has one interval fewer.
   expect(ratio(branches.after(last, 4000), last)).toBeCloseTo(11 / 24, 2)
   expect(ratio(branches.chain(24, 300), last)).toBeCloseTo(11 / 48, 2)
@@ -68,7 +72,9 @@ test('the target scales with the block interval, and changes only at the end of 
 test('pitfall M6: each branch is retargeted from its own timestamps', () => {
   const branches = new Branches()
   const fork = branches.chain(6, 600)
-  const [fast, slow] = [branches.chain(18, 300, fork), branches.chain(18, 1200, fork)]
+  const fast = branches.chain(18, 300, fork)
+  const slow = branches.chain(18, 1200, fork)
+
   expect(ratio(branches.chain(12, 300, fast), fast)).toBeCloseTo(1 / 2, 2)
   expect(ratio(branches.chain(12, 1200, slow), slow)).toBeCloseTo(2, 2)
 })
@@ -76,7 +82,10 @@ test('pitfall M6: each branch is retargeted from its own timestamps', () => {
 test('pitfall M7: a minority of false timestamps does not control the median of the last eleven', () => {
   const branches = new Branches()
   let head = branches.chain(6, 600)
+
   for (let i = 0; i < 5; i++) head = branches.after(head, 1_000_000)
+
+  // The median is the last of the six true timestamps.
   expect(medianTime(head, branches.tree)).toBe(3600)
 })
 
@@ -93,6 +102,7 @@ test('pitfall M5: a majority of miners cannot raise the target with a timewarp a
     }
     return ratio(head, branches.first)
   }
+
   expect(targetGrowth('first')).toBeGreaterThan(1000)
   expect(targetGrowth('last-of-previous')).toBeLessThan(1.1)
 })

@@ -4,26 +4,34 @@ import { benOrWorld, type BenOrWorld } from '../../../lab/ben-or/worst-scheduler
 // Goal: a node that has decided does not block the others. Method: p1 decides and stops voting, and p3 crashes. p2, now
 // in the next round, has only p1's decision to go on. In a second run, that message is lost and p2 requests it.
 
-function deliver(world: BenOrWorld, to: string, type: 'report' | 'proposal', ...from: string[]): void {
-  for (const id of from)
-    world.deliverAll((one) => one.to === to && one.from === id && one.message.type === type && one.message.round === 1)
+/** Delivers the votes of round 1 from these senders, in this order. */
+function deliver(world: BenOrWorld, receiver: string, type: 'report' | 'proposal', ...senders: string[]): void {
+  for (const sender of senders)
+    world.deliverAll(
+      ({ from, to, message }) => to === receiver && from === sender && message.type === type && message.round === 1,
+    )
 }
 
 test.each([false, true])(
   'the remaining node decides after one has decided and f have crashed (decision lost: %s)',
   (isLost) => {
     const world = benOrWorld(3, { f: 1 })
-    for (const [i, id] of world.ids.entries()) world.ask(id, (benOr) => benOr.propose(i === 1 ? 0 : 1))
+    for (const id of world.ids) world.ask(id, (benOr) => benOr.propose(id === 'p2' ? 0 : 1))
+
+    // p1 and p3 see only the value 1. p2 sees both values, and moves on to round 2.
     for (const to of ['p1', 'p3']) deliver(world, to, 'report', 'p1', 'p3')
     deliver(world, 'p2', 'report', 'p2', 'p1')
     deliver(world, 'p2', 'proposal', 'p2', 'p1')
     deliver(world, 'p1', 'proposal', 'p1', 'p3')
     expect(world.decided).toMatchObject([{ id: 'p1', term: 1 }])
+
     world.crash('p3')
-    for (const one of world.underWay.slice()) if (one.from === 'p3' || (isLost && one.from === 'p1')) world.lose(one)
+    const lost = world.underWay.filter(({ from }) => from === 'p3' || (isLost && from === 'p1'))
+    for (const envelope of lost) world.lose(envelope)
     world.deliverAll()
     if (isLost) world.fire('p2', 'repeat')
     world.deliverAll()
+
     expect(world.decided.at(-1)).toMatchObject({ id: 'p2', term: 1 })
   },
 )
@@ -35,10 +43,14 @@ test('with Byzantine faults, a decision message counts as a vote only in later r
   }
   world.ask('p1', (benOr) => benOr.propose(0))
   world.ask('p1', (benOr) => benOr.receive({ type: 'decided', round: 1, value: 1 }, 'p2'))
+
+  // p1 waits for five reports. In round 1, p2's decision is not one of them.
   votes('report', 1, 0, 'p1', 'p3', 'p4')
   votes('report', 1, 1, 'p5')
   expect(world.node('p1').state).toMatchObject({ round: 1, waitsFor: 'report' })
   votes('report', 1, 1, 'p6')
+
+  // In round 2 it is, so four more reports are enough.
   votes('proposal', 1, '?', 'p1', 'p3', 'p4', 'p5', 'p6')
   votes('report', 2, 1, 'p1', 'p3', 'p4')
   expect(world.node('p1').state).toMatchObject({ round: 2, waitsFor: 'report' })
@@ -62,7 +74,7 @@ describe('with two Byzantine nodes', () => {
     world.deliverAll(({ to, message }) => to === 'p2' && message.type === 'decided')
 
     for (const id of faulty) world.crash(id)
-    for (const one of world.underWay.filter(({ from }) => faulty.includes(from))) world.lose(one)
+    for (const envelope of world.underWay.filter(({ from }) => faulty.includes(from))) world.lose(envelope)
     return world
   }
 

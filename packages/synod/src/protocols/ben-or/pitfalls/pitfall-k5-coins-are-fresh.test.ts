@@ -27,9 +27,11 @@ test('the coin is tossed once, after enough proposals have arrived', () => {
   const world = recordingWorld(tosses)
   world.ask('a', (benOr) => benOr.propose(0))
   world.ask('b', (benOr) => benOr.propose(1))
+
   world.deliverAll(({ message }) => message.type === 'report')
   world.deliverAll(({ from, message }) => from === 'a' && message.type === 'proposal')
   expect(tosses).toEqual([])
+
   world.deliverAll(({ message }) => message.type === 'proposal' && message.round === 1)
   expect(tosses).toEqual(['a in round 1', 'b in round 1'])
 })
@@ -37,8 +39,10 @@ test('the coin is tossed once, after enough proposals have arrived', () => {
 test('no coin is tossed in a round that decides', () => {
   const tosses: string[] = []
   const world = recordingWorld(tosses)
+
   for (const id of world.ids) world.ask(id, (benOr) => benOr.propose(1))
   world.deliverAll()
+
   expect(world.decided).toHaveLength(3)
   expect(tosses).toEqual([])
 })

@@ -8,6 +8,7 @@ import { mean } from '../../../lab/simulation/mean.ts'
 
 test.each([1, 2, 3])('without confirmation, two nodes disagree for 1,000 rounds (coin seed %i)', (seed) => {
   const rounds = keepApart(seed, 1000)
+
   expect(rounds).toHaveLength(1000)
   for (const { coin, next } of rounds) expect(next).toEqual({ p1: coin, p2: 1 - coin, p3: undefined })
 })
@@ -18,7 +19,9 @@ describe('with confirmation', () => {
     [7, 3],
     [11, 5],
   ])('n = %i, f = %i: the first decision comes in round 3 on average', (n, f) => {
-    const { average, margin } = mean(Array.from({ length: 300 }, (_, i) => roundsWithConfirmation(n, f, i + 1)))
+    const rounds = Array.from({ length: 300 }, (_, i) => roundsWithConfirmation(n, f, i + 1))
+
+    const { average, margin } = mean(rounds)
     expect(Math.abs(average - 3)).toBeLessThan(margin)
     expect(margin).toBeLessThan(0.4)
   })

@@ -7,20 +7,28 @@ import { benOrWorld } from '../../../lab/ben-or/worst-scheduler.ts'
 test('only the first vote from a node counts, even if a later one differs', () => {
   const world = benOrWorld(5, { f: 2 })
   world.ask('p1', (benOr) => benOr.propose(1))
+
   for (const value of [1, 1, 0] as const)
     world.ask('p1', (benOr) => benOr.receive({ type: 'report', round: 1, value }, 'p2'))
+
   expect(world.node('p1').state).toMatchObject({ waitsFor: 'report', heard: [{ report: { p2: 1 } }] })
 })
 
 test('votes for a later round are buffered until that round', () => {
   const world = benOrWorld(3, { f: 1 })
-  for (const round of [2, 1])
-    for (const type of ['proposal', 'report'] as const)
-      for (const from of ['p2', 'p3'])
-        world.ask('p1', (benOr) =>
-          benOr.receive({ type, round, value: type === 'report' || round === 2 ? 1 : '?' }, from),
-        )
+
+  // The votes arrive in reverse order, before p1 has an input. Round 1 has no proposal, and round 2 decides.
+  const earlyVotes = [
+    { type: 'proposal', round: 2, value: 1 },
+    { type: 'report', round: 2, value: 1 },
+    { type: 'proposal', round: 1, value: '?' },
+    { type: 'report', round: 1, value: 1 },
+  ] as const
+  for (const vote of earlyVotes) {
+    for (const from of ['p2', 'p3']) world.ask('p1', (benOr) => benOr.receive(vote, from))
+  }
   world.ask('p1', (benOr) => benOr.propose(0))
+
   expect(world.decided).toMatchObject([{ id: 'p1', term: 2 }])
 })
 
@@ -29,11 +37,18 @@ test('a node that is one round behind requests the votes that it missed', () => 
   world.ask('p1', (benOr) => benOr.propose(0))
   world.ask('p2', (benOr) => benOr.propose(1))
   world.ask('p3', (benOr) => benOr.propose(1))
-  for (const one of world.underWay.slice()) if (one.to === 'p3') world.lose(one)
+  const loseMessagesToP3 = (): void => {
+    for (const envelope of world.underWay.filter(({ to }) => to === 'p3')) world.lose(envelope)
+  }
+
+  loseMessagesToP3()
   world.deliverAll(({ to, message }) => to !== 'p3' && message.round === 1)
-  for (const one of world.underWay.slice()) if (one.to === 'p3') world.lose(one)
+  loseMessagesToP3()
   expect(world.ids.map((id) => world.node(id).state.round)).toEqual([2, 2, 1])
+
   world.fire('p3', 'repeat')
   world.deliverAll(({ to, message }) => to === 'p3' || message.type === 'missing')
-  expect(world.node('p3').state.said[1]).toBeDefined()
+
+  const votesInRoundTwo = world.node('p3').state.said[1]
+  expect(votesInRoundTwo).toBeDefined()
 })

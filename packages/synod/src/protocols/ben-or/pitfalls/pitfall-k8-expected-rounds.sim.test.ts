@@ -13,8 +13,9 @@ test.each([
   { n: 7, f: 2, faults: 'crash', expected: 8, runs: 200 },
   { n: 7, f: 3, faults: 'crash', expected: 64, runs: 60 },
   { n: 6, f: 1, faults: 'byzantine', expected: 16, runs: 200 },
-] as const)('$faults, n = $n, f = $f: $expected', ({ n, f, faults, expected, runs }) => {
+] as const)('$faults faults, n = $n, f = $f: $expected rounds on average', ({ n, f, faults, expected, runs }) => {
   expect(expectedRounds(n, { f, faults })).toBeCloseTo(expected)
+
   const samples = Array.from({ length: runs }, (_, i) => roundsAgainstTheWorst(n, { f, faults }, 1000 + i))
   const { average, margin } = mean(samples)
   expect(Math.abs(average - expected)).toBeLessThan(margin)
@@ -25,6 +26,7 @@ test('the closed form matches the reference values', () => {
   const { benOrWorstScheduler } = JSON.parse(readFileSync(file, 'utf8')) as {
     benOrWorstScheduler: readonly { n: number; f: number; expectedRounds: number }[]
   }
+
   for (const { n, f, expectedRounds: expected } of benOrWorstScheduler)
     expect(expectedRounds(n, { f, faults: 'crash' })).toBeCloseTo(expected, 5)
 })
