@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
 import { present, sha256 } from '../../core/index.ts'
 import {
+  inFlight,
   keyOf,
   loseAll,
   pbftWorld,
   propose,
   requestOf,
-  said,
   tell,
   type PbftWorld,
 } from '../../../test/fixtures/pbft/pbft-world.ts'
@@ -26,7 +26,7 @@ test('pitfall I16: a checkpoint is stable once a quorum sends the same digest, a
   const world = pbftWorld('abcd', { checkpointInterval: 1, window: 2 })
   propose(world, 'a', 'x')
   world.deliverAll(({ message }) => message.type !== 'checkpoint')
-  const { digest } = present(said(world, 'checkpoint')[0], 'a replica has voted for the checkpoint')
+  const { digest } = present(inFlight(world, 'checkpoint')[0], 'a replica has voted for the checkpoint')
   loseAll(world)
 
   // One wrong and two correct votes are not enough.
@@ -68,7 +68,7 @@ function reportProgressToD(world: PbftWorld): void {
 test('pitfall I29: forged decisions are rejected, and the next replica is asked', () => {
   const world = aheadOfD()
   tell(world, 'd', 'a', { type: 'fetch', after: 0 })
-  const { entries } = present(said(world, 'entries')[0], 'a responds')
+  const { entries } = present(inFlight(world, 'entries')[0], 'a responds')
   loseAll(world)
   expect(entries).toHaveLength(3)
 
@@ -109,7 +109,7 @@ test('a lagging replica fetches batch after batch without waiting for the next s
 test('pitfall I9: a certificate is still valid when another replica forwards it', () => {
   const world = aheadOfD()
   tell(world, 'd', 'b', { type: 'fetch', after: 0 })
-  const response = present(said(world, 'entries')[0], 'b responds')
+  const response = present(inFlight(world, 'entries')[0], 'b responds')
 
   // A fresh d, which knows only the keys.
   const freshWorld = pbftWorld('abcd')

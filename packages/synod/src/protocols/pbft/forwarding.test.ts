@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { loseAll, pbftWorld, propose, requestOf, said, tell } from '../../../test/fixtures/pbft/pbft-world.ts'
+import { inFlight, loseAll, pbftWorld, propose, requestOf, tell } from '../../../test/fixtures/pbft/pbft-world.ts'
 import type { PbftWorld } from '../../../test/fixtures/pbft/pbft-world.ts'
 
 // Goal: a backup blames the primary only for a request that the primary has been sent, and does blame it for those.
@@ -15,7 +15,7 @@ function watchBackup(world: PbftWorld): { forwarded: number[]; timed: number | u
     loseAll(world)
     world.fire('b', 'status')
 
-    if (said(world, 'request').length > 0) forwarded.push(interval)
+    if (inFlight(world, 'request').length > 0) forwarded.push(interval)
     if (world.timers('b').includes('viewChange')) return { forwarded, timed: interval }
   }
   return { forwarded, timed: undefined }

@@ -2,13 +2,13 @@ import { expect, test } from 'vitest'
 import { present } from '../../core/index.ts'
 import {
   emptyViewChange,
+  inFlight,
   keyOf,
   loseAll,
   pbftWorld,
   prePrepareOf,
   propose,
   requestOf,
-  said,
   tell,
   type PbftWorld,
 } from '../../../test/fixtures/pbft/pbft-world.ts'
@@ -67,7 +67,7 @@ function interruptedView(): { readonly world: PbftWorld; readonly newView: NewVi
 
   for (const id of ['b', 'c', 'd']) world.ask(id, (pbft) => pbft.resign())
   world.deliverAll(({ message }) => message.type === 'viewChange')
-  const newView = present(said(world, 'newView')[0], 'b has started view 1')
+  const newView = present(inFlight(world, 'newView')[0], 'b has started view 1')
   loseAll(world)
   return { world, newView }
 }
@@ -139,7 +139,7 @@ test('pitfall I8: a request that was prepared two views ago is still proposed', 
 
   // Three replicas send a view-change message to all four, each with the certificate from view 0.
   for (const id of ['b', 'c', 'd']) world.ask(id, (pbft) => pbft.resign())
-  const certificateViews = said(world, 'viewChange').map(({ prepared: [first] }) => first?.view)
+  const certificateViews = inFlight(world, 'viewChange').map(({ prepared: [first] }) => first?.view)
   expect(certificateViews).toEqual(Array.from({ length: 12 }, () => 0))
 
   world.deliverAll()
@@ -195,16 +195,16 @@ test('a new view omits a view-change message for a lost request if the others fo
   world.deliverAll(({ from, to }) => from === 'b' && to === 'b')
   tell(world, 'a', 'b', { type: 'viewChange', signer: 'a', ...claim, signature })
   tell(world, 'c', 'b', emptyViewChange(world, 'c', 1))
-  expect(said(world, 'newView')).toEqual([])
+  expect(inFlight(world, 'newView')).toEqual([])
   const waitingState = structuredClone(world.node('b').state)
 
   // With d's message, b can start the view without a's.
   tell(world, 'd', 'b', emptyViewChange(world, 'd', 1))
-  expect(said(world, 'newView').map(({ prePrepares }) => prePrepares)).toEqual([[], [], []])
+  expect(inFlight(world, 'newView').map(({ prePrepares }) => prePrepares)).toEqual([[], [], []])
 
   // Without the last view-change message, the view starts after one status interval.
   loseAll(world)
   world.node('b').state = waitingState
   world.fire('b', 'status')
-  expect(said(world, 'newView').map(({ prePrepares }) => prePrepares.length)).toEqual([1, 1, 1])
+  expect(inFlight(world, 'newView').map(({ prePrepares }) => prePrepares.length)).toEqual([1, 1, 1])
 })

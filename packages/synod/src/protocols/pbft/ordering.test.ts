@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
 import {
+  inFlight,
   keyOf,
   loseAll,
   pbftWorld,
   prePrepareOf,
   propose,
   requestOf,
-  said,
   tell,
   type PbftWorld,
 } from '../../../test/fixtures/pbft/pbft-world.ts'
@@ -30,10 +30,10 @@ test('pitfall I1: a replica sends a commit only after it has prepared the reques
   const prePrepare = acceptAtB(world)
 
   world.deliverAll(({ from, to }) => from === 'b' && to === 'b')
-  expect(said(world, 'commit')).toEqual([])
+  expect(inFlight(world, 'commit')).toEqual([])
 
   tell(world, 'c', 'b', signedPhase(keyOf(world, 'c'), 'prepare', prePrepare))
-  expect(said(world, 'commit')).toHaveLength(4)
+  expect(inFlight(world, 'commit')).toHaveLength(4)
 })
 
 test('pitfall I2: a second pre-prepare for the same view and sequence number is rejected', () => {
@@ -44,7 +44,7 @@ test('pitfall I2: a second pre-prepare for the same view and sequence number is 
   tell(world, 'c', 'b', y)
   tell(world, 'a', 'b', prePrepareOf(world, 'a', 0, 1, y))
 
-  const preparedDigests = new Set(said(world, 'prepare').map(({ digest }) => digest))
+  const preparedDigests = new Set(inFlight(world, 'prepare').map(({ digest }) => digest))
   expect(preparedDigests.size).toBe(1)
 })
 
@@ -55,7 +55,7 @@ test('pitfall I4: a prepare from the primary is not counted', () => {
 
   tell(world, 'a', 'b', signedPhase(keyOf(world, 'a'), 'prepare', prePrepare))
 
-  expect(said(world, 'commit')).toEqual([])
+  expect(inFlight(world, 'commit')).toEqual([])
 })
 
 test('pitfall I15: messages outside the watermarks are not stored', () => {
@@ -91,10 +91,10 @@ test('only one vote per sequence number is stored for a faulty replica, however 
 test('pitfall I26: a vote is sent once it is durable, and survives a restart', () => {
   const world = pbftWorld('abcd', {}, 'by hand')
   acceptAtB(world)
-  expect(said(world, 'prepare')).toEqual([])
+  expect(inFlight(world, 'prepare')).toEqual([])
 
   world.sync('b')
-  expect(said(world, 'prepare')).toHaveLength(4)
+  expect(inFlight(world, 'prepare')).toHaveLength(4)
 
   loseAll(world)
   world.crash('b')
@@ -106,7 +106,7 @@ test('pitfall I26: a vote is sent once it is durable, and survives a restart', (
   tell(world, 'a', 'b', prePrepareOf(world, 'a', 0, 1, y))
   world.sync('b')
 
-  expect(said(world, 'prepare')).toEqual([])
+  expect(inFlight(world, 'prepare')).toEqual([])
 })
 
 test('pitfall I26: a replica that may have forgotten a vote does not cast a different one', () => {
@@ -121,7 +121,7 @@ test('pitfall I26: a replica that may have forgotten a vote does not cast a diff
     const request = requestOf(world, 'c', text, sequence)
     tell(world, 'c', 'b', request)
     tell(world, 'a', 'b', prePrepareOf(world, 'a', 0, sequence, request))
-    return said(world, 'prepare').length
+    return inFlight(world, 'prepare').length
   }
 
   // The `voting` record for the first four sequence numbers is durable, so this vote does not wait for the disk.
@@ -136,7 +136,7 @@ test('pitfall I26: a replica that may have forgotten a vote does not cast a diff
 
   order(5, 'z')
   world.sync('b')
-  expect(said(world, 'prepare')).toHaveLength(4)
+  expect(inFlight(world, 'prepare')).toHaveLength(4)
 })
 
 test('pitfall I27: a vote for another cluster, view or sequence number is not counted', () => {
@@ -154,7 +154,7 @@ test('pitfall I27: a vote for another cluster, view or sequence number is not co
   const commit = signedPhase(keyOf(world, 'c'), 'commit', prePrepare)
   tell(world, 'c', 'b', { ...commit, type: 'prepare' }, forLaterView)
 
-  expect(said(world, 'commit')).toEqual([])
+  expect(inFlight(world, 'commit')).toEqual([])
 })
 
 test('pitfall I3: repeated votes from one replica count only once', () => {
@@ -165,7 +165,7 @@ test('pitfall I3: repeated votes from one replica count only once', () => {
   for (const phase of ['prepare', 'commit'] as const)
     for (let i = 0; i < 3; i++) tell(world, 'c', 'b', signedPhase(keyOf(world, 'c'), phase, prePrepare))
 
-  expect(said(world, 'commit')).toEqual([])
+  expect(inFlight(world, 'commit')).toEqual([])
   expect(decidedOf(world.node('b').state)).toBe(0)
 })
 
@@ -183,7 +183,7 @@ test('a replica that has learned a decision from commits rejects a conflicting p
   expect(decidedOf(world.node('d').state)).toBe(1)
 
   tell(world, 'a', 'd', prePrepareOf(world, 'a', 0, 1, y))
-  expect(said(world, 'prepare')).toEqual([])
+  expect(inFlight(world, 'prepare')).toEqual([])
 })
 
 test('pitfall I30: a concurrent decision and view change do not block each other', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { loseAll, pbftWorld, propose, requestOf, said, tell } from '../../../test/fixtures/pbft/pbft-world.ts'
+import { inFlight, loseAll, pbftWorld, propose, requestOf, tell } from '../../../test/fixtures/pbft/pbft-world.ts'
 import type { PbftWorld } from '../../../test/fixtures/pbft/pbft-world.ts'
 import type { Request } from './messages.ts'
 import { queueOf } from './pipelining.ts'
@@ -103,7 +103,7 @@ test('a faulty member cannot keep the request that backups time behind its pipel
   // d sends request 100 only to b, which forwards it after two status intervals.
   tell(world, 'd', 'b', plain(world, 100))
   for (let i = 0; i < 2; i++) world.fire('b', 'status')
-  expect(said(world, 'request')).toEqual([plain(world, 100)])
+  expect(inFlight(world, 'request')).toEqual([plain(world, 100)])
 
   // The primary orders it, although d tries to continue its pipeline.
   tell(world, 'b', 'a', plain(world, 100))

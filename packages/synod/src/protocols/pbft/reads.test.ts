@@ -31,8 +31,8 @@ test('a replica with too few responses does not serve a read', () => {
   const world = aheadOfD()
 
   world.ask('d', (pbft) => pbft.read(1))
-  const unreachable = ['a', 'b']
-  world.deliverAll(({ from, to }) => !unreachable.includes(from) && !unreachable.includes(to))
+  const unreachable = new Set(['a', 'b'])
+  world.deliverAll(({ from, to }) => !unreachable.has(from) && !unreachable.has(to))
 
   expect(world.answered).toEqual([])
 })

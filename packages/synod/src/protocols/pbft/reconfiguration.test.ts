@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { present, sha256, type MembershipChange } from '../../core/index.ts'
-import { loseAll, pbftWorld, propose, said, tell, type PbftWorld } from '../../../test/fixtures/pbft/pbft-world.ts'
+import { inFlight, loseAll, pbftWorld, propose, tell, type PbftWorld } from '../../../test/fixtures/pbft/pbft-world.ts'
 import { firstViewOf } from './configuration.ts'
 import { durablePart, fold, headOf } from './durable.ts'
 import { decidedOf, executedOf, initialState, type PbftState } from './state.ts'
@@ -94,7 +94,7 @@ test('replicas in the next configuration do not respond to a read from the old o
 
   world.ask('d', (pbft) => pbft.read(7))
   world.deliverAll(({ message }) => message.type === 'askCommitted')
-  expect(said(world, 'tellCommitted')).toEqual([])
+  expect(inFlight(world, 'tellCommitted')).toEqual([])
   expect(world.node('d').state.reads).toMatchObject([{ answers: {} }])
 
   // In two status intervals, d reaches the new configuration, and completes the read there.

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
 import type { NodeId } from '../../core/index.ts'
 import {
+  inFlight,
   loseAll,
   pbftWorld,
   prePrepareOf,
   propose,
   requestOf,
-  said,
   tell,
   type PbftWorld,
 } from '../../../test/fixtures/pbft/pbft-world.ts'
@@ -131,7 +131,7 @@ test('a restart does not end a repair', () => {
   tell(world, 'a', 'd', x, prePrepareOf(world, 'a', 0, 1, x))
 
   expect(world.node('d').status.repairing).toBe(true)
-  expect(said(world, 'prepare')).toEqual([])
+  expect(inFlight(world, 'prepare')).toEqual([])
 })
 
 test('a restart does not resume a finished repair', () => {

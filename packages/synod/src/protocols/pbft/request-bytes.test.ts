@@ -2,11 +2,11 @@ import { expect, test } from 'vitest'
 import { present } from '../../core/index.ts'
 import { virtualDigests } from '../../simulator/index.ts'
 import {
+  inFlight,
   keyOf,
   loseAll,
   pbftWorld,
   requestOf,
-  said,
   tell,
   type PbftWorld,
 } from '../../../test/fixtures/pbft/pbft-world.ts'
@@ -55,7 +55,7 @@ test.each([
 
   order(world, 1, length, ['b'])
 
-  expect(said(world, 'prepare')).toHaveLength(prepares)
+  expect(inFlight(world, 'prepare')).toHaveLength(prepares)
 })
 
 test('after an undecided sequence number, a backup stores four maximum-size requests and defers the rest', () => {
@@ -111,5 +111,5 @@ test('a request deferred by the size limit is prepared once a snapshot covers th
   for (const from of 'cdc')
     tell(world, from, 'b', { type: 'offer', snapshot: { id, executed: executedOf(state), vouchers: [] } })
 
-  expect(said(world, 'prepare').filter(({ sequence }) => sequence === 2)).toHaveLength(4)
+  expect(inFlight(world, 'prepare').filter(({ sequence }) => sequence === 2)).toHaveLength(4)
 })

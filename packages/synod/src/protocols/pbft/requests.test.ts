@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
 import { decodeUtf8 } from '../../core/index.ts'
 import {
+  inFlight,
   loseAll,
   pbftWorld,
   prePrepareOf,
   propose,
   requestOf,
-  said,
   tell,
   type PbftWorld,
 } from '../../../test/fixtures/pbft/pbft-world.ts'
@@ -58,21 +58,21 @@ test('pitfall I20: no replica orders a forged request', () => {
   const forged = { ...genuine, command: requestOf(world, 'd', 'y').command }
 
   tell(world, 'c', 'a', forged)
-  expect(said(world, 'prePrepare')).toEqual([])
+  expect(inFlight(world, 'prePrepare')).toEqual([])
 
   tell(world, 'c', 'a', genuine)
-  expect(said(world, 'prePrepare')).toHaveLength(3)
+  expect(inFlight(world, 'prePrepare')).toHaveLength(3)
 })
 
 test('a member has one command in flight, and resends it unchanged', () => {
   const world = pbftWorld('abcd')
   expect(propose(world, 'd', 'x', 7)).toBe(true)
   expect(propose(world, 'd', 'y', 8)).toBe(false)
-  const [first] = said(world, 'request')
+  const [first] = inFlight(world, 'request')
 
   loseAll(world)
   for (let i = 0; i < 2; i++) world.fire('d', 'status')
-  expect(said(world, 'request')).toEqual([first, first, first])
+  expect(inFlight(world, 'request')).toEqual([first, first, first])
 
   world.deliverAll()
   expect(executed(world, 'd')).toEqual(['x'])
@@ -84,14 +84,14 @@ test('a replica fetches a missing request instead of preparing it', () => {
   const x = requestOf(world, 'd', 'x')
 
   tell(world, 'a', 'b', prePrepareOf(world, 'a', 0, 1, x))
-  expect(said(world, 'prepare')).toEqual([])
-  expect(said(world, 'fetchRequest')).toHaveLength(1)
+  expect(inFlight(world, 'prepare')).toEqual([])
+  expect(inFlight(world, 'fetchRequest')).toHaveLength(1)
 
   world.fire('b', 'status')
-  expect(said(world, 'fetchRequest')).toHaveLength(2)
+  expect(inFlight(world, 'fetchRequest')).toHaveLength(2)
 
   tell(world, 'c', 'b', x)
-  expect(said(world, 'prepare')).toHaveLength(4)
+  expect(inFlight(world, 'prepare')).toHaveLength(4)
 })
 
 test('a command that is much smaller than the last one waits for more operations, as long as it grows', () => {
@@ -151,7 +151,7 @@ test.each([
     world.ask('c', ({ state }) => expect(state.waiting).toEqual({}))
 
     tell(world, 'a', 'c', prePrepareOf(world, 'a', 0, 1, request), request)
-    expect(said(world, 'prepare')).toHaveLength(prepares)
+    expect(inFlight(world, 'prepare')).toHaveLength(prepares)
   },
 )
 

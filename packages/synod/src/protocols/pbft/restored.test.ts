@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { simpleMembership } from '../../core/index.ts'
-import { pbftWorld, propose, said } from '../../../test/fixtures/pbft/pbft-world.ts'
+import { inFlight, pbftWorld, propose } from '../../../test/fixtures/pbft/pbft-world.ts'
 import { restoredHead } from './restored.ts'
 import { decidedOf, initialState } from './state.ts'
 
@@ -35,5 +35,5 @@ test('restored replicas agree on later requests, even with a view change before 
   }
   expect(decided()).toEqual([4, 4, 4, 4])
   expect(world.node('d').state.stable.sequence).toBe(4)
-  expect(said(world, 'viewChange')).toEqual([])
+  expect(inFlight(world, 'viewChange')).toEqual([])
 })

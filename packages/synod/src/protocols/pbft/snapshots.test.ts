@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { present } from '../../core/index.ts'
-import { loseAll, pbftWorld, propose, said, tell, type PbftWorld } from '../../../test/fixtures/pbft/pbft-world.ts'
+import { inFlight, loseAll, pbftWorld, propose, tell, type PbftWorld } from '../../../test/fixtures/pbft/pbft-world.ts'
 import type { Offer } from './messages.ts'
 import { decidedOf, executedOf } from './state.ts'
 import { digestOfSnapshot } from './vouchers.ts'
@@ -103,7 +103,7 @@ test('a primary that restarts right after a checkpoint continues ordering', () =
   world.crash('a')
   world.start('a')
   propose(world, 'b', 'z')
-  expect(said(world, 'request')).toHaveLength(3)
+  expect(inFlight(world, 'request')).toHaveLength(3)
 
   world.deliverAll()
   expect(world.ids.map((id) => decidedOf(world.node(id).state))).toEqual([3, 3, 3, 3])

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import {
   emptyViewChange,
+  inFlight,
   loseAll,
   pbftWorld,
   propose,
   requestOf,
-  said,
   tell,
   type PbftWorld,
 } from '../../../test/fixtures/pbft/pbft-world.ts'
@@ -149,14 +149,14 @@ test('pitfall I13: a replica that has requested a new view takes no part in the 
 test('a view change continues after a restart, with the same message', () => {
   const world = pbftWorld('abcd')
   world.ask('c', (pbft) => pbft.resign())
-  const [before] = said(world, 'viewChange')
+  const [before] = inFlight(world, 'viewChange')
   loseAll(world)
 
   world.crash('c')
   world.start('c')
   world.fire('c', 'status')
 
-  expect(said(world, 'viewChange')[0]).toEqual(before)
+  expect(inFlight(world, 'viewChange')[0]).toEqual(before)
 })
 
 test('a replica that lags behind f + 1 others does not suspect the primary', () => {
