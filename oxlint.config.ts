@@ -184,6 +184,7 @@ export default defineConfig({
     ...outsiders,
     ...Object.entries(serverModules).map(([module, allowed]) => serverImportRules(module, allowed)),
     { files: tests, rules: { 'max-lines-per-function': 'off', 'no-shadow': 'off' } },
+    { files: ['packages/server/src/**/*.ts'], rules: { 'typescript/explicit-module-boundary-types': 'error' } },
     // A student fills in the methods that use these parameters.
     { files: ['**/skeletons/*.mts'], rules: { 'no-unused-vars': 'off' } },
     { files: ['*.config.ts', 'scripts/vitest/*.ts'], rules: { 'import/no-default-export': 'off' } },

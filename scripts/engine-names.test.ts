@@ -19,7 +19,7 @@ test('no source outside the engine descriptions depends on the name of an engine
     ({ path }) =>
       /^packages\/\w+\/src\/(?!assembly\/).*\.tsx?$/.test(path) && !path.includes('.test.') && !namesTopics.test(path),
   )
-  expect(sources.map(({ path }) => path)).toContain('packages/server/src/config/server-config.ts')
+  expect(sources.map(({ path }) => path)).toContain('packages/server/src/config/resolve-config.ts')
   const found = sources.flatMap(({ path, text }) =>
     text.split('\n').flatMap((line, i) => (usesEngineName(line) ? [`${path}:${i + 1}`] : [])),
   )

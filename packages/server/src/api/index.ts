@@ -11,6 +11,6 @@
  *
  * @module
  */
-export { resolveConfig } from '../config/server-config.ts'
+export { resolveConfig } from '../config/resolve-config.ts'
 export type { StartOptions } from '../config/start-settings.ts'
 export { startServer, type GivenConfig as ServerConfig, type RunningServer } from './legacy/adapters/server.ts'

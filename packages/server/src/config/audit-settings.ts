@@ -1,7 +1,7 @@
 import { resolve } from 'node:path'
 import { UsageError } from '../base/exit.ts'
 import { isYes } from './options.ts'
-import type { Setting } from './options.ts'
+import { settingTable, type ValuesOf } from './setting-table.ts'
 
 /** Which requests a member records in its audit log, and where. */
 export interface AuditLogSettings {
@@ -12,14 +12,7 @@ export interface AuditLogSettings {
   readonly prefixes: readonly string[]
 }
 
-/** The `--audit-log-*` flags of `synod start`. */
-export interface AuditLogOptions {
-  readonly auditLogFile?: string
-  readonly auditLogReads?: boolean | string
-  readonly auditLogPrefixes?: string
-}
-
-export const auditLogSettings: readonly Setting[] = [
+export const auditLogSettings = settingTable([
   {
     flag: '--audit-log-file',
     argument: 'file',
@@ -36,7 +29,9 @@ export const auditLogSettings: readonly Setting[] = [
     description:
       'Comma-separated key prefixes. Requests that name only other keys are left out of the audit log. Requests that name no key, such as logins and lease revocations, are still recorded (default: all keys)',
   },
-]
+])
+
+export type AuditLogOptions = ValuesOf<typeof auditLogSettings>
 
 /** Returns undefined if the audit log is off. Throws a `UsageError` that names the flag. */
 export function auditLogSettingsOf(options: AuditLogOptions): AuditLogSettings | undefined {

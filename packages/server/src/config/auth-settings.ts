@@ -3,10 +3,11 @@ import { messageOf, UsageError } from '../base/exit.ts'
 import { UnavailableFile } from '../base/input.ts'
 import { readJwtKeys } from './jwt-keys.ts'
 import { isYes, parseTime, whole } from './options.ts'
-import type { Setting } from './options.ts'
+import { settingTable, type ValuesOf } from './setting-table.ts'
+import type { TlsOptions } from './tls-settings.ts'
 
 /** etcd's flags, with its defaults. */
-export const authSettings: readonly Setting[] = [
+export const authSettings = settingTable([
   {
     flag: '--auth-token',
     argument: 'kind',
@@ -28,7 +29,9 @@ export const authSettings: readonly Setting[] = [
     parse: whole(4, 15),
     description: 'Cost of hashing a new password, from 4 to 15. Each step doubles the work',
   },
-]
+])
+
+type AuthOptions = ValuesOf<typeof authSettings> & Pick<TlsOptions, 'clientCertAuth'>
 
 /** How JWTs are signed and verified. Members keep no state for them. */
 export interface JwtSettings {
@@ -50,20 +53,12 @@ export interface AuthSettings {
   readonly usersByCertificate: boolean
 }
 
-/** The settings as commander returns them. */
-interface AuthOptions {
-  readonly authToken?: string
-  readonly authTokenTtl?: number
-  readonly bcryptCost?: number
-  readonly clientCertAuth?: boolean | string
-}
-
 /** Also reads the JWT key files. Throws a `UsageError` or `UnavailableFile` that names the flag. */
 export function authSettingsOf(options: AuthOptions): AuthSettings {
   return {
-    jwt: jwtSettings(options.authToken ?? 'simple'),
-    tokenTtlMs: (options.authTokenTtl ?? 300) * 1000,
-    bcryptCost: options.bcryptCost ?? 10,
+    jwt: jwtSettings(options.authToken),
+    tokenTtlMs: options.authTokenTtl * 1000,
+    bcryptCost: options.bcryptCost,
     usersByCertificate: isYes(options.clientCertAuth),
   }
 }

@@ -1,5 +1,5 @@
 import { parseTime } from './options.ts'
-import type { Setting } from './options.ts'
+import { settingTable } from './setting-table.ts'
 import { messageOf, UsageError } from '../base/exit.ts'
 
 /** Which old revisions automatic compaction keeps. */
@@ -7,16 +7,19 @@ export type AutoCompaction =
   | { readonly mode: 'periodic'; readonly periodMs: number }
   | { readonly mode: 'revision'; readonly revisions: number }
 
+/** Released programs pass the mode as any string. */
+const modes: readonly string[] = ['periodic', 'revision']
+
 const hour = 3_600_000
 const shortestPeriod = 1000
 
 /** etcd's flags, with its defaults. */
-export const compactionSettings: readonly Setting[] = [
+export const compactionSettings = settingTable([
   {
     flag: '--auto-compaction-mode',
     argument: 'mode',
     fallback: 'periodic',
-    choices: ['periodic', 'revision'],
+    choices: modes,
     description: 'Whether --auto-compaction-retention is a duration (periodic) or a number of revisions (revision)',
   },
   {
@@ -26,10 +29,10 @@ export const compactionSettings: readonly Setting[] = [
     description:
       'How much history automatic compaction keeps. In periodic mode, a duration such as 10m, or a number of hours. In revision mode, a number of revisions. 0 turns automatic compaction off',
   },
-]
+])
 
 /** Returns undefined if automatic compaction is off. Throws a `UsageError` that names the flag. */
-export function autoCompaction(mode: string = 'periodic', retention: string = '0'): AutoCompaction | undefined {
+export function autoCompaction(mode: string, retention: string): AutoCompaction | undefined {
   const flag = `--auto-compaction-retention ${retention}`
   const count = /^\d+$/.test(retention) ? Number(retention) : undefined
   if (count !== undefined && !Number.isSafeInteger(count * hour)) throw new UsageError(`${flag} is too large`)

@@ -1,7 +1,7 @@
 import { resolve, sep } from 'node:path'
 import { messageOf, UsageError } from '../base/exit.ts'
 import { parseTime, whole } from './options.ts'
-import type { Setting } from './options.ts'
+import { settingTable, type ValuesOf } from './setting-table.ts'
 
 /** Where and how often a member saves backups. */
 export interface BackupSettings {
@@ -13,18 +13,10 @@ export interface BackupSettings {
   readonly command: string | undefined
 }
 
-/** The `--backup-*` flags of `synod start`. */
-export interface BackupOptions {
-  readonly backupDir?: string
-  readonly backupInterval?: string
-  readonly backupKeep?: number
-  readonly backupCommand?: string
-}
-
 const defaultInterval = '24h'
 const defaultKeep = 7
 
-export const backupSettings: readonly Setting[] = [
+export const backupSettings = settingTable([
   {
     flag: '--backup-dir',
     argument: 'directory',
@@ -48,7 +40,9 @@ export const backupSettings: readonly Setting[] = [
     description:
       'Shell command that uploads each verified backup. $BACKUP_FILE is the path of the file, which must stay in place. The backup succeeds only if the command exits with 0 within the interval, or within a minute if that is longer. Otherwise the newest file stays in the subdirectory pending',
   },
-]
+])
+
+export type BackupOptions = ValuesOf<typeof backupSettings>
 
 /** Returns undefined if backups are off. Throws a `UsageError` that names the flag. */
 export function backupSettingsOf(options: BackupOptions, dataDirectory: string): BackupSettings | undefined {

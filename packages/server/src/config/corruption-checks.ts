@@ -1,7 +1,7 @@
 import { faultModels, type EngineName } from 'synod/internal/assembly/names'
 import { messageOf, UsageError } from '../base/exit.ts'
 import { parseTime } from './options.ts'
-import type { Setting } from './options.ts'
+import { settingTable, type ValuesOf } from './setting-table.ts'
 
 /** When a member starts a corruption check. It takes part in the checks of other members in any case. */
 export interface CorruptionCheckSettings {
@@ -10,15 +10,9 @@ export interface CorruptionCheckSettings {
   readonly atStartup: boolean
 }
 
-/** The corruption check flags of `synod start`. */
-export interface CorruptionCheckOptions {
-  readonly corruptCheckTime?: string
-  readonly initialCorruptCheck?: boolean | string
-}
-
 const defaultInterval = '10m'
 
-export const corruptionCheckSettings: readonly Setting[] = [
+export const corruptionCheckSettings = settingTable([
   {
     flag: '--corrupt-check-time',
     argument: 'time',
@@ -29,7 +23,9 @@ export const corruptionCheckSettings: readonly Setting[] = [
     description:
       'Start a corruption check when this member restarts. Clients are served meanwhile. --initial-corrupt-check=false turns this off (default: true)',
   },
-]
+])
+
+export type CorruptionCheckOptions = ValuesOf<typeof corruptionCheckSettings>
 
 /** Throws a `UsageError` that names the flag. */
 export function corruptionCheckSettingsOf(

@@ -1,12 +1,14 @@
 import { UsageError } from '../base/exit.ts'
-import type { Setting } from './options.ts'
+import { settingTable } from './setting-table.ts'
 
-export const corsSetting: Setting = {
-  flag: '--cors',
-  argument: 'origins',
-  description:
-    'Comma-separated origins, such as https://app.example.com, whose web pages may use the JSON gateway, metrics and health endpoints on the client port. * allows every origin (default: none)',
-}
+export const corsSettings = settingTable([
+  {
+    flag: '--cors',
+    argument: 'origins',
+    description:
+      'Comma-separated origins, such as https://app.example.com, whose web pages may use the JSON gateway, metrics and health endpoints on the client port. * allows every origin (default: none)',
+  },
+])
 
 /** Returns the origins as browsers send them. Throws a `UsageError` that names the flag. */
 export function corsOriginsOf(text: string = '', warnings: string[]): string[] {

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { askHttp } from '../../test/fixtures/ask-http.ts'
 import { EtcdClient } from '../../test/fixtures/etcd-client.ts'
 import { startedNode } from '../../test/fixtures/started-node.ts'
-import { defaultLimits } from './server-config.ts'
+import { startDefaults } from './start-settings.ts'
 import { decodeTxn } from './decoding-limits.ts'
 import { JsonReader } from '../http/json-text.ts'
 import { encode } from '../proto/codec.ts'
@@ -22,8 +22,8 @@ const nested = (outer: number, inner: number): Uint8Array =>
 test.for(['compare', 'success', 'failure'] as const)('decoding stops at the limit in the list %s', (list) => {
   const message = encode('TxnRequest', { [list]: times(129, {}) })
   expect(decodeTxn({ maxTxnOps: 129 }, message)[list]).toHaveLength(129)
-  expect(() => decodeTxn(defaultLimits, withBadEnd(message))).toThrow(TooMany)
-  expect(rpcAt(txnPath).summarize(defaultLimits, withBadEnd(message))).toEqual({ fields: { tooLarge: true } })
+  expect(() => decodeTxn(startDefaults, withBadEnd(message))).toThrow(TooMany)
+  expect(rpcAt(txnPath).summarize(startDefaults, withBadEnd(message))).toEqual({ fields: { tooLarge: true } })
 })
 
 test('nested transactions count toward both limits', () => {

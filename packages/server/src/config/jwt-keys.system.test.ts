@@ -47,7 +47,7 @@ test.each([
   'ES256,priv-key=ec.key,pub-key=ec.pub',
   'EdDSA,priv-key=ed.key,pub-key=ed.pub',
 ])('%s is accepted, and the member reads its own tokens', (options) => {
-  const { jwt: settings } = authSettingsOf({ authToken: flag(options) })
+  const { jwt: settings } = authSettingsOf({ authTokenTtl: 300, bcryptCost: 10, authToken: flag(options) })
   const jwt = settings && new Jwt(settings)
   expect(jwt?.read(jwt.make('root', 1, 0) ?? '', 0)).toMatchObject({ username: 'root' })
 })
@@ -69,7 +69,7 @@ test.each([
   ['RS256,priv-key=missing', 'cannot be read'],
   ['RS256,ttl', 'expected an option as name=value'],
 ])('%s is refused: %s', (options, message) => {
-  const read = (): unknown => authSettingsOf({ authToken: flag(options) })
+  const read = (): unknown => authSettingsOf({ authTokenTtl: 300, bcryptCost: 10, authToken: flag(options) })
   expect(read).toThrow(message === 'cannot be read' ? UnavailableFile : UsageError)
   expect(read).toThrow(message)
 })

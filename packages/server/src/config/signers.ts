@@ -3,12 +3,12 @@ import type { NodeId } from 'synod/internal/core'
 import { messageOf, UsageError } from '../base/exit.ts'
 import type { ClusterIdentity } from '../base/identity.ts'
 import { decodeText, readStartupFile } from '../base/input.ts'
-import type { Setting } from './options.ts'
+import { settingTable, type ValuesOf } from './setting-table.ts'
 
 // With `--engine pbft`, members sign their messages. Each has its own private key, and all have the same list of public
 // keys, which is part of the cluster ID.
 
-export const signingSettings: readonly Setting[] = [
+export const signingSettings = settingTable([
   {
     flag: '--signing-key-file',
     argument: 'file',
@@ -19,12 +19,9 @@ export const signingSettings: readonly Setting[] = [
     argument: 'file',
     description: 'With --engine pbft: the names and public keys of all members. Must be the same on each of them',
   },
-]
+])
 
-export interface SigningOptions {
-  readonly signingKeyFile?: string
-  readonly signersFile?: string
-}
+export type SigningOptions = ValuesOf<typeof signingSettings>
 
 /** The keys of a cluster whose members sign their messages. */
 export interface SigningSettings {

@@ -1,40 +1,38 @@
 import { InvalidArgumentError } from 'commander'
-import { defaultEngine, engineNames, type EngineName } from 'synod/internal/assembly/names'
-import { auditLogSettings, type AuditLogOptions } from './audit-settings.ts'
+import { defaultEngine, engineNames } from 'synod/internal/assembly/names'
+import { auditLogSettings } from './audit-settings.ts'
 import { authSettings } from './auth-settings.ts'
 import { compactionSettings } from './auto-compaction.ts'
-import { backupSettings, type BackupOptions } from './backup-settings.ts'
-import { corsSetting } from './cors.ts'
-import { corruptionCheckSettings, type CorruptionCheckOptions } from './corruption-checks.ts'
+import { backupSettings } from './backup-settings.ts'
+import { corsSettings } from './cors.ts'
+import { corruptionCheckSettings } from './corruption-checks.ts'
 import { whole } from './options.ts'
 import type { Setting } from './options.ts'
 import type { SettingLines } from './setting-lines.ts'
+import { settingTable, withDefaults, type MergedValues } from './setting-table.ts'
 import { signingSettings } from './signers.ts'
-import type { SigningOptions } from './signers.ts'
 import { tlsSettings } from './tls-settings.ts'
-import type { TlsOptions } from './tls-settings.ts'
 
-/** What users can do in a member's web console. */
-const consoleModes = ['read', 'write', 'off'] as const
-export type ConsoleMode = (typeof consoleModes)[number]
+// The settings of `synod start`. They have etcd's names where the meaning is the same. Settings with checks of their
+// own, such as those for TLS, are declared beside these checks.
 
 export const parseRevisionBump: (text: string) => number = whole(1, 1_000_000_000_000)
 
-const logFormats = ['auto', 'text', 'json']
+const logFormats = ['auto', 'text', 'json'] as const
 
 /** etcd calls the text format `console`. */
-function logFormat(text: string): string {
+function parseLogFormat(text: string): string {
   if (text === 'console') return 'text'
-  if (logFormats.includes(text)) return text
+  if (logFormats.some((format) => format === text)) return text
   throw new InvalidArgumentError(`Allowed choices are ${logFormats.join(', ')}.`)
 }
 
-const logLevels = ['debug', 'info', 'warn', 'error']
+const logLevels = ['debug', 'info', 'warn', 'error'] as const
 
 /** etcd has three more levels above `error`. */
-function logLevel(text: string): string {
+function parseLogLevel(text: string): string {
   if (['dpanic', 'panic', 'fatal'].includes(text)) return 'error'
-  if (logLevels.includes(text)) return text
+  if (logLevels.some((level) => level === text)) return text
   throw new InvalidArgumentError(`Allowed choices are ${logLevels.join(', ')}.`)
 }
 
@@ -44,287 +42,308 @@ export const defaultClusterToken = 'synod-cluster'
 
 const mebibyte = 1024 * 1024
 const gibibyte = 1024 * mebibyte
-/** In milliseconds. */
-export const slowRequest = 100
-export const slowSync = 50
 
-/** The settings of `synod start`, by their heading in the help. They have etcd's names where the meaning is the same. */
-export const startSettingGroups: Readonly<Record<string, readonly Setting[]>> = {
-  Member: [
-    {
-      flag: '--name',
-      argument: 'name',
-      fallback: 'default',
-      description: 'Name of this member, as it appears in --initial-cluster',
-    },
-    {
-      flag: '--data-dir',
-      argument: 'directory',
-      description: "Directory for this member's data (default: ./synod-data/<name>)",
-    },
-    {
-      flag: '--config-file',
-      argument: 'file',
-      description:
-        'YAML or JSON file whose keys are the flag names without the leading dashes. Flags and environment variables override it',
-    },
-  ],
-  Addresses: [
-    {
-      flag: '--listen-client-urls',
-      argument: 'urls',
-      fallback: 'http://127.0.0.1:2379',
-      description:
-        'Comma-separated URLs to listen on for clients. unix://PATH is a Unix domain socket, and unixs://PATH one with TLS',
-    },
-    {
-      flag: '--listen-client-http-urls',
-      argument: 'urls',
-      description:
-        'Comma-separated URLs for the JSON gateway, the console, metrics and health endpoints. If this is set, --listen-client-urls serves only gRPC',
-    },
-    {
-      flag: '--advertise-client-urls',
-      argument: 'urls',
-      description:
-        'Client URLs to advertise to the cluster and its clients (default: --listen-client-urls, without its sockets if it has other URLs)',
-    },
-    {
-      flag: '--listen-peer-urls',
-      argument: 'urls',
-      description: 'Comma-separated URLs to listen on for other members (default: the advertised peer URLs)',
-    },
-    {
-      flag: '--initial-advertise-peer-urls',
-      argument: 'urls',
-      description:
-        "Comma-separated peer URLs to advertise to other members (default: this member's URL in --initial-cluster, or http://127.0.0.1:2380)",
-    },
-    {
-      flag: '--listen-metrics-urls',
-      argument: 'urls',
-      description: 'Additional URLs that serve only /metrics and the health endpoints',
-    },
-  ],
-  Cluster: [
-    {
-      flag: '--initial-cluster',
-      argument: 'list',
-      description:
-        'All initial members, as comma-separated name=URL pairs with their peer URLs. Repeat a name for each of its URLs. Must be the same on each of them (default: this member alone)',
-    },
-    {
-      flag: '--initial-cluster-token',
-      argument: 'text',
-      fallback: defaultClusterToken,
-      description:
-        'Text that makes the cluster ID unique. Use a different token for each cluster, so that their members reject each other',
-    },
-    {
-      flag: '--initial-cluster-state',
-      argument: 'state',
-      fallback: 'new',
-      choices: ['new', 'existing'],
-      description:
-        'Use existing for a member that was added to a running cluster. It then gets its identity from its data directory or from its peers',
-    },
-    {
-      flag: '--force-new-cluster',
-      description:
-        "Disaster recovery: make this member the only member of a new cluster, with the data in its directory. Use it only if the old cluster's quorum is permanently lost",
-    },
-    {
-      flag: '--bump-revision',
-      argument: 'count',
-      parse: parseRevisionBump,
-      description:
-        'With --force-new-cluster: increase the revision by this amount, and mark older revisions as compacted. Choose more than the number of writes that this member may have missed',
-    },
-    {
-      flag: '--accept-reverted-majority',
-      description:
-        'Set this on every voter after their volumes were restored from snapshots. If they cannot repair each other, the cluster continues from the best log that is left, and loses any later writes',
-    },
-    {
-      flag: '--max-learners',
-      argument: 'count',
-      fallback: 1,
-      parse: whole(0, 100),
-      description: 'Maximum number of learners. New voters that are still catching up do not count',
-    },
-    {
-      flag: '--strict-add',
-      description:
-        "Respond to an etcd client's request to add a voter only once the new member votes, instead of when it starts to join",
-    },
-  ],
-  Consensus: [
-    {
-      flag: '--engine',
-      argument: 'name',
-      fallback: defaultEngine,
-      choices: engineNames,
-      description:
-        'Consensus protocol. Must be the same on all members, and cannot be changed for an existing data directory. pbft tolerates Byzantine faults',
-    },
-    ...signingSettings,
-    {
-      flag: '--heartbeat-interval',
-      argument: 'ms',
-      fallback: 100,
-      parse: whole(1, 10_000),
-      description:
-        "Time between the leader's heartbeats. Use about one round-trip time between members if they are far apart",
-    },
-    {
-      flag: '--election-timeout',
-      argument: 'ms',
-      fallback: 1000,
-      parse: whole(10, 50_000),
-      description:
-        'How long a follower waits without hearing from the leader before it starts an election. Must be at least 5 heartbeat intervals. Raise it if the leader changes although no member has failed (CPU starvation, stalling disks, long distances). Lower it for faster failover if disks and network are consistently fast',
-    },
-    {
-      flag: '--leader-priority',
-      argument: 'number',
-      fallback: 0,
-      parse: whole(0, 1000),
-      description:
-        'Leadership moves to the voter with the highest priority that has caught up and stayed healthy. Raise it on members that are close to each other and to the clients. Any voter can still be elected. Not allowed with pbft',
-    },
-  ],
-  Storage: [
-    {
-      flag: '--quota-backend-bytes',
-      argument: 'bytes',
-      fallback: 0,
-      parse: whole(-1, 1024 * gibibyte),
-      description:
-        "Maximum size of the store, including all revisions. Above it, writes are rejected until a compaction frees space. 0 means 2 GiB or a third of the machine's memory, whichever is less. -1 means a third of the memory",
-    },
-    ...compactionSettings,
-    {
-      flag: '--snapshot-count',
-      argument: 'entries',
-      fallback: snapshotCount,
-      // As in etcd, 0 stands for the default.
-      parse: (text) => whole(0, 1_000_000_000)(text) || snapshotCount,
-      description: 'Number of log entries between snapshots. Each snapshot lets the member truncate its journal',
-    },
-    {
-      flag: '--journal-segment-bytes',
-      argument: 'bytes',
-      fallback: 16 * mebibyte,
-      parse: whole(mebibyte, gibibyte),
-      description: 'Size of each journal file. A member writes and reads whole files when it starts',
-    },
-    ...corruptionCheckSettings,
-  ],
-  Backups: backupSettings,
-  Clients: [
-    {
-      flag: '--max-request-bytes',
-      argument: 'bytes',
-      fallback: 1.5 * mebibyte,
-      parse: whole(1024, 32 * mebibyte),
-      description:
-        'Maximum size of a request to this member, up to 32 MiB, or 12 MiB with --engine pbft. Members may have different limits',
-    },
-    {
-      flag: '--max-txn-ops',
-      argument: 'count',
-      fallback: 128,
-      parse: whole(1, 1_000_000),
-      description:
-        'Maximum number of operations in a transaction sent to this member, up to 128 with --engine pbft. Members may have different limits. Other requests wait while a long transaction is applied',
-    },
-    {
-      flag: '--max-client-connections',
-      argument: 'count',
-      parse: whole(1, 1_000_000),
-      description:
-        'Maximum number of client connections. The limit on open files (ulimit -n) may lower it (default: 16384)',
-    },
-    {
-      flag: '--max-concurrent-streams',
-      argument: 'count',
-      parse: whole(0, 2 ** 32 - 1),
-      description:
-        'Maximum number of open calls on one client connection. 0 means that only memory limits them (default: 0)',
-    },
-    {
-      flag: '--user-rate-limit',
-      argument: 'count',
-      parse: whole(0, 1_000_000_000),
-      description:
-        'Maximum number of requests per second that this member accepts from each authenticated user without the root role. Each 64 KiB of a response counts as one more. 0 means no limit (default: 0)',
-    },
-    {
-      flag: '--watch-progress-notify-interval',
-      argument: 'time',
-      fallback: '10m',
-      description: 'Time between progress notifications on an idle watch that has requested them',
-    },
-    corsSetting,
-    {
-      flag: '--console',
-      argument: 'mode',
-      fallback: 'read',
-      choices: consoleModes,
-      description:
-        'Mode of the web console at /console/. With write, users can change and delete keys there, within their permissions',
-    },
-  ],
-  Authentication: authSettings,
-  'Audit log': auditLogSettings,
-  TLS: [
-    ...tlsSettings,
-    {
-      flag: '--insecure-peers',
-      description:
-        'Allow peer connections from other machines without TLS, or with --peer-auto-tls. Any process that can reach the peer port can then take control of the cluster',
-    },
-  ],
-  Logging: [
-    {
-      flag: '--log-level',
-      argument: 'level',
-      fallback: 'info',
-      choices: logLevels,
-      parse: logLevel,
-      description: 'Lowest severity to log',
-    },
-    {
-      flag: '--log-format',
-      argument: 'format',
-      fallback: 'auto',
-      choices: logFormats,
-      parse: logFormat,
-      description: 'Log format. auto means text on a terminal and JSON elsewhere',
-    },
-    {
-      flag: '--log-outputs',
-      argument: 'list',
-      fallback: 'stderr',
-      description: 'Comma-separated destinations of the log: stderr, stdout, or files to append to',
-    },
-    {
-      flag: '--slow-request-threshold',
-      argument: 'ms',
-      fallback: slowRequest,
-      parse: whole(0, 3_600_000),
-      description:
-        'Log reads and writes that take longer than this, with a breakdown of the time, at most once a second. 0 turns this off',
-    },
-    {
-      flag: '--slow-sync-threshold',
-      argument: 'ms',
-      fallback: slowSync,
-      parse: whole(0, 3_600_000),
-      description: 'Log journal syncs that take longer than this, at most once a second. 0 turns this off',
-    },
-  ],
-}
+const memberSettings = settingTable([
+  {
+    flag: '--name',
+    argument: 'name',
+    fallback: 'default',
+    description: 'Name of this member, as it appears in --initial-cluster',
+  },
+  {
+    flag: '--data-dir',
+    argument: 'directory',
+    description: "Directory for this member's data (default: ./synod-data/<name>)",
+  },
+  {
+    flag: '--config-file',
+    argument: 'file',
+    description:
+      'YAML or JSON file whose keys are the flag names without the leading dashes. Flags and environment variables override it',
+  },
+])
+
+const addressSettings = settingTable([
+  {
+    flag: '--listen-client-urls',
+    argument: 'urls',
+    fallback: 'http://127.0.0.1:2379',
+    description:
+      'Comma-separated URLs to listen on for clients. unix://PATH is a Unix domain socket, and unixs://PATH one with TLS',
+  },
+  {
+    flag: '--listen-client-http-urls',
+    argument: 'urls',
+    description:
+      'Comma-separated URLs for the JSON gateway, the console, metrics and health endpoints. If this is set, --listen-client-urls serves only gRPC',
+  },
+  {
+    flag: '--advertise-client-urls',
+    argument: 'urls',
+    description:
+      'Client URLs to advertise to the cluster and its clients (default: --listen-client-urls, without its sockets if it has other URLs)',
+  },
+  {
+    flag: '--listen-peer-urls',
+    argument: 'urls',
+    description: 'Comma-separated URLs to listen on for other members (default: the advertised peer URLs)',
+  },
+  {
+    flag: '--initial-advertise-peer-urls',
+    argument: 'urls',
+    description:
+      "Comma-separated peer URLs to advertise to other members (default: this member's URL in --initial-cluster, or http://127.0.0.1:2380)",
+  },
+  {
+    flag: '--listen-metrics-urls',
+    argument: 'urls',
+    description: 'Additional URLs that serve only /metrics and the health endpoints',
+  },
+])
+
+const clusterSettings = settingTable([
+  {
+    flag: '--initial-cluster',
+    argument: 'list',
+    description:
+      'All initial members, as comma-separated name=URL pairs with their peer URLs. Repeat a name for each of its URLs. Must be the same on each of them (default: this member alone)',
+  },
+  {
+    flag: '--initial-cluster-token',
+    argument: 'text',
+    fallback: defaultClusterToken,
+    description:
+      'Text that makes the cluster ID unique. Use a different token for each cluster, so that their members reject each other',
+  },
+  {
+    flag: '--initial-cluster-state',
+    argument: 'state',
+    fallback: 'new',
+    choices: ['new', 'existing'],
+    description:
+      'Use existing for a member that was added to a running cluster. It then gets its identity from its data directory or from its peers',
+  },
+  {
+    flag: '--force-new-cluster',
+    description:
+      "Disaster recovery: make this member the only member of a new cluster, with the data in its directory. Use it only if the old cluster's quorum is permanently lost",
+  },
+  {
+    flag: '--bump-revision',
+    argument: 'count',
+    parse: parseRevisionBump,
+    description:
+      'With --force-new-cluster: increase the revision by this amount, and mark older revisions as compacted. Choose more than the number of writes that this member may have missed',
+  },
+  {
+    flag: '--accept-reverted-majority',
+    description:
+      'Set this on every voter after their volumes were restored from snapshots. If they cannot repair each other, the cluster continues from the best log that is left, and loses any later writes',
+  },
+  {
+    flag: '--max-learners',
+    argument: 'count',
+    fallback: 1,
+    parse: whole(0, 100),
+    description: 'Maximum number of learners. New voters that are still catching up do not count',
+  },
+  {
+    flag: '--strict-add',
+    description:
+      "Respond to an etcd client's request to add a voter only once the new member votes, instead of when it starts to join",
+  },
+])
+
+const engineSettings = settingTable([
+  {
+    flag: '--engine',
+    argument: 'name',
+    fallback: defaultEngine,
+    choices: engineNames,
+    description:
+      'Consensus protocol. Must be the same on all members, and cannot be changed for an existing data directory. pbft tolerates Byzantine faults',
+  },
+])
+
+const electionSettings = settingTable([
+  {
+    flag: '--heartbeat-interval',
+    argument: 'ms',
+    fallback: 100,
+    parse: whole(1, 10_000),
+    description:
+      "Time between the leader's heartbeats. Use about one round-trip time between members if they are far apart",
+  },
+  {
+    flag: '--election-timeout',
+    argument: 'ms',
+    fallback: 1000,
+    parse: whole(10, 50_000),
+    description:
+      'How long a follower waits without hearing from the leader before it starts an election. Must be at least 5 heartbeat intervals. Raise it if the leader changes although no member has failed (CPU starvation, stalling disks, long distances). Lower it for faster failover if disks and network are consistently fast',
+  },
+  {
+    flag: '--leader-priority',
+    argument: 'number',
+    fallback: 0,
+    parse: whole(0, 1000),
+    description:
+      'Leadership moves to the voter with the highest priority that has caught up and stayed healthy. Raise it on members that are close to each other and to the clients. Any voter can still be elected. Not allowed with pbft',
+  },
+])
+
+const quotaSettings = settingTable([
+  {
+    flag: '--quota-backend-bytes',
+    argument: 'bytes',
+    fallback: 0,
+    parse: whole(-1, 1024 * gibibyte),
+    description:
+      "Maximum size of the store, including all revisions. Above it, writes are rejected until a compaction frees space. 0 means 2 GiB or a third of the machine's memory, whichever is less. -1 means a third of the memory",
+  },
+])
+
+const journalSettings = settingTable([
+  {
+    flag: '--snapshot-count',
+    argument: 'entries',
+    fallback: snapshotCount,
+    // As in etcd, 0 stands for the default.
+    parse: (text: string) => whole(0, 1_000_000_000)(text) || snapshotCount,
+    description: 'Number of log entries between snapshots. Each snapshot lets the member truncate its journal',
+  },
+  {
+    flag: '--journal-segment-bytes',
+    argument: 'bytes',
+    fallback: 16 * mebibyte,
+    parse: whole(mebibyte, gibibyte),
+    description: 'Size of each journal file. A member writes and reads whole files when it starts',
+  },
+])
+
+const clientSettings = settingTable([
+  {
+    flag: '--max-request-bytes',
+    argument: 'bytes',
+    fallback: 1.5 * mebibyte,
+    parse: whole(1024, 32 * mebibyte),
+    description:
+      'Maximum size of a request to this member, up to 32 MiB, or 12 MiB with --engine pbft. Members may have different limits',
+  },
+  {
+    flag: '--max-txn-ops',
+    argument: 'count',
+    fallback: 128,
+    parse: whole(1, 1_000_000),
+    description:
+      'Maximum number of operations in a transaction sent to this member, up to 128 with --engine pbft. Members may have different limits. Other requests wait while a long transaction is applied',
+  },
+  {
+    flag: '--max-client-connections',
+    argument: 'count',
+    parse: whole(1, 1_000_000),
+    description:
+      'Maximum number of client connections. The limit on open files (ulimit -n) may lower it (default: 16384)',
+  },
+  {
+    flag: '--max-concurrent-streams',
+    argument: 'count',
+    parse: whole(0, 2 ** 32 - 1),
+    description:
+      'Maximum number of open calls on one client connection. 0 means that only memory limits them (default: 0)',
+  },
+  {
+    flag: '--user-rate-limit',
+    argument: 'count',
+    parse: whole(0, 1_000_000_000),
+    description:
+      'Maximum number of requests per second that this member accepts from each authenticated user without the root role. Each 64 KiB of a response counts as one more. 0 means no limit (default: 0)',
+  },
+  {
+    flag: '--watch-progress-notify-interval',
+    argument: 'time',
+    fallback: '10m',
+    description: 'Time between progress notifications on an idle watch that has requested them',
+  },
+])
+
+const consoleSettings = settingTable([
+  {
+    flag: '--console',
+    argument: 'mode',
+    fallback: 'read',
+    choices: ['read', 'write', 'off'],
+    description:
+      'Mode of the web console at /console/. With write, users can change and delete keys there, within their permissions',
+  },
+])
+
+const insecurePeerSettings = settingTable([
+  {
+    flag: '--insecure-peers',
+    description:
+      'Allow peer connections from other machines without TLS, or with --peer-auto-tls. Any process that can reach the peer port can then take control of the cluster',
+  },
+])
+
+const loggingSettings = settingTable([
+  {
+    flag: '--log-level',
+    argument: 'level',
+    fallback: 'info',
+    choices: logLevels,
+    parse: parseLogLevel,
+    description: 'Lowest severity to log',
+  },
+  {
+    flag: '--log-format',
+    argument: 'format',
+    fallback: 'auto',
+    choices: logFormats,
+    parse: parseLogFormat,
+    description: 'Log format. auto means text on a terminal and JSON elsewhere',
+  },
+  {
+    flag: '--log-outputs',
+    argument: 'list',
+    fallback: 'stderr',
+    description: 'Comma-separated destinations of the log: stderr, stdout, or files to append to',
+  },
+  {
+    flag: '--slow-request-threshold',
+    argument: 'ms',
+    fallback: 100,
+    parse: whole(0, 3_600_000),
+    description:
+      'Log reads and writes that take longer than this, with a breakdown of the time, at most once a second. 0 turns this off',
+  },
+  {
+    flag: '--slow-sync-threshold',
+    argument: 'ms',
+    fallback: 50,
+    parse: whole(0, 3_600_000),
+    description: 'Log journal syncs that take longer than this, at most once a second. 0 turns this off',
+  },
+])
+
+/** The settings of `synod start`, by their heading in the help. */
+const groups = {
+  Member: [memberSettings],
+  Addresses: [addressSettings],
+  Cluster: [clusterSettings],
+  Consensus: [engineSettings, signingSettings, electionSettings],
+  Storage: [quotaSettings, compactionSettings, journalSettings, corruptionCheckSettings],
+  Backups: [backupSettings],
+  Clients: [clientSettings, corsSettings, consoleSettings],
+  Authentication: [authSettings],
+  'Audit log': [auditLogSettings],
+  TLS: [tlsSettings, insecurePeerSettings],
+  Logging: [loggingSettings],
+} as const
+
+export const startSettingGroups: Readonly<Record<string, readonly Setting[]>> = Object.fromEntries(
+  Object.entries(groups).map(([heading, tables]) => [heading, tables.flat()]),
+)
 
 export const startSettings: readonly Setting[] = Object.values(startSettingGroups).flat()
 
@@ -358,55 +377,31 @@ export const sharedSettings: readonly Setting[] = startSettings.filter(({ flag }
   ].includes(flag),
 )
 
+/** All settings of `synod start`, with each flag's name in camelCase, and with the defaults filled in. */
+export type StartValues = MergedValues<(typeof groups)[keyof typeof groups][number]>
+
+export const startDefaults: StartValues = withDefaults(startSettings, {})
+
+/** Released programs may read these fields of `StartOptions` without checking for undefined. */
+type RequiredOption =
+  | 'name'
+  | 'listenClientUrls'
+  | 'initialClusterToken'
+  | 'initialClusterState'
+  | 'engine'
+  | 'heartbeatInterval'
+  | 'electionTimeout'
+  | 'quotaBackendBytes'
+  | 'snapshotCount'
+  | 'maxRequestBytes'
+  | 'logLevel'
+  | 'logFormat'
+
 /**
  * The settings of `synod start`, with each flag's name in camelCase. Values have the same meaning and unit as the
  * flags; see docs/reference/configuration.md.
  */
-export interface StartOptions
-  extends TlsOptions, SigningOptions, BackupOptions, AuditLogOptions, CorruptionCheckOptions {
-  readonly name: string
-  readonly dataDir?: string
-  readonly listenClientUrls: string
-  readonly listenClientHttpUrls?: string
-  readonly listenMetricsUrls?: string
-  readonly advertiseClientUrls?: string
-  readonly listenPeerUrls?: string
-  readonly initialAdvertisePeerUrls?: string
-  readonly initialCluster?: string
-  readonly initialClusterToken: string
-  readonly forceNewCluster?: boolean | string
-  readonly bumpRevision?: number
-  readonly acceptRevertedMajority?: boolean | string
-  readonly initialClusterState: 'new' | 'existing'
-  readonly engine: EngineName
-  readonly maxLearners?: number
-  readonly strictAdd?: boolean | string
-  readonly heartbeatInterval: number
-  readonly electionTimeout: number
-  readonly leaderPriority?: number
-  readonly quotaBackendBytes: number
-  readonly autoCompactionMode?: string
-  readonly autoCompactionRetention?: string
-  readonly snapshotCount: number
-  readonly journalSegmentBytes?: number
-  readonly maxRequestBytes: number
-  readonly maxTxnOps?: number
-  readonly watchProgressNotifyInterval?: string
-  readonly maxClientConnections?: number
-  readonly maxConcurrentStreams?: number
-  readonly userRateLimit?: number
-  readonly console?: ConsoleMode
-  readonly cors?: string
-  readonly authToken?: string
-  readonly authTokenTtl?: number
-  readonly bcryptCost?: number
-  readonly slowRequestThreshold?: number
-  readonly slowSyncThreshold?: number
-  readonly insecurePeers?: boolean | string
-  readonly logLevel: 'debug' | 'info' | 'warn' | 'error'
-  readonly logFormat: 'auto' | 'text' | 'json'
-  readonly logOutputs?: string
-  readonly configFile?: string
+export interface StartOptions extends Partial<Omit<StartValues, RequiredOption>>, Pick<StartValues, RequiredOption> {
   /** etcd's `--wal-dir`, which only an import reads. */
   readonly walDir?: string | true
   /** Warnings about etcd settings that have no effect in Synod. */

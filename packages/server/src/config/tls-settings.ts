@@ -1,6 +1,7 @@
 import { createSecureContext } from 'node:tls'
 import { UsageError } from '../base/exit.ts'
-import { isYes, type Setting } from './options.ts'
+import { isYes } from './options.ts'
+import { settingTable, type ValuesOf } from './setting-table.ts'
 import type { SettingChecks } from './setting-lines.ts'
 import { cipherList } from './cipher-suites.ts'
 import type { TlsVersion } from './cipher-suites.ts'
@@ -37,7 +38,7 @@ export interface TlsSettings {
 const versions: Readonly<Record<string, TlsVersion>> = { 'TLS1.2': 'TLSv1.2', 'TLS1.3': 'TLSv1.3' }
 
 /** etcd's flags. */
-export const tlsSettings: readonly Setting[] = [
+export const tlsSettings = settingTable([
   {
     flag: '--cert-file',
     argument: 'file',
@@ -135,33 +136,9 @@ export const tlsSettings: readonly Setting[] = [
       'Certificate revocation lists (PEM or DER). New connections with a listed serial number are refused. The file is reloaded when it changes, and its signature and dates are not checked',
   },
   { flag: '--peer-crl-file', argument: 'file', description: 'Like --client-crl-file, for peer certificates' },
-]
+])
 
-/** The TLS flags of `synod start`, in camelCase. */
-export interface TlsOptions {
-  readonly certFile?: string
-  readonly keyFile?: string
-  readonly clientCertAuth?: boolean | string
-  readonly trustedCaFile?: string
-  readonly clientCertAllowedHostname?: string
-  readonly clientCertAllowedCn?: string
-  readonly peerCertFile?: string
-  readonly peerKeyFile?: string
-  readonly peerClientCertFile?: string
-  readonly peerClientKeyFile?: string
-  readonly peerTrustedCaFile?: string
-  readonly peerClientCertAuth?: boolean | string
-  readonly peerCertAllowedHostname?: string
-  readonly peerCertAllowedCn?: string
-  readonly tlsMinVersion?: string
-  readonly tlsMaxVersion?: string
-  readonly cipherSuites?: string
-  readonly listenCurvePreferences?: string
-  readonly autoTls?: boolean | string
-  readonly peerAutoTls?: boolean | string
-  readonly clientCrlFile?: string
-  readonly peerCrlFile?: string
-}
+export type TlsOptions = Partial<ValuesOf<typeof tlsSettings>>
 
 /**
  * Returns the TLS settings for the client port, or undefined without a certificate. Throws a `UsageError` that names
@@ -252,11 +229,11 @@ export function autoTlsOf(options: TlsOptions, checks: SettingChecks, warnings: 
   }
 }
 
-type Given = readonly [flag: string, path: string | undefined]
+type FileSetting = readonly [flag: string, path: string | undefined]
 
 function bothOrNone(
-  [certificateFlag, certificate]: Given,
-  [keyFlag, key]: Given,
+  [certificateFlag, certificate]: FileSetting,
+  [keyFlag, key]: FileSetting,
 ): Pick<TlsSettings, 'certificate' | 'key'> | undefined {
   if (certificate === undefined && key === undefined) return undefined
   if (certificate === undefined) throw new UsageError(`${keyFlag} is given without ${certificateFlag}: both are needed`)

@@ -1,6 +1,6 @@
 import { isInstance } from 'synod/internal/core'
 import { TooMany } from 'synod/internal/wire'
-import { defaultLimits } from '../config/server-config.ts'
+import { startDefaults } from '../config/start-settings.ts'
 import { jsonLimits, type JsonLimits } from '../config/decoding-limits.ts'
 
 /** A JSON value, with its position in the text. */
@@ -58,7 +58,7 @@ export class JsonReader {
   private values = 0
   private readonly limits: JsonLimits
 
-  constructor(source: string, limits: JsonLimits = jsonLimits(defaultLimits)) {
+  constructor(source: string, limits: JsonLimits = jsonLimits(startDefaults)) {
     this.limits = limits
     this.source = source
   }

@@ -9,7 +9,7 @@ import { pemOf, daysLeft, purposesOf } from '../../tls/certificates/reading.ts'
 import { certificateFlags } from '../../config/certificate-flags.ts'
 import { CommandError, exitCodes, messageOf } from '../../base/exit.ts'
 import { readBytes } from '../../base/input.ts'
-import { checkName } from '../../config/server-config.ts'
+import { checkName } from '../../config/initial-members.ts'
 import { printJson, printLine, table } from '../../terminal/output.ts'
 import { continuedLines, invocation, isForCmd, quoted } from '../../base/shell.ts'
 

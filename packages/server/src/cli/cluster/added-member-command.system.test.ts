@@ -7,7 +7,7 @@ import { addSettings } from '../../config/options.ts'
 import { startSettings, type StartOptions } from '../../config/start-settings.ts'
 import type { Member } from '../../proto/message-types.ts'
 import { parseAddress } from '../../config/addresses.ts'
-import { resolveConfig } from '../../config/server-config.ts'
+import { resolveConfig } from '../../config/resolve-config.ts'
 import type { ServerConfig } from '../../config/server-config.ts'
 import { addedMemberCommand } from './added-member-command.ts'
 

@@ -2,7 +2,8 @@ import type { Logger, WithLater } from 'synod/internal/core'
 import { authSettingsOf } from '../../../config/auth-settings.ts'
 import { corruptionCheckSettingsOf } from '../../../config/corruption-checks.ts'
 import { memoryHere, storeHeapMax } from '../../../base/memory.ts'
-import { defaultLimits, progressInterval } from '../../../config/server-config.ts'
+import { startDefaults } from '../../../config/start-settings.ts'
+import { progressInterval } from '../../../config/resolve-config.ts'
 import type { ServerConfig as FullConfig } from '../../../config/server-config.ts'
 import * as living from '../../../member/server.ts'
 
@@ -60,6 +61,8 @@ export async function startServer(given: GivenConfig, log: Logger): Promise<Runn
 }
 
 function withDefaults(given: GivenConfig): FullConfig {
+  const { authToken, authTokenTtl, bcryptCost } = startDefaults
+
   return {
     ...given,
     httpAddresses: given.httpAddresses ?? [],
@@ -70,17 +73,17 @@ function withDefaults(given: GivenConfig): FullConfig {
     bumpRevision: given.bumpRevision,
     acceptRevertedMajority: given.acceptRevertedMajority ?? false,
     signing: given.signing,
-    leaderPriority: given.leaderPriority ?? 0,
+    leaderPriority: given.leaderPriority ?? startDefaults.leaderPriority,
     storeHeapBytes: given.storeHeapBytes ?? storeHeapMax(memoryHere()),
     autoCompaction: given.autoCompaction,
-    journalSegmentBytes: given.journalSegmentBytes ?? defaultLimits.journalSegmentBytes,
-    maxTxnOps: given.maxTxnOps ?? defaultLimits.maxTxnOps,
-    watchProgressInterval: given.watchProgressInterval ?? progressInterval(),
-    console: given.console ?? 'read',
+    journalSegmentBytes: given.journalSegmentBytes ?? startDefaults.journalSegmentBytes,
+    maxTxnOps: given.maxTxnOps ?? startDefaults.maxTxnOps,
+    watchProgressInterval: given.watchProgressInterval ?? progressInterval(startDefaults.watchProgressNotifyInterval),
+    console: given.console ?? startDefaults.console,
     corsOrigins: given.corsOrigins ?? [],
-    auth: given.auth ?? authSettingsOf({}),
+    auth: given.auth ?? authSettingsOf({ authToken, authTokenTtl, bcryptCost }),
     maxClientConnections: given.maxClientConnections,
-    maxConcurrentStreams: given.maxConcurrentStreams ?? defaultLimits.maxConcurrentStreams,
+    maxConcurrentStreams: given.maxConcurrentStreams ?? Infinity,
     userRateLimit: given.userRateLimit,
     backups: given.backups,
     auditLog: given.auditLog,

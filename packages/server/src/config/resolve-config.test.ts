@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { isLoopback, parseAddress } from './addresses.ts'
-import { resolveConfig } from './server-config.ts'
+import { resolveConfig } from './resolve-config.ts'
 import type { StartOptions } from './start-settings.ts'
 import { UsageError } from '../base/exit.ts'
 import { identify } from '../base/identity.ts'

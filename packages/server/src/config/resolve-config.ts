@@ -1,0 +1,185 @@
+import { existsSync } from 'node:fs'
+import { present } from 'synod/internal/core'
+import { contactLengthMax, writeContact } from 'synod/internal/member'
+import { messageOf, UsageError } from '../base/exit.ts'
+import { peerUrlsOf, type FirstMember } from '../base/identity.ts'
+import { memoryHere, quotaOf, quotaWarning, storeHeapMax } from '../base/memory.ts'
+import type { Address } from './addresses.ts'
+import { auditLogSettingsOf } from './audit-settings.ts'
+import { authSettingsOf } from './auth-settings.ts'
+import { autoCompaction } from './auto-compaction.ts'
+import { backupSettingsOf } from './backup-settings.ts'
+import {
+  checkLeaderPriority,
+  checkRequestLimits,
+  checkRevertedMajority,
+  mustFitBudget,
+  resolveSigning,
+} from './byzantine-settings.ts'
+import { resolveClients } from './client-urls.ts'
+import { corsOriginsOf } from './cors.ts'
+import { corruptionCheckSettingsOf } from './corruption-checks.ts'
+import { checkDataDir } from './data-dir.ts'
+import { checkName, resolvePeers } from './initial-members.ts'
+import { metricsAddresses } from './metrics-addresses.ts'
+import { isYes, parseTime } from './options.ts'
+import { copiedSettingsOf, peerAddressesOf, type ServerConfig } from './server-config.ts'
+import { SettingChecks } from './setting-lines.ts'
+import { withDefaults } from './setting-table.ts'
+import { startSettings, type StartOptions, type StartValues } from './start-settings.ts'
+import { autoTlsOf, clientTls, peerTls } from './tls-settings.ts'
+import { mustBeUsed } from './url-security.ts'
+
+type Options = StartOptions & StartValues
+
+/**
+ * Validates the options and returns the configuration for `startServer`. It opens no port and does not create the data
+ * directory. Throws one error that lists every problem with its flag.
+ */
+export function resolveConfig(given: StartOptions): ServerConfig {
+  const options = withDefaults<Options>(startSettings, given)
+  const warnings = [...(options.ignored ?? [])]
+
+  // A check that fails records its error and returns undefined, so that one start reports all errors.
+  const checks = new SettingChecks(options.settingLines)
+  for (const error of options.unread ?? []) checks.add(error)
+  checks.run(() => checkDirectoryAndName(options))
+  checks.run(() => checkTimes(options))
+  checks.run(() => checkLeaderPriority(options))
+  checks.run(() => checkRevertedMajority(options))
+
+  const directory = options.dataDir ?? `synod-data/${options.name}`
+  const compaction = checks.run(() => autoCompaction(options.autoCompactionMode, options.autoCompactionRetention))
+  const watchProgressInterval = checks.run(() => progressInterval(options.watchProgressNotifyInterval))
+  const auth = checks.run(() => authSettingsOf(options))
+  const network = checks.run(() => resolveNetwork(options, checks, warnings))
+  const storeLimits = checks.run(() => resolveStoreLimits(options, warnings))
+  const signing = network && checks.run(() => resolveSigning(options, network.cluster))
+  const backups = checks.run(() => backupSettingsOf(options, directory))
+  const auditLog = checks.run(() => auditLogSettingsOf(options))
+  checks.run(() => checkRequestLimits(options))
+  const corruptionChecks = checks.run(() => corruptionCheckSettingsOf(options, warnings))
+  const corsOrigins = checks.run(() => corsOriginsOf(options.cors, warnings))
+
+  const { error } = checks
+  if (error !== undefined) throw error
+
+  const noError = 'settings without an error make a configuration'
+  return {
+    ...copiedSettingsOf(options),
+    ...present(network, noError),
+    ...present(storeLimits, noError),
+    directory,
+    state: options.initialClusterState,
+    forceNewCluster: isYes(options.forceNewCluster),
+    acceptRevertedMajority: isYes(options.acceptRevertedMajority),
+    strictAdd: isYes(options.strictAdd),
+    signing,
+    autoCompaction: compaction,
+    snapshotEntries: options.snapshotCount,
+    watchProgressInterval: present(watchProgressInterval, noError),
+    // For these two flags, 0 means no limit.
+    maxConcurrentStreams: options.maxConcurrentStreams === 0 ? Infinity : (options.maxConcurrentStreams ?? Infinity),
+    userRateLimit: options.userRateLimit === 0 ? undefined : options.userRateLimit,
+    auth: present(auth, noError),
+    backups,
+    auditLog,
+    corruptionChecks: present(corruptionChecks, noError),
+    corsOrigins: present(corsOrigins, noError),
+    warnings,
+  }
+}
+
+type Network = ReturnType<typeof resolveClients> &
+  ReturnType<typeof resolvePeers> &
+  Pick<ServerConfig, 'metricsAddresses' | 'tls' | 'autoTls'>
+
+/** Resolves all addresses and their TLS settings. Returns undefined if an error prevents checking them together. */
+function resolveNetwork(options: Options, checks: SettingChecks, warnings: string[]): Network | undefined {
+  // The wrappers distinguish a port without a certificate from a failed check.
+  const clientSide = checks.run(() => ({ tls: clientTls(options, checks) }))
+  const peerSide = checks.run(() => ({ tls: peerTls(options, checks) }))
+  const autoTls = autoTlsOf(options, checks, warnings)
+  const clients = checks.run(() => resolveClients(options, warnings))
+  const peers = checks.run(() => resolvePeers(options, peerSide, warnings, checks))
+  if (clientSide === undefined || peerSide === undefined || clients === undefined || peers === undefined)
+    return undefined
+
+  const { clientAddresses, httpAddresses, advertisedClientUrls } = clients
+  const peerAddresses = peerAddressesOf(peers)
+  const publishedUrls = advertisedClientUrls ?? clientAddresses.map(({ url }) => url)
+  checks.run(() => mustFitContact(peers.self, publishedUrls))
+  checks.run(() => mustDiffer(clientAddresses, peerAddresses))
+
+  const tls = { clients: clientSide.tls, peers: peerSide.tls }
+  const hasCertificate = (tls.clients ?? autoTls.clients) !== undefined
+  const taken = [...clientAddresses, ...httpAddresses, ...peerAddresses]
+  const metrics = metricsAddresses(options.listenMetricsUrls, hasCertificate, taken, warnings)
+
+  const withClientCertificate = [...clientAddresses, ...httpAddresses, ...metrics]
+  if (autoTls.clients === undefined)
+    checks.run(() => mustBeUsed(tls.clients, withClientCertificate, '--listen-client-urls'))
+
+  return { ...clients, ...peers, metricsAddresses: metrics, tls, autoTls }
+}
+
+/** The store lives in memory, so its limits depend on the machine. */
+function resolveStoreLimits(options: Options, warnings: string[]): Pick<ServerConfig, 'quotaBytes' | 'storeHeapBytes'> {
+  const memory = memoryHere()
+  const quotaBytes = quotaOf(options.quotaBackendBytes, memory)
+  mustFitBudget(quotaBytes, options.engine)
+
+  const tooLarge = quotaWarning(quotaBytes, memory)
+  if (tooLarge !== undefined) warnings.push(tooLarge)
+
+  return { quotaBytes, storeHeapBytes: storeHeapMax(memory) }
+}
+
+function checkDirectoryAndName({ dataDir, name, forceNewCluster, bumpRevision }: StartOptions): void {
+  checkDataDir(dataDir)
+  if (bumpRevision !== undefined && !isYes(forceNewCluster))
+    throw new UsageError('--bump-revision needs --force-new-cluster. After a recovery, remove both')
+  if (isYes(forceNewCluster) && dataDir !== undefined && !existsSync(dataDir))
+    throw new UsageError(
+      `--data-dir ${dataDir} does not exist: --force-new-cluster needs a surviving member's directory`,
+    )
+  checkName(name, '--name')
+}
+
+function checkTimes({ electionTimeout, heartbeatInterval }: StartOptions): void {
+  if (electionTimeout >= 5 * heartbeatInterval) return
+  throw new UsageError(
+    `--election-timeout ${electionTimeout} must be at least 5 times --heartbeat-interval ${heartbeatInterval}: ` +
+      `otherwise a single late heartbeat can trigger an election`,
+  )
+}
+
+/** A plain number is in nanoseconds, as in etcd's configuration files. */
+export function progressInterval(text: string): number {
+  const flag = `--watch-progress-notify-interval ${text}`
+  try {
+    const interval = /^\d+$/.test(text) ? Number(text) / 1e6 : parseTime(text)
+    if (interval >= 1) return interval
+  } catch (error) {
+    throw new UsageError(`${flag}: ${messageOf(error)}`)
+  }
+  throw new UsageError(`${flag}: at least 1ms is expected`)
+}
+
+function mustDiffer(clientAddresses: readonly Address[], peerAddresses: readonly Address[]): void {
+  const taken = clientAddresses.find(({ port }) => port !== 0 && peerAddresses.some((peer) => peer.port === port))
+  if (taken === undefined) return
+  throw new UsageError(
+    `--listen-client-urls and --listen-peer-urls are both on port ${taken.port}: use different ports`,
+  )
+}
+
+/** Checks the length of the metadata that the member publishes, which includes its disk ID. */
+function mustFitContact(self: FirstMember, clientUrls: readonly string[]): void {
+  const { length } = writeContact({ name: self.name, peerUrls: peerUrlsOf(self), clientUrls, disk: '0'.repeat(64) })
+  if (length <= contactLengthMax) return
+  throw new UsageError(
+    `--advertise-client-urls: this member's metadata would have ${length} characters, but the limit is ` +
+      `${contactLengthMax}: use fewer or shorter URLs`,
+  )
+}
