@@ -33,7 +33,10 @@ export interface AssemblyParts<Message, Durable, Context> extends Pick<EngineSet
   readonly timing?: EngineTiming
 }
 
-/** Half an election timeout is still ample to keep candidates apart, and replaces a hung leader sooner. */
+/**
+ * Sets the maximum election timeout to 1.5 times the minimum, unless it is given. That spread is still ample to keep
+ * candidates apart, and replaces a hung leader sooner.
+ */
 export function failoverTiming<Timing extends EngineTiming>(timing: Timing): Timing {
   return { electionTimeoutMax: 1.5 * timing.electionTimeoutMin, ...timing }
 }
@@ -55,10 +58,12 @@ export function memberPartsOf<Message, Durable, Context>(
     changes: { ...changes, ...settings.changes },
     snapshots: { ...snapshots, ...settings.snapshots },
   }
+
   const { cluster, electionTimeout, fastFailover = false } = options
   const given = parts.timing ?? { electionTimeoutMin: electionTimeout, heartbeatInterval: electionTimeout / 10 }
   const timing = fastFailover ? failoverTiming(given) : given
   const snapshotEntries = options.snapshots.entries
+
   return {
     ports,
     machine,

@@ -17,7 +17,8 @@ interface Pending {
 const pairVotersMax = 3
 
 /**
- * Carries lease queries to the leader as peer messages. Nothing is resent.
+ * Carries the store's lease queries from a follower to the leader as peer messages. A query renews a lease or asks for
+ * its remaining time. The store's lessor, which manages the leases, sends and answers them. Nothing is resent.
  *
  * A renewal holds only if no later leader was elected before the client's request. A query names its sender's term, and
  * only the leader of that term responds. That proves it if the sender has completed a linearizable read since the
@@ -26,7 +27,9 @@ const pairVotersMax = 3
 class LeaseQueries implements RequestTracker {
   /** Set while a lessor listens. Queries are declined until then. */
   responder: ((query: QueryMessage['query']) => number | undefined) | undefined
-  /** Takes a renewal that `responder` has declined, and responds once it is recorded. Returns false to decline it too. */
+  /**
+   * Takes a renewal that `responder` has declined, and responds once it is recorded. Returns false to decline it too.
+   */
   recorder: ((query: QueryMessage['query'], renewed: (seconds: number) => void) => boolean) | undefined
   private readonly core: Core
   private readonly pending = new Map<number, Pending>()
@@ -40,6 +43,10 @@ class LeaseQueries implements RequestTracker {
     return this.pending.size
   }
 
+  /**
+   * Returns false if the query was not sent. Otherwise `responded` gets the lease's remaining seconds, or undefined if
+   * the leader declines or does not respond in time.
+   */
   send(query: QueryMessage['query'], responded: Pending['responded']): boolean {
     const { status, faultModel, options, state, ports } = this.core
     const { leader, term } = status
@@ -47,9 +54,11 @@ class LeaseQueries implements RequestTracker {
       return false
     // A member that has lost part of its journal may have forgotten a vote in a later term.
     if (!query.followsRead && (status.repairing || status.membership.voters.length > pairVotersMax)) return false
+
     // Responses to the queries from before a restart may still arrive.
     const id = this.core.sequences.requestId(++this.sent)
     if (!this.core.transmit(leader, { type: 'leaseQuery', term, id, query })) return false
+
     this.pending.set(id, { responded, until: ports.clock.now() + this.timeout(leader) })
     this.core.timers.ensure('repeat', options.retry)
     return true
@@ -58,14 +67,18 @@ class LeaseQueries implements RequestTracker {
   /** A renewal may wait for the checkpoint in flight, and then for its own. */
   private timeout(leader: NodeId): Milliseconds {
     const { options, links, status } = this.core
-    const commit = longestRoundTrip(links, status.membership.voters)
-    return options.retry + links.roundTrip(leader) + 2 * commit
+    const commitTime = longestRoundTrip(links, status.membership.voters)
+    return options.retry + links.roundTrip(leader) + 2 * commitTime
   }
 
   handleQuery(from: NodeId, message: QueryMessage): void {
-    const respond = (seconds: number | undefined): void =>
-      void this.core.transmit(from, { type: 'leaseTime', id: message.id, seconds })
-    if (!this.mayRespond(from, message)) return respond(undefined)
+    const respond = (seconds: number | undefined): void => {
+      this.core.transmit(from, { type: 'leaseTime', id: message.id, seconds })
+    }
+    if (!this.mayRespond(from, message)) {
+      respond(undefined)
+      return
+    }
 
     const seconds = this.responder?.(message.query)
     const respondsLater = seconds === undefined && this.recorder?.(message.query, respond) === true
@@ -97,6 +110,7 @@ class LeaseQueries implements RequestTracker {
     this.stop()
   }
 
+  /** Gives up all queries, as if they had timed out. */
   stop(): void {
     this.repeat(Infinity)
   }

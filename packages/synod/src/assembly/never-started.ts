@@ -2,7 +2,10 @@ import type { Digests } from '../core/index.ts'
 import { defaultMemberOptions } from '../member/index.ts'
 import type { EngineSettings } from './engine.ts'
 
-/** Settings for an engine that only reads its journal. The member verified each signature before it wrote the record. */
+/**
+ * Returns settings for an engine that only reads the journal of a stopped member, and is never started. It needs no
+ * keys, because the member verified each signature before it wrote the record.
+ */
 export function neverStarted(digests: Digests): EngineSettings {
   return {
     cluster: 'salvage',

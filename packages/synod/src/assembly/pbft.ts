@@ -8,6 +8,7 @@ import { faultModels } from './names/index.ts'
 /** PBFT's defaults, with the rules for the contacts that members publish. */
 export const memberPbftOptions: PbftOptions = { ...defaultPbftOptions, isContact: mayReplaceContact, consentIn }
 
+/** Describes PBFT to the member. `Engine` explains each property. */
 export const pbftEngine: Engine<Message, Durable, PbftState> = pbftEngineWith((env, options) => new Pbft(env, options))
 
 /** Describes PBFT with another replica class, such as a Byzantine one. */
@@ -21,11 +22,13 @@ export function pbftEngineWith(
     proposalPause: 1,
     create: (env, { cluster, timing, fastFailover = false, snapshotEntries, voters = [], signatures, digests }) => {
       assert(signatures !== undefined && digests !== undefined, 'PBFT needs signatures and digests')
+
       const cryptography = {
         sign: signatures.sign.bind(signatures),
         verify: signatures.verify.bind(signatures),
         digest: digests.digest.bind(digests),
       }
+
       return replica(overlay(env, cryptography), {
         ...memberPbftOptions,
         instance: cluster,
@@ -49,7 +52,7 @@ export function pbftEngineWith(
 
 function undecidedCommands(state: PbftState): Command[] {
   const decided = decidedOf(state)
-  const open = Object.entries(state.slots).filter(([sequence]) => Number(sequence) > decided)
-  const requests = open.flatMap(([, slot]) => Object.values(slot.requests))
+  const undecidedSlots = Object.entries(state.slots).filter(([sequence]) => Number(sequence) > decided)
+  const requests = undecidedSlots.flatMap(([, slot]) => Object.values(slot.requests))
   return requests.filter(({ content }) => content === 'operations').map(({ command }) => command)
 }

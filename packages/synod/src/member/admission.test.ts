@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { Command } from '../core/index.ts'
 import { Admission } from './admission.ts'
 
-/** An engine that has capacity for `free` commands. */
+/** A leader's `Admission`, with an engine that has capacity for `free` commands. */
 class Leader {
   free = 0
   now = 0
@@ -10,15 +10,25 @@ class Leader {
     ports: { clock: { now: () => this.now } },
     options: { electionTimeout: 1000 },
     links: { roundTrip: () => 300 },
-    engine: { propose: () => this.free > 0 && this.free-- > 0 },
+    engine: { propose: () => this.takeCapacity() },
   } as never)
 
-  /** Returns those of the members whose commands are accepted. */
+  private takeCapacity(): boolean {
+    if (this.free === 0) return false
+
+    this.free--
+    return true
+  }
+
+  /** Each of these members offers one command. Returns those whose commands are accepted. */
   offer(...origins: string[]): string[] {
     return origins.filter((origin) => this.admission.propose({ origin } as Command))
   }
 
-  /** In each round, capacity for one command becomes free, and the members try in this order. */
+  /**
+   * In each round, capacity for one command becomes free, and the members try in this order. Returns the winners of all
+   * rounds as one string.
+   */
   compete(rounds: number, ...origins: string[]): string {
     return Array.from({ length: rounds }, () => {
       this.free = 1
@@ -29,12 +39,16 @@ class Leader {
 }
 
 test('members that keep being overtaken get their turn', () => {
-  expect(new Leader().compete(7, 'a', 'b', 'c')).toBe('aaaabca')
+  const winners = new Leader().compete(7, 'a', 'b', 'c')
+
+  expect(winners).toBe('aaaabca')
 })
 
 test('a member that fails while it is next delays the others for one timeout and a round trip', () => {
   const leader = new Leader()
   leader.compete(4, 'a', 'b')
+
+  // It is b's turn, but b no longer tries. Four rounds take 1,200 ms, and the wait ends after 1,300 ms.
   expect(leader.compete(4, 'a')).toBe('')
   expect(leader.compete(2, 'a')).toBe('aa')
 })
@@ -42,6 +56,7 @@ test('a member that fails while it is next delays the others for one timeout and
 test('nobody gets a turn if all were refused, as during a handover', () => {
   const leader = new Leader()
   for (let i = 0; i < 10; i++) leader.offer('a', 'b')
+
   leader.free = 3
   expect(leader.offer('c', 'b', 'a')).toEqual(['c', 'b', 'a'])
 })
@@ -49,7 +64,9 @@ test('nobody gets a turn if all were refused, as during a handover', () => {
 test('turns end with the overload', () => {
   const leader = new Leader()
   leader.compete(4, 'a', 'b')
+
   leader.free = Infinity
+  // The others wait until b has had its turn. Those refusals must not earn them turns of their own.
   for (let i = 0; i < 10; i++) expect(leader.offer('a', 'c')).toEqual([])
   expect(leader.offer('b', 'b', 'c', 'a')).toEqual(['b', 'b', 'c', 'a'])
 })

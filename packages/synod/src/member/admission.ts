@@ -5,19 +5,24 @@ type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'links'>
 
 /** A member whose last command the engine has refused. */
 interface Waiting {
-  /** How often other members' commands were accepted between two of its attempts. */
+  /** How many times other members' commands were accepted between two of its attempts. */
   overtaken: number
-  /** The total number of accepted commands at its last refusal. */
+  /** The value of `Admission.accepted` at its last refusal. */
   accepted: number
-  /** Without another attempt by this time, it has given up or failed. */
+  /** If it makes no further attempt by this time, it is assumed to have given up or failed. */
   until: Milliseconds
 }
 
+/** A member that was overtaken this many times gets the next free capacity. */
 const overtakenMax = 3
 
 /**
- * Shares a full engine among the members. A refused member retries once per round trip, so the leader and its nearest
- * peers would take all capacity as it becomes free. A member that they keep overtaking therefore goes next.
+ * Shares an overloaded engine fairly among the members. On the leader, `Proposals` passes every command through here,
+ * whether it is the leader's own or was forwarded.
+ *
+ * An engine refuses commands while it has too many undecided ones. A refused member retries once per round trip, so
+ * the leader and its nearest peers would take all capacity as it becomes free. A member that they keep overtaking
+ * therefore goes next.
  *
  * The others wait for its next attempt: one round trip, or an election timeout longer if it fails in the meantime.
  */
@@ -25,6 +30,7 @@ export class Admission {
   private readonly core: Core
   /** The member that has waited longest comes first. */
   private readonly waiting = new Map<NodeId, Waiting>()
+  /** The number of commands that the engine has accepted so far. */
   private accepted = 0
 
   constructor(core: Core) {
@@ -34,25 +40,29 @@ export class Admission {
   /** Returns false if the command was not proposed. */
   propose(command: Command): boolean {
     const { origin } = command
-    const next = this.waiting.size === 0 ? undefined : this.next()
-    const own = this.waiting.get(origin)
-    if (next !== undefined && next !== origin) {
+    const reservedFor = this.waiting.size === 0 ? undefined : this.nextInLine()
+    const earlier = this.waiting.get(origin)
+
+    if (reservedFor !== undefined && reservedFor !== origin) {
       // This refusal earns no turn. Otherwise members would keep taking turns after the overload has ended.
-      if (own !== undefined) own.until = this.deadlineFor(origin)
+      if (earlier !== undefined) earlier.until = this.deadlineFor(origin)
       return false
     }
+
     if (this.core.engine.propose(command)) {
       this.accepted++
       this.waiting.delete(origin)
       return true
     }
-    const overtaken = own === undefined ? 0 : own.overtaken + (own.accepted < this.accepted ? 1 : 0)
+
+    let overtaken = earlier?.overtaken ?? 0
+    if (earlier !== undefined && earlier.accepted < this.accepted) overtaken++
     this.waiting.set(origin, { overtaken, accepted: this.accepted, until: this.deadlineFor(origin) })
     return false
   }
 
-  /** The member for which the next capacity is reserved, if any. */
-  private next(): NodeId | undefined {
+  /** Returns the member for which the next capacity is reserved, if any. Forgets those that have stopped retrying. */
+  private nextInLine(): NodeId | undefined {
     const now = this.core.ports.clock.now()
     for (const [id, { overtaken, until }] of this.waiting) {
       if (until <= now) this.waiting.delete(id)

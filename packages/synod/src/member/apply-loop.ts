@@ -48,18 +48,25 @@ const ended: ApplyStage = { type: 'ended' }
 
 /**
  * Carries out the engine's outputs in order: applies decided entries to the state machine, installs snapshots, and
- * notifies the requests that wait for them. `ApplyStage` describes its stages.
+ * notifies the requests that wait for them. `Member` passes it the outputs after every call into the engine.
+ *
+ * Usually an output is carried out at once. While the loop is paused, is in the middle of a long entry or is installing
+ * a snapshot, outputs wait in a backlog instead. `ApplyStage` describes these stages. The loop pauses whenever the
+ * state machine has used up its time slice, so that the event loop stays responsive.
  */
 export class ApplyLoop<Context> implements ApplyControl {
   private readonly core: Core<Context>
   private readonly parts: Parts<Context>
   /** The outputs that wait for the stage to become `idle`. */
   private readonly backlog: Output[] = []
+  /** The term of the last entry or snapshot that was applied. */
   private lastTerm: Term = 0
-  /** For the current command: the total apply time before it, its size, and whether this member's clients wait for it. */
+  /** The total apply time before the current command. */
   private timeBefore: Milliseconds = 0
+  /** The size of the current command. */
   private commandBytes = 0
-  private isOwn = false
+  /** Whether this member's clients wait for the current command. */
+  private hasLocalClients = false
   private isEnding = false
 
   constructor(core: Core<Context>, parts: Parts<Context>) {
@@ -94,9 +101,11 @@ export class ApplyLoop<Context> implements ApplyControl {
     this.carryOutAll(outputs)
   }
 
+  /** Whether this follower should wait for its sync, and so acknowledge new entries, before it applies these. */
   private shouldAcknowledgeFirst(outputs: readonly Output[]): boolean {
     const { options, state, status } = this.core
     const { journal, proposals, reads } = this.parts
+
     if (options.acknowledgesFirst !== true || !journal.hasOpenBatch || status.leading) return false
     if (state.stage.type !== 'idle' || proposals.outstanding + reads.outstanding > 0) return false
     return state.phase === 'running' && outputs.every(({ type }) => type === 'decided')
@@ -106,6 +115,7 @@ export class ApplyLoop<Context> implements ApplyControl {
   resumeIfSynced(): void {
     const { state, effects, timers } = this.core
     if (state.stage.type !== 'awaitingSync' || effects.durable < state.stage.records) return
+
     timers.clear('apply')
     this.proceed()
   }
@@ -115,14 +125,18 @@ export class ApplyLoop<Context> implements ApplyControl {
     for (const output of outputs) {
       // An earlier output may have halted the member, and left the state machine in the middle of an entry.
       if (!state.runsEngine) return
+
       if (output.type === 'led') this.parts.leadership.update()
-      if (output.type === 'decided' && state.stage.type === 'idle' && this.isSliceOver)
-        this.pause({ type: 'yielding' }, 1)
+
+      const mustYield = output.type === 'decided' && state.stage.type === 'idle' && this.isSliceOver
+      if (mustYield) this.pause({ type: 'yielding' }, 1)
+
       // Peers get their read index despite a backlog. This member's own reads wait for `applied`.
       const overtakes = output.type === 'readable' && state.stage.type !== 'installing'
       if (state.stage.type === 'idle' || overtakes) this.carryOut(output)
       else this.backlog.push(output)
     }
+
     this.parts.reads.applied()
   }
 
@@ -154,20 +168,30 @@ export class ApplyLoop<Context> implements ApplyControl {
   private apply({ index, term, command }: Extract<Output, { type: 'decided' }>): void {
     const { state, machine, options, applyTime } = this.core
     const { proposals } = this.parts
+
     if (index !== state.applied + 1) assert(false, `decisions are applied in order: ${index} after ${state.applied}`)
+
     if (term > this.lastTerm) {
-      if (this.isRecovery(term)) this.recovered(index)
+      if (this.isRecovery(term)) this.announceRecovery(index)
       this.lastTerm = term
       proposals.termDecided(term)
     }
-    if (command === undefined) return this.entryApplied(index, term, true)
+
+    if (command === undefined) {
+      this.entryApplied(index, term, true)
+      return
+    }
+
     const contexts = command.origin === options.self ? proposals.decided(command) : undefined
     state.enterStage({ type: 'inEntry', index, term })
+
     this.timeBefore = applyTime.total
     this.commandBytes = command.bytes.length
-    this.isOwn = contexts !== undefined
+    this.hasLocalClients = contexts !== undefined
+
     applyTime.start()
     try {
+      // The result is undefined if the state machine cannot apply a command in steps.
       const isUnfinished = machine.applyInSteps?.(index, command.bytes, contexts, this)
       if (isUnfinished === undefined) machine.apply(index, command.bytes, contexts)
       this.stepEnded(index, term, isUnfinished === true)
@@ -188,7 +212,7 @@ export class ApplyLoop<Context> implements ApplyControl {
   }
 
   /** The entry at `index` is the first one since a recovery election. */
-  private recovered(index: Index): void {
+  private announceRecovery(index: Index): void {
     const { ports, machine, hooks } = this.core
     ports.log.warn(
       `the cluster has recovered from a reverted majority, and continues after log index ${index - 1}: ` +
@@ -198,18 +222,27 @@ export class ApplyLoop<Context> implements ApplyControl {
     hooks.recovered?.()
   }
 
+  /** Called when the state machine returns from a command, or from one step of it. */
   private stepEnded(index: Index, term: Term, isUnfinished: boolean): void {
     const { state, applyTime, timers } = this.core
     applyTime.stop()
+
     if (!state.runsEngine) return
-    if (isUnfinished) return state.stage.type === 'blocked' ? undefined : timers.set('apply', 1)
+
+    if (isUnfinished) {
+      // A blocked state machine wakes the loop itself.
+      if (state.stage.type !== 'blocked') timers.set('apply', 1)
+      return
+    }
+
     this.becomeIdle()
     const duration = applyTime.total - this.timeBefore
     this.parts.proposals.applied(this.commandBytes, duration)
-    this.core.hooks.applied?.(duration, this.isOwn ? this.parts.proposals.timings : undefined)
+    this.core.hooks.applied?.(duration, this.hasLocalClients ? this.parts.proposals.timings : undefined)
     this.entryApplied(index, term, false)
   }
 
+  /** `isInternal` is true for an entry of the engine itself, which has no command. */
   private entryApplied(index: Index, term: Term, isInternal: boolean): void {
     this.core.state.applied = index
     this.parts.changes.decided(index, term, isInternal)
@@ -219,11 +252,13 @@ export class ApplyLoop<Context> implements ApplyControl {
     return this.core.applyTime.isSliceOver
   }
 
+  /** Suspends the current entry until the state machine calls the returned function. */
   block(on: Blocker): () => void {
     const { state, ports } = this.core
     const entry = state.stage
     const blocked: ApplyStage = { type: 'blocked', on, since: ports.clock.now() }
     if (state.runsEngine) state.enterStage(blocked)
+
     return () => {
       if (state.stage === blocked && state.runsEngine) this.pause(entry, 0)
     }
@@ -234,27 +269,36 @@ export class ApplyLoop<Context> implements ApplyControl {
     const { state, machine, applyTime } = this.core
     const { stage } = state
     if (!state.runsEngine) return
+
     applyTime.beginSlice()
     if (stage.type === 'inEntry') {
       applyTime.start()
       try {
-        this.stepEnded(stage.index, stage.term, machine.proceed?.(this) === true)
+        const isUnfinished = machine.proceed?.(this) === true
+        this.stepEnded(stage.index, stage.term, isUnfinished)
       } catch (error) {
-        return this.haltIfIncompatible(error)
+        this.haltIfIncompatible(error)
+        return
       }
-    } else if (stage.type === 'yielding' || stage.type === 'awaitingSync') this.becomeIdle()
+    } else if (stage.type === 'yielding' || stage.type === 'awaitingSync') {
+      this.becomeIdle()
+    }
+
     if (state.stage.type !== 'idle') return
+
     // A member that stays behind is never idle at the end of a tick, but must still serve reads and take snapshots.
     if (this.backlog.length > 0) {
       this.parts.reads.applied()
       this.parts.snapshots.advance()
     }
+
     this.carryOutAll(this.backlog.splice(0))
   }
 
   private install(snapshot: SnapshotId): void {
     const { state } = this.core
     assert(snapshot.index >= state.applied, 'a snapshot never takes the state machine back')
+
     state.enterStage({ type: 'installing', snapshot })
     this.parts.snapshots.install(snapshot, () => this.installed(snapshot))
   }
@@ -263,11 +307,15 @@ export class ApplyLoop<Context> implements ApplyControl {
   installed(snapshot: SnapshotId): void {
     const { core, parts } = this
     if (!core.state.runsEngine) return
+
     this.becomeIdle()
     this.startAfter(snapshot)
+
     parts.proposals.stateReplaced()
     parts.changes.stateReplaced()
+
     core.ports.log.info('installed a snapshot', { index: snapshot.index, term: snapshot.term })
+
     this.carryOutAll(this.backlog.splice(0))
     core.scheduleFlush()
   }

@@ -32,22 +32,28 @@ export class DeferredMessages<Message> {
   }
 
   send(to: NodeId, message: Message, deferrable: boolean): void {
-    if (deferrable) return this.defer(to, message)
-    const left = this.dependencies.transmit(to, message)
-    if (left && this.deferred.size > 0 && this.dependencies.supersedes(message)) this.deferred.delete(to)
+    if (deferrable) {
+      this.defer(to, message)
+      return
+    }
+
+    const wasSent = this.dependencies.transmit(to, message)
+    if (wasSent && this.deferred.size > 0 && this.dependencies.supersedes(message)) this.deferred.delete(to)
   }
 
   /** A newer message replaces the earlier one and inherits its deadline. */
   private defer(to: NodeId, message: Message): void {
     const { delay } = this.dependencies
-    this.deferred.set(to, { message, until: this.deferred.get(to)?.until ?? this.dependencies.now() + delay })
+    const until = this.deferred.get(to)?.until ?? this.dependencies.now() + delay
+    this.deferred.set(to, { message, until })
     this.dependencies.scheduleSend(delay)
   }
 
-  /** A client of this peer has begun to wait for the deferred message. */
+  /** Sends the deferred message at once, because a client of this peer has begun to wait for it. */
   sendNow(to: NodeId): void {
     const deferred = this.deferred.get(to)
     if (deferred === undefined) return
+
     this.deferred.delete(to)
     this.dependencies.transmit(to, deferred.message)
   }
@@ -55,7 +61,11 @@ export class DeferredMessages<Message> {
   sendDue(): void {
     const now = this.dependencies.now()
     for (const [to, { message, until }] of this.deferred) {
-      if (until > now) return this.dependencies.scheduleSend(until - now)
+      if (until > now) {
+        this.dependencies.scheduleSend(until - now)
+        return
+      }
+
       this.deferred.delete(to)
       this.dependencies.transmit(to, message)
     }

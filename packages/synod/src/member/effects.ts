@@ -27,7 +27,7 @@ export type EngineEnvironment<Message, Durable> = Environment<Message, Durable> 
   ChangesMembership &
   InstallsSnapshots
 
-/** A message or an action that waits until everything persisted before it is durable. */
+/** A message or an action that waits until the first `after` records of the journal are durable. */
 export type Held<Message> =
   | { readonly after: number; readonly to: NodeId; readonly message: Message }
   | { readonly after: number; readonly action: () => void }
@@ -67,9 +67,11 @@ export interface EffectsDependencies<Message, Durable> {
 export class Effects<Message, Durable> implements EngineEnvironment<Message, Durable>, TakesSnapshots {
   readonly self: NodeId
   private readonly dependencies: EffectsDependencies<Message, Durable>
+  /** In the order of `after`. */
   private held: Held<Message>[] = []
-  /** The number of journal records up to the last one that was persisted here, and how many are durable. */
+  /** The number of journal records up to the last one that was persisted here. */
   appended = 0
+  /** The number of journal records that are durable. */
   durable = 0
   /** This member's messages to itself that are ready for delivery. */
   readonly inbox: Message[] = []
@@ -186,13 +188,15 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
     return outputs
   }
 
-  /** The first `count` records are durable. */
+  /** Releases the messages and actions that waited for the first `count` records, which are now durable. */
   durableUpTo(count: number): void {
     assert(count >= this.durable, 'a durable record stays durable')
     this.durable = count
+
     let ready = 0
     while (ready < this.held.length && (this.held[ready]?.after ?? Infinity) <= count) ready++
     if (ready === 0) return
+
     for (const held of this.held.splice(0, ready)) this.release(held)
   }
 

@@ -27,6 +27,7 @@ export class Failover {
    */
   connected(peer: NodeId): void {
     if (this.reached.has(peer)) return
+
     this.reached.add(peer)
     this.suspect(undefined)
   }
@@ -35,10 +36,11 @@ export class Failover {
     this.suspect(peer)
   }
 
-  /** Gives the hint if `leader` is the one that the engine follows. */
+  /** Tells the engine to suspect its leader, if that is `leader`. Pass undefined for an engine that knows no leader. */
   private suspect(leader: NodeId | undefined): void {
     const { options, state, status, engine } = this.core
     if (options.fastFailover !== true || state.phase !== 'running' || status.leader !== leader) return
+
     engine.suspectLeader?.()
     this.core.afterEngineCall()
   }

@@ -29,13 +29,19 @@ const sharedPart = 0.25
  * Only a delay that grows with the load counts. Distance and slow syncs delay a small command as much as a large one,
  * and smaller commands would then only lower the throughput. The methods get the latency that the round trips and this
  * member's own disk explain as `unavoidable`.
+ *
+ * `Proposals` asks for the `size` before each command, calls `depart` when it proposes one, and `landed` when that has
+ * been applied. Each landing scales the window, so that the next commands take about as long as `delays` allows.
  */
 export class FlightWindow {
+  /** The window, as learned from earlier commands. */
   private bytes = 0
   private congestedUntil: Milliseconds = -Infinity
+  /** The total size of all members' applied commands. */
   private appliedBytes = 0
   /** The latency of a command that meets no queue. */
   private baseLatency: Milliseconds = 0
+  /** The latency of the last command that met no queue, and when it was measured. */
   private lastQuiet = { latency: 0, at: -Infinity }
   /** The cost of this member's recent operations. Both sums decay with each command. */
   private readonly recent = { applyTime: 0, operations: 0 }
@@ -51,16 +57,21 @@ export class FlightWindow {
     // A burst must not overshoot by much before its first commands reveal a congestion.
     const tolerated = this.usualLatency(unavoidable) + delays.tolerated
     const transferable = Math.max(this.bytes, assumedBytesPerMs * tolerated)
+
     const { applyTime, operations } = this.recent
     if (applyTime === 0) return transferable
-    return Math.min(transferable, (operationBytes * operations * tolerated) / applyTime)
+
+    // Nor may more be in flight than the state machine can apply in that time.
+    const applicable = (operationBytes * operations * tolerated) / applyTime
+    return Math.min(transferable, applicable)
   }
 
-  /** A command may find a sync in progress, and then waits for two. */
+  /** Returns the latency without load. A command may find a sync in progress, and then waits for two. */
   private usualLatency(unavoidable: Milliseconds): Milliseconds {
     return 2 * Math.max(this.baseLatency, unavoidable)
   }
 
+  /** Returns the measurements that `landed` needs for a command that is proposed now. */
   depart(now: Milliseconds, bytes: number, applyTime: Milliseconds): Flight {
     return { at: now, bytes, appliedBytes: this.appliedBytes, applyTime }
   }
@@ -85,6 +96,7 @@ export class FlightWindow {
     unavoidable: Milliseconds,
     isShedding: boolean,
   ): void {
+    // Split the command's latency into the state machine's work, for any member, and all other waiting.
     const clusterBytes = this.appliedBytes - flight.appliedBytes
     const applying = applyTime - flight.applyTime
     const waiting = Math.max(0, now - flight.at - applying)
@@ -98,11 +110,14 @@ export class FlightWindow {
     const took = applying + waiting
     // Whatever else delayed a small command, smaller ones would not help.
     const tookForLoad = isQuiet ? applying : took
+
     const isCongested = this.isCongested(now) || isShedding || tookForLoad > usual + delays.tolerated
     const allowed = usual + (isCongested ? delays.target : delays.tolerated)
     const isTooSlow = tookForLoad > allowed
-    if (isCongested && (isTooSlow || flight.bytes >= this.bytes / 2)) this.congestedUntil = now + congestionMemory
+    const isWindowInUse = flight.bytes >= this.bytes / 2
+    if (isCongested && (isTooSlow || isWindowInUse)) this.congestedUntil = now + congestionMemory
 
+    // Scale the load that this command met to the load that would have taken exactly the allowed time.
     const share = (1 - sharedPart) * flight.bytes + sharedPart * clusterBytes
     const fitting = (share * allowed) / Math.max(took, 1)
     // A fast command shows that its load is fine, but not that more would be too much.

@@ -6,14 +6,15 @@ type Core = Pick<MemberCore, 'options' | 'engine' | 'status' | 'faultModel' | 'h
 
 /**
  * Keeps a learner from following a recovered cluster with entries that the recovery has discarded. A recovery election
- * keeps everything that a voter has committed, but a learner has no vote, and its copy may be the newest.
+ * (see `Recovery`) keeps everything that a voter has committed, but a learner has no vote, and its copy may be the
+ * newest. Such a learner halts when it first sees a term of the new generation, which shows that there was a recovery.
  */
 export class LearnerCheck {
   private readonly core: Core
   /** A voter has reported that it has committed the log up to here. */
   private keptThrough: Index = 0
   /** The voters that count this member as a learner. It may have been promoted after their copies were made. */
-  private readonly doubters = new Set<NodeId>()
+  private readonly seenAsLearnerBy = new Set<NodeId>()
 
   constructor(core: Core) {
     this.core = core
@@ -21,21 +22,23 @@ export class LearnerCheck {
 
   handleReport(from: NodeId, { decided, voters }: LogReport): void {
     if (!voters.includes(from)) return
+
     this.keptThrough = Math.max(this.keptThrough, decided)
-    if (voters.includes(this.core.options.self)) this.doubters.delete(from)
-    else this.doubters.add(from)
+    if (voters.includes(this.core.options.self)) this.seenAsLearnerBy.delete(from)
+    else this.seenAsLearnerBy.add(from)
   }
 
   /** Called when the engine has started. An earlier run may have learned of the recovery, and halted. */
   started(): void {
     const { engine, status, faultModel } = this.core
     if (generationOf(status.term) === 0 || faultModel.isByzantine) return
+
     this.check(engine.snapshotAt(status.decided).term, status.decided)
   }
 
   /**
-   * Called after a message, with the term and the commit index from before it. The engine's response is still waiting
-   * for the record of the new term, so a halt suppresses it.
+   * Called after a message has changed the term, with the term and the commit index from before it. The engine's
+   * response is still waiting for the record of the new term, so a halt suppresses it.
    */
   check(term: Term, decided: Index): void {
     const { status, options, faultModel } = this.core
@@ -43,7 +46,7 @@ export class LearnerCheck {
 
     const { voters, learners } = status.membership
     const isUnknownAsVoter =
-      this.doubters.size > 0 && voters.every((id) => id === options.self || this.doubters.has(id))
+      this.seenAsLearnerBy.size > 0 && voters.every((id) => id === options.self || this.seenAsLearnerBy.has(id))
     const isLearner = isUnknownAsVoter || learners.includes(options.self)
     if (!isLearner || decided <= this.keptThrough) return
 

@@ -1,5 +1,6 @@
 import { assert } from '../core/index.ts'
 import type {
+  Codec,
   Command,
   Digests,
   DiskError,
@@ -28,7 +29,7 @@ import { Sequences } from './sequences.ts'
 import { MemberState } from './states.ts'
 import { Timers } from './timers.ts'
 
-/** What only the member as a whole can do. */
+/** The callbacks into `Member`, for actions that involve several of its parts. */
 interface Owner<Durable> {
   /** Appends a record to the journal, and returns the number of records so far. */
   append(record: Durable): number
@@ -41,8 +42,10 @@ interface Owner<Durable> {
 }
 
 /**
- * The engine and the services below a member's parts. Each part picks those that it needs. No part can be reached from
- * here: one that needs another gets it as an argument of its constructor.
+ * The engine, and the services that all parts of a member share: timers, links, counters and so on. `Member` creates it
+ * first, and passes it to each part. A part declares the services that it uses with `Pick<MemberCore, …>`.
+ *
+ * No part can be reached from here: one that needs another gets it as an argument of its constructor.
  */
 export class MemberCore<Context = unknown, Message = unknown, Durable = unknown> {
   readonly state: MemberState = new MemberState()
@@ -79,24 +82,42 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
     this.afterEngineCall = owner.afterEngineCall
     this.scheduleFlush = owner.scheduleFlush
     this.halt = owner.halt
+
     this.applyTime = new ApplyTime(ports.clock)
     this.sequences = new Sequences(owner.reserveEpoch)
     this.links = new PeerLinks(ports, codec)
     this.syncTimes = new SyncTimes(this)
     this.syncAllowances = new SyncAllowances(this.syncTimes, options.electionTimeout)
-    this.deferredMessages = new DeferredMessages({
+
+    this.deferredMessages = this.createDeferredMessages(codec)
+    timers.on('deferred', () => this.deferredMessages.sendDue())
+
+    this.effects = this.createEffects(owner)
+    this.engine = parts.engine(this.effects)
+    this.faultModel = this.engine.faultModel
+    this.digests = parts.digests
+  }
+
+  private createDeferredMessages(codec: Codec<Message, Durable>): DeferredMessages<Message> {
+    const { ports, options, timers } = this
+    return new DeferredMessages({
       delay: options.newsDelay,
       now: () => ports.clock.now(),
       scheduleSend: (delay) => timers.ensure('deferred', delay),
       supersedes: (message) => codec.urgency(message) === 'bulk',
       transmit: (to, message) => {
         if (this.transmit(to, { type: 'protocol', message })) return true
+
         if (codec.urgency(message) === 'urgent' && this.status.leading) this.counters.heartbeatsDropped++
         return false
       },
     })
-    timers.on('deferred', () => this.deferredMessages.sendDue())
-    this.effects = new Effects({
+  }
+
+  /** Builds the engine's environment, through which it reaches the journal, the links and the timers. */
+  private createEffects(owner: Owner<Durable>): Effects<Message, Durable> {
+    const { ports, options, timers } = this
+    return new Effects({
       self: options.self,
       append: (record) => {
         assert(!this.state.isStarting, 'an engine persists nothing before it is started')
@@ -125,9 +146,6 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
       },
       decided: (index, command) => owner.decided(index, command),
     })
-    this.engine = parts.engine(this.effects)
-    this.faultModel = this.engine.faultModel
-    this.digests = parts.digests
   }
 
   get status(): EngineStatus {

@@ -41,8 +41,12 @@ import type { Timers } from './timers.ts'
  * through its ports, which use Node.js in production and are virtual in the simulator.
  *
  * Client requests arrive through the methods of `Replica`, and all other events through those of `Host`. At the end of
- * each tick, `flush` batches the results: one command for all operations of the tick, one journal write with one sync,
- * and the frames for the peers.
+ * each tick of the event loop, `flush` batches the results: one command for all operations of the tick, one journal
+ * write with one sync, and the frames for the peers.
+ *
+ * The engine is the consensus protocol: Raft, Multi-Paxos or PBFT. The host program is the server or `replicate()`. It
+ * passes a `Context` with each request, and the state machine gets that back in order to respond. This class only
+ * routes events and orders the steps. The work is done by its parts, which README.md lists.
  */
 export class Member<Message, Durable, Context> implements Host, Replica<Context> {
   readonly ports: Ports
@@ -97,17 +101,27 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.timers = core.timers
     this.state = core.state
 
-    const proposals = (this.proposals = new Proposals(core, (): number => syncWatch.recentTime))
-    const reads = (this.reads = new Reads(core, proposals))
+    // Some parts need others that are created after them. They reach those through callbacks.
+    const proposals = new Proposals(core, (): number => syncWatch.recentTime)
+    const reads = new Reads(core, proposals)
+    this.proposals = proposals
+    this.reads = reads
+
     const space = new DiskSpace()
     const syncingAfter = (): number | undefined => (this.disk.isSyncing ? this.journal.durable : undefined)
     const candidacy = (): Leadership['candidacy'] => this.leadership.candidacy
-    const health = (this.health = new Health(core, { reads, space, syncingAfter, candidacy }))
-    const leadership = (this.leadership = new Leadership(core, health))
+    const health = new Health(core, { reads, space, syncingAfter, candidacy })
+    const leadership = new Leadership(core, health)
+    this.health = health
+    this.leadership = leadership
+
     const syncWatch = new SyncWatch(core, () => this.syncTimeChanged())
     this.disk = new DiskManager(core, { codec, space, syncWatch, leadership, durable: (count) => this.durable(count) })
-    const journal = (this.journal = this.disk.journal)
-    const snapshots = (this.snapshots = new Snapshots(core, journal, leadership))
+    const { journal } = this.disk
+    const snapshots = new Snapshots(core, journal, leadership)
+    this.journal = journal
+    this.snapshots = snapshots
+
     this.membership = new MembershipManager(core, {
       protocol: codec.protocol,
       directory: this.disk.directory,
@@ -116,13 +130,17 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       accepted: () => this.join(),
       removed: () => this.removed(),
     })
+
     const { changes } = this.membership
-    const requests = (this.requests = new Requests(core))
+    const requests = new Requests(core)
+    this.requests = requests
     for (const tracker of [proposals, reads, changes]) requests.track(tracker)
     this.durableCommits = requests.track(new DurableCommits(core, space))
+
     const { compaction } = snapshots
     const waiting = { requests, proposals, reads, changes }
     this.applyLoop = new ApplyLoop(core, { ...waiting, journal, snapshots, compaction, leadership })
+
     this.failover = new Failover(core)
     this.repairProgress = new RepairProgress(core, { proposals, requests, health })
     this.recovery = core.options.acceptRevertedMajority === true ? new Recovery(core) : undefined
@@ -196,31 +214,46 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   open(done: (opened: Opened | undefined) => void): void {
     const { core, journal, codec, state } = this
     assert(state.diskId === undefined, 'a member is opened only once')
-    const [{ directory }, snapshots] = [this.disk, this.snapshots.store]
+
+    const { directory } = this.disk
+    const snapshots = this.snapshots.store
     openMember({ core, directory, journal, snapshots, codec, run: this.startup.run }, (outcome) => {
-      if ('code' in outcome) this.halt(outcome)
-      else if (!state.isHalted) return this.beginRun(outcome, done)
-      done(undefined)
+      if ('code' in outcome) {
+        this.halt(outcome)
+        done(undefined)
+      } else if (state.isHalted) {
+        done(undefined)
+      } else {
+        this.beginRun(outcome, done)
+      }
     })
   }
 
-  /** Everything that was read is durable once this run's first record is. */
+  /**
+   * Writes the first journal record of this run, which lasts from this start to the end of the process. Everything that
+   * was read is durable once that record is.
+   */
   private beginRun(opened: Recovered, done: (opened: Opened | undefined) => void): void {
     const { core, journal, state } = this
     const { epoch, history } = opened
+
     state.diskId = opened.identity.diskId
     this.applyLoop.startAfter(opened.snapshot)
     this.replay.opened(this.status, this.applied)
+
     const begin = (): void => {
       core.effects.onceSynced(1, () => this.beginJoining(opened, done))
       journal.begin(epoch)
       // The first election needs to know whether the disk is slow.
       this.disk.syncWatch.begin()
     }
+
     if (this.options.watermarks !== true) {
       core.sequences.begin(epoch, 0)
-      return begin()
+      begin()
+      return
     }
+
     const reverted = (): void => state.enter({ type: 'reverted' })
     const { knownDisks } = this.membership
     this.watermarks = new Watermarks(core, { journal, knownDisks, reverted }, history, epoch)
@@ -228,6 +261,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.watermarks.closePreviousRun(begin)
   }
 
+  /** Opens the links, and starts the engine unless the other initial members must first accept this disk. */
   private beginJoining(opened: Opened, done: (opened: Opened | undefined) => void): void {
     const { state } = this
     const { peerSet, knownDisks } = this.membership
@@ -236,11 +270,20 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       this.snapshots.compaction.removeSuperseded(opened.snapshot)
       peerSet.begin(opened.peers?.introducers ?? {})
     }
-    if (state.isHalted) return done(undefined)
+    if (state.isHalted) {
+      done(undefined)
+      return
+    }
+
     this.core.hooks.opened?.()
     done(opened)
+
     knownDisks.restore(opened.peers)
-    if (knownDisks.isConfirmed) return this.join()
+    if (knownDisks.isConfirmed) {
+      this.join()
+      return
+    }
+
     this.health.begin()
     this.ports.log.info(
       'this member has a new data directory: waiting until all other initial members have accepted it',
@@ -251,10 +294,12 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   join(): void {
     if (this.state.lifecycle.type !== 'joining') return
     assert(this.journal.durable > 0, 'the engine starts only after everything that it restored is durable')
+
     this.state.enter({ type: 'running' })
     this.engine.start()
     this.learnerCheck.started()
     if (this.state.isHalted) return
+
     this.recovery?.begin()
     this.core.hooks.started?.()
     this.health.begin()
@@ -265,7 +310,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.failover.engineStarted()
   }
 
-  /** In any other state, the member serves no new requests anyway. */
+  /** Called when this member learns of its removal. In the other states, it serves no new requests anyway. */
   private removed(): void {
     if (this.state.lifecycle.type === 'running') this.state.enter({ type: 'removed' })
     else if (this.state.lifecycle.type === 'joining') this.state.enter({ type: 'cancelled', isOpen: true })
@@ -293,6 +338,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       case 'halted':
         return done()
     }
+
     this.gracefulStop.wait(done)
     this.membership.consents?.stop()
     if (!state.runsEngine) this.failRequests()
@@ -316,11 +362,13 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   /** Stops immediately and permanently, and fails all requests in flight. */
   halt(reason: Halt): void {
     if (this.state.isHalted) return
+
     this.state.enter({ type: 'halted', reason })
     this.timers.clearAll()
     this.membership.consents?.stop()
     this.failRequests()
     this.requests.deliverRejections()
+
     this.ports.halt(reason)
     this.gracefulStop.halted()
   }
@@ -348,23 +396,24 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   }
 
   private submitUnless(refusal: Rejected | undefined, operation: Uint8Array, context: Context): void {
-    const refused = refusal ?? (this.hasSpace() ? this.proposals.submit(operation, context) : noSpace())
-    if (refused !== undefined) this.counters.proposalsFailed++
-    this.accepted(context, refused)
+    const rejection = refusal ?? (this.hasSpace() ? this.proposals.submit(operation, context) : noSpace())
+    if (rejection !== undefined) this.counters.proposalsFailed++
+    this.finishSubmission(context, rejection)
   }
 
   read(context: Context): void {
-    const refused = this.requests.unavailable() ?? this.reads.read(context)
-    if (refused !== undefined) this.counters.readsFailed++
-    this.accepted(context, refused)
+    const rejection = this.requests.unavailable() ?? this.reads.read(context)
+    if (rejection !== undefined) this.counters.readsFailed++
+    this.finishSubmission(context, rejection)
   }
 
-  private accepted(context: Context, refused: Rejected | undefined): void {
-    if (refused !== undefined) this.requests.rejectLater(() => this.core.fail(context, refused))
+  /** Schedules the end of the tick, which sends the request on or delivers its rejection. */
+  private finishSubmission(context: Context, rejection: Rejected | undefined): void {
+    if (rejection !== undefined) this.requests.rejectLater(() => this.core.fail(context, rejection))
     this.scheduleFlush()
   }
 
-  /** @internal */
+  /** @internal Calls `done` once the current commit index is durable. See `DurableCommits`. */
   recordCommitIndex(done: CommitRecorded): void {
     this.durableCommits.request(done)
     // An earlier operation of the same command may have halted the member, which has then failed its other requests.
@@ -373,9 +422,10 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   }
 
   change(changes: readonly MembershipChange[], answer: ChangeAnswer): void {
+    // In a Byzantine cluster, this member only gives its consent to the change.
     const tracker = this.membership.consents ?? this.membership.changes
-    const refused = this.requests.unavailable() ?? tracker.submit(changes, answer)
-    if (refused !== undefined) this.requests.rejectLater(() => answer(refused))
+    const rejection = this.requests.unavailable() ?? tracker.submit(changes, answer)
+    if (rejection !== undefined) this.requests.rejectLater(() => answer(rejection))
     this.scheduleFlush()
   }
 
@@ -415,8 +465,13 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
 
   // Handshakes
 
+  /** Accepts or refuses a peer's handshake. */
   greeted(hello: Hello, answer: (refusal: Refusal | undefined) => void): void {
-    if (!this.state.isOpen) return answer({ code: 'busy', message: `member ${this.options.self} is not ready` })
+    if (!this.state.isOpen) {
+      answer({ code: 'busy', message: `member ${this.options.self} is not ready` })
+      return
+    }
+
     this.membership.knownDisks.greeted(hello, (refusal) => {
       if (refusal === undefined) this.core.links.greeted(hello)
       answer(refusal ?? this.watermarks?.greeted(hello))
@@ -429,15 +484,18 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
 
   introduce(): Introduction | undefined {
     if (!this.state.isOpen) return undefined
+
     const { decided, committedMembership } = this.status
     return { cluster: this.options.cluster, protocol: this.codec.protocol, decided, membership: committedMembership }
   }
 
   connected(to: NodeId): void {
     if (this.state.isHalted) return
+
     // The peer may have restarted, and must not take a response to its previous process for a new one.
     this.core.effects.dropHeld(to)
     this.membership.knownDisks.handshakeAccepted(to)
+
     this.watermarks?.report()
     this.health.ask(to)
     this.failover.connected(to)
@@ -445,6 +503,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
 
   disconnected(from: NodeId): void {
     if (this.state.isHalted) return
+
     this.core.links.disconnected(from)
     this.watermarks?.disconnected(from)
     this.health.disconnected(from)
@@ -460,8 +519,10 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   arrived(from: NodeId, frame: Uint8Array, version?: number): void {
     const message = this.state.runsEngine ? this.core.links.read(from, frame, version) : undefined
     if (message === undefined) return
+
     this.health.peers.heard(from)
-    if (!this.core.faultModel.isByzantine || !needsTrust(message)) this.dispatch(from, message)
+    const isIgnored = this.core.faultModel.isByzantine && needsTrust(message)
+    if (!isIgnored) this.dispatch(from, message)
     this.afterEngineCall()
   }
 
@@ -475,22 +536,27 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.router.admit(from, message)
   }
 
+  /** Fires all timers that are due, earliest first. */
   alarm(): void {
     const { state, timers } = this
     // Nothing else may run while the engine is only partly restored.
     if (state.isHalted || this.startup.resume()) return
+
     const now = this.ports.clock.now()
     for (let name = timers.due(now); name !== undefined; name = timers.due(now)) {
       const engineTimer = timers.engine.timer(name)
       if (engineTimer === undefined) timers.fire(name, now)
       else if (state.runsEngine) this.engineTimerDue(engineTimer)
+
       this.drainEngine()
       if (this.state.isHalted) return
     }
+
     timers.rearm()
     this.scheduleFlush()
   }
 
+  /** A timer that waits for syncs is postponed while the disks are slow. */
   private engineTimerDue(timer: TimerName): void {
     const delay = this.core.syncAllowances.postpone(timer)
     if (delay > 0) this.timers.set(this.timers.engine.name(timer), delay)
@@ -500,6 +566,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   private syncTimeChanged(): void {
     // A restored PBFT primary counts as leading before its engine has started.
     if (!this.state.runsEngine) return
+
     this.health.reportSyncTime()
     this.leadership.review()
   }
@@ -524,9 +591,11 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     const { effects, state, applyTime } = this.core
     // If the state machine itself has called the member, the outputs wait for the end of the tick.
     if (!state.runsEngine || applyTime.isRunning) return
+
     for (let message = effects.inbox.shift(); message !== undefined; message = effects.inbox.shift())
       this.engine.receive(message, this.options.self)
     if (effects.outputs.length === 0) return
+
     this.applyLoop.accept(effects.takeOutputs())
     this.membership.peerSet.refresh()
   }
@@ -534,6 +603,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   /** Schedules `flush` for the end of this tick. */
   scheduleFlush(): void {
     if (this.isFlushScheduled) return
+
     this.isFlushScheduled = true
     this.ports.endOfTurn()
   }
@@ -543,11 +613,13 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     // What the host submits here is part of this tick, and needs no further one.
     if (state.runsEngine) this.core.hooks.proposing?.()
     this.isFlushScheduled = false
+
     this.applyLoop.resumeIfSynced()
     requests.deliverRejections()
     if (state.runsEngine) this.sendRequests()
     // The state machine may halt the member whenever it is called.
     if (state.isHalted) return
+
     // Requests must time out even if the engine never starts.
     if (requests.areOutstanding) requests.scheduleRepeat()
     if (state.runsEngine) {
@@ -555,9 +627,11 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       this.disk.followDecided()
       this.durableCommits.flush()
     }
+
     // The write comes last, so that one sync covers all records of this tick.
     this.disk.flush()
     this.core.applyTime.beginSlice()
+
     this.gracefulStop.flush()
     this.membership.consents?.respond()
     this.core.hooks.flushed?.()

@@ -23,7 +23,7 @@ interface Batch<Context> {
   first: number
 }
 
-/** Decides about an operation, given the size of all operations behind it. */
+/** A callback that examines a queued operation. `bytesBehind` is the size of all operations after it. */
 export type Judge<Context, Verdict> = (context: Context, arrival: Milliseconds, bytesBehind: number) => Verdict
 
 /** A larger buffer is not kept for the next batch. */
@@ -45,7 +45,14 @@ function sizeAt(bytes: Uint8Array, offset: number): number {
   return lengthBytes + low + high * 0x1_0000
 }
 
-/** Operations in the order of their arrival, stored side by side in a few buffers. */
+/**
+ * A first-in, first-out queue of operations, for `ProposalQueue`. The operations are stored side by side in batches,
+ * already encoded as in a command, so that a command can be cut out without handling each one again:
+ *
+ *     | length | operation | length | operation | …
+ *
+ * A new batch begins when the last one has reached the size of a command.
+ */
 export class OperationQueue<Context> {
   /** The number of operations. */
   count = 0
@@ -53,6 +60,7 @@ export class OperationQueue<Context> {
   bytes = 0
   private readonly batches: Batch<Context>[] = []
   private readonly isFull: (bytes: number) => boolean
+  /** The buffer of the last batch that became empty, which the next batch reuses. */
   private spareBuffer: Uint8Array | undefined
 
   /** `isFull` says whether a batch of this size would be too large for one command. */
@@ -86,7 +94,7 @@ export class OperationQueue<Context> {
   /** Appends a copy of the operation. */
   push(operation: Uint8Array, context: Context, now: Milliseconds): void {
     let batch = this.batches.at(-1)
-    if (batch === undefined || this.isFull(batch.end + operation.length)) batch = this.open()
+    if (batch === undefined || this.isFull(batch.end + operation.length)) batch = this.openBatch()
 
     const size = lengthBytes + operation.length
     if (batch.end + size > batch.bytes.length) {
@@ -103,7 +111,7 @@ export class OperationQueue<Context> {
     this.bytes += size
   }
 
-  private open(): Batch<Context> {
+  private openBatch(): Batch<Context> {
     const bytes = this.spareBuffer ?? new Uint8Array(4096)
     this.spareBuffer = undefined
 
@@ -123,19 +131,19 @@ export class OperationQueue<Context> {
     this.bytes += bytes.length
   }
 
-  /** Removes operations from the front for as long as `drops` returns true. */
-  dropWhile(drops: Judge<Context, boolean>): void {
+  /** Removes operations from the front for as long as `shouldDrop` returns true. */
+  dropWhile(shouldDrop: Judge<Context, boolean>): void {
     for (let batch = this.batches[0]; batch !== undefined; batch = this.batches[0]) {
       const size = sizeAt(batch.bytes, batch.start)
       const context = batch.contexts[batch.first] as Context
-      if (!drops(context, batch.arrivals[batch.first] ?? 0, this.bytes - size)) return
+      if (!shouldDrop(context, batch.arrivals[batch.first] ?? 0, this.bytes - size)) return
       this.advance(batch, 1, size)
     }
   }
 
   /**
-   * Takes the first operation, and those that follow it in its batch, up to `bytesMax` or the first that has an
-   * objection. The bytes are valid until the next `push`.
+   * Takes the first operation, and those that follow it in its batch. It stops at `bytesMax`, or before the first one
+   * for which `objection` returns a value. The bytes are valid until the next `push`.
    */
   take(bytesMax: number, objection: Judge<Context, unknown>): Run<Context> {
     const batch = this.batches[0]
@@ -145,18 +153,20 @@ export class OperationQueue<Context> {
     let length = sizeAt(bytes, start)
     let next = first + 1
     for (; next < contexts.length; next++) {
-      const longer = length + sizeAt(bytes, start + length)
-      if (longer > bytesMax) break
-      if (objection(contexts[next] as Context, arrivals[next] ?? 0, this.bytes - longer) !== undefined) break
-      length = longer
+      const lengthWithNext = length + sizeAt(bytes, start + length)
+      if (lengthWithNext > bytesMax) break
+      if (objection(contexts[next] as Context, arrivals[next] ?? 0, this.bytes - lengthWithNext) !== undefined) break
+      length = lengthWithNext
     }
 
     this.advance(batch, next - first, length)
     const taken = bytes.subarray(start, start + length)
-    if (next - first === contexts.length) return { bytes: taken, contexts, arrivals }
+    const isWholeBatch = next - first === contexts.length
+    if (isWholeBatch) return { bytes: taken, contexts, arrivals }
     return { bytes: taken, contexts: contexts.slice(first, next), arrivals: arrivals.slice(first, next) }
   }
 
+  /** Removes `count` operations of this total size from the front of the first batch. */
   private advance(batch: Batch<Context>, count: number, bytes: number): void {
     batch.first += count
     batch.start += bytes

@@ -9,12 +9,18 @@ import {
   type PeerMessage,
 } from './peer-messages.ts'
 
-/** Turns peer messages into frames and back, and drops those that their receiver must not get. */
+/**
+ * Turns peer messages into checksummed frames and back. Every message between members passes through here. It also
+ * tracks which peers run an earlier release, and withholds the message types that those do not know.
+ */
 export class PeerLinks<Message> {
   private readonly ports: Ports
   private readonly codec: Codec<Message, unknown>
   private readonly out = new Writer(4096)
-  /** The connected peers, and whether they skip messages of unknown types. Earlier releases would log each as a damaged frame. */
+  /**
+   * For each connected peer, whether it skips messages of unknown types. An earlier release would log each one as a
+   * damaged frame.
+   */
   private readonly skipsUnknown = new Map<NodeId, boolean>()
 
   constructor(ports: Ports, codec: Codec<Message, unknown>) {
@@ -22,7 +28,7 @@ export class PeerLinks<Message> {
     this.codec = codec
   }
 
-  /** Called with each acceptable handshake. */
+  /** Called with each acceptable handshake. Earlier releases send no `lastSeen`. */
   greeted({ from, lastSeen }: Hello): void {
     this.skipsUnknown.set(from, lastSeen !== undefined)
   }
@@ -52,6 +58,7 @@ export class PeerLinks<Message> {
   transmit(to: NodeId, message: PeerMessage<Message>): boolean {
     const { ports } = this
     if (!isSafeForEarlierReleases(message) && this.releaseOf(to) !== 'current') return false
+
     const channel =
       message.type === 'protocol' ? this.codec.urgency(message.message) : messageTypes[message.type].channel
     beginFrame(this.out, ports.links.version?.(to, channel))

@@ -15,7 +15,7 @@ const change: fc.Arbitrary<MembershipChange> = fc.oneof(
   fc.record({ type: fc.constant('promote' as const), id, contact }, { requiredKeys: ['type', 'id'] }),
 )
 
-const wire: fc.Arbitrary<PeerMessage<string>> = fc.oneof(
+const changeMessage: fc.Arbitrary<PeerMessage<string>> = fc.oneof(
   fc.record({ type: fc.constant('change' as const), term: count, id: count, changes: fc.array(change) }),
   fc.record({ type: fc.constant('changing' as const), id: count, index: count }),
   fc.record({
@@ -26,7 +26,7 @@ const wire: fc.Arbitrary<PeerMessage<string>> = fc.oneof(
   }),
 )
 
-function written(value: PeerMessage<string>): Uint8Array {
+function encode(value: PeerMessage<string>): Uint8Array {
   const out = new Writer()
   writePeerMessage(value, codec, out)
   return out.control.slice(0, out.length)
@@ -34,20 +34,24 @@ function written(value: PeerMessage<string>): Uint8Array {
 
 test('membership change messages survive a round trip', () => {
   fc.assert(
-    fc.property(wire, (value) => {
-      expect(readPeerMessage(new Reader(written(value)), codec)).toEqual(value)
+    fc.property(changeMessage, (value) => {
+      const decoded = readPeerMessage(new Reader(encode(value)), codec)
+
+      expect(decoded).toEqual(value)
     }),
   )
 })
 
 test('corrupt or truncated messages throw no error but Malformed', () => {
   fc.assert(
-    fc.property(wire, fc.nat(), fc.nat(255), (value, at, byte) => {
-      const bytes = written(value)
+    fc.property(changeMessage, fc.nat(), fc.nat(255), (value, at, byte) => {
+      const bytes = encode(value)
       bytes[at % bytes.length] = byte
-      for (const cut of [bytes, bytes.subarray(0, at % bytes.length)]) {
+      const truncated = bytes.subarray(0, at % bytes.length)
+
+      for (const damaged of [bytes, truncated]) {
         try {
-          readPeerMessage(new Reader(cut), codec)
+          readPeerMessage(new Reader(damaged), codec)
         } catch (error) {
           expect(error).toBeInstanceOf(Malformed)
         }

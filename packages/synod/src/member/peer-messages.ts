@@ -1,3 +1,7 @@
+/**
+ * The messages between members, and their encoding. A message is one byte for its type, followed by its fields in the
+ * order of `messageTypes`. Type 0 wraps a message of the engine, which the engine's own codec encodes.
+ */
 import {
   assert,
   Malformed,
@@ -21,7 +25,7 @@ import {
 import { readHealthReport, writeHealthReport, type HealthReport } from './health/report.ts'
 import { changeRefusals, readChanges, writeChanges, type ChangeRefusal } from './membership/membership-changes-codec.ts'
 
-/** The messages that members exchange: those of their protocol, and their own. */
+/** The messages that members exchange: those of their engine (`protocol`), and those of the member itself. */
 export type PeerMessage<Message> =
   | { readonly type: 'protocol'; readonly message: Message }
   /**
@@ -40,12 +44,15 @@ export type PeerMessage<Message> =
   | { readonly type: 'full' }
   /** Asks the leader for a read index, for the reads that arrived before this request. */
   | { readonly type: 'read'; readonly term: Term; readonly id: ReadId }
+  /** The leader has confirmed this read index. */
   | { readonly type: 'readable'; readonly id: ReadId; readonly index: Index }
+  /** The receiver of the request is not the leader, or could not confirm a read index. */
   | { readonly type: 'unreadable'; readonly id: ReadId }
   /**
    * Requests the next bytes of a snapshot file. The receiver of the snapshot controls the rate, and may resend this.
    */
   | { readonly type: 'fetch'; readonly index: Index; readonly term: Term; readonly offset: number }
+  /** The response to `fetch`. `total` is the size of the whole file. */
   | {
       readonly type: 'chunk'
       readonly index: Index
@@ -54,6 +61,7 @@ export type PeerMessage<Message> =
       readonly total: number
       readonly bytes: Uint8Array
     }
+  /** The response to `fetch` if the sender cannot serve that snapshot. */
   | { readonly type: 'gone'; readonly index: Index; readonly term: Term }
   /** A membership change for the leader of `term`, which appends it in that term or never. It may be resent. */
   | {
@@ -103,7 +111,7 @@ type LeaseQuery = Readonly<{ lease: bigint; renews: boolean; followsRead: boolea
 
 type Codec<Message> = Pick<ProtocolCodec<Message, never>, 'message' | 'readMessage'>
 
-type OwnMessage = Exclude<PeerMessage<never>, { type: 'protocol' }>
+type MemberMessage = Exclude<PeerMessage<never>, { type: 'protocol' }>
 
 /** How one field of a message is encoded. */
 interface Field<Value> {
@@ -122,6 +130,7 @@ interface MessageType<Fields> {
   readonly fields: { readonly [Name in keyof Fields]-?: Field<Fields[Name]> }
 }
 
+// The encodings of fields. The table below refers to some of them by shorthand, so they are named after their fields.
 const u53: Field<number> = { write: (value, out) => out.u53(value), read: (input) => input.u53() }
 const flag: Field<boolean> = { write: (value, out) => out.flag(value), read: (input) => input.flag() }
 const nodes: Field<readonly NodeId[]> = { write: (value, out) => out.nodes(value), read: (input) => input.nodes() }
@@ -139,13 +148,16 @@ const seconds: Field<number | undefined> = {
 }
 const query: Field<LeaseQuery> = {
   write({ lease, renews, followsRead }, out) {
+    // The lease ID is a signed 64-bit integer. Its low half goes first.
     out.u32(Number(BigInt.asUintN(32, lease)))
     out.u32(Number(BigInt.asUintN(32, lease >> 32n)))
     out.flag(renews)
     out.flag(followsRead)
   },
   read(input) {
-    const lease = BigInt.asIntN(64, BigInt(input.u32()) | (BigInt(input.u32()) << 32n))
+    const low = BigInt(input.u32())
+    const high = BigInt(input.u32())
+    const lease = BigInt.asIntN(64, low | (high << 32n))
     return { lease, renews: input.flag(), followsRead: input.flag() }
   },
 }
@@ -162,9 +174,9 @@ function oneOf<const Value>(values: readonly Value[]): Field<Value> {
   }
 }
 
-type FieldsOf<Type> = Omit<Extract<OwnMessage, { type: Type }>, 'type'>
+type FieldsOf<Type> = Omit<Extract<MemberMessage, { type: Type }>, 'type'>
 
-export const messageTypes: { readonly [Type in OwnMessage['type']]: MessageType<FieldsOf<Type>> } = {
+export const messageTypes: { readonly [Type in MemberMessage['type']]: MessageType<FieldsOf<Type>> } = {
   forward: { code: 1, channel: 'bulk', needsTrust: true, fields: { term: u53, lowest: u53, command } },
   refused: { code: 2, channel: 'urgent', needsTrust: true, fields: { term: u53, sequence: u53, reason } },
   full: { code: 3, channel: 'urgent', needsTrust: true, fields: {} },
@@ -200,6 +212,9 @@ export const messageTypes: { readonly [Type in OwnMessage['type']]: MessageType<
   hosted: { code: 23, channel: 'bulk', needsTrust: true, fields: { bytes } },
 }
 
+const protocolCode = 0
+
+/** `messageTypes` by code, with the fields as a list. */
 const layouts = new Map(
   Object.entries(messageTypes).map(([type, row]) => [
     row.code,
@@ -220,10 +235,16 @@ export function needsTrust({ type }: PeerMessage<unknown>): boolean {
 export class UnknownMessage extends Malformed {}
 
 export function writePeerMessage<Message>(message: PeerMessage<Message>, codec: Codec<Message>, out: Writer): void {
-  const first = message.type === 'protocol' ? 0 : messageTypes[message.type].code
-  out.u8(first)
-  if (message.type === 'protocol') return codec.message(message.message, out)
-  const layout = layouts.get(first)
+  if (message.type === 'protocol') {
+    out.u8(protocolCode)
+    codec.message(message.message, out)
+    return
+  }
+
+  const typeCode = messageTypes[message.type].code
+  out.u8(typeCode)
+
+  const layout = layouts.get(typeCode)
   assert(layout?.type === message.type, 'each type of peer message has its own code')
   const values: Readonly<Record<string, unknown>> = message
   for (const [name, field] of layout.fields) field.write(values[name], out)
@@ -231,16 +252,20 @@ export function writePeerMessage<Message>(message: PeerMessage<Message>, codec: 
 
 /** Throws `Malformed` for bytes that no member of this version writes. */
 export function readPeerMessage<Message>(input: Reader, codec: Codec<Message>): PeerMessage<Message> {
-  const first = input.u8()
-  const message = first === 0 ? { type: 'protocol' as const, message: codec.readMessage(input) } : readOwn(first, input)
+  const typeCode = input.u8()
+  const message =
+    typeCode === protocolCode
+      ? { type: 'protocol' as const, message: codec.readMessage(input) }
+      : readMemberMessage(typeCode, input)
   input.done()
   return message
 }
 
-function readOwn(first: number, input: Reader): OwnMessage {
-  const layout = layouts.get(first)
-  if (layout === undefined) throw new UnknownMessage(`a frame of unknown kind ${first}`)
+function readMemberMessage(typeCode: number, input: Reader): MemberMessage {
+  const layout = layouts.get(typeCode)
+  if (layout === undefined) throw new UnknownMessage(`a frame of unknown kind ${typeCode}`)
+
   const message: Record<string, unknown> = { type: layout.type }
   for (const [name, field] of layout.fields) message[name] = field.read(input)
-  return message as OwnMessage
+  return message as MemberMessage
 }

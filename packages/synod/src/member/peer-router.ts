@@ -26,7 +26,7 @@ interface Parts<Message> {
   readonly membership: MembershipManager
   readonly learnerCheck: LearnerCheck
   readonly recovery: Recovery | undefined
-  /** They are created only when the directory has been read. */
+  /** Returns undefined until the directory has been read. */
   watermarks(): Watermarks | undefined
 }
 
@@ -44,13 +44,15 @@ export class PeerRouter<Message> {
     const { proposals, reads, health, leadership, snapshots, membership } = this.parts
     switch (message.type) {
       case 'protocol':
-        return membership.peerSet.acceptsMessagesFrom(from) ? this.admit(from, message.message) : undefined
+        if (membership.peerSet.acceptsMessagesFrom(from)) this.admit(from, message.message)
+        return
       case 'signOfLife':
         return this.core.engine.receiveSignOfLife?.(from, message.term, message.round)
 
       case 'forward':
         // The origin repeats an ignored command, or proposes it again under the next leader.
-        return leadership.isLeaving ? undefined : proposals.handleForward(from, message, health.hasSpace)
+        if (!leadership.isLeaving) proposals.handleForward(from, message, health.hasSpace)
+        return
       case 'taken':
         return proposals.handleTaken(from, message)
       case 'refused':
@@ -115,6 +117,7 @@ export class PeerRouter<Message> {
     if (snapshot === undefined) core.engine.receive(message, from)
     else snapshots.handleOffer(from, message, snapshot)
 
+    // A new term may be that of a recovery election.
     if (core.status.term !== term) learnerCheck.check(term, decided)
   }
 }

@@ -6,17 +6,23 @@ type Core = Pick<
   'ports' | 'options' | 'engine' | 'status' | 'links' | 'faultModel' | 'effects' | 'syncTimes'
 >
 
-/** Commands and read index requests are at least this far apart while others are in flight, so they are still batched. */
+/**
+ * Commands and read index requests are at least this far apart while others are in flight, so they are still batched.
+ */
 export const spacingMin: Milliseconds = 2
 
 /** The share of the engine's `undecidedMax` that a single member aims to use. */
 const utilization = 0.95
 /** The commands of several members reach the leader unevenly, so each counts this many times. */
 const margin = 1.25
+/** Each decision moves the spacing by one part in this many towards its target. */
+const smoothing = 16
 
 const commandsPerSlowSync = 8
+/** A command is stuck once it has taken this many times as long as the links or the disks explain. */
+const stuckFactor = 4
 
-/** A command may always grow to this many bytes, and to its full size if this many commands are queued. */
+/** A command of up to `bytes` is never too large. Nor is any other, if at least `queued` commands are waiting. */
 const small = { bytes: 64 * 1024, queued: 16 }
 
 /**
@@ -44,22 +50,29 @@ export function roundTripsVia({ links, status }: Pick<Core, 'links' | 'status'>,
   return links.roundTrip(leader) + longestRoundTrip(links, status.membership.voters)
 }
 
-/** What was in flight when a command was proposed, including that command. */
+/** When a command was proposed, and what this member had in flight then, including that command. */
 export interface Departure {
   readonly at: Milliseconds
   readonly commands: number
   readonly bytes: number
+  /** The commit index at that time. */
   readonly decided: Index
 }
 
 /**
- * Paces commands between distant members. Waiting for a decision would add up to a round trip to each write, so commands
- * leave at short intervals instead, as long as the links and the engine keep up.
+ * Paces commands between distant members. Waiting for a decision would add up to a round trip to each write, so
+ * commands leave at short intervals instead, as long as the links and the engine keep up.
+ *
+ * `Proposals` asks it when the next command may be proposed (its departure), and reports each decision. From the
+ * decisions it derives two limits: the time between commands, and the bytes in flight. Between nearby members, the
+ * links report a round trip of 0, and commands mostly wait for a decision.
  */
 export class Pipeline {
   private readonly core: Core
   private readonly outstanding: () => number
+  /** The time between two commands. */
   private spacing = spacingMin
+  /** The bytes that may be in flight. See `windowAfter`. */
   private windowBytes = 0
 
   /** `outstanding` returns the number of operations that are queued or in flight. */
@@ -74,13 +87,17 @@ export class Pipeline {
    */
   isTooLarge(bytes: number, queued: number): boolean {
     const { status, faultModel } = this.core
-    if (bytes <= small.bytes || queued >= small.queued || faultModel.isByzantine || status.leader === undefined)
-      return false
+    if (bytes <= small.bytes || queued >= small.queued) return false
+    if (faultModel.isByzantine || status.leader === undefined) return false
+
     // One round trip's departures must be able to fill the window.
     return bytes * this.roundTrips(status.leader) > this.windowBytes * this.spacing
   }
 
-  /** Returns when the next command may follow those in flight, or Infinity if it must wait for a decision. */
+  /**
+   * Returns when the next command may follow those in flight, or Infinity if it must wait for a decision. `isFull` says
+   * that the queued operations already fill a command.
+   */
   nextDeparture(
     leader: NodeId,
     oldest: Departure,
@@ -95,8 +112,10 @@ export class Pipeline {
     // A command is passed on only once it has arrived whole, so each of two hops holds one more.
     const extraBytes = faultModel.isByzantine ? byzantine.extraBytes : 2 * options.proposals.commandBytes
     if (bytesInFlight >= this.windowBytes + extraBytes) return Infinity
+
     // Something other than distance delays the oldest command, such as a slow disk. Larger batches help then.
-    if (!isFull && ports.clock.now() - oldest.at > 4 * roundTrips) return Infinity
+    if (!isFull && ports.clock.now() - oldest.at > stuckFactor * roundTrips) return Infinity
+
     if (!faultModel.isByzantine) return newest.at + this.spacing
     // Every voter verifies signatures for every command, so they share the highest rate.
     return newest.at + Math.max(spacingMin * status.membership.voters.length, roundTrips / byzantine.commands)
@@ -121,31 +140,45 @@ export class Pipeline {
     const syncTime = syncTimes.usualOfQuorum
     if (syncTime === 0 || faultModel.isByzantine) return Infinity
 
-    const isStuck = ports.clock.now() - oldest.at > 4 * syncTime
+    const isStuck = ports.clock.now() - oldest.at > stuckFactor * syncTime
     const isFull = bytesInFlight >= options.proposals.undecided * options.proposals.commandBytes
     return isStuck || isFull ? Infinity : newest.at + syncTime / commandsPerSlowSync
   }
 
-  /** A Byzantine engine needs up to four message delays, among the leader and the nearest quorum. */
+  /**
+   * Returns the time that a command spends on the links. A Byzantine engine needs up to four message delays, among the
+   * leader and the nearest quorum.
+   */
   private roundTrips(leader: NodeId): Milliseconds {
     const { faultModel, status, links } = this.core
     if (!faultModel.isByzantine) return roundTripsVia(this.core, leader)
+
     const sorted = status.membership.voters.map((id) => links.roundTrip(id)).toSorted((a, b) => a - b)
-    return 2 * Math.max(sorted[faultModel.quorum(sorted.length) - 1] ?? 0, links.roundTrip(status.leader ?? leader))
+    const toQuorum = sorted[faultModel.quorum(sorted.length) - 1] ?? 0
+    const toLeader = links.roundTrip(status.leader ?? leader)
+    return 2 * Math.max(toQuorum, toLeader)
   }
 
+  /** Adjusts the window and the spacing, now that the command with this departure is decided. */
   decided(leader: NodeId, { at, commands, bytes, decided }: Departure, now: Milliseconds): void {
     const roundTrips = this.roundTrips(leader)
     if (roundTrips === 0) return
+
     const { engine, status, links } = this.core
     const took = now - at
     this.windowBytes = windowAfter(bytes, took, roundTrips)
     if (engine.undecidedMax === undefined || took <= 0) return
-    // The members share the engine's limit. Each takes what the others leave, but at least an equal part.
-    const capacity = (utilization * engine.undecidedMax * took) / Math.max(spacingMin, took - links.roundTrip(leader))
-    const ofOthers = Math.max(0, status.decided - decided - commands)
-    const share = Math.max(capacity - margin * ofOthers, capacity / margin / status.membership.voters.length)
+
+    // The members share the engine's limit. Each takes what the others leave, but at least an equal part. All three
+    // numbers count the commands during the time that this one took.
+    const timeAtLeader = Math.max(spacingMin, took - links.roundTrip(leader))
+    const capacity = (utilization * engine.undecidedMax * took) / timeAtLeader
+    const usedByOthers = Math.max(0, status.decided - decided - commands)
+    const equalPart = capacity / margin / status.membership.voters.length
+    const share = Math.max(capacity - margin * usedByOthers, equalPart)
+
     // Adjust gradually, or members that react to each other would oscillate.
-    this.spacing += (Math.max(spacingMin, Math.min(took / share, roundTrips)) - this.spacing) / 16
+    const targetSpacing = Math.max(spacingMin, Math.min(took / share, roundTrips))
+    this.spacing += (targetSpacing - this.spacing) / smoothing
   }
 }

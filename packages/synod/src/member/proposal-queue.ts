@@ -5,7 +5,10 @@ import { Shedding, type Served } from './shedding.ts'
 
 type Core<Context> = Pick<MemberCore<Context>, 'options' | 'status' | 'hooks' | 'counters' | 'fail' | 'syncTimes'>
 
-/** The content of one command: a preface, internal operations and client operations, any of which may be missing. */
+/**
+ * The content of one command: a preface, internal operations and client operations, in that order. Any of them may be
+ * missing. The preface is one operation with data that the others share; see `MemberHooks.preface`.
+ */
 export interface Draft<Context> extends Run<Context> {
   readonly internalStart: Position
   readonly clientStart: Position
@@ -18,7 +21,16 @@ interface Position {
 }
 
 /** Why an operation leaves the queue without being proposed. */
-type DropReason = 'cancelled' | 'expired' | 'stale' | 'late' | 'stopping'
+type DropReason =
+  /** Its caller has given up. */
+  | 'cancelled'
+  /** Its caller's deadline has passed. */
+  | 'expired'
+  /** It has waited for longer than the request timeout. */
+  | 'stale'
+  /** Under overload, its response would probably come too late. See `Shedding`. */
+  | 'late'
+  | 'stopping'
 
 /** Internal operations up to this size share a command with client operations. It then still fits in a frame. */
 const sharedInternalBytes = 256 * 1024
@@ -28,7 +40,8 @@ const freshFor: Milliseconds = 50
 const sampledCallers = 32
 
 /**
- * Holds the operations that are not proposed yet or are known to be lost, and chooses those of the next command.
+ * Holds the operations that are not proposed yet or are known to be lost. `Proposals` pushes each submitted operation,
+ * and takes the content of a command whenever it may propose one.
  *
  * Internal operations, such as those that renew or expire leases, go first. Client operations keep their order, and are
  * dropped if nobody would receive the response. A dropped operation is in no log, so it is `Rejected`.
@@ -39,8 +52,9 @@ export class ProposalQueue<Context> {
   private readonly internal: OperationQueue<Context>
   private readonly clients: OperationQueue<Context>
   private readonly slab = new Slab()
-  /** They are rejected once the queue is consistent again, because a response may submit the next operation. */
+  /** Dropped operations are rejected only once the queue is consistent, because a response may submit a new one. */
   private dropped: { readonly context: Context; readonly reason: DropReason; readonly arrival: Milliseconds }[] = []
+  /** When the last of this member's commands was decided. */
   private decidedAt: Milliseconds = -Infinity
 
   /** `isTooLarge` may limit a batch of client operations further, given the number of batches. */
@@ -80,8 +94,8 @@ export class ProposalQueue<Context> {
   }
 
   /**
-   * Queues a copy of the operation, unless memory is short. `inFlight` counts against the limits of client operations
-   * only, so that these cannot lock out the internal ones.
+   * Queues a copy of the operation, or returns false if a limit is reached. `inFlight` counts against the limits of
+   * client operations only, so that these cannot lock out the internal ones.
    */
   push(
     operation: Uint8Array,
@@ -105,41 +119,43 @@ export class ProposalQueue<Context> {
   take(now: Milliseconds, bytesMax: number): Draft<Context> {
     const { commandBytes } = this.core.options.proposals
     const internal = this.takeFrom(this.internal, commandBytes, now)
-    const isShared = sizeOf(internal).offset <= sharedInternalBytes
+    const isShared = endOf(internal).offset <= sharedInternalBytes
     const clients = isShared ? this.takeFrom(this.clients, bytesMax, now) : []
     const preface = internal.length + clients.length > 0 ? this.preface(now) : []
 
     const runs = [...preface, ...internal, ...clients]
     const bytes = this.slab.join(runs.map((run) => run.bytes))
+    // A command usually consists of one run, whose lists need no copy.
     const only = runs.length === 1 ? runs[0] : undefined
     return {
       bytes,
       contexts: only?.contexts ?? concatenate(runs.map((run) => run.contexts)),
       arrivals: only?.arrivals ?? concatenate(runs.map((run) => run.arrivals)),
-      internalStart: sizeOf(preface),
-      clientStart: sizeOf([...preface, ...internal]),
+      internalStart: endOf(preface),
+      clientStart: endOf([...preface, ...internal]),
     }
   }
 
+  /** Takes about one batch, up to `bytesMax`, and drops the operations on the way that should not be proposed. */
   private takeFrom(queue: OperationQueue<Context>, bytesMax: number, now: Milliseconds): Run<Context>[] {
     // Giving up on a write whose caller still waits helps only if others can fill the command in its place.
     const isShedding = this.shedding.isActive(now)
-    const judge: Judge<Context, DropReason | undefined> = (context, arrival, bytesBehind) =>
+    const findDropReason: Judge<Context, DropReason | undefined> = (context, arrival, bytesBehind) =>
       this.reasonToDrop(context, now - arrival, isShedding && bytesBehind >= bytesMax)
 
     const runs: Run<Context>[] = []
-    let room = bytesMax
+    let bytesLeft = bytesMax
 
     while (queue.count > 0) {
-      this.drop(queue, judge)
-      if (queue.count === 0 || (runs.length > 0 && queue.firstOperationBytes > room)) break
+      this.drop(queue, findDropReason)
+      if (queue.count === 0 || (runs.length > 0 && queue.firstOperationBytes > bytesLeft)) break
 
       const wasCut = queue.isFirstBatchCut
-      const run = queue.take(room, judge)
+      const run = queue.take(bytesLeft, findDropReason)
       runs.push(run)
-      room -= run.bytes.length
+      bytesLeft -= run.bytes.length
 
-      // A whole batch has the size that suits the links. The rest of one is filled up from the next.
+      // A whole batch has the size that suits the links. Only the remainder of a batch is filled up from the next one.
       if (!wasCut && !queue.isFirstBatchCut) break
     }
     return runs
@@ -166,6 +182,7 @@ export class ProposalQueue<Context> {
     this.clients.putBack(part(clientStart))
   }
 
+  /** `isReplaceable` says that shedding is active, and that later operations could fill the command instead. */
   private reasonToDrop(context: Context, waited: Milliseconds, isReplaceable: boolean): DropReason | undefined {
     const { hooks, options, syncTimes } = this.core
     const overdue = waited - options.proposals.patience
@@ -178,9 +195,9 @@ export class ProposalQueue<Context> {
     return isReplaceable && this.shedding.isLate(caller, waited) ? 'late' : undefined
   }
 
-  private drop(queue: OperationQueue<Context>, judge: Judge<Context, DropReason | undefined>): void {
+  private drop(queue: OperationQueue<Context>, findDropReason: Judge<Context, DropReason | undefined>): void {
     queue.dropWhile((context, arrival, bytesBehind) => {
-      const reason = judge(context, arrival, bytesBehind)
+      const reason = findDropReason(context, arrival, bytesBehind)
       if (reason === undefined) return false
 
       this.dropped.push({ context, reason, arrival })
@@ -202,6 +219,7 @@ export class ProposalQueue<Context> {
   /** Responds to the operations that were dropped. */
   rejectDropped(now: Milliseconds): void {
     if (this.dropped.length === 0) return
+
     const { counters, status } = this.core
     const { dropped } = this
     this.dropped = []
@@ -210,9 +228,9 @@ export class ProposalQueue<Context> {
     const errors = new Map<Cause, Rejected>()
     for (const { context, reason, arrival } of dropped) {
       // If commands were decided for most of its wait, the operation waited for other writes and not for a leader.
-      const isMoving = status.leader !== undefined && this.decidedAt > (arrival + now) / 2
+      const wasDeciding = status.leader !== undefined && this.decidedAt > (arrival + now) / 2
       const isTimeout = reason === 'stale' || reason === 'expired'
-      const cause = isTimeout && !isMoving ? 'leaderless' : reason
+      const cause = isTimeout && !wasDeciding ? 'leaderless' : reason
 
       if (cause === 'late') this.shedding.prolong(now)
       if (cause === 'late' || cause === 'stale') counters.proposalsShed++
@@ -225,11 +243,16 @@ export class ProposalQueue<Context> {
     }
   }
 
-  /** Called when a command that was taken from this queue is decided, before its callers get their responses. */
+  /**
+   * Called when a command that was taken from this queue is decided, before its callers get their responses. Tells
+   * `shedding` how many of them have already given up.
+   */
   decided({ contexts, arrivals, clientStart }: Draft<Context>, proposedAt: Milliseconds, now: Milliseconds): void {
     const { hooks } = this.core
     this.decidedAt = now
-    if (now - (arrivals[clientStart.index] ?? now) < freshFor) return
+
+    const longestWait = now - (arrivals[clientStart.index] ?? now)
+    if (longestWait < freshFor) return
 
     const step = Math.ceil((contexts.length - clientStart.index) / sampledCallers)
     const lost: Served[] = []
@@ -243,6 +266,7 @@ export class ProposalQueue<Context> {
   }
 }
 
+/** What the caller is told. An operation that timed out while nothing was decided is `leaderless`. */
 type Cause = DropReason | 'leaderless'
 
 const rejections: Readonly<Record<Cause, () => Rejected>> = {
@@ -259,7 +283,7 @@ function overloaded(what: string, limit: 'deadline' | 'queue'): Rejected {
 }
 
 /** Returns the position after these operations. */
-function sizeOf(runs: readonly Run<unknown>[]): Position {
+function endOf(runs: readonly Run<unknown>[]): Position {
   let index = 0
   let offset = 0
   for (const { contexts, bytes } of runs) {

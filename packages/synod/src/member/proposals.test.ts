@@ -4,6 +4,7 @@ import type { MemberCore } from './member-core.ts'
 import { defaultMemberOptions } from './options.ts'
 import { Proposals } from './proposals.ts'
 
+/** Returns the `Proposals` of a follower on a minimal core, in which `parts` replace the defaults. */
 function followerProposals(parts: object): Proposals<undefined> {
   let sequence = 0
   const follower = {
@@ -23,7 +24,7 @@ function followerProposals(parts: object): Proposals<undefined> {
   return new Proposals(follower as unknown as MemberCore<undefined>, () => 0)
 }
 
-/** When a follower sends a command of this size to a leader that does not respond. */
+/** Returns the times at which a follower sends a command of this size to a leader that does not respond. */
 function forwardTimes(bytes: number): number[] {
   const times: number[] = []
   let now = 0
@@ -31,6 +32,7 @@ function forwardTimes(bytes: number): number[] {
     ports: { clock: { now: () => now }, checksum: () => 0 },
     transmit: () => times.push(now),
   })
+
   proposals.submit(new Uint8Array(bytes), undefined)
   proposals.flush()
   for (; now <= 1000; now += 100) proposals.repeat(now)
@@ -44,6 +46,8 @@ test('a large command is forwarded again less often than a small one', () => {
 
 test('each command has one preface, however many operations it has', () => {
   const proposals = followerProposals({ hooks: { preface: () => ({ operation: Uint8Array.of(0) }) } })
+
+  // The preface counts as an outstanding operation too.
   for (const operation of [1, 2, 3]) proposals.submit(Uint8Array.of(operation), undefined)
   proposals.flush()
   expect(proposals.outstanding).toBe(4)
@@ -55,6 +59,9 @@ test('each command has one preface, however many operations it has', () => {
 
 test('an operation that does not fit in a message is rejected', () => {
   const proposals = followerProposals({})
-  expect(proposals.submit(new Uint8Array(16 * 1024 * 1024), undefined)?.detail).toEqual({ code: 'too-large' })
+
+  const rejection = proposals.submit(new Uint8Array(16 * 1024 * 1024), undefined)
+
+  expect(rejection?.detail).toEqual({ code: 'too-large' })
   expect(proposals.outstanding).toBe(0)
 })

@@ -42,10 +42,10 @@ type Core<Context> = Pick<
 /** Every release and every engine can replicate an operation of this size. */
 export const defaultOperationBytes: number = 14 * 1024 * 1024
 
-/** A large command takes long to arrive and to be stored. It gets one retry interval for each of these. */
+/** A large command takes long to arrive and to be stored. Its resend waits one retry interval per this many bytes. */
 const bytesPerRetry = 4 * 1024 * 1024
 
-/** The leader confirms a forwarded command of this size. A smaller one is cheap to resend, and is confirmed then. */
+/** The leader confirms a forwarded command of at least this size. A smaller one is confirmed only if it is resent. */
 const confirmedBytes = 32 * 1024
 
 /** A Byzantine engine decides a command in this many steps, each with a message delay and a sync. */
@@ -54,6 +54,7 @@ const byzantinePhases = 3
 /** On a congested path, a member has this many times as many commands in flight. */
 const congestedSplit = 3
 
+/** A command that was proposed or forwarded, and is not decided yet. */
 interface Pending<Context> {
   /** The operations, until they have timed out. */
   draft: Draft<Context> | undefined
@@ -61,8 +62,9 @@ interface Pending<Context> {
   /** The term whose leader is to propose the command. */
   readonly term: Term
   readonly leader: NodeId
-  /** When the command was given to the engine or sent to the leader. */
+  /** The measurements for `Pipeline`, from when the command was given to the engine or sent to the leader. */
   readonly departure: Departure
+  /** The measurements for `FlightWindow`, from the same moment. */
   readonly flight: Flight
   /** When the command was last sent to the leader, or Infinity once the leader has confirmed it. */
   forwarded: Milliseconds
@@ -79,8 +81,19 @@ interface InFlight<Context> {
 type Refusal = Extract<PeerMessage<never>, { type: 'refused' }>['reason']
 type ForwardOutcome = 'taken' | Refusal
 
+/** What the leader has done with the commands that one member forwarded in the current term. */
+interface ForwardOutcomes {
+  /** The origin already knows the outcomes of all sequences below this one. */
+  lowest: number
+  readonly sequences: Map<number, ForwardOutcome>
+}
+
 /**
- * Tracks the commands of this member's clients until each is decided or known to be lost.
+ * Tracks the writes of this member's clients until each is decided or known to be lost.
+ *
+ * `submit` queues an operation. At the end of the tick, `flush` batches the queued operations into a command, which is
+ * one log entry. A leader gives the command to its engine, and a follower forwards it to the leader. When the command
+ * is decided, the apply loop calls `decided` to learn which clients wait for it.
  *
  * A command is bound to one term: the leader of that term proposes it in that term or never. Once an entry of a later
  * term is decided, an undecided command can therefore never be decided, and its operations can safely go into a new
@@ -107,14 +120,8 @@ export class Proposals<Context> implements RequestTracker {
   /** This member's command that the state machine is applying. */
   private applying: Pending<Context> | undefined
   private wantsEmptyCommand = false
-  /**
-   * On the leader: the final outcomes of the commands that each origin forwarded in `forwardTerm`. The origin already
-   * knows those below `lowest`.
-   */
-  private readonly forwardOutcomes = new Map<
-    NodeId,
-    { lowest: number; readonly sequences: Map<number, ForwardOutcome> }
-  >()
+  /** On the leader: the final outcomes of the commands that each origin forwarded in `forwardTerm`. */
+  private readonly forwardOutcomes = new Map<NodeId, ForwardOutcomes>()
   private forwardTerm: Term = 0
   /**
    * Nothing is proposed before this time. After a refusal, the member that refused may need a moment to learn who
@@ -151,6 +158,7 @@ export class Proposals<Context> implements RequestTracker {
       const message = `the operation has ${operation.length} bytes, but the limit is ${operationBytesMax}: split it into smaller ones`
       return new Rejected(message, { code: 'too-large' })
     }
+
     if (this.queue.push(operation, context, this.core.ports.clock.now(), this.proposed)) return undefined
 
     this.core.counters.proposalsShed++
@@ -166,9 +174,10 @@ export class Proposals<Context> implements RequestTracker {
     this.queue.rejectDropped(this.core.ports.clock.now())
   }
 
-  /** Returns true if another command may follow at once. */
+  /** Proposes or forwards one command, if the limits allow it. Returns true if another may follow at once. */
   private proposeNext(): boolean {
     const { options, status, faultModel, ports, applyTime } = this.core
+    // A Byzantine engine takes commands on every member, and passes them to its leader itself.
     const forwards = !faultModel.isByzantine
     const { leading, term } = status
     const leader = forwards ? status.leader : options.self
@@ -180,7 +189,8 @@ export class Proposals<Context> implements RequestTracker {
     const commandBytes = Math.min(this.limits.commandBytes, windowBytes / this.commandsPerWindow(now))
 
     if (inFlight.commands >= this.limits.undecided && inFlight.bytes >= windowBytes) return false
-    if (!this.mayFollow(inFlight, commandBytes, now)) return false
+
+    if (!this.mayProposeAnother(inFlight, commandBytes, now)) return false
     if (now < this.pausedUntil) {
       this.core.timers.ensureWithin('repeat', this.pausedUntil - now)
       return false
@@ -189,9 +199,9 @@ export class Proposals<Context> implements RequestTracker {
     const draft = this.queue.take(now, commandBytes)
     if (draft.contexts.length === 0 && !this.wantsEmptyCommand) return false
 
-    const command = this.seal(draft.bytes)
-    const isTakenHere = leading || !forwards
-    if (isTakenHere && !this.admission.propose(command)) {
+    const command = this.createCommand(draft.bytes)
+    const isProposedHere = leading || !forwards
+    if (isProposedHere && !this.admission.propose(command)) {
       this.queue.putBack(draft)
       this.pause()
       return false
@@ -207,7 +217,7 @@ export class Proposals<Context> implements RequestTracker {
     this.proposed.count += draft.contexts.length
     this.proposed.bytes += operationBytesOf(draft)
 
-    if (!isTakenHere) this.forward(pending)
+    if (!isProposedHere) this.forward(pending)
     return this.queue.count > 0
   }
 
@@ -227,15 +237,15 @@ export class Proposals<Context> implements RequestTracker {
   }
 
   private inFlight(term: Term): InFlight<Context> {
-    const all: InFlight<Context> = { commands: 0, bytes: 0, oldest: undefined, newest: undefined }
+    const inFlight: InFlight<Context> = { commands: 0, bytes: 0, oldest: undefined, newest: undefined }
     for (const pending of this.pending.values()) {
       if (pending.term !== term && !this.core.faultModel.isByzantine) continue
-      all.commands++
-      all.bytes += pending.command.bytes.length
-      all.oldest ??= pending
-      all.newest = pending
+      inFlight.commands++
+      inFlight.bytes += pending.command.bytes.length
+      inFlight.oldest ??= pending
+      inFlight.newest = pending
     }
-    return all
+    return inFlight
   }
 
   /**
@@ -243,7 +253,7 @@ export class Proposals<Context> implements RequestTracker {
    * messages, so a batch that can still grow waits until it is as large as the command before it. Between distant
    * members, the pipeline lets it leave sooner.
    */
-  private mayFollow(
+  private mayProposeAnother(
     { commands, bytes, oldest, newest }: InFlight<Context>,
     commandBytes: number,
     now: Milliseconds,
@@ -251,17 +261,23 @@ export class Proposals<Context> implements RequestTracker {
     const { engine, faultModel, status, links } = this.core
     if (isByzantineEngine(engine)) {
       if (engine.canPipeline?.(this.queue.nextBytes) !== true) return commands === 0
+      // Earlier releases do not take part in pipelining.
       if (status.membership.voters.some((id) => links.releaseOf(id) === 'earlier')) return false
     }
+
     if (oldest === undefined || newest === undefined) return true
+
     const isFull = this.queue.exceeds(commandBytes)
-    const isGrowing = !isFull && this.queue.count < submittedIn(newest)
+    const isGrowing = !isFull && this.queue.count < countSubmitted(newest)
     const commandsMax = isFull ? this.commandsPerWindow(now) : this.limits.undecided
     if (!faultModel.isByzantine && commands < commandsMax && !isGrowing) return true
+
+    // Otherwise the command leaves early only if the distance or slow disks make that worthwhile.
     const atForLinks = this.pipeline.nextDeparture(newest.leader, oldest.departure, newest.departure, bytes, isFull)
     const atForDisks = this.pipeline.nextDepartureForSlowDisks(oldest.departure, newest.departure, bytes)
     const at = Math.min(atForLinks, atForDisks)
     if (at === Infinity) return false
+
     const wait = at - now
     if (wait > 0) this.core.timers.ensureWithin('departure', wait)
     return wait <= 0
@@ -272,7 +288,7 @@ export class Proposals<Context> implements RequestTracker {
     if (this.queue.count === 0 && this.pending.size === 0) this.wantsEmptyCommand = true
   }
 
-  private seal(bytes: Uint8Array): Command {
+  private createCommand(bytes: Uint8Array): Command {
     const command = {
       origin: this.core.options.self,
       sequence: this.core.sequences.take(),
@@ -288,13 +304,18 @@ export class Proposals<Context> implements RequestTracker {
   }
 
   /** Resends a command if its decision is overdue, since the link may have lost it or the response. */
-  private forwardAgain(pending: Pending<Context>, now: Milliseconds): void {
+  private resendIfOverdue(pending: Pending<Context>, now: Milliseconds): void {
     const { options, links, timers } = this.core
     const intervals = Math.max(1, Math.floor(pending.command.bytes.length / bytesPerRetry))
-    const left = pending.forwarded + intervals * options.retry + roundTripsVia(this.core, pending.leader) - now
-    if (left > 0) return timers.ensureWithin('repeat', left)
+    const untilDue = pending.forwarded + intervals * options.retry + roundTripsVia(this.core, pending.leader) - now
+    if (untilDue > 0) {
+      timers.ensureWithin('repeat', untilDue)
+      return
+    }
+
     // The link is still carrying what was sent at about that time.
     if (links.backlog(pending.leader) > now - pending.forwarded - options.retry / 2) return
+
     pending.forwarded = now
     this.forward(pending)
   }
@@ -314,24 +335,38 @@ export class Proposals<Context> implements RequestTracker {
     const status = this.core.status
     // Only the current leader of that term may refuse. A former leader may already have proposed an earlier copy.
     if (!status.leading || status.term !== term) return
-    if (term !== this.forwardTerm) this.forwardOutcomes.clear()
-    this.forwardTerm = term
-    const outcomes = this.forwardOutcomes.get(from) ?? { lowest: 0, sequences: new Map<number, ForwardOutcome>() }
-    this.forwardOutcomes.set(from, outcomes)
-    // A delayed duplicate may carry an older value.
-    outcomes.lowest = Math.max(outcomes.lowest, lowest)
-    for (const sequence of outcomes.sequences.keys())
-      if (sequence < outcomes.lowest) outcomes.sequences.delete(sequence)
+
+    const outcomes = this.forwardOutcomesOf(from, term, lowest)
+
     if (command.sequence < outcomes.lowest || command.origin !== from) return
+
     // The outcome stays the same for the rest of the term, however often the command is resent.
     const outcome = outcomes.sequences.get(command.sequence) ?? this.proposeForwarded(command, hasSpace)
     const isWorthConfirming = outcomes.sequences.has(command.sequence) || command.bytes.length >= confirmedBytes
     outcomes.sequences.set(command.sequence, outcome)
+
     // Refuse every duplicate too. The link may have dropped the last refusal, and until one arrives the command counts
     // against the origin's limit of undecided commands.
     if (outcome !== 'taken') {
       this.core.transmit(from, { type: 'refused', term, sequence: command.sequence, reason: outcome })
-    } else if (isWorthConfirming) this.core.transmit(from, { type: 'taken', term, sequence: command.sequence })
+    } else if (isWorthConfirming) {
+      this.core.transmit(from, { type: 'taken', term, sequence: command.sequence })
+    }
+  }
+
+  /** Returns the outcomes for one origin, without those of earlier terms and those below `lowest`. */
+  private forwardOutcomesOf(origin: NodeId, term: Term, lowest: number): ForwardOutcomes {
+    if (term !== this.forwardTerm) this.forwardOutcomes.clear()
+    this.forwardTerm = term
+
+    const outcomes = this.forwardOutcomes.get(origin) ?? { lowest: 0, sequences: new Map<number, ForwardOutcome>() }
+    this.forwardOutcomes.set(origin, outcomes)
+
+    // A delayed duplicate may carry an older value.
+    outcomes.lowest = Math.max(outcomes.lowest, lowest)
+    for (const sequence of outcomes.sequences.keys())
+      if (sequence < outcomes.lowest) outcomes.sequences.delete(sequence)
+    return outcomes
   }
 
   private proposeForwarded(command: Command, hasSpace: boolean): ForwardOutcome {
@@ -343,10 +378,11 @@ export class Proposals<Context> implements RequestTracker {
   handleRefusal(from: NodeId, { term, sequence, reason }: Extract<PeerMessage<never>, { type: 'refused' }>): void {
     const pending = this.pending.get(sequence)
     if (pending === undefined || pending.term !== term || pending.leader !== from) return
+
     this.pending.delete(sequence)
     if (reason === 'no-space') {
       // A repair would replace its empty command at once, and be refused again.
-      if (submittedIn(pending) === 0) this.pause()
+      if (countSubmitted(pending) === 0) this.pause()
       this.fail(pending, new Rejected('the leader has no space left on its disk', { code: 'no-space' }))
     } else {
       this.requeue(pending)
@@ -368,8 +404,10 @@ export class Proposals<Context> implements RequestTracker {
   decided(command: Command): readonly Context[] | undefined {
     const pending = this.pending.get(command.sequence)
     if (pending === undefined) return undefined
+
     assert(pending.command.checksum === command.checksum, 'a sequence number is never reused for another command')
     this.pending.delete(command.sequence)
+
     if (this.core.faultModel.isByzantine) this.requeueLost((other) => other.command.sequence < command.sequence)
 
     const now = this.core.ports.clock.now()
@@ -396,18 +434,18 @@ export class Proposals<Context> implements RequestTracker {
   /** Called when the state machine has applied a command of any member, which took it `duration`. */
   applied(commandBytes: number, duration: Milliseconds): void {
     const { ports, status, applyTime } = this.core
-    const own = this.applying
+    const pending = this.applying
     this.applying = undefined
     this.window.applied(commandBytes)
     // The time that an election took says nothing about the load.
-    if (own === undefined || own.term !== status.term) return
+    if (pending === undefined || pending.term !== status.term) return
 
     const now = ports.clock.now()
     const { shedding } = this.queue
-    const unavoidable = this.unavoidableLatency(own.leader)
+    const unavoidable = this.unavoidableLatency(pending.leader)
     this.window.measureCost(this.timings.operations, duration)
-    shedding.measured(now - own.departure.at)
-    this.window.landed(own.flight, now, applyTime.total, unavoidable, shedding.isActive(now))
+    shedding.measured(now - pending.departure.at)
+    this.window.landed(pending.flight, now, applyTime.total, unavoidable, shedding.isActive(now))
   }
 
   /**
@@ -445,21 +483,24 @@ export class Proposals<Context> implements RequestTracker {
   }
 
   /**
-   * Called periodically. Resends commands that the links may have dropped, and fails operations that have timed out.
-   * Returns true if any are left.
+   * Called periodically. Resends commands that the links may have dropped, and fails the operations whose deadline is
+   * `expired` or earlier. Returns true if any are left.
    */
   repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
     const { term, leading } = this.core.status
     for (const pending of this.pending.values()) {
-      if (pending.departure.at + this.limits.patience <= expired && pending.draft !== undefined) {
+      const hasTimedOut = pending.departure.at + this.limits.patience <= expired
+      if (hasTimedOut && pending.draft !== undefined) {
         this.fail(
           pending,
           new Unknown('timed out: the operation may have been applied, or may still be', { code: 'timeout' }),
         )
       }
+
       const isForwarded = !leading && pending.term === term && pending.leader !== this.core.options.self
-      if (isForwarded && pending.forwarded < Infinity) this.forwardAgain(pending, now)
+      if (isForwarded && pending.forwarded < Infinity) this.resendIfOverdue(pending, now)
     }
+
     this.queue.dropOverdue(now)
     this.queue.rejectDropped(now)
     return this.queue.count > 0 || this.pending.size > 0
@@ -476,7 +517,8 @@ export class Proposals<Context> implements RequestTracker {
   }
 
   private fail(pending: Pending<Context>, error: Failure): void {
-    for (const context of this.release(pending)?.contexts ?? []) {
+    const contexts = this.release(pending)?.contexts ?? []
+    for (const context of contexts) {
       this.core.counters.proposalsFailed++
       this.core.fail(context, error)
     }
@@ -500,6 +542,6 @@ function operationBytesOf({ bytes, contexts }: Draft<unknown>): number {
 }
 
 /** The number of operations that wait for a command, without its preface. */
-function submittedIn({ draft }: Pending<unknown>): number {
+function countSubmitted({ draft }: Pending<unknown>): number {
   return draft === undefined ? 0 : draft.contexts.length - draft.internalStart.index
 }

@@ -42,7 +42,7 @@ interface Waiting<Context> {
 
 /** A read index request. Its response serves every read that arrived before it was sent. */
 interface Round {
-  /** The number of the last such read. */
+  /** The number of the last read that arrived before the request. */
   readonly through: number
   readonly leader: NodeId
   readonly term: number
@@ -53,6 +53,8 @@ interface Round {
 
 /** Maximum number of requests in flight to distant members. */
 const roundsMax = 64
+/** The requests are spread over this many round trips, so that they stay a little below `roundsMax`. */
+const spreadOverRoundTrips = 1.1
 
 /** Reads whose index is confirmed, but perhaps not applied here yet. */
 interface Confirmed<Context> extends ReadTimings {
@@ -63,19 +65,25 @@ interface Confirmed<Context> extends ReadTimings {
 /**
  * Linearizable reads. All waiting reads share one read index request, which is sent to the leader after they arrived.
  * They are served once the state machine has applied the index that the leader confirmed (Ongaro §6.4).
+ *
+ * A read thus moves from `waiting` to `confirmed`, and is then passed to the state machine. Each request for a read
+ * index is called a round. On the leader, this class also responds to the requests of other members.
  */
 export class Reads<Context> implements RequestTracker {
   private readonly core: Core<Context>
   private readonly proposals: Pick<Proposals<Context>, 'proposeNothing'>
+  /** The request timeout. */
   readonly patience: Milliseconds
   /** How long to wait for the leader's response before resending the request. */
   readonly retry: Milliseconds
+  /** Maximum number of reads in flight. */
   readonly limit: number
   /** How often the leader has confirmed a read index, and the highest such index. */
   readonly confirmations = { count: 0, index: 0 }
 
   /** The reads without a read index, in the order of their arrival. */
   private waiting: Waiting<Context>[] = []
+  /** The number of reads so far. */
   private arrived = 0
   /** The requests in flight, oldest first. */
   private readonly rounds = new Map<ReadId, Round>()
@@ -85,9 +93,11 @@ export class Reads<Context> implements RequestTracker {
   private confirmed: Confirmed<Context>[] = []
   /** On the leader: other members' requests, by the ID that was passed to the engine. */
   private readonly forwarded = new Map<ReadId, { readonly from: NodeId; readonly id: ReadId }>()
+  /** The number of request IDs that were used so far. */
   private requests = 0
   /** The last request that was counted as slow. */
   private lastSlowId: ReadId = 0
+  /** The number of reads in `waiting` and `confirmed`. */
   private count = 0
   private wantsProbe = false
 
@@ -112,6 +122,7 @@ export class Reads<Context> implements RequestTracker {
   read(context: Context): Rejected | undefined {
     if (this.count >= this.limit)
       return new Rejected('too many reads are in flight: try again later', { code: 'overloaded' })
+
     this.count++
     this.waiting.push({ number: ++this.arrived, context, deadline: this.core.ports.clock.now() + this.patience })
     return undefined
@@ -125,17 +136,25 @@ export class Reads<Context> implements RequestTracker {
 
   /** Called once per tick. Sends one request for all reads that arrived since the last one. */
   flush(): void {
-    if ((this.waiting.length === 0 && !this.wantsProbe) || (this.rounds.size > 0 && !this.mayFollow())) return
+    if (this.waiting.length === 0 && !this.wantsProbe) return
+    if (this.rounds.size > 0 && !this.maySendAnother()) return
+
     const { options, status, links } = this.core
+    // A Byzantine engine confirms reads on every member.
     const forwards = !this.core.faultModel.isByzantine
     const { leading, term } = status
     const leader = forwards ? status.leader : options.self
-    if (leader === undefined) return this.scheduleRepeat()
+    if (leader === undefined) {
+      this.scheduleRepeat()
+      return
+    }
+
     this.wantsProbe = false
     const id = this.nextId()
     const asked = this.core.ports.clock.now()
     const until = asked + this.retry + roundTripsVia(this.core, leader)
     this.rounds.set(id, { through: this.arrived, leader, term, asked, until })
+
     if (!leading && forwards) {
       // A member that has lost part of its journal may have forgotten a vote in a later term.
       const confirms = !status.repairing && links.releaseOf(leader) === 'current'
@@ -148,13 +167,16 @@ export class Reads<Context> implements RequestTracker {
   }
 
   /** Whether to send a request while others are in flight. Only between distant members does that save time. */
-  private mayFollow(): boolean {
+  private maySendAnother(): boolean {
     let newest: Round | undefined
     for (const round of this.rounds.values()) newest = round
     if (newest === undefined || newest.through === this.arrived || this.rounds.size >= roundsMax) return false
+
     const roundTrips = roundTripsVia(this.core, newest.leader)
     if (roundTrips === 0) return false
-    const wait = newest.asked + Math.max(spacingMin, (1.1 * roundTrips) / roundsMax) - this.core.ports.clock.now()
+
+    const spacing = Math.max(spacingMin, (spreadOverRoundTrips * roundTrips) / roundsMax)
+    const wait = newest.asked + spacing - this.core.ports.clock.now()
     if (wait > 0) this.core.timers.ensureWithin('departure', wait)
     return wait <= 0
   }
@@ -168,30 +190,40 @@ export class Reads<Context> implements RequestTracker {
     // The request was sent after its reads arrived. If the two members are a quorum, no later leader existed then.
     if (type === 'confirmingRead' && status.term === term && engine.isConfirmedBy?.(from) === true)
       return this.respond(from, id, status.decided)
-    const own = this.nextId()
-    this.forwarded.set(own, { from, id })
-    if (status.leading && status.term === term && this.forwarded.size <= this.limit && this.core.engine.read(own))
-      return
-    this.forwarded.delete(own)
+
+    const localId = this.nextId()
+    this.forwarded.set(localId, { from, id })
+    const mayAskEngine = status.leading && status.term === term && this.forwarded.size <= this.limit
+    if (mayAskEngine && this.core.engine.read(localId)) return
+
+    this.forwarded.delete(localId)
     this.core.transmit(from, { type: 'unreadable', id })
   }
 
   /** The engine, or the leader that was asked, confirmed `index`. */
   readable(id: ReadId, index: Index): void {
-    const question = this.forwarded.get(id)
-    if (question !== undefined) {
+    const request = this.forwarded.get(id)
+    if (request !== undefined) {
       this.forwarded.delete(id)
-      return this.respond(question.from, question.id, index)
+      this.respond(request.from, request.id, index)
+      return
     }
+
     const round = this.rounds.get(id) ?? this.overdue.get(id)
     if (round === undefined) return
+
     this.rounds.delete(id)
     this.overdue.delete(id)
     this.countConfirmation(index)
+
+    // Reads that arrived after the request was sent need a later one.
     const later = this.waiting.findIndex(({ number }) => number > round.through)
     const waiting = this.waiting.splice(0, later < 0 ? Infinity : later)
-    if (waiting[0] === undefined) return
-    const [opened, confirmed] = [waiting[0].deadline - this.patience, this.core.ports.clock.now()]
+    const oldest = waiting[0]
+    if (oldest === undefined) return
+
+    const opened = oldest.deadline - this.patience
+    const confirmed = this.core.ports.clock.now()
     this.confirmed.push({ opened, asked: round.asked, confirmed, reads: waiting.length, index, waiting })
     this.confirmed.sort((a, b) => a.index - b.index)
     this.applied()
@@ -205,9 +237,13 @@ export class Reads<Context> implements RequestTracker {
 
   /** A response counts only if it comes from the leader to which this request was sent. */
   handleAnswer(from: NodeId, id: ReadId, index: Index): void {
-    if ((this.rounds.get(id) ?? this.overdue.get(id))?.leader === from) this.readable(id, index)
-    // Any other response serves no read, but shows that the leader can hear this member.
-    else if (from === this.core.status.leader) this.countConfirmation(index)
+    const round = this.rounds.get(id) ?? this.overdue.get(id)
+    if (round?.leader === from) {
+      this.readable(id, index)
+    } else if (from === this.core.status.leader) {
+      // This response serves no read, but shows that the leader can hear this member.
+      this.countConfirmation(index)
+    }
   }
 
   private countConfirmation(index: Index): void {
@@ -215,18 +251,20 @@ export class Reads<Context> implements RequestTracker {
     this.confirmations.index = Math.max(this.confirmations.index, index)
   }
 
+  /** The engine, or the leader that was asked, could not confirm a read index. The reads wait for the next round. */
   unreadable(id: ReadId): void {
-    const question = this.forwarded.get(id)
-    if (question !== undefined) {
+    const request = this.forwarded.get(id)
+    if (request !== undefined) {
       this.forwarded.delete(id)
-      this.core.transmit(question.from, { type: 'unreadable', id: question.id })
+      this.core.transmit(request.from, { type: 'unreadable', id: request.id })
       return
     }
+
     this.rounds.delete(id)
     this.scheduleRepeat()
   }
 
-  /** Called when the state machine has applied more entries. */
+  /** Called when the state machine has applied more entries. Serves the reads whose index it has reached. */
   applied(): void {
     while (this.confirmed[0] !== undefined && this.isApplied(this.confirmed[0].index)) {
       const ready = this.confirmed[0]
@@ -247,7 +285,10 @@ export class Reads<Context> implements RequestTracker {
   leaderChanged(): void {
     if (this.core.faultModel.isByzantine) return
     const { leader, term } = this.core.status
-    for (const [id, round] of this.rounds) if (round.leader !== leader || round.term !== term) this.rounds.delete(id)
+
+    for (const [id, round] of this.rounds) {
+      if (round.leader !== leader || round.term !== term) this.rounds.delete(id)
+    }
     this.overdue.clear()
   }
 
@@ -255,23 +296,29 @@ export class Reads<Context> implements RequestTracker {
   repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
     const { self } = this.core.options
     const forwards = !this.core.faultModel.isByzantine
+
     for (const [id, round] of this.rounds) {
       if (round.until > now) continue
+
       if (id > this.lastSlowId) this.core.counters.slowReadIndexes++
       this.lastSlowId = Math.max(this.lastSlowId, id)
       if (forwards && round.leader !== self) {
         this.rounds.delete(id)
         this.overdue.set(id, round)
       }
+
       // A new decision shows the engine where the log ends. A health probe alone must not write.
       if (!forwards && this.count > 0) this.proposals.proposeNothing()
     }
+
     this.waiting = this.expire(this.waiting, expired)
-    this.confirmed = this.confirmed.map((one) => ({ ...one, waiting: this.expire(one.waiting, expired) }))
+    this.confirmed = this.confirmed.map((group) => ({ ...group, waiting: this.expire(group.waiting, expired) }))
     for (const [id, { asked }] of this.overdue) if (asked + this.patience <= now) this.overdue.delete(id)
+
     return this.count > 0 || (forwards && this.rounds.size > 0)
   }
 
+  /** Fails the reads whose deadline is `expired` or earlier, and returns the others. */
   private expire(reads: readonly Waiting<Context>[], expired: Milliseconds): Waiting<Context>[] {
     return reads.filter(({ context, deadline }) => {
       if (deadline > expired) return true
@@ -286,6 +333,7 @@ export class Reads<Context> implements RequestTracker {
     for (const { context } of [...this.waiting, ...confirmed]) {
       this.fail(context, new Rejected('the member is stopping', { code: 'stopping' }))
     }
+
     this.waiting = []
     this.rounds.clear()
     this.confirmed = []

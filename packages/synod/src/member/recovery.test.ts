@@ -5,7 +5,10 @@ import { Recovery } from './recovery.ts'
 
 const recoveryTerm = recoveryTermAfter(1)
 
-/** The stage that member a reaches after a recovery election, if all logs end at the same index and there is no leader. */
+/**
+ * Returns the stage that member a reaches after a recovery election, if all logs end at the same index and there is no
+ * leader. `decidedTerms` has the term of each peer's last committed entry. That of a is from before the recovery.
+ */
 function stageWith(decidedTerms: { readonly b: Term; readonly c: Term }): RecoveryStage | undefined {
   const membership = simpleMembership(['a', 'b', 'c'])
   let stage: RecoveryStage | undefined
@@ -25,6 +28,7 @@ function stageWith(decidedTerms: { readonly b: Term; readonly c: Term }): Recove
       const { voters } = membership
       recovery.handleReport(id, { type: 'logReport', isRepairing: false, lastIndex: 20, decided, decidedTerm, voters })
     }
+    // This runs one check.
     recovery.begin()
   }
   return stage

@@ -7,31 +7,42 @@ type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'status' | 'timers
 
 /** What the voters' reports show. */
 type Finding =
+  /** Some voters have not reported. */
   | { readonly type: 'incomplete'; readonly missing: readonly NodeId[] }
   /** An ordinary election is possible, and would keep every entry that a voter knows to be committed. */
   | { readonly type: 'intact' }
+  /** An ordinary election is impossible, or could discard a committed entry. */
   | { readonly type: 'reverted'; readonly logs: ReadonlyMap<NodeId, LogReport> }
   /** This peer has committed an entry that contradicts one of this member's. */
   | { readonly type: 'forked'; readonly peer: NodeId }
 
 const checksPerElectionTimeout = 4
-/** A report counts for this many checks. A finding that lasts longer was therefore made twice, from different reports. */
+/**
+ * A report counts for this many checks. A finding that lasts longer was therefore made twice, from different reports.
+ */
 const reportChecks = 4
 /** After a start or a sign of a revert, ordinary elections wait for missing reports for this many election timeouts. */
 const waitTimeouts = 10
 
 /**
- * Decides when a cluster continues from a reverted majority. It exists only with `acceptRevertedMajority`. While there
- * is no leader, such members tell each other what they have left, and start a recovery election if an ordinary one
- * would be impossible or wrong. "A reverted majority" in Raft's README has the argument.
+ * Decides when a cluster continues from a reverted majority: most voters have lost records, for example because their
+ * volumes were restored from older copies. It exists only with `acceptRevertedMajority`.
+ *
+ * While there is no leader, members tell each other what they have left of the log. Several times per election timeout,
+ * `check` examines these reports, and sets the engine's `RecoveryStage`. The engine starts a recovery election if an
+ * ordinary one would be impossible or wrong. Such an election begins a new generation, which is a range of terms above
+ * all earlier ones. "A reverted majority" in Raft's README has the argument.
  */
 export class Recovery {
   private readonly core: Core
+  /** Each member's last report, with the value of `checks` when it arrived. */
   private readonly reports = new Map<NodeId, { readonly report: LogReport; readonly check: number }>()
   private stage: RecoveryStage | undefined
+  /** The number of checks that were made without a leader. */
   private checks = 0
   /** For how many checks in a row the finding has been of this type. */
   private streak: { readonly type: Finding['type']; checks: number } | undefined
+  /** Until this time, ordinary elections wait for missing reports. */
   private waitEnds: Milliseconds = 0
   /** The generation of this member's last committed entry, as of the last time that it mattered. */
   private decidedGeneration = 0
@@ -39,6 +50,7 @@ export class Recovery {
   constructor(core: Core) {
     if (core.engine.setRecovery === undefined)
       throw new TypeError('acceptRevertedMajority: this engine cannot recover from a reverted majority')
+
     this.core = core
     core.timers.on('recovery', () => this.check())
   }
@@ -57,6 +69,7 @@ export class Recovery {
   /** Called once per tick. Nothing that was reported before a leader appeared holds afterwards. */
   flush(): void {
     if (this.core.status.leader === undefined) return
+
     if (this.reports.size > 0) this.reports.clear()
     this.streak = undefined
     this.waitEnds = 0
@@ -85,7 +98,9 @@ export class Recovery {
     if (status.leader !== undefined) return
 
     this.checks++
-    for (const [id, { check }] of this.reports) if (check + reportChecks < this.checks) this.reports.delete(id)
+    for (const [id, { check }] of this.reports) {
+      if (check + reportChecks < this.checks) this.reports.delete(id)
+    }
     this.sendReport()
 
     const finding = this.examine()
@@ -93,8 +108,11 @@ export class Recovery {
     if (this.streak?.type !== finding.type) this.streak = { type: finding.type, checks: 0 }
     this.streak.checks++
 
-    this.enter(this.stageFor(finding, this.streak.checks > reportChecks))
-    if (this.streak.checks === reportChecks + 1) this.log(finding)
+    const isConfirmed = this.streak.checks > reportChecks
+    this.enter(this.stageFor(finding, isConfirmed))
+
+    const isNewlyConfirmed = this.streak.checks === reportChecks + 1
+    if (isNewlyConfirmed) this.log(finding)
   }
 
   private sendReport(): void {
@@ -131,7 +149,10 @@ export class Recovery {
     return canElect && !this.lacksCommittedEntry(logs) ? { type: 'intact' } : { type: 'reverted', logs }
   }
 
-  /** Committed entries are the same on all members, and their terms never decrease. */
+  /**
+   * Whether a peer has committed other entries than this member. Committed entries are the same on all members, and
+   * their terms never decrease.
+   */
   private contradicts({ decided, decidedTerm }: LogReport): boolean {
     const { engine, status } = this.core
     if (decided > status.decided) return decidedTerm < engine.snapshotAt(status.decided).term

@@ -15,7 +15,10 @@ interface Parts {
 /** A repair that waits for the same thing for this many election timeouts says so in the log. */
 const quietTimeouts = 2
 
-/** Keeps the engine's repair moving, and tells the operator what it is waiting for. */
+/**
+ * Keeps the engine's repair moving, and tells the operator what it is waiting for. A member is under repair after it
+ * has lost journal records, until it has received them again from its peers.
+ */
 export class RepairProgress {
   private readonly core: Core
   private readonly parts: Parts
@@ -62,12 +65,14 @@ export class RepairProgress {
     ports.log.warn(`the repair is waiting for ${cause}`)
   }
 
-  /** Returns what only the operator can provide, if so many voters are under repair that none can be repaired. */
+  /** Returns a request for the operator's help if so many voters are under repair that none can be repaired. */
   private stalemate(): string | undefined {
     const { status, options, engine } = this.core
     const { health } = this.parts
     if (status.leader !== undefined || options.acceptRevertedMajority === true) return undefined
-    if (health.spare(status.membership, (id) => health.conditionOf(id) !== 'repairing') >= 0) return undefined
+
+    const spareVoters = health.spare(status.membership, (id) => health.conditionOf(id) !== 'repairing')
+    if (spareVoters >= 0) return undefined
 
     const cause = 'the operator, because too many voters have lost records to repair each other'
     const disasterRecovery = 'docs/operate/disaster-recovery.md'

@@ -3,7 +3,7 @@ import type { Replay } from './disk/replay.ts'
 import type { ChangeAnswer } from './membership/membership-changes.ts'
 import type { MemberDescription } from './membership/self-description.ts'
 
-/** The methods through which clients use a member. */
+/** The methods through which a host program passes its clients' requests to a member. `Member` implements them. */
 export interface Replica<Context> {
   /**
    * Submits a copy of an operation, on any member. `context` gets exactly one response, always after the call returns.

@@ -8,8 +8,8 @@ export interface RequestTracker {
   /** Number of requests that wait for a response. */
   readonly outstanding: number
   /**
-   * Resends what the links may have dropped, and fails the requests whose deadline is `expired` or earlier. Returns true
-   * to be called again.
+   * Resends what the links may have dropped, and fails the requests whose deadline is `expired` or earlier. Returns
+   * true to be called again.
    */
   repeat(now: Milliseconds, expired: Milliseconds): boolean
   leaderChanged?(): void
@@ -17,7 +17,10 @@ export interface RequestTracker {
   stop(): void
 }
 
-/** What all kinds of requests share: admission, the retry timer, and failing when the member ends. */
+/**
+ * The handling that writes, reads and membership changes share: whether the member accepts new requests, the timer for
+ * retries and timeouts, and failing them all when the member ends. Each kind has its own `RequestTracker`.
+ */
 export class Requests {
   private readonly core: Core
   private readonly trackers: RequestTracker[] = []
@@ -27,9 +30,12 @@ export class Requests {
     this.core = core
     // Every alarm ends in a flush, which sends the requests that were waiting for this time.
     core.timers.on('departure', () => undefined)
+
     core.timers.on('repeat', (now) => {
+      // Requests get more time while the disks are slow.
       const expired = now - core.syncTimes.extraPatience
-      if (this.trackers.map((tracker) => tracker.repeat(now, expired)).includes(true)) this.scheduleRepeat()
+      const haveRequestsLeft = this.trackers.map((tracker) => tracker.repeat(now, expired))
+      if (haveRequestsLeft.includes(true)) this.scheduleRepeat()
     })
   }
 
@@ -51,6 +57,7 @@ export class Requests {
     const { lifecycle } = this.core.state
     const { type } = lifecycle
     if (type === 'running' || type === 'joining' || type === 'opening') return undefined
+
     const isRemoved = type === 'removed' || (type === 'halted' && lifecycle.reason.code === 'removed')
     const message = isRemoved ? 'this member was removed from the cluster' : 'the member is stopping'
     return new Rejected(message, { code: 'stopping' })
@@ -62,7 +69,9 @@ export class Requests {
   }
 
   deliverRejections(): void {
-    if (this.rejections.length > 0) for (const reject of this.rejections.splice(0)) reject()
+    if (this.rejections.length === 0) return
+
+    for (const reject of this.rejections.splice(0)) reject()
   }
 
   leaderChanged(): void {

@@ -1,12 +1,21 @@
 import { expect, test } from 'vitest'
 import { epochOf, Sequences } from './sequences.ts'
 
+const perEpoch = 2 ** 32
+
 test('a run recognizes the numbers of another run with the same or a later epoch', () => {
   const sequences = new Sequences(() => undefined)
   sequences.begin(3, 0.5)
-  const own = sequences.take()
-  const foreign = [own - 2 ** 32, own - 1, own, own + 1, own + 2 ** 32].map((one) => sequences.isForeign(one))
-  expect(foreign).toEqual([false, true, false, true, true])
+  const used = sequences.take()
+
+  // An earlier epoch, and this run itself.
+  expect(sequences.isForeign(used - perEpoch)).toBe(false)
+  expect(sequences.isForeign(used)).toBe(false)
+  // Other numbers of the same epoch, and a later epoch.
+  expect(sequences.isForeign(used - 1)).toBe(true)
+  expect(sequences.isForeign(used + 1)).toBe(true)
+  expect(sequences.isForeign(used + perEpoch)).toBe(true)
+  // The simulated PBFT adversaries forge numbers in this range.
   expect(sequences.isForeign(2 ** 50 + 1)).toBe(false)
 })
 
@@ -14,10 +23,14 @@ test('a long run enters the next epoch only after it has recorded it', () => {
   const reserved = new Map<number, () => void>()
   const sequences = new Sequences((epoch, done) => reserved.set(epoch, done))
   sequences.begin(3, 0)
-  Object.assign(sequences, { next: 3.75 * 2 ** 32 })
+
+  // Skip to the last quarter of epoch 3, where epoch 4 is reserved, and then to its end.
+  Object.assign(sequences, { next: 3.75 * perEpoch })
   sequences.take()
-  Object.assign(sequences, { next: 4 * 2 ** 32 })
+  Object.assign(sequences, { next: 4 * perEpoch })
   expect(() => sequences.take()).toThrow('recorded on disk')
-  reserved.get(4)?.()
+
+  const finishRecording = reserved.get(4)
+  finishRecording?.()
   expect(epochOf(sequences.take())).toBe(4)
 })

@@ -11,17 +11,19 @@ export function epochOf(sequence: number): number {
 }
 
 /**
- * Numbers a member's commands and requests. Each startup has its own epoch, so no number is ever used twice.
+ * Numbers a member's commands and requests. The numbers are divided into epochs of 2³². Each run of the process has its
+ * own epoch, which is recorded on disk, so no number is ever used twice.
  *
  * An older copy of the data directory repeats an epoch. A run therefore begins at a random number within its epoch,
  * which lets it recognize the commands of the run that it has forgotten.
  */
 export class Sequences {
+  /** The first number of this run. */
   first = 0
   private next = 0
   /** The numbers below this one belong to epochs that are recorded on disk. */
   private limit = perEpoch
-  /** The first count to reach this number reserves the next epoch. */
+  /** Using this number reserves the next epoch. */
   private reserveAt = perEpoch - margin
   private readonly reserve: (epoch: number, done: () => void) => void
 
@@ -38,6 +40,7 @@ export class Sequences {
     this.reserveAt = this.limit - margin
   }
 
+  /** Returns the next sequence number. */
   take(): number {
     return this.use(this.next++)
   }
@@ -50,16 +53,24 @@ export class Sequences {
   private use(number: number): number {
     if (number === this.reserveAt) {
       this.reserveAt += perEpoch
-      this.reserve(epochOf(this.limit), () => (this.limit += perEpoch))
+      this.reserve(epochOf(this.limit), () => {
+        this.limit += perEpoch
+      })
     }
 
     assert(number < this.limit, 'a sequence number belongs to an epoch that is recorded on disk')
     return number
   }
 
-  /** Whether neither this run nor one with an earlier epoch has used the number. */
+  /**
+   * Whether neither this run nor one with an earlier epoch has used the number. A command of this member with such a
+   * number comes from a run that the directory has forgotten.
+   */
   isForeign(sequence: number): boolean {
     if (sequence >= forgedFrom && this.next < forgedFrom) return false
-    return sequence >= this.next || (sequence < this.first && epochOf(sequence) === epochOf(this.first))
+
+    const isNotUsedYet = sequence >= this.next
+    const isBeforeThisRun = sequence < this.first && epochOf(sequence) === epochOf(this.first)
+    return isNotUsedYet || isBeforeThisRun
   }
 }

@@ -15,10 +15,11 @@ const safetyFactor = 1.5
 const memory: Milliseconds = 2000
 
 /**
- * Decides which queued writes would be answered too late.
+ * Decides which queued writes would get their responses too late. `ProposalQueue` rejects those instead of proposing
+ * them, which is called shedding.
  *
- * It is not enough to drop the writes whose callers have given up. Under lasting overload, the oldest remaining write is
- * always about to time out, and does so in flight. The queue must be shorter than the callers' timeouts.
+ * It is not enough to drop the writes whose callers have given up. Under lasting overload, the oldest remaining write
+ * is always about to time out, and does so in flight. The queue must be shorter than the callers' timeouts.
  *
  * A long queue alone proves nothing, because an import, an election or a slow disk also causes one. Shedding therefore
  * begins only once commands keep being decided after their callers have left.
@@ -51,9 +52,10 @@ export class Shedding {
     this.latency = Math.max(latency, (3 * this.latency + latency) / 4)
   }
 
-  /** Called for a decided command with a sample of `callers`, of which those in `lost` have given up. */
+  /** Called for a decided command. `callers` is the size of a sample of its callers, of which `lost` have given up. */
   decided(proposedAt: Milliseconds, callers: number, lost: readonly Served[], now: Milliseconds): void {
     if (lost.length === 0 || lost.length < wastedShare * callers) return
+
     // One stall, or one client that exits, wastes all commands in flight. They count as one.
     if (proposedAt < this.wastedAt) return
 
@@ -64,14 +66,19 @@ export class Shedding {
     if (!this.isActive(now)) this.waitMax = Infinity
     this.prolong(now)
 
+    // A caller that announces no deadline shows its timeout only by leaving. Stay well below what such callers waited.
     const unannounced = lost.filter(leftBeforeDeadline)
     if (unannounced.length < wastedShare * callers) return
+
     const meanWait = unannounced.reduce((sum, { waited }) => sum + waited, 0) / unannounced.length
     this.waitMax = Math.min(this.waitMax, meanWait / 2)
   }
 }
 
-/** A client's clock starts before the member's, so it cancels a little before the deadline that the member knows. */
+/**
+ * Whether a caller that has given up did so well before any deadline that it announced. The margin is needed because a
+ * client's clock starts before the member's, so it cancels a little before the deadline that the member knows.
+ */
 function leftBeforeDeadline({ caller, waited }: Served): boolean {
   return (caller.timeLeft ?? Infinity) > waited / 10
 }

@@ -6,6 +6,7 @@
 import { assert } from '../core/index.ts'
 import type { Blocker, Halt, Index, Milliseconds, SnapshotId, Term } from '../core/index.ts'
 
+/** For each state, the states that may follow it. The text names the cause, and is only documentation. */
 type Transitions<State extends { readonly type: string }> = {
   readonly [From in State['type']]: { readonly [To in State['type']]?: string }
 }
@@ -27,6 +28,7 @@ export type Lifecycle =
   /** All requests have failed, and it does nothing more. */
   | { readonly type: 'halted'; readonly reason: Halt }
 
+// Causes that several transitions share.
 const stop = '`stop` is called'
 const revert = 'a peer or the log shows writes that the directory lacks'
 const failure = 'the disk or the state machine fails, the peers refuse it for good, or its removal is complete'
@@ -113,9 +115,20 @@ export class MemberState {
 
   get phase(): Phase {
     const { lifecycle } = this
-    if (lifecycle.type === 'cancelled') return lifecycle.isOpen ? 'joining' : 'opening'
-    if (lifecycle.type === 'removed') return 'running'
-    return lifecycle.type === 'reverted' ? 'stopping' : lifecycle.type
+    switch (lifecycle.type) {
+      case 'cancelled':
+        return lifecycle.isOpen ? 'joining' : 'opening'
+      case 'removed':
+        return 'running'
+      case 'reverted':
+        return 'stopping'
+      case 'opening':
+      case 'joining':
+      case 'running':
+      case 'stopping':
+      case 'halted':
+        return lifecycle.type
+    }
   }
 
   /** Whether the engine receives messages and timeouts, and its decisions are applied. */
@@ -146,11 +159,11 @@ export class MemberState {
 }
 
 interface StageRules {
-  /** A read must never see a partly applied command. */
+  /** Whether reads may be served. A read must never see a partly applied command. */
   readonly reads: boolean
-  /** The state may be saved: it is the result of `applied`, and is not being replaced. */
+  /** Whether the state may be saved: it is the result of `applied`, and is not being replaced. */
   readonly saving: boolean
-  /** A graceful stop waits for the backlog, but not for an installation, which the next start repeats. */
+  /** Whether a graceful stop may end. It waits for the backlog, but not for an installation, which a start repeats. */
   readonly stopping: boolean
 }
 

@@ -1,16 +1,18 @@
 import { assert, type Clock, type Milliseconds, type TimerName } from '../core/index.ts'
 
 /**
- * Multiplexes named timers onto a clock's single alarm. Resetting a timer only writes to an array, because protocols do it
- * on every message.
+ * Multiplexes named timers onto a clock's single alarm. Resetting a timer only writes to an array, because protocols do
+ * it on every message.
  */
 export class Timers {
   private readonly clock: Clock
   /** The armed timers, in the order in which they were armed. There are few, so searching is cheaper than a map. */
   private readonly names: string[] = []
+  /** The deadline of the timer at the same position in `names`. */
   private readonly deadlines: Milliseconds[] = []
   private readonly handlers = new Map<string, (now: Milliseconds) => void>()
-  private armed: Milliseconds = Infinity
+  /** When the clock's alarm goes off. */
+  private alarmAt: Milliseconds = Infinity
   readonly engine: EngineTimers = new EngineTimers()
 
   constructor(clock: Clock) {
@@ -32,8 +34,14 @@ export class Timers {
   set(name: string, delay: Milliseconds): void {
     const at = this.clock.now() + delay
     const i = this.names.indexOf(name)
-    this.deadlines[i < 0 ? this.names.push(name) - 1 : i] = at
-    if (at < this.armed) this.arm(at)
+    if (i < 0) {
+      this.names.push(name)
+      this.deadlines.push(at)
+    } else {
+      this.deadlines[i] = at
+    }
+
+    if (at < this.alarmAt) this.arm(at)
   }
 
   /** When the timer is due, or undefined if it is not armed. */
@@ -58,6 +66,7 @@ export class Timers {
     if (i >= 0) this.remove(i)
   }
 
+  /** Closes the gap by hand, because `splice` would allocate an array. */
   private remove(index: number): void {
     const { names, deadlines } = this
     for (let i = index + 1; i < names.length; i++) {
@@ -71,7 +80,7 @@ export class Timers {
   clearAll(): void {
     this.names.length = 0
     this.deadlines.length = 0
-    this.armed = Infinity
+    this.alarmAt = Infinity
     this.clock.alarm(undefined)
   }
 
@@ -88,6 +97,7 @@ export class Timers {
       }
     }
     if (earliest < 0) return undefined
+
     const name = this.names[earliest]
     this.remove(earliest)
     return name
@@ -100,12 +110,13 @@ export class Timers {
   rearm(): void {
     let at = Infinity
     for (const deadline of this.deadlines) at = Math.min(at, deadline)
-    this.armed = Infinity
+
+    this.alarmAt = Infinity
     if (at !== Infinity) this.arm(at)
   }
 
   private arm(at: Milliseconds): void {
-    this.armed = at
+    this.alarmAt = at
     this.clock.alarm(at)
   }
 }

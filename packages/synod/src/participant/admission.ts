@@ -1,6 +1,9 @@
 import type { Halt, Hello, NodeId, Refusal } from '../core/index.ts'
 
-/** Decides whether this participant may start, and which peers may connect to it. */
+/**
+ * Decides whether a `Participant` may start its protocol, and which peers may connect to it. Production uses
+ * `DirectoryAdmission`, which keeps out a participant that has lost its disk.
+ */
 export interface Admission {
   /** The disk ID, once the directory is open. */
   readonly diskId: string | undefined

@@ -40,8 +40,9 @@ export const signerFeature = 'signer'
  * rejoin under its old name. A new disk therefore participates only after all others have accepted it, and each
  * participant remembers the others' disks. These are rules 1 and 2 of "Disk identity" in docs/contribute/membership.md.
  *
- * A joiner that signs is remembered too, and needs a majority of the members. Any two majorities share a member, which
- * refuses the second disk. A joiner that does not sign has no promises to forget, so any one member can admit it.
+ * A joiner is a node outside the founding members. One that signs blocks or votes is remembered too, and needs a
+ * majority of the members. Any two majorities share a member, which refuses the second disk. A joiner that does not
+ * sign has no promises to forget, so any one member can admit it.
  *
  * The identity is written before the journal. A journal without an identity means damage, and so does an admitted disk
  * without a journal.
@@ -54,8 +55,9 @@ export class DirectoryAdmission implements Admission {
   private isAdmitted = false
   /** The joiners whose disks this member remembers. */
   private readonly signers = new Set<NodeId>()
-  /** For a joiner: the members that have accepted it since its start, and those that refuse it for a lasting reason. */
+  /** For a joiner: the members that have accepted it since its start. */
   private readonly welcomedBy = new Set<NodeId>()
+  /** For a joiner: the members that refuse it for a lasting reason. */
   private readonly refusedBy = new Set<NodeId>()
   private start: (() => void) | undefined
 
@@ -87,8 +89,9 @@ export class DirectoryAdmission implements Admission {
   private *readDirectory(hasJournal: boolean): Task<Halt | undefined> {
     const { directory } = this
     const { identity, ports } = this.parts
+
     const found = yield* resultOf<Identity | undefined>((done) => directory.readIdentity(done))
-    const mismatch = found && mismatchOf(found, identity)
+    const mismatch = found === undefined ? undefined : mismatchOf(found, identity)
     if (mismatch !== undefined) return mismatch
     if (found === undefined) {
       if (hasJournal) return corrupt('the directory has a journal but no "identity" file')
@@ -96,12 +99,15 @@ export class DirectoryAdmission implements Admission {
       ports.log.info('formatted an empty directory', identity)
     }
     this.identity = found ?? identity
+
     const peers = yield* resultOf<Peers | undefined>((done) => directory.readPeers(done))
     if (peers === undefined) return corrupt('the directory has no "peers" file')
     if (peers.confirmed && !hasJournal) return corrupt('the directory has lost its journal')
+
     this.isAdmitted = peers.confirmed
     this.knownDisks.restore(peers)
     for (const id of Object.keys(peers.disks)) if (!this.isMember(id)) this.signers.add(id)
+
     // The process may have crashed between a rename and its sync. A power loss could then undo what was just read.
     return yield* resultOf((done) => ports.disk.syncDirectory(done))
   }
@@ -113,12 +119,16 @@ export class DirectoryAdmission implements Admission {
   // Admitting others
 
   greeted(hello: Hello, answer: (refusal: Refusal | undefined) => void): void {
-    if (this.isMember(hello.from)) return this.knownDisks.greeted(hello, answer)
+    if (this.isMember(hello.from)) {
+      this.knownDisks.greeted(hello, answer)
+      return
+    }
 
     const { joiners, identity } = this.parts
     if (joiners === undefined || !this.parts.isOpen()) {
       const message = `${JSON.stringify(hello.from)} is not one of the participants, and ${identity.self} admits no joiners`
-      return answer({ code: 'unknown-member', message })
+      answer({ code: 'unknown-member', message })
+      return
     }
 
     // This member's own disk may be a replacement, which has forgotten the disks of earlier joiners.
@@ -159,10 +169,16 @@ export class DirectoryAdmission implements Admission {
 
   welcomed(by: NodeId): void {
     const { role, contacts } = this.parts
-    if (role === 'member') return this.knownDisks.handshakeAccepted(by)
+    if (role === 'member') {
+      this.knownDisks.handshakeAccepted(by)
+      return
+    }
 
     this.welcomedBy.add(by)
-    if (role === 'observer') return this.admit()
+    if (role === 'observer') {
+      this.admit()
+      return
+    }
 
     // `KnownDisks` records the admission once it has heard of every member, so the majority speaks for the rest.
     const members = Object.keys(contacts)
@@ -178,6 +194,8 @@ export class DirectoryAdmission implements Admission {
     if (code === 'lost-disk')
       return { code, message: `${by} reports that ${identity.self} has lost its disk, and with it its promises` }
     if (code === 'running-elsewhere') return { code, message: `${message} (reported by ${by}): stop one of them` }
+
+    // For any other reason, only a joiner gives up, and only if every member refuses it.
     if (role === 'member' || code === 'busy' || this.welcomedBy.size > 0) return undefined
 
     this.refusedBy.add(by)
@@ -205,14 +223,18 @@ export class DirectoryAdmission implements Admission {
   }
 }
 
+/** The fields of an identity that must match, and how a message describes each. */
+const identityFields = [
+  ['protocol', 'was written by the protocol'],
+  ['self', 'belongs to the participant'],
+  ['cluster', 'belongs to the group'],
+] as const
+
 function mismatchOf(found: Identity, wanted: Identity): Halt | undefined {
-  for (const [field, what] of [
-    ['protocol', 'was written by the protocol'],
-    ['self', 'belongs to the participant'],
-    ['cluster', 'belongs to the group'],
-  ] as const) {
+  for (const [field, description] of identityFields) {
     if (found[field] === wanted[field]) continue
-    const message = `this directory ${what} ${found[field]}, not ${wanted[field]}: use another directory, or the original settings`
+
+    const message = `this directory ${description} ${found[field]}, not ${wanted[field]}: use another directory, or the original settings`
     return { code: 'incompatible', message }
   }
   return undefined

@@ -58,6 +58,7 @@ export class EarlySends<Message> {
     this.peers.delete(peer)
   }
 
+  /** Tries the oldest waiting message, and sends the others if the link accepts it. Returns true if they still wait. */
   private drain(to: NodeId, link: Link<Message>): boolean {
     const now = this.clock.now()
     link.waiting = link.waiting.filter(({ expiresAt }) => expiresAt > now)

@@ -12,6 +12,7 @@ export interface JoinersParts {
   readonly max: number
   /** Returns why this member must not connect to the URL, or undefined if it may. */
   urlProblem(url: string): string | undefined
+  /** Called when a joiner has been removed. */
   left(id: NodeId): void
 }
 
@@ -26,7 +27,11 @@ interface Joiner {
 export const joinerTickInterval = 1000
 const silentTicksMax = 10
 
-/** The joiners that are connected to a member. Nothing here is stored: after a restart, they connect again. */
+/**
+ * The joiners that are connected to a member. A joiner is a node outside the founding members, which an open protocol
+ * such as a blockchain lets take part. `DirectoryAdmission` adds one when it accepts its handshake. Nothing here is
+ * stored: after a restart, the joiners connect again.
+ */
 export class Joiners {
   readonly max: number
   private readonly parts: JoinersParts

@@ -1,8 +1,15 @@
+/**
+ * Tells the operator what to do about a participant whose data directory is lost or damaged. Unlike a cluster member,
+ * it cannot be repaired by its peers, so the advice depends on its role.
+ */
 import type { Halt } from '../core/index.ts'
 import { UnknownFormat } from '../journal/index.ts'
 import { DirectoryUnusable } from '../member/disk/directory.ts'
 
-/** How a participant belongs to its group. A `signer` and an `observer` are joiners, with and without a known disk. */
+/**
+ * How a participant belongs to its group. A `member` is one of the founders, and the others have joined later. The
+ * members remember the disk of a `signer`, but not that of an `observer`, which signs nothing.
+ */
 export type Role = 'member' | 'signer' | 'observer'
 
 /** A halt because the directory is lost or damaged. Its message is `problem`, followed by advice. */
@@ -30,6 +37,7 @@ function adviceFor(isUnregistered: boolean, admitsJoiners: boolean): string {
   )
 }
 
+/** Returns the description of the damage without any advice, or undefined if the halt has another reason. */
 function damageOf({ code, message, cause }: Halt): string | undefined {
   if (code !== 'corrupt' && code !== 'lost-disk') return undefined
   if (cause instanceof UnknownFormat) return undefined

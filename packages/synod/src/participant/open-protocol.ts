@@ -1,4 +1,4 @@
-/** The optional members by which a protocol lets nodes join that are not among its founding members. */
+/** The optional properties by which a protocol lets nodes join that are not among its founding members. */
 export interface OpenProtocol {
   /**
    * Set this only if the protocol reads `nodes` each time it broadcasts, and never counts them. The host adds each

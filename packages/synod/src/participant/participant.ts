@@ -85,13 +85,16 @@ export interface ParticipantParts<P extends Protocol<unknown, Message, Durable>,
 
 /** How long to wait before a full disk is tried again. */
 const fullDiskRetryAfter = 1000
+/** Keeps the protocol's timer names apart from the participant's own. */
+const protocolTimerPrefix = 'protocol:'
 /** How long to wait before an unopened link is tried again. Links report only the opening of their urgent channel. */
 const linkRetryAfter = 50
 
 /**
- * Hosts a protocol that has no state machine or clients. It provides the same support as a log engine gets: messages
- * that wait for durable records, a journal with recovery, timers, and checksummed frames. Events arrive through the
- * methods of `Host`, and `flush` writes the persisted records once per tick.
+ * Hosts a protocol that has no state machine or clients, such as single-decree Paxos or a blockchain. It is the small
+ * counterpart of `Member`, and provides the same support as a log engine gets: messages that wait for durable records,
+ * a journal with recovery, timers, and checksummed frames. Events arrive through the methods of `Host`, and `flush`
+ * writes the persisted records once per tick.
  *
  * A journal record is either the protocol's, or undefined for the journal's own. Such a protocol has no checkpoints, so
  * the journal keeps all records.
@@ -102,6 +105,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
   readonly ports: Ports
   /** The disk ID, once the directory has been read. */
   diskId: string | undefined
+  /** It reads its disk while `opening`, and waits for `Admission` while `joining`. */
   phase: 'opening' | 'joining' | 'running' | 'halted' = 'opening'
   readonly protocol: P
   private readonly parts: ParticipantParts<P, Message, Durable>
@@ -111,21 +115,24 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
   private readonly out = new Writer()
   private readonly earlyArrivals = new EarlyArrivals<Message>()
   private readonly earlySends: EarlySends<Message>
+  /** The changes of chain that the protocol has reported in the current handler. */
   private adopted: { readonly kept: Index; readonly commands: readonly Command[] }[] = []
-  private full = false
+  private isDiskFull = false
   /** Called after the journal's first sync. */
-  private begun: (() => void) | undefined
+  private afterFirstSync: (() => void) | undefined
 
   constructor(parts: ParticipantParts<P, Message, Durable>) {
     this.parts = parts
     this.codec = parts.codec
     this.ports = parts.ports
+
     const { id, ports, codec, observer, segmentBytes } = parts
     this.timers = new Timers(ports.clock)
     this.earlySends = new EarlySends(ports.clock, (to, message) => this.transmit(to, message))
+
     this.journal = new Journal(
       ports.disk,
-      withBlanks(codec),
+      withOptionalRecords(codec),
       { segmentBytes, checksum: ports.checksum, random: () => ports.random() },
       {
         checkpoint: () => ({ record: undefined, index: 0 }),
@@ -134,6 +141,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
         room: (state) => this.diskFullChanged(state === 'low'),
       },
     )
+
     this.effects = new Effects({
       self: id,
       append: (record: Durable) => {
@@ -143,13 +151,17 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
         return this.journal.appended
       },
       transmit: (to, message) => this.send(to, message),
-      setTimer: (timer, delay) => this.timers.set(`protocol:${timer}`, delay),
-      clearTimer: (timer) => this.timers.clear(`protocol:${timer}`),
+      setTimer: (timer, delay) => this.timers.set(`${protocolTimerPrefix}${timer}`, delay),
+      clearTimer: (timer) => this.timers.clear(`${protocolTimerPrefix}${timer}`),
       random: () => ports.random(),
     })
-    const adopt: Reorganizes['adopt'] = (kept, commands) => void this.adopted.push({ kept, commands })
+
+    const adopt: Reorganizes['adopt'] = (kept, commands) => {
+      this.adopted.push({ kept, commands })
+    }
     const respond: Responds['respond'] = (request, result) => observer.responds?.(request, result)
-    this.protocol = parts.make(Object.assign(this.effects, { now: () => ports.clock.now(), adopt, respond }))
+    const environment = Object.assign(this.effects, { now: () => ports.clock.now(), adopt, respond })
+    this.protocol = parts.make(environment)
   }
 
   // Opening
@@ -160,10 +172,14 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     runOpening(this.readJournal(), (records) => {
       if ('code' in records) {
         this.halt(records)
-        return done(undefined)
+        done(undefined)
+        return
       }
+
       for (const record of records) this.protocol.restore(record)
-      this.begun = () => {
+
+      // Everything that was read is durable once this run's first record is. Only then may the links open.
+      this.afterFirstSync = () => {
         this.phase = 'joining'
         this.diskId = admission.diskId
         done(this)
@@ -176,25 +192,29 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
 
   private *readJournal(): Task<Durable[] | Halt> {
     const { ports, admission } = this.parts
+
     const names = yield* resultOf<readonly string[]>((done) => ports.disk.list(done))
     const hasJournal = names.some(isSegmentFileName)
     const refused = yield* outcomeOf<Halt | undefined>((done) => admission.open(hasJournal, done))
     if (refused !== undefined) return refused
+
     if (!hasJournal) yield* resultOf((done) => this.journal.format(undefined, done))
     const files = hasJournal ? names : [segmentFileName(1)]
     const found = yield* outcomeOf<Scan<Durable | undefined> | Error>((done) => this.journal.open(files, done))
     if (found instanceof DiskError) throw found
     if (isError(found)) return { code: 'corrupt', message: found.message, cause: found }
+
     const message = 'the journal has lost records that were synced, and this protocol has no way to repair it'
     return recordsOf(found) ?? { code: 'corrupt', message }
   }
 
   private start(records: readonly Durable[]): void {
     if (this.phase !== 'joining') return
+
     this.phase = 'running'
     this.parts.observer.begin?.(this.protocol, records)
     this.protocol.start()
-    this.settled()
+    this.afterProtocolCall()
 
     for (const arrival of this.earlyArrivals.take()) this.receive(arrival)
   }
@@ -235,6 +255,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
 
   arrived(from: NodeId, frame: Uint8Array, version?: number): void {
     if (this.phase !== 'joining' && this.phase !== 'running') return
+
     const { ports, codec } = this
     let message: Message
     try {
@@ -248,7 +269,11 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
       return
     }
 
-    if (this.phase === 'running') return this.receive({ from, message })
+    if (this.phase === 'running') {
+      this.receive({ from, message })
+      return
+    }
+
     const isKept = this.earlyArrivals.add({ from, message }, frame.length)
     if (!isKept) ports.log.debug('drops a message, because too many have arrived before its admission', { from })
   }
@@ -256,30 +281,33 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
   private receive({ from, message }: Arrival<Message>): void {
     this.ports.log.debug('receives', { from, message })
     this.protocol.receive(message, from)
-    this.settled()
+    this.afterProtocolCall()
   }
 
   alarm(): void {
     if (this.phase === 'halted') return
+
     const now = this.ports.clock.now()
     for (let timer = this.timers.due(now); timer !== undefined; timer = this.timers.due(now)) {
       this.parts.goOn?.()
       if (timer === 'room') this.retryFullDisk()
       else if (timer === 'links') this.retryEarlySends()
-      else this.timeout(timer.slice('protocol:'.length))
+      else this.timeout(timer.slice(protocolTimerPrefix.length))
     }
     this.timers.rearm()
   }
 
-  /** The disk is full, or has space again. While it is full, persisted records wait, and so do the messages after them. */
-  private diskFullChanged(full: boolean): void {
-    this.full = full
-    if (full) this.timers.set('room', fullDiskRetryAfter)
+  /**
+   * The disk is full, or has space again. While it is full, persisted records wait, and so do the messages after them.
+   */
+  private diskFullChanged(isDiskFull: boolean): void {
+    this.isDiskFull = isDiskFull
+    if (isDiskFull) this.timers.set('room', fullDiskRetryAfter)
   }
 
   private retryFullDisk(): void {
     this.journal.segments.maintain()
-    if (this.full) this.timers.set('room', fullDiskRetryAfter)
+    if (this.isDiskFull) this.timers.set('room', fullDiskRetryAfter)
   }
 
   /** Called when one of the protocol's timers fires, or a proof of work is found. */
@@ -287,21 +315,21 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     if (this.phase !== 'running') return
     this.ports.log.debug('times out', { timer })
     this.protocol.timeout(timer)
-    this.settled()
+    this.afterProtocolCall()
   }
 
   /** Calls the protocol from outside, for example to propose a value. Returns undefined if it is not running. */
   call<Result>(input: (protocol: P) => Result): Result | undefined {
     if (this.phase !== 'running') return undefined
     const result = input(this.protocol)
-    this.settled()
+    this.afterProtocolCall()
     return result
   }
 
   // Outputs
 
   /** Called after every call into the protocol: delivers its messages to itself, and reports what it has decided. */
-  private settled(): void {
+  private afterProtocolCall(): void {
     const { ports, effects } = this
     const { observer, id, goOn } = this.parts
     while (effects.inbox.length > 0) {
@@ -311,6 +339,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
         this.protocol.receive(message, id)
       }
     }
+
     for (const { kept, commands } of this.adopted.splice(0)) observer.adopts?.(kept, commands)
     for (const output of effects.outputs.splice(0))
       if (output.type === 'decided') observer.decides?.(output.index, output.term, output.command)
@@ -327,7 +356,10 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
   }
 
   private send(to: NodeId, message: Message): void {
-    if (this.parts.waitsForLinks !== true) return void this.transmit(to, message)
+    if (this.parts.waitsForLinks !== true) {
+      this.transmit(to, message)
+      return
+    }
 
     const isWaiting = this.earlySends.send(to, this.codec.urgency(message), message)
     if (isWaiting) this.timers.ensure('links', linkRetryAfter)
@@ -342,6 +374,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
   private transmit(to: NodeId, message: Message): boolean {
     const { ports, codec } = this
     const channel = codec.urgency(message)
+
     beginFrame(this.out, ports.links.version?.(to, channel))
     codec.message(message, this.out)
     const connected = ports.links.send(to, channel, sealFrame(this.out, ports.checksum))
@@ -349,15 +382,18 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     return connected
   }
 
+  /** Called after each sync of the journal, with the number of records that are durable. */
   private durable(count: number): void {
     if (this.parts.alive?.() === false) return
-    const { begun } = this
-    this.begun = undefined
-    begun?.()
+
+    const { afterFirstSync } = this
+    this.afterFirstSync = undefined
+    afterFirstSync?.()
+
     // The first record after each start belongs to the journal.
     this.parts.observer.synced?.(count - 1)
     this.effects.durableUpTo(count)
-    this.settled()
+    this.afterProtocolCall()
   }
 
   private halt(reason: Halt): void {
@@ -373,14 +409,19 @@ function recordsOf<Durable>({ items }: Scan<Durable | undefined>): Durable[] | u
   const records: Durable[] = []
   for (const item of items) {
     if (item.type === 'hole') return undefined
-    if (item.type === 'records') for (const record of item.records) if (record !== undefined) records.push(record)
+    if (item.type !== 'records') continue
+
+    for (const record of item.records) {
+      if (record !== undefined) records.push(record)
+    }
   }
   return records
 }
 
 type RecordCodec<Durable> = Pick<Codec<unknown, Durable>, 'record' | 'readRecord'>
 
-function withBlanks<Durable>(codec: RecordCodec<Durable>): RecordCodec<Durable | undefined> {
+/** Extends a codec with the journal's own empty records. A flag before each record says whether it has contents. */
+function withOptionalRecords<Durable>(codec: RecordCodec<Durable>): RecordCodec<Durable | undefined> {
   return {
     record: (record, out) => {
       out.flag(record !== undefined)

@@ -6,7 +6,11 @@ import { Directory } from './directory.ts'
 // Goal: an earlier release never starts on a directory that it would misread, and this release starts on older ones.
 // Method: check the version in the file that every start writes.
 
-test('each start marks the directory with the current version, and reads the earlier ones', () => {
+/** The offset of the format version in a metadata file. */
+const versionAt = 8
+
+/** Returns a directory in which a start has written `openings`. `runDisk` completes all disk operations. */
+function directoryAfterStart(): { disk: VirtualDisk; directory: Directory; runDisk: () => void } {
   const calls: (() => void)[] = []
   const disk = new VirtualDisk({
     random: seeded(1),
@@ -15,19 +19,31 @@ test('each start marks the directory with the current version, and reads the ear
     happened: () => undefined,
     fault: () => undefined,
   })
-  const run = (): void => {
+  const runDisk = (): void => {
     for (let call = calls.shift(); call !== undefined; call = calls.shift()) call()
   }
+
   const directory = new Directory(disk, crc32)
   directory.writeOpenings({ epoch: 7 }, () => undefined)
-  run()
-  const versionAt = 8
+  runDisk()
+  return { disk, directory, runDisk }
+}
+
+test('each start marks the directory with the current version', () => {
+  const { disk } = directoryAfterStart()
+
   expect(disk.files.get('openings')?.bytes[versionAt]).toBe(5)
+})
+
+test('a directory of an earlier version is read, and one of a later version is refused', () => {
+  const { disk, directory, runDisk } = directoryAfterStart()
+
   const found: unknown[] = []
   for (const version of [5, 4, 3, 6]) {
     disk.write('openings', versionAt, Uint8Array.of(version))
     directory.readOpenings((outcome) => found.push(outcome))
-    run()
+    runDisk()
   }
+
   expect(found).toMatchObject([{ epoch: 7 }, { epoch: 7 }, { epoch: 7 }, { name: 'DirectoryUnusable' }])
 })

@@ -1,19 +1,5 @@
-import {
-  DiskError,
-  isError,
-  Malformed,
-  Reader,
-  Writer,
-  type Checksum,
-  type Disk,
-  type Halt,
-  type NodeId,
-} from '../../core/index.ts'
-import { publishFile, removeIfPresent, resultOf, runTask, type Task } from './task.ts'
-import { readStoredWatermarks, writeStoredWatermarks, type StoredWatermarks } from './watermark-file.ts'
-
 /**
- * The metadata files in a member's data directory:
+ * Reads and writes the metadata files in a member's data directory:
  *
  * - `identity` is written once, when the directory is formatted.
  * - `peers` has what this member knows about the others beyond the membership.
@@ -31,6 +17,21 @@ import { readStoredWatermarks, writeStoredWatermarks, type StoredWatermarks } fr
  * | 4 | CRC-32 of what follows |
  * | | the fields, as `Writer` writes them |
  */
+import {
+  DiskError,
+  isError,
+  Malformed,
+  Reader,
+  Writer,
+  type Checksum,
+  type Disk,
+  type Halt,
+  type NodeId,
+} from '../../core/index.ts'
+import { publishFile, removeIfPresent, resultOf, runTask, type Task } from './task.ts'
+import { readStoredWatermarks, writeStoredWatermarks, type StoredWatermarks } from './watermark-file.ts'
+
+/** Says whose directory this is. */
 export interface Identity {
   /** Cluster id, 16 hexadecimal digits. */
   readonly cluster: string
@@ -41,6 +42,7 @@ export interface Identity {
   readonly protocol: string
 }
 
+/** What this member knows about the others, beyond the membership. */
 export interface Peers {
   /**
    * Whether all other initial members have confirmed that they know no other disk for this member. Only then may it
@@ -82,11 +84,18 @@ const openingsFile = 'openings'
 const watermarksFile = 'watermarks'
 const removedFile = 'removed'
 
+const magicBytes = 8
+const versionOffset = 8
+const checksumOffset = 12
+const headerBytes = 16
+const fileBytesMax = 1024 * 1024
+
 /** A metadata file is unusable. The message names the file and says what to do. */
 export class DirectoryUnusable extends Error {
   override readonly name = 'DirectoryUnusable'
 }
 
+/** The metadata files of one data directory. Reading a file that does not exist yields undefined. */
 export class Directory {
   readonly disk: Disk
   readonly checksum: Checksum
@@ -109,17 +118,7 @@ export class Directory {
   }
 
   readIdentity(done: (outcome: Identity | undefined | DirectoryUnusable | DiskError) => void): void {
-    this.read(
-      identityFile,
-      'SYNODDIR',
-      (input) => ({
-        cluster: input.text(),
-        self: input.text(),
-        diskId: input.text(),
-        protocol: input.text(),
-      }),
-      done,
-    )
+    this.read(identityFile, 'SYNODDIR', parseIdentity, done)
   }
 
   readPeers(done: (outcome: Peers | undefined | DirectoryUnusable | DiskError) => void): void {
@@ -141,9 +140,10 @@ export class Directory {
     diskId: string,
     done: (outcome: StoredWatermarks | undefined | DirectoryUnusable | DiskError) => void,
   ): void {
-    this.read(watermarksFile, 'SYNODWMK', readStoredWatermarks, (stored) =>
-      done(isError(stored) || stored?.diskId === diskId ? stored : undefined),
-    )
+    this.read(watermarksFile, 'SYNODWMK', readStoredWatermarks, (stored) => {
+      if (isError(stored) || stored?.diskId === diskId) done(stored)
+      else done(undefined)
+    })
   }
 
   writeWatermarks(stored: StoredWatermarks, done: (error: DiskError | undefined) => void): void {
@@ -186,12 +186,11 @@ export class Directory {
     parse: (input: Reader) => T,
     done: (outcome: T | undefined | DirectoryUnusable | DiskError) => void,
   ): void {
-    this.disk.read(name, 0, 1024 * 1024, (bytes) => {
-      if (bytes instanceof DiskError) {
-        if (bytes.code === 'unreadable') return done(damaged(name, bytes))
-        return done(bytes.code === 'not-found' ? undefined : bytes)
-      }
-      done(this.decode(name, magic, parse, bytes))
+    this.disk.read(name, 0, fileBytesMax, (bytes) => {
+      if (!(bytes instanceof DiskError)) done(this.decode(name, magic, parse, bytes))
+      else if (bytes.code === 'not-found') done(undefined)
+      else if (bytes.code === 'unreadable') done(damaged(name, bytes))
+      else done(bytes)
     })
   }
 
@@ -206,13 +205,16 @@ export class Directory {
       for (const letter of magic) {
         if (input.u8() !== letter.charCodeAt(0)) throw new Malformed(`it does not begin with ${magic}`)
       }
+
       const version = input.u32()
       if (version < directoryVersion || version > versionOf(name)) {
         return new DirectoryUnusable(
           `the file ${name} has format version ${version}, but this release supports version ${versionOf(name)}: start the version of Synod that wrote it`,
         )
       }
-      if (input.u32() !== this.checksum(bytes.subarray(16))) throw new Malformed('checksum mismatch')
+
+      if (input.u32() !== this.checksum(bytes.subarray(headerBytes))) throw new Malformed('checksum mismatch')
+
       const value = parse(input)
       input.done()
       return value
@@ -224,25 +226,29 @@ export class Directory {
 
   private replace(name: string, magic: string, fields: Writer, done: (error: DiskError | undefined) => void): void {
     const body = fields.control.subarray(0, fields.length)
-    const bytes = new Uint8Array(16 + body.length)
+    const bytes = new Uint8Array(headerBytes + body.length)
     const view = new DataView(bytes.buffer)
-    for (let i = 0; i < 8; i++) bytes[i] = magic.charCodeAt(i)
-    view.setUint32(8, versionOf(name), true)
-    view.setUint32(12, this.checksum(body), true)
-    bytes.set(body, 16)
+    for (let i = 0; i < magicBytes; i++) bytes[i] = magic.charCodeAt(i)
+    view.setUint32(versionOffset, versionOf(name), true)
+    view.setUint32(checksumOffset, this.checksum(body), true)
+    bytes.set(body, headerBytes)
+
     const write = (): void =>
-      runTask(this.put(name, bytes), (error) => {
+      runTask(this.writeAtomically(name, bytes), (error) => {
         if (error?.lacks !== undefined && this.mayWait(error)) this.waiting.push(write)
         else done(error)
       })
     write()
   }
 
-  private *put(name: string, bytes: Uint8Array): Task<DiskError | undefined> {
-    const aside = `${name}-aside`
+  private *writeAtomically(name: string, bytes: Uint8Array): Task<DiskError | undefined> {
+    const temporary = `${name}-aside`
     // A longer file from an interrupted attempt would leave stale bytes after the new contents.
-    yield* removeIfPresent(this.disk, aside)
-    return this.disk.write(aside, 0, bytes) ?? (yield* publishFile(this.disk, aside, name))
+    yield* removeIfPresent(this.disk, temporary)
+
+    const error = this.disk.write(temporary, 0, bytes)
+    if (error !== undefined) return error
+    return yield* publishFile(this.disk, temporary, name)
   }
 }
 
@@ -277,6 +283,10 @@ function damaged(name: string, cause: Error): DirectoryUnusable {
   )
 }
 
+function parseIdentity(input: Reader): Identity {
+  return { cluster: input.text(), self: input.text(), diskId: input.text(), protocol: input.text() }
+}
+
 function parsePeers(input: Reader): Peers {
   return { confirmed: input.flag(), disks: readTexts(input), removed: input.nodes(), introducers: readTexts(input) }
 }
@@ -292,7 +302,12 @@ function writeTexts(out: Writer, texts: Readonly<Record<NodeId, string>>): void 
 
 function readTexts(input: Reader): Record<NodeId, string> {
   const texts: Record<NodeId, string> = {}
-  for (let left = input.count(8); left > 0; left--) texts[input.text()] = input.text()
+  // Each entry takes at least eight bytes, for the lengths of its two texts.
+  const count = input.count(8)
+  for (let i = 0; i < count; i++) {
+    const id = input.text()
+    texts[id] = input.text()
+  }
   return texts
 }
 

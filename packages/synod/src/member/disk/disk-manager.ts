@@ -22,8 +22,14 @@ interface Parts<Durable> {
 
 /** How long after the last decision an idle member records its commit index. */
 const idleMs = 100
+/** How often a member without space tries again. */
+const spaceRetryMs = 1000
 
-/** A member's journal and metadata files, and its handling of a full or slow disk. */
+/**
+ * Owns a member's journal and metadata files, and handles a full or slow disk. The engine's records are appended during
+ * a tick, and `Member` calls `flush` at its end. While the disk is full, the member accepts no entries, tells its
+ * peers, and keeps checking for space.
+ */
 export class DiskManager<Durable> {
   readonly journal: Journal<Durable>
   readonly directory: Directory
@@ -31,6 +37,7 @@ export class DiskManager<Durable> {
   readonly syncWatch: SyncWatch
   private readonly core: Core<Durable>
   private readonly leadership: Parts<Durable>['leadership']
+  /** The commit index at the end of the last tick. */
   private lastDecided: Index = 0
 
   constructor(core: Core<Durable>, parts: Parts<Durable>) {
@@ -40,6 +47,7 @@ export class DiskManager<Durable> {
     this.space = parts.space
     this.syncWatch = parts.syncWatch
     this.leadership = parts.leadership
+
     this.directory = new Directory(disk, checksum, (error) => this.waitsForSpace(error))
     const journalOptions = { segmentBytes: options.segmentBytes, checksum, random: () => ports.random() }
     this.journal = new Journal(disk, parts.codec, journalOptions, {
@@ -54,6 +62,7 @@ export class DiskManager<Durable> {
       failed: (error) => core.diskFailed(error),
       room: (state, cause) => this.spaceChanged(state, cause),
     })
+
     timers.on('mark', () => this.journal.mark())
     timers.on('decided', () => this.persistDecided())
     timers.on('directory', () => this.directory.retry())
@@ -85,6 +94,7 @@ export class DiskManager<Durable> {
     const { engine, status, timers } = this.core
     if (this.journal.hasOpenBatch) engine.persistDecided?.()
     if (status.decided === this.lastDecided) return
+
     this.lastDecided = status.decided
     timers.set('decided', idleMs)
   }
@@ -96,20 +106,26 @@ export class DiskManager<Durable> {
 
   /** Records that the running member uses another epoch, so that the next start does not. */
   reserveEpoch(epoch: number, done: () => void): void {
-    this.directory.writeOpenings({ epoch }, (error) => (error === undefined ? done() : this.core.diskFailed(error)))
+    this.directory.writeOpenings({ epoch }, (error) => {
+      if (error === undefined) done()
+      else this.core.diskFailed(error)
+    })
   }
 
   /** Whether the journal can accept entries from this peer. If the disk is full, the peer is notified. */
   admitsEntries(from: NodeId): boolean {
     const { core } = this
     if (this.space.hasSpaceHere) return this.journal.waiting <= core.options.waitingBytes
+
     if (this.space.shouldReport(core.ports.clock.now())) core.transmit(from, { type: 'full' })
     return false
   }
 
   private spaceChanged(state: 'ready' | 'low', cause: DiskError | undefined): void {
     const { core } = this
-    if (this.space.journalChanged(state, cause, core.ports.log)) this.reportFullDisk()
+
+    const isFull = this.space.journalChanged(state, cause, core.ports.log)
+    if (isFull) this.reportFullDisk()
     if (core.state.phase === 'running') this.leadership.update()
     core.scheduleFlush()
   }
@@ -117,8 +133,9 @@ export class DiskManager<Durable> {
   /** Tells the peers that the disk is full, and checks again later. */
   reportFullDisk(): void {
     const { core } = this
-    core.timers.set('disk-space', 1000)
+    core.timers.set('disk-space', spaceRetryMs)
     if (core.state.phase !== 'running') return
+
     for (const id of membersOf(core.status.membership))
       if (id !== core.options.self) core.transmit(id, { type: 'full' })
   }
@@ -127,10 +144,11 @@ export class DiskManager<Durable> {
   private waitsForSpace(error: DiskError): boolean {
     const { state, ports, timers } = this.core
     if (state.phase === 'opening') return false
+
     ports.log.warn(`cannot record a membership change (no ${error.lacks} available): will retry`, {
       error: error.message,
     })
-    timers.ensure('directory', 1000)
+    timers.ensure('directory', spaceRetryMs)
     return true
   }
 }

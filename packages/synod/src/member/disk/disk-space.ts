@@ -11,16 +11,21 @@ export class DiskSpace {
   /** Called when the journal runs out of space or regains it. Returns true if it must be checked again later. */
   journalChanged(state: 'ready' | 'low', cause: DiskError | undefined, log: Logger): boolean {
     this.hasSpaceHere = state === 'ready'
-    if (this.hasSpaceHere) log.info('the journal can grow again: accepting writes')
-    else if (cause?.lacks === 'file descriptor')
+    if (this.hasSpaceHere) {
+      log.info('the journal can grow again: accepting writes')
+    } else if (cause?.lacks === 'file descriptor') {
       log.error('too many open files: rejecting writes until a file can be opened', { error: cause.message })
-    else log.error('the disk is full: rejecting writes until space is freed', { error: cause?.message })
+    } else {
+      log.error('the disk is full: rejecting writes until space is freed', { error: cause?.message })
+    }
+
     return !this.hasSpaceHere
   }
 
   /** Whether to report the full disk to the leader again. */
   shouldReport(now: Milliseconds): boolean {
     if (now - this.reportedAt < reportInterval) return false
+
     this.reportedAt = now
     return true
   }

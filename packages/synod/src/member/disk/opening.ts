@@ -1,3 +1,8 @@
+/**
+ * The first step of a member's startup, which `Member.open` runs. `open` below lists the steps. Each is a `Task`: a
+ * generator in which `yield*` waits for the disk. A step that finds the directory unusable returns a `Halt`, which is
+ * recognized by its `code`.
+ */
 import { DiskError, isError, Malformed, membersOf } from '../../core/index.ts'
 import type { Clock, Codec, Halt, Milliseconds, RunSteps, SnapshotId, Steps } from '../../core/index.ts'
 import { isSegmentFileName, JournalUnreadable, UnknownFormat, type Journal, type Scan } from '../../journal/index.ts'
@@ -30,6 +35,7 @@ interface StartupParts {
   readonly run: RunSteps
 }
 
+/** The result of a successful startup. */
 export interface Opened {
   readonly identity: Identity
   readonly peers: Peers | undefined
@@ -47,46 +53,65 @@ export type Recovered = Opened & { readonly history: StoredWatermarks }
  * member. It then restores the engine from the journal and loads the snapshot into the state machine.
  */
 export function openMember(parts: StartupParts, done: (outcome: Recovered | Halt) => void): void {
+  const { hooks } = parts.core
   const start = (isSetAside: boolean): void => runOpening(open(parts, isSetAside), done)
-  if (parts.core.hooks.prepare === undefined) return start(false)
-  parts.core.hooks.prepare((outcome) => ('code' in outcome ? done(outcome) : start(outcome.isSetAside)))
+  if (hooks.prepare === undefined) {
+    start(false)
+    return
+  }
+
+  hooks.prepare((outcome) => {
+    if ('code' in outcome) done(outcome)
+    else start(outcome.isSetAside)
+  })
 }
 
+/** `isSetAside` says that the host has moved the state away on purpose, so that the peers replace it. */
 function* open(parts: StartupParts, isSetAside: boolean): Task<Recovered | Halt> {
   const { core, directory, snapshots } = parts
+
   const claimed = yield* claimDirectory(parts)
   if ('code' in claimed) return claimed
   const { identity, names } = claimed
   snapshots.files.add(names)
+
   const peers = yield* resultOf<Peers | undefined>((done) => directory.readPeers(done))
   const watermarks = yield* readWatermarks(parts, identity)
   const scan = yield* readJournal(parts, names, watermarks)
   if ('code' in scan) return scan
+
   const loaded = yield* loadSnapshot(parts, isSetAside)
   if ('code' in loaded) return loaded
   const { snapshot, damage } = loaded
-  const hopeless = whyUnrepairable(parts, peers, damage ?? lostRecords(scan))
-  if (hopeless !== undefined) return corrupt(hopeless)
+
+  const unrepairable = whyUnrepairable(parts, peers, damage ?? lostRecords(scan))
+  if (unrepairable !== undefined) return corrupt(unrepairable)
+
   if (core.engine.status.repairing) {
-    const { faultModel, ports } = core
     // The member may be offered a snapshot whose file is here, but is damaged or was never verified.
     if (snapshot === undefined) snapshots.forget()
-    const does = faultModel.isByzantine ? 'does not vote' : 'neither votes nor serves'
-    const meanwhile = `this member ${does} until its peers have repaired it`
-    if (isSetAside) ports.log.warn(`the state was set aside: ${meanwhile}`)
-    else if (watermarks?.isReverted === true) ports.log.error(`the data directory is an older copy: ${meanwhile}`)
-    else ports.log.error(`the disk has lost records that were synced: ${meanwhile}`)
+    logRepair(parts, isSetAside, watermarks)
   }
+
   const epoch = yield* countStartup(parts, lastEpoch(watermarks))
   const history = historyBefore(watermarks, { diskId: identity.diskId, epoch }, scan)
   return { identity, peers, snapshot, epoch, history }
+}
+
+function logRepair({ core }: StartupParts, isSetAside: boolean, watermarks: StoredWatermarks | undefined): void {
+  const { faultModel, ports } = core
+  const restriction = faultModel.isByzantine ? 'does not vote' : 'neither votes nor serves'
+  const meanwhile = `this member ${restriction} until its peers have repaired it`
+  if (isSetAside) ports.log.warn(`the state was set aside: ${meanwhile}`)
+  else if (watermarks?.isReverted === true) ports.log.error(`the data directory is an older copy: ${meanwhile}`)
+  else ports.log.error(`the disk has lost records that were synced: ${meanwhile}`)
 }
 
 function corrupt(message: string): Halt {
   return { code: 'corrupt', message }
 }
 
-// Whose directory it is
+// Checking who owns the directory
 
 /** A directory that belongs to this member, and the names of its files. */
 interface Claimed {
@@ -94,21 +119,34 @@ interface Claimed {
   readonly names: readonly string[]
 }
 
+/** Checks that the directory is this member's, or formats it if it has never been used. */
 function* claimDirectory(parts: StartupParts): Task<Claimed | Halt> {
   const { core, directory } = parts
   const { disk } = core.ports
   const names = yield* resultOf<readonly string[]>((done) => disk.list(done))
   const identity = yield* resultOf<Identity | undefined>((done) => directory.readIdentity(done))
-  if (identity === undefined) return (yield* checkUnused(parts, names)) ?? (yield* format(parts, names))
+  if (identity === undefined) {
+    const inUse = yield* checkUnused(parts, names)
+    if (inUse !== undefined) return inUse
+    return yield* format(parts, names)
+  }
+
   const wrongEngine = engineMismatch(identity, parts.codec)
   if (wrongEngine !== undefined) return wrongEngine
+
   const mismatch = identityMismatch(identity, core.options)
-  if (mismatch !== undefined) return (yield* formatAgain(parts, names)) ?? mismatch
+  if (mismatch !== undefined) {
+    const reformatted = yield* formatAgain(parts, names)
+    return reformatted ?? mismatch
+  }
+
   // A removed member halts again with the same reason, even if no peer is left to report the removal.
   const removed = yield* resultOf<Removed | undefined>((done) => directory.readRemoved(done))
   if (removed !== undefined) return removedHalt(removed.reason)
+
   // Nothing refers to the files that were being written, and they may take as much space as all others together.
   for (const name of names) if (name.endsWith('-aside') || name === fetchingFile) yield* removeIfPresent(disk, name)
+
   return { identity, names }
 }
 
@@ -122,13 +160,15 @@ function engineMismatch({ protocol }: Identity, codec: StartupParts['codec']): H
 }
 
 function identityMismatch(identity: Identity, { cluster, self }: MemberOptions): Halt | undefined {
-  const message =
-    identity.cluster !== cluster
-      ? `this directory belongs to cluster ${identity.cluster}, but the flags describe cluster ${cluster}`
-      : identity.self !== self
-        ? `this directory belongs to member ${identity.self}, but the flags describe member ${self}`
-        : undefined
-  if (message === undefined) return undefined
+  let message: string
+  if (identity.cluster !== cluster) {
+    message = `this directory belongs to cluster ${identity.cluster}, but the flags describe cluster ${cluster}`
+  } else if (identity.self !== self) {
+    message = `this directory belongs to member ${identity.self}, but the flags describe member ${self}`
+  } else {
+    return undefined
+  }
+
   return {
     code: 'incompatible',
     message: `${message}: check --data-dir, --name, --initial-cluster and --initial-cluster-token`,
@@ -143,8 +183,10 @@ function* formatAgain(parts: StartupParts, names: readonly string[]): Task<Claim
   const { disk, log } = parts.core.ports
   const peers = yield* outcomeOf<Peers | Error | undefined>((done) => parts.directory.readPeers(done))
   if (peers instanceof DiskError) throw peers
+
   const isUnused = peers !== undefined && 'confirmed' in peers && !peers.confirmed
   if (!isUnused || names.some(isSnapshot)) return undefined
+
   log.info('the settings were corrected before this member took part: reformatting its data directory')
   // These segments were preallocated but never used.
   for (const name of names.filter(isLaterSegment)) yield* removeIfPresent(disk, name)
@@ -163,13 +205,17 @@ function* checkUnused({ snapshots, journal }: StartupParts, names: readonly stri
   if (names.some(isSnapshot) || names.some(isLaterSegment)) return lacksIdentity('data')
   if (snapshots.storedIndex > 0) return lacksIdentity('the state machine’s files', 'the other files')
   if (!names.some(isSegmentFileName)) return undefined
+
   // An interrupted format leaves an empty journal behind. A journal with records was in use.
   const found = yield* outcomeOf<Scan<unknown> | Error>((done) => journal.open(names, done))
   if (found instanceof DiskError) throw found
-  const used = !('items' in found)
-    ? !(found instanceof JournalUnreadable) || found.cause !== undefined
-    : found.items.some((item) => item.type !== 'checkpoint')
-  return used ? lacksIdentity('a journal with records') : undefined
+  return showsUse(found) ? lacksIdentity('a journal with records') : undefined
+}
+
+/** Whether a journal, or the error from reading it, shows more than an interrupted format. */
+function showsUse(found: Scan<unknown> | Error): boolean {
+  if ('items' in found) return found.items.some((item) => item.type !== 'checkpoint')
+  return !(found instanceof JournalUnreadable) || found.cause !== undefined
 }
 
 function lacksIdentity(contents: string, missing = 'that file'): Halt {
@@ -181,23 +227,28 @@ function lacksIdentity(contents: string, missing = 'that file'): Halt {
 function* format({ core, directory, journal, codec }: StartupParts, names: readonly string[]): Task<Claimed> {
   const { cluster, self, diskId, membership, introducers } = core.options
   const identity = { cluster, self, diskId, protocol: codec.protocol }
+
   yield* resultOf((done) => journal.format(core.engine.bootstrap(membership), done))
   yield* writeIdentityFiles(directory, identity, introducers)
+
   core.ports.log.info('formatted an empty directory', identity)
   return { identity, names: [...names.filter((name) => !isSegmentFileName(name)), firstSegment] }
 }
 
-// Its contents
+// Reading the directory's contents
 
 function* readWatermarks({ core, directory }: StartupParts, { diskId }: Identity): Task<StoredWatermarks | undefined> {
   if (core.options.watermarks !== true) return undefined
   const found = yield* outcomeOf<StoredWatermarks | Error | undefined>((done) => directory.readWatermarks(diskId, done))
+
   if (found instanceof DiskError) throw found
   if (!isError(found)) return found
+
   core.ports.log.warn('the file "watermarks" is damaged, and will be written again: check the disk')
   return undefined
 }
 
+/** Reads the journal, checks it against the watermarks, and restores the engine from it. */
 function* readJournal(
   parts: StartupParts,
   names: readonly string[],
@@ -207,6 +258,7 @@ function* readJournal(
   const expected = expectedPosition(watermarks)
   const scan = yield* outcomeOf<Scan<unknown> | Error>((done) => journal.open(names, done, run, expected))
   const found = isError(scan) ? scan : (checkJournalOwner(watermarks, scan) ?? scan)
+
   if (found instanceof DiskError) throw found
   if (found instanceof UnknownFormat) return { code: 'incompatible', message: found.message, cause: found }
   if (isError(found)) {
@@ -214,13 +266,16 @@ function* readJournal(
     const message = `${found.message}: the member has lost its record of votes. If the other members have a quorum, remove it and add it again with an empty directory. Otherwise ${rescueAdvice}`
     return { code: 'corrupt', message, cause: found }
   }
+
   yield* outcomeOf((done) => run(replayJournal(parts.core, found), done))
   return found
 }
 
+/** Gives the journal's records to the engine, and logs any damage. It may pause before each item. */
 function* replayJournal({ engine, ports }: StartupParts['core'], found: Scan<unknown>): Steps<void> {
   for (const range of found.unreadable) ports.log.error('part of the journal is unreadable: replace the disk', range)
   if (found.lostEnd !== undefined) ports.log.error(`the end of the journal is lost: ${found.lostEnd}`)
+
   for (const item of found.items) {
     yield
     restoreItem(engine, item)
@@ -239,9 +294,13 @@ function* replayJournal({ engine, ports }: StartupParts['core'], found: Scan<unk
 }
 
 export function restoreItem(engine: MemberCore['engine'], item: Scan<unknown>['items'][number]): void {
-  if (item.type === 'checkpoint') engine.restore(item.record)
-  else if (item.type === 'records') for (const record of item.records) engine.restore(record)
-  else engine.lost('records')
+  if (item.type === 'checkpoint') {
+    engine.restore(item.record)
+  } else if (item.type === 'records') {
+    for (const record of item.records) engine.restore(record)
+  } else {
+    engine.lost('records')
+  }
 }
 
 /** The snapshot that the state machine now holds, or why the one that the journal needs cannot be used. */
@@ -250,23 +309,26 @@ interface Loaded {
   readonly damage?: string
 }
 
+/** Loads the snapshot that the journal names. If that is impossible, the engine is told, so that it begins a repair. */
 function* loadSnapshot({ core, snapshots }: StartupParts, isSetAside: boolean): Task<Loaded | Halt> {
   const { snapshot, compacted } = core.engine.status
-  const lost = (why: string): Loaded => {
+  const reportLost = (why: string): Loaded => {
     if (!isSetAside) core.ports.log.error('the snapshot cannot be used', { why, snapshot })
     snapshots.forget()
     core.engine.lost('snapshot')
     return { damage: `the snapshot cannot be used (${why})` }
   }
-  if (isSetAside) return lost('the state was set aside for a repair')
-  if (compacted > (snapshot?.index ?? 0)) return lost(`the log begins after ${compacted}`)
+
+  if (isSetAside) return reportLost('the state was set aside for a repair')
+  if (compacted > (snapshot?.index ?? 0)) return reportLost(`the log begins after ${compacted}`)
   if (snapshot === undefined || snapshot.index === 0) return {}
+
   const outcome = yield* outcomeOf<SnapshotId | Malformed | DiskError>((done) => snapshots.load(snapshot, done))
-  if (outcome instanceof Malformed) return lost(outcome.message)
+  if (outcome instanceof Malformed) return reportLost(outcome.message)
   if (!(outcome instanceof DiskError)) return { snapshot: outcome }
   if (outcome.code === 'not-found' && snapshots.isStored) return filesMissing(snapshots.storedIndex, snapshot)
   if (outcome.code === 'not-found' || outcome.code === 'unreadable')
-    return lost(snapshots.files.describeGap(snapshot) ?? outcome.message)
+    return reportLost(snapshots.files.describeGap(snapshot) ?? outcome.message)
   throw outcome
 }
 
@@ -280,12 +342,15 @@ function filesMissing(storedIndex: number, { index }: SnapshotId): Halt {
 }
 
 export function lostRecords({ lostEnd }: Scan<unknown>): string {
-  return `the journal has lost records that were synced${lostEnd === undefined ? '' : ` (${lostEnd})`}`
+  const detail = lostEnd === undefined ? '' : ` (${lostEnd})`
+  return `the journal has lost records that were synced${detail}`
 }
 
+/** Returns a message for the operator if the member has lost data that no peer can restore. */
 function whyUnrepairable({ core }: StartupParts, peers: Peers | undefined, damage: string): string | undefined {
   if (core.engine.status.repairing && isAlone(core, peers))
     return `${damage}, and this is the only member, so no peer can repair it: ${rescueAdvice}. To discard all data and create a new cluster instead, move the directory away and start with an empty one`
+
   if (core.engine.status.unrepairable)
     return 'the journal has lost records that were synced, including the latest vote, and the rest does not name the other members: remove this member and add it again with an empty directory'
   return undefined
@@ -298,8 +363,8 @@ function whyUnrepairable({ core }: StartupParts, peers: Peers | undefined, damag
  */
 function isAlone({ engine, options }: StartupParts['core'], peers: Peers | undefined): boolean {
   const members = membersOf(engine.status.membership)
-  const met = { ...peers?.disks, ...peers?.introducers }
-  return members.length > 0 && [...members, ...Object.keys(met)].every((id) => id === options.self)
+  const knownPeers = Object.keys({ ...peers?.disks, ...peers?.introducers })
+  return members.length > 0 && [...members, ...knownPeers].every((id) => id === options.self)
 }
 
 /**
@@ -324,12 +389,14 @@ export class StartupSlices {
     this.timers = timers
   }
 
+  /** Runs the steps until they end or the slice is over. In that case, the member's next alarm calls `resume`. */
   readonly run: RunSteps = (steps, done) => {
     const began = this.clock.now()
     do {
       const step = steps.next()
       if (step.done === true) return done(step.value)
     } while (!this.isOver(began))
+
     this.paused = () => this.run(steps, done)
     this.timers.set('startup', 0)
   }
@@ -338,6 +405,7 @@ export class StartupSlices {
   resume(): boolean {
     const { paused } = this
     if (paused === undefined) return false
+
     this.paused = undefined
     this.timers.clear('startup')
     paused()

@@ -3,6 +3,9 @@ import type { EngineStatus, Index } from '../../core/index.ts'
 /**
  * Tracks the log replay after a start. Until the replay is complete, the state machine is older than it was when the
  * member stopped, and must not serve local reads.
+ *
+ * `Member` reports its progress by calling `opened`, `started` and then `advance`. The host program asks for the
+ * result.
  */
 export class Replay {
   /** The index that the state machine must reach. It is 0 if the member started with an empty log. */
@@ -23,14 +26,14 @@ export class Replay {
     return this.isComplete && this.target > 0
   }
 
-  /** The journal has been read. As far as is known yet, any of its entries may have been applied before. */
+  /** Called when the journal has been read. As far as is known yet, any of its entries may have been applied before. */
   opened(status: EngineStatus, applied: Index): void {
     this.target = status.lastIndex
     this.applied = applied
     this.isRepairing = status.repairing
   }
 
-  /** The engine has started, and has reported the entries that it knows to be committed. */
+  /** Called when the engine has started, and has reported the entries that it knows to be committed. */
   started({ decided, remembersDecided, membership }: EngineStatus): void {
     this.committed = decided
     // A sole voter commits its whole log right away, so it waits for that instead of serving a stale read.
@@ -40,10 +43,13 @@ export class Replay {
   /** Called at the end of each tick. */
   advance(status: EngineStatus, applied: Index): void {
     this.applied = applied
+
+    // A repair still extends the log.
     if (this.isRepairing) {
       this.isRepairing = status.repairing
       this.target = status.lastIndex
     }
+
     if (applied >= this.committed && this.waiting.length > 0) this.release()
   }
 
@@ -53,7 +59,7 @@ export class Replay {
     else this.waiting.push(done)
   }
 
-  /** The member has halted. */
+  /** Called when the member has halted. */
   stop(): void {
     this.committed = 0
     this.release()

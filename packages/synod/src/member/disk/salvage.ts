@@ -1,3 +1,7 @@
+/**
+ * Reads the data of a member that is not running, for disaster recovery. The state can be rebuilt from the journal and
+ * the snapshot that it names, or from any snapshot alone. The source that reaches the highest index is tried first.
+ */
 import {
   DiskError,
   Incompatible,
@@ -76,30 +80,39 @@ function* salvage<Message, Durable>(member: StoppedMember<Message, Durable>): Ta
   const names = yield* resultOf<readonly string[]>((done) => disk.list(done))
   const scan = yield* outcomeOf<Scan<Durable> | Error>((done) => scanJournal(member, names, done))
   if (scan instanceof UnknownFormat || scan instanceof DiskError) return scan
+
   const damage: string[] = isError(scan) ? [scan.message] : []
   const fromJournal = isError(scan) ? [] : [readLog(member, scan, damage)]
+
   const files = new SnapshotFiles()
   files.add(names)
   const stored = member.stored?.index ?? 0
-  const alone: Source[] = [...(stored === 0 ? [] : [{ index: stored, term: 0 }]), ...files.positions].map(
-    (snapshot) => ({
-      snapshot,
-      log: { commands: [], decided: snapshot.index, omitted: 0 },
-    }),
-  )
-  for (const source of [...fromJournal, ...alone].toSorted((a, b) => reachOf(b) - reachOf(a))) {
+  const storedState = stored === 0 ? [] : [{ index: stored, term: 0 }]
+  const withoutLog = [...storedState, ...files.positions].map((snapshot): Source => ({
+    snapshot,
+    log: { commands: [], decided: snapshot.index, omitted: 0 },
+  }))
+
+  const newestFirst = [...fromJournal, ...withoutLog].toSorted((a, b) => lastIndexOf(b) - lastIndexOf(a))
+  for (const source of newestFirst) {
     const { snapshot, log } = source
     const salvaged = { ...log, snapshotIndex: snapshot.index, damage }
+    // The state machine's own files already include this snapshot.
     if (snapshot.index <= stored) return salvaged
+
     const parts = { names: files.of(snapshot) ?? [snapshotName(snapshot)], membership: snapshot.membership }
     const outcome = yield* outcomeOf((done) => loadFiles(disk, checksum, parts, member.install(snapshot.index), done))
     if (!isError(outcome)) return salvaged
+
+    // Only a damaged or missing file is a reason to try an older source.
     if (outcome instanceof Incompatible) return outcome
     if (outcome instanceof DiskError && outcome.code !== 'not-found' && outcome.code !== 'unreadable') return outcome
+
     const why = files.describeGap(snapshot) ?? outcome.message
     // The member never relied on a snapshot that its journal does not name.
     if (fromJournal.includes(source)) damage.push(`the snapshot at index ${snapshot.index} is unusable (${why})`)
   }
+
   return new NothingToSalvage(damage)
 }
 
@@ -111,22 +124,29 @@ export function scanJournal<Durable>(
 ): void {
   const directory = new Directory(disk, checksum)
   const journal = new Journal(disk, codec, { segmentBytes: 0, checksum, random: () => 0 }, neverWritten)
+
   directory.readIdentity((identity) => {
     if (identity instanceof DiskError) return done(identity)
     if (isError(identity) || identity === undefined) return journal.open(names, done)
+
     directory.readWatermarks(identity.diskId, (watermarks) => {
       if (watermarks instanceof DiskError) return done(watermarks)
+
       const stored = isError(watermarks) ? undefined : watermarks
-      const scanned: typeof done = (scan) => done(isError(scan) ? scan : (checkJournalOwner(stored, scan) ?? scan))
-      journal.open(names, scanned, undefined, expectedPosition(stored))
+      const checkOwner: typeof done = (scan) => {
+        if (isError(scan)) done(scan)
+        else done(checkJournalOwner(stored, scan) ?? scan)
+      }
+      journal.open(names, checkOwner, undefined, expectedPosition(stored))
     })
   })
 }
 
-function reachOf({ snapshot, log }: Source): Index {
+function lastIndexOf({ snapshot, log }: Source): Index {
   return snapshot.index + log.commands.length
 }
 
+/** Returns the snapshot and the log that the journal holds. Adds to `damage` if records are lost. */
 function readLog<Message, Durable>(
   member: StoppedMember<Message, Durable>,
   scan: Scan<Durable>,
@@ -135,18 +155,21 @@ function readLog<Message, Durable>(
   const { items } = scan
   const whole = replay(member, items)
   if (!whole.isIncomplete) return whole
+
   damage.push(lostRecords(scan))
-  // A Byzantine engine discards its whole log when it is told of a loss.
+  // A Byzantine engine discards its whole log when it is told of a loss, so it gets only the part before the hole.
   const hole = items.findIndex(({ type }) => type === 'hole')
   return whole.rebuildsAfterLoss && hole >= 0 ? replay(member, items.slice(0, hole)) : whole
 }
 
+/** Restores a new engine from these items of the journal, and takes its log. */
 function replay<Message, Durable>(
   member: StoppedMember<Message, Durable>,
   items: Scan<Durable>['items'],
 ): Source & { readonly isIncomplete: boolean; readonly rebuildsAfterLoss: boolean } {
   const engine = member.engine(new Effects({ ...noEffects, self: '' }))
   if (engine.salvage === undefined) throw new TypeError('this engine cannot salvage its log')
+
   for (const item of items) restoreItem(engine, item)
   const log = engine.salvage()
   const { snapshot = { index: 0, term: 0 }, repairing } = engine.status

@@ -8,8 +8,9 @@ interface Allowance {
 }
 
 /**
- * Implements `SlowSyncs.allowForSyncs` for the engine's timers. The allowance is computed when the timer is due, because
- * the disks may only have become slow since it was set.
+ * Postpones the engine's timers while the disks are slow, so that an election does not time out before the votes can
+ * be synced. The engine says how many syncs a timer waits for (`SlowSyncs.allowForSyncs`). The allowance is computed
+ * when the timer is due, because the disks may only have become slow since it was set.
  */
 export class SyncAllowances {
   private readonly syncTimes: Pick<SyncTimes, 'ofQuorum'>

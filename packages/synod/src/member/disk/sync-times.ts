@@ -31,10 +31,12 @@ export function expectedSyncTime({ current, usual }: SyncTime): Milliseconds {
 }
 
 /**
- * The sync times of all members. They tell a problem of one disk, which another leader can avoid, from one that a quorum
- * shares, for which everyone must wait longer. They decide only how long to wait, so safety does not depend on them.
+ * The sync times of all members. They tell a problem of one disk, which another leader can avoid, from one that a
+ * quorum shares, for which everyone must wait longer. They decide only how long to wait, so safety does not depend on
+ * them.
  */
 export class SyncTimes {
+  /** This member's time, as measured by `SyncWatch`. */
   own: SyncTime = fast
   hasBeenSlow = false
   /** The members that cannot be part of a quorum now, however fast their disks are. */
@@ -54,11 +56,13 @@ export class SyncTimes {
   /** Called with this member's own time. Returns whether it has changed. */
   measured(time: SyncTime): boolean {
     if (time.current === this.own.current && time.usual === this.own.usual) return false
+
     this.own = time
     this.hasBeenSlow = true
     return true
   }
 
+  /** Called with the time that a peer has reported. */
   reported(id: NodeId, { current, usual }: SyncTime): void {
     if (current === 0 && usual === 0) this.peers.delete(id)
     else this.peers.set(id, { current, usual })

@@ -6,6 +6,8 @@ type Core = Pick<MemberCore, 'ports' | 'options' | 'timers' | 'hooks' | 'syncTim
 
 /** A disk's usual time is that of the slowest of this many syncs, so that one quick sync does not make it look fast. */
 const syncsRemembered = 8
+/** Slow syncs are forgotten after this many times `syncTimeMax` without a sync. */
+const forgetFactor = 6
 
 /**
  * Measures this member's journal syncs for `SyncTimes`. It counts steps of a tenth of the election timeout, so a faster
@@ -21,6 +23,7 @@ export class SyncWatch {
   private steps = 0
   /** The steps of the latest syncs, oldest first. It is empty while none of them was slow. */
   private history: readonly number[] = []
+  /** When the sync in progress began. */
   private began: Milliseconds | undefined
 
   /** `changed` is called when the times have changed, and so at each step of a slow sync. */
@@ -32,22 +35,26 @@ export class SyncWatch {
     core.timers.on('forget-syncs', () => this.forget())
   }
 
+  /** Called when a sync begins. A repeated call during the same sync has no effect. */
   begin(): void {
     this.began ??= this.core.ports.clock.now()
     this.core.timers.ensure('sync', this.step)
   }
 
+  /** Called after each step that the sync in progress has lasted. */
   handleTimeout(): void {
     this.steps++
     this.core.timers.set('sync', this.step)
     this.publish()
   }
 
+  /** Called when the sync has ended. */
   done(): void {
     this.core.timers.clear('sync')
     if (this.steps > 0 || this.history.length > 0) this.remember()
 
     if (this.began === undefined) return
+
     const time = this.core.ports.clock.now() - this.began
     this.began = undefined
     this.recentTime = Math.max(time, (3 * this.recentTime + time) / 4)
@@ -61,13 +68,14 @@ export class SyncWatch {
     this.steps = 0
 
     // An idle member has no syncs that could show that its disk has recovered.
-    timers.set('forget-syncs', 6 * syncTimeMax(options))
+    timers.set('forget-syncs', forgetFactor * syncTimeMax(options))
     this.publish()
   }
 
   private forget(): void {
     // The disk is evidently still slow. The timer is set again when this sync ends.
     if (this.steps > 0) return
+
     this.history = []
     this.publish()
   }

@@ -3,6 +3,9 @@ import { DiskError, isError, type Disk } from '../../core/index.ts'
 /**
  * A sequence of disk operations, written as a generator. Unlike an async function, it continues inside the disk's
  * callback, so it is deterministic and runs inside the member.
+ *
+ * `yield* resultOf((done) => disk.sync(name, done))` corresponds to `await`. It yields a function that starts the
+ * operation. `runTask` calls that function, and resumes the generator with the operation's outcome.
  */
 export type Task<Result> = Generator<(resume: (outcome: unknown) => void) => void, Result, unknown>
 
@@ -26,11 +29,14 @@ export function runTask<Result>(task: Task<Result>, done: (outcome: Result | Dis
       step = task.next(outcome)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
-      return done(error)
+      done(error)
+      return
     }
+
     if (step.done === true) done(step.value)
     else step.value(resume)
   }
+
   resume()
 }
 

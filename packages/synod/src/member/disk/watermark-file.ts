@@ -1,3 +1,8 @@
+/**
+ * The file `watermarks`, and the checks that startup makes with it. A watermark says how far one run of a member has
+ * synced its journal. The file has those of this member's recent runs, and the latest one of each peer. `Watermarks`
+ * explains how they reveal a data directory that was reverted to an older copy.
+ */
 import { present, readWatermark, writeWatermark } from '../../core/index.ts'
 import type { NodeId, Reader, Watermark, Writer } from '../../core/index.ts'
 import { JournalUnreadable, seedOf, segmentFileName, type Scan } from '../../journal/index.ts'
@@ -17,6 +22,7 @@ export interface StoredWatermarks {
   readonly settledEpoch: number
   /** The latest runs, oldest first, each with the position that its journal reached. */
   readonly runs: readonly Run[]
+  /** The latest watermark that each peer has reported. */
   readonly peers: ReadonlyMap<NodeId, Watermark>
 }
 
@@ -32,8 +38,11 @@ export function checkJournalOwner(
   stored: StoredWatermarks | undefined,
   { segments }: Scan<unknown>,
 ): JournalUnreadable | undefined {
-  const foreign = stored && segments.find((head) => seedOf(1, head) !== stored.journalSeed)
-  return foreign && new JournalUnreadable(`${segmentFileName(foreign.id)} belongs to another data directory`)
+  if (stored === undefined) return undefined
+
+  const foreign = segments.find((head) => seedOf(1, head) !== stored.journalSeed)
+  if (foreign === undefined) return undefined
+  return new JournalUnreadable(`${segmentFileName(foreign.id)} belongs to another data directory`)
 }
 
 /** The highest epoch that is known to have been used. */
@@ -60,10 +69,15 @@ export function historyBefore(
     runs: [],
     peers: stored?.peers ?? new Map(),
   }
+
   const last = stored?.runs.at(-1)
   if (stored === undefined || last === undefined || isEndLost) return empty
+
+  // The scan shows how far the last run really got.
   const runs = [...stored.runs.slice(0, -1), { ...last, position }]
-  const settledEpoch = Math.max(stored.settledEpoch, runs.at(-runsMax - 1)?.epoch ?? 0)
+  // The runs that are dropped from the list can no longer be checked.
+  const newestDropped = runs.at(-runsMax - 1)
+  const settledEpoch = Math.max(stored.settledEpoch, newestDropped?.epoch ?? 0)
   return { ...empty, settledEpoch, runs: runs.slice(-runsMax) }
 }
 
@@ -71,6 +85,7 @@ export function historyBefore(
 export function isBeyond(seen: Watermark, { diskId, settledEpoch, runs }: StoredWatermarks): boolean {
   // A different disk is refused by `KnownDisks`.
   if (seen.diskId !== diskId) return false
+
   const known = runs.find(({ epoch, run }) => epoch === seen.epoch && run === seen.run)
   return known === undefined ? seen.epoch > settledEpoch : seen.position > known.position
 }
@@ -80,12 +95,14 @@ export function writeStoredWatermarks(stored: StoredWatermarks, out: Writer): vo
   out.u32(stored.journalSeed)
   out.flag(stored.isReverted)
   out.u32(stored.settledEpoch)
+
   out.u32(stored.runs.length)
   for (const { epoch, run, position } of stored.runs) {
     out.u32(epoch)
     out.u32(run)
     out.u53(position)
   }
+
   out.u32(stored.peers.size)
   for (const [id, watermark] of stored.peers) {
     out.text(id)
@@ -94,13 +111,16 @@ export function writeStoredWatermarks(stored: StoredWatermarks, out: Writer): vo
 }
 
 export function readStoredWatermarks(input: Reader): StoredWatermarks {
-  const run = (): Run => ({ epoch: input.u32(), run: input.u32(), position: input.u53() })
+  const readRun = (): Run => ({ epoch: input.u32(), run: input.u32(), position: input.u53() })
+  const readPeer = (): [NodeId, Watermark] => [input.text(), readWatermark(input)]
+
+  // The argument of `count` is the smallest size of one item in bytes.
   return {
     diskId: input.text(),
     journalSeed: input.u32(),
     isReverted: input.flag(),
     settledEpoch: input.u32(),
-    runs: Array.from({ length: input.count(16) }, run),
-    peers: new Map(Array.from({ length: input.count(24) }, () => [input.text(), readWatermark(input)])),
+    runs: Array.from({ length: input.count(16) }, readRun),
+    peers: new Map(Array.from({ length: input.count(24) }, readPeer)),
   }
 }

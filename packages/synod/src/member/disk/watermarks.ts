@@ -45,6 +45,9 @@ const skippedEpochsMax = 1024
  *
  * The member's own watermark is saved too, and reveals a journal that has lost its newest files. No write waits for any
  * of this.
+ *
+ * A run is the life of one process. It is identified by its epoch, which counts the startups, and by a random number,
+ * because an older copy repeats epochs.
  */
 export class Watermarks {
   /** What this run found at its start. */
@@ -59,14 +62,16 @@ export class Watermarks {
   private readonly directory: Directory
   private readonly run: Omit<Run, 'position'>
   private readonly peers: Map<NodeId, Watermark>
-  /** The peers whose handshake has passed the check, with the position that each was last told. */
-  private readonly told = new Map<NodeId, number>()
+  /** The peers whose handshake has passed the check, with the position that was last reported to each. */
+  private readonly reportedPositions = new Map<NodeId, number>()
   /** The peers whose watermark is beyond this directory, with its epoch. */
   private readonly witnesses = new Map<NodeId, number>()
   private settledEpoch: number
   private isReverted = false
+  /** The journal's last segment as of the last sync. A new segment is saved at once. */
   private segment = 0
   private isSaving = false
+  /** Whether the last save failed, so that only the first failure is logged. */
   private isFailing = false
   /** The callbacks of the saves that wait for the one in progress. */
   private waiting: (() => void)[] = []
@@ -81,10 +86,12 @@ export class Watermarks {
     this.run = { epoch, run: Math.floor(ports.random() * 2 ** 32) }
     this.peers = new Map(history.peers)
     this.settledEpoch = history.settledEpoch
+
     timers.on('report-watermark', () => this.report())
     timers.on('save-watermarks', () => this.save())
   }
 
+  /** The contents that the file would have if it were saved now. */
   private get current(): StoredWatermarks {
     const { history, isReverted, settledEpoch, core } = this
     const runs = [...history.runs, { ...this.run, position: this.parts.journal.synced }]
@@ -102,7 +109,11 @@ export class Watermarks {
    * the evidence of the loss until the journal has recorded it.
    */
   closePreviousRun(done: () => void): void {
-    if (this.history.runs.length === 0) return done()
+    if (this.history.runs.length === 0) {
+      done()
+      return
+    }
+
     this.segment = this.parts.journal.segments.lastId
     this.save(done)
   }
@@ -113,17 +124,24 @@ export class Watermarks {
     if (journal.segments.lastId === this.segment) this.saveLater()
     else this.save()
     this.segment = journal.segments.lastId
-    if (this.core.timers.deadline('report-watermark') === undefined) this.report()
+
+    const isReportScheduled = this.core.timers.deadline('report-watermark') !== undefined
+    if (!isReportScheduled) this.report()
   }
 
-  /** Tells the peers that are not up to date. A run that is not saved yet would look like a revert after a crash. */
+  /**
+   * Sends the current watermark to the peers that do not have it. That waits until this run is saved, because it would
+   * otherwise look like a revert after a crash.
+   */
   report(): void {
     if (this.saved === undefined) return
+
     const { core } = this
     const watermark = { diskId: this.history.diskId, ...this.run, position: this.parts.journal.synced }
-    for (const [id, position] of this.told) {
+    for (const [id, position] of this.reportedPositions) {
       if (position === watermark.position) continue
-      if (core.transmit(id, { type: 'watermark', watermark })) this.told.set(id, watermark.position)
+
+      if (core.transmit(id, { type: 'watermark', watermark })) this.reportedPositions.set(id, watermark.position)
       if (position > 0) core.timers.ensure('report-watermark', reportInterval)
     }
   }
@@ -131,32 +149,42 @@ export class Watermarks {
   /** Checks an otherwise acceptable handshake. A peer of an earlier release sends no watermark, and is sent none. */
   greeted({ from, lastSeen }: Hello): Refusal | undefined {
     const { options, engine } = this.core
-    this.told.delete(from)
+    this.reportedPositions.delete(from)
     if (lastSeen === undefined) return undefined
+
     if (!this.witnesses.has(from) && !isBeyond(lastSeen, this.current)) {
-      this.told.set(from, 0)
+      this.reportedPositions.set(from, 0)
       this.report()
       return undefined
     }
+
+    // In a Byzantine cluster, one peer's word is not enough. Its connection is refused either way.
     const evidence = `member ${from} has seen later writes of this member`
     this.witnesses.set(from, lastSeen.epoch)
     if (believes(engine, this.witnesses.keys())) this.revert(Math.max(...this.witnesses.values()), evidence)
+
     return { code: 'busy', message: `member ${options.self} runs on an older copy of its data directory: ${evidence}` }
   }
 
-  /** This member's own commands reveal a revert that no peer has noticed, as when they run an earlier release. */
+  /**
+   * Called for each decided command. This member's own commands reveal a revert that no peer has noticed, as when they
+   * run an earlier release.
+   */
   decided(index: Index, { origin, sequence }: Command): void {
     const { options, sequences } = this.core
     if (origin !== options.self || index <= this.restoredIndex || !sequences.isForeign(sequence)) return
+
     this.revert(epochOf(sequence), `log entry ${index} comes from a later run of this member`)
   }
 
   /** Records that the directory is an older copy of one that reached `epoch`, and then halts the member. */
   private revert(epoch: number, evidence: string): void {
     if (this.isReverted || this.core.state.isHalted) return
+
     this.isReverted = true
     this.parts.reverted()
     this.settledEpoch = Math.min(epoch, this.run.epoch + skippedEpochsMax)
+
     const message =
       `the data directory is an older copy, as after a virtual machine or a volume was reverted: ${evidence}. ` +
       this.revertAdvice()
@@ -184,16 +212,19 @@ export class Watermarks {
 
   received(from: NodeId, watermark: Watermark): void {
     if (!this.isKnownDisk(from, watermark)) return
+
     const known = this.lastSeen(from)
     const isNewRun = watermark.diskId !== known.diskId || watermark.epoch > known.epoch
-    if (!isNewRun && (watermark.run !== known.run || watermark.position <= known.position)) return
+    const hasAdvanced = watermark.run === known.run && watermark.position > known.position
+    if (!isNewRun && !hasAdvanced) return
+
     this.peers.set(from, watermark)
     this.saveLater(isNewRun ? reportInterval : saveInterval)
   }
 
   /** The peer has probably stopped, so its watermark is final. It may come back as an earlier release. */
   disconnected(peer: NodeId): void {
-    if (this.told.delete(peer)) this.saveLater(reportInterval)
+    if (this.reportedPositions.delete(peer)) this.saveLater(reportInterval)
   }
 
   private isKnownDisk(id: NodeId, { diskId }: Watermark): boolean {
@@ -218,15 +249,20 @@ export class Watermarks {
     this.waiting = []
     this.isSaving = true
     core.timers.clear('save-watermarks')
+
     this.directory.writeWatermarks(current, (error) => {
       this.isSaving = false
-      if (error === undefined) this.saved = current
-      else if (error.lacks === undefined) return core.diskFailed(error)
-      else {
+      if (error === undefined) {
+        this.saved = current
+      } else if (error.lacks === undefined) {
+        core.diskFailed(error)
+        return
+      } else {
         if (!this.isFailing) core.ports.log.warn(`cannot save the watermarks (no ${error.lacks} available): will retry`)
         this.saveLater()
       }
       this.isFailing = error !== undefined
+
       if (this.waiting.length > 0) this.write()
       for (const done of waiting) done()
     })

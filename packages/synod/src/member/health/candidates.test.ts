@@ -1,16 +1,33 @@
 import { expect, test } from 'vitest'
 import { Candidate } from './candidates.ts'
 
-test('probation grows with each failure up to a limit, and only long health resets it', () => {
-  const candidate = new Candidate()
-  const waits = Array.from({ length: 7 }, () => {
+/** Lets the candidate fail this often. Returns how many healthy checks it needed to pass its probation each time. */
+function failRepeatedly(candidate: Candidate, failures: number): number[] {
+  return Array.from({ length: failures }, () => {
     candidate.failed()
+
     let checks = 0
-    for (; !candidate.hasPassedProbation(); checks++) candidate.check(true)
+    while (!candidate.hasPassedProbation()) {
+      candidate.check(true)
+      checks++
+    }
     return checks
   })
-  expect(waits).toEqual([10, 40, 160, 640, 2560, 2560, 2560])
+}
+
+test('probation grows with each failure, up to a limit', () => {
+  const probations = failRepeatedly(new Candidate(), 7)
+
+  expect(probations).toEqual([10, 40, 160, 640, 2560, 2560, 2560])
+})
+
+test('failures are forgotten after 3,600 healthy checks', () => {
+  const candidate = new Candidate()
+  failRepeatedly(candidate, 7)
+
+  // The last probation has already taken 2,560 checks.
   for (let checks = 2560; checks < 3600; checks++) candidate.check(true)
   candidate.failed()
+
   expect(candidate.probation).toBe(10)
 })

@@ -2,15 +2,21 @@ import type { NodeId } from '../../core/index.ts'
 import type { Candidacy } from './report.ts'
 
 /**
- * For how many checks a peer must stay healthy before its priority counts, by the number of its failures. The first
- * failure costs nothing, because it is usually a planned restart.
+ * A peer's probation: for how many checks it must stay healthy before its leader priority counts. The index is the
+ * number of its failures. The first costs nothing, because it is usually a planned restart.
  */
 const probations = [10, 10, 40, 160, 640]
 const probationMax = 2560
-/** Failures are forgotten after this many healthy checks. It exceeds `probationMax`, so that waiting alone is not enough. */
+/**
+ * Failures are forgotten after this many healthy checks. It exceeds `probationMax`, so that waiting alone is not
+ * enough.
+ */
 const checksToForget = 3600
 
-/** One peer's record as a possible leader. It outlasts the peer's restarts, which is why the peer does not keep it. */
+/**
+ * One peer's record as a possible leader. `Placement` consults it, so that leadership does not keep returning to a
+ * member that keeps failing. The record outlasts the peer's restarts, which is why the peer does not keep it itself.
+ */
 export class Candidate {
   /** From its latest report. */
   candidacy: Candidacy = { priority: 0, declines: false, wasAskedToTransfer: false }
@@ -36,15 +42,20 @@ export class Candidate {
 
   /** Called once per election timeout. */
   check(isHealthy: boolean): void {
-    if (!isHealthy) this.restartProbation()
-    else if (++this.healthyChecks >= checksToForget) this.failures = 0
+    if (!isHealthy) {
+      this.restartProbation()
+      return
+    }
+
+    this.healthyChecks++
+    if (this.healthyChecks >= checksToForget) this.failures = 0
   }
 
   restartProbation(): void {
     this.healthyChecks = 0
   }
 
-  /** It has lost leadership, or has not taken over. */
+  /** Called when the peer has lost leadership, or has not taken over. */
   failed(): void {
     this.failures++
     this.restartProbation()
@@ -55,6 +66,7 @@ export class Candidate {
 export class Candidates {
   private records = new Map<NodeId, Candidate>()
 
+  /** Returns the peer's record, which is created if necessary. */
   of(id: NodeId): Candidate {
     const record = this.records.get(id) ?? new Candidate()
     this.records.set(id, record)

@@ -2,11 +2,26 @@ import { expect, test } from 'vitest'
 import { byzantineFaults, crashFaults } from '../../core/index.ts'
 import { spareVoters } from './condition.ts'
 
-test('counts the spare voters for each fault model, and during a membership change', () => {
-  const names = ['a', 'b', 'c', 'd']
-  const spare = (voters: number, down: number, { quorum } = crashFaults, outgoing: string[] = []): number =>
-    spareVoters({ voters: names.slice(0, voters), outgoing }, quorum, (id) => names.indexOf(id) >= down)
-  expect([spare(3, 0), spare(3, 1), spare(3, 2), spare(1, 0), spare(4, 0)]).toEqual([1, 0, -1, 0, 1])
-  expect([spare(4, 0, byzantineFaults), spare(4, 1, byzantineFaults)]).toEqual([1, 0])
-  expect(spare(4, 0, crashFaults, ['d', 'x'])).toBe(-1)
+const names = ['a', 'b', 'c', 'd']
+
+test.each([
+  { faults: 'crash', voters: 3, down: 0, spare: 1 },
+  { faults: 'crash', voters: 3, down: 1, spare: 0 },
+  { faults: 'crash', voters: 3, down: 2, spare: -1 },
+  { faults: 'crash', voters: 1, down: 0, spare: 0 },
+  { faults: 'crash', voters: 4, down: 0, spare: 1 },
+  { faults: 'Byzantine', voters: 4, down: 0, spare: 1 },
+  { faults: 'Byzantine', voters: 4, down: 1, spare: 0 },
+])('with $faults faults and $down of $voters voters down, $spare can be spared', ({ faults, voters, down, spare }) => {
+  const { quorum } = faults === 'crash' ? crashFaults : byzantineFaults
+  const membership = { voters: names.slice(0, voters), outgoing: [] }
+  const running = new Set(names.slice(down))
+
+  expect(spareVoters(membership, quorum, (id) => running.has(id))).toBe(spare)
+})
+
+test('during a membership change, the old voters need a quorum too', () => {
+  const membership = { voters: names, outgoing: ['d', 'x'] }
+
+  expect(spareVoters(membership, crashFaults.quorum, (id) => id !== 'x')).toBe(-1)
 })

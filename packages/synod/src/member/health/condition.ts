@@ -1,6 +1,12 @@
+/**
+ * The vocabulary of cluster health. Each member is in one condition, which `Health` determines in a check once per
+ * election timeout.
+ */
 import type { Index, Membership, NodeId } from '../../core/index.ts'
 
-/** A wait becomes a problem after this many checks. Counting checks lets a pause of the whole process count only once. */
+/**
+ * A wait becomes a problem after this many checks. Counting checks lets a pause of the whole process count only once.
+ */
 export const checksMax = 3
 
 /** The conditions that a member reports about itself. A frame encodes each as its position in this list. */
@@ -58,12 +64,15 @@ export interface ClusterHealth {
   readonly members: readonly MemberHealth[]
 }
 
-/** By how many the voters that count exceed a quorum. In joint consensus, the old and the new voters each need one. */
+/**
+ * Returns how many more voters satisfy `counts` than a quorum needs. The result is negative if they are too few. In
+ * joint consensus, the old and the new voters each need a quorum.
+ */
 export function spareVoters(
   { voters, outgoing }: Pick<Membership, 'voters' | 'outgoing'>,
   quorum: (voters: number) => number,
   counts: (id: NodeId) => boolean,
 ): number {
-  const spare = (half: readonly NodeId[]): number => half.filter(counts).length - quorum(half.length)
+  const spare = (group: readonly NodeId[]): number => group.filter(counts).length - quorum(group.length)
   return outgoing.length === 0 ? spare(voters) : Math.min(spare(voters), spare(outgoing))
 }

@@ -30,16 +30,24 @@ type Parts = OwnFacts & { candidacy(): Candidacy }
 const routine = 0
 
 /**
- * The condition of every member, and the number of failures that the cluster tolerates. Once per election timeout, a
- * member checks itself and asks its peers for their reports. It also reports each change of its condition at once.
+ * Tracks the condition of every member, and the number of failures that the cluster tolerates. Leadership transfers,
+ * membership changes and the host's health endpoints rely on it.
+ *
+ * Once per election timeout, a member checks itself and asks its peers for their reports. It also reports each change
+ * of its condition at once. A survey is a stricter query with an ID: the peer syncs a journal record before it
+ * responds, which proves that its disk worked after the question was asked.
  */
 export class Health {
   readonly own: OwnHealth
   readonly peers: PeerHealth
   readonly candidates: Candidates = new Candidates()
-  /** Reports need the handshake of `MemberOptions.watermarks`. Without it, no timer runs, and every peer is `unknown`. */
+  /**
+   * Reports need the handshake of `MemberOptions.watermarks`. Without it, no timer runs, and every peer is `unknown`.
+   */
   readonly isShared: boolean
-  /** Increases whenever a peer's condition may have changed, so that an observer need not compute `view` in each tick. */
+  /**
+   * Increases whenever a peer's condition may have changed, so that an observer need not compute `view` in each tick.
+   */
   revision = 0
   private readonly core: Core
   private readonly parts: Parts
@@ -47,8 +55,11 @@ export class Health {
   private readonly surveyed = new Map<NodeId, number>()
   /** The members whose survey waits for this member's disk. */
   private readonly surveyors = new Set<NodeId>()
+  /** The highest index that was known to be committed at the last check. */
   private committedAtCheck: Index = 0
+  /** The condition that was last sent to all peers. */
   private announced: ReportedCondition = 'healthy'
+  /** The problem that was last logged. */
   private logged: string | undefined
 
   constructor(core: Core, parts: Parts) {
@@ -60,7 +71,7 @@ export class Health {
     core.timers.on('health', () => this.check())
   }
 
-  // The view
+  // The current conditions
 
   get condition(): Condition {
     return this.own.condition
@@ -68,9 +79,12 @@ export class Health {
 
   conditionOf(id: NodeId): Condition {
     if (id === this.core.options.self) return this.condition
+
+    if (!this.isShared) return this.peers.isFull(id) ? 'disk-full' : 'unknown'
+
     const { engine, status } = this.core
-    if (this.isShared) return this.peers.conditionOf(id, engine.faultModel.isByzantine ? undefined : status.leader)
-    return this.peers.isFull(id) ? 'disk-full' : 'unknown'
+    const trustedLeader = engine.faultModel.isByzantine ? undefined : status.leader
+    return this.peers.conditionOf(id, trustedLeader)
   }
 
   /** The round trip to the most distant peer, or 0 if all are near. */
@@ -84,14 +98,16 @@ export class Health {
     return id === self ? leaderPriority : this.candidates.of(id).priority
   }
 
+  /** Returns the health of the whole cluster. */
   view(): ClusterHealth {
     const { status, options, state } = this.core
     const partitioned = this.partitionedVoters()
     const conditionOf = (id: NodeId): Condition => (partitioned.includes(id) ? 'partitioned' : this.conditionOf(id))
+
     const lag = Math.max(0, this.own.committed - state.applied)
-    const own = { applied: state.applied, lag, sizeBytes: this.core.hooks.sizeBytes?.() }
+    const ownReport = { applied: state.applied, lag, sizeBytes: this.core.hooks.sizeBytes?.() }
     const members = membersOf(status.membership).map((id): MemberHealth => {
-      const report = id === options.self ? own : this.peers.reportOf(id)
+      const report = id === options.self ? ownReport : this.peers.reportOf(id)
       return {
         id,
         condition: conditionOf(id),
@@ -100,30 +116,40 @@ export class Health {
         sizeBytes: report?.sizeBytes,
       }
     })
-    const healthy = this.spare(status.membership, (id) => isHealthy(conditionOf(id)))
-    const voting = this.spare(status.membership, (id) => conditions[conditionOf(id)].votes)
+
+    const spareHealthy = this.spare(status.membership, (id) => isHealthy(conditionOf(id)))
+    const spareVoting = this.spare(status.membership, (id) => conditions[conditionOf(id)].votes)
     // An unhealthy member that still votes keeps the cluster working, but is not relied on after another failure.
-    const tolerance = Math.max(healthy, Math.min(0, voting))
+    const tolerance = Math.max(spareHealthy, Math.min(0, spareVoting))
+
     // Voters that are cut off from the leader look healthy to each other, although none of them receives its entries.
     const isLeaderless = status.leader === undefined && this.own.isQuorumLost
     return { tolerance: isLeaderless ? Math.min(0, tolerance) : tolerance, members }
   }
 
-  /** By how many the voters that count exceed a quorum. */
+  /** Returns how many more voters satisfy `counts` than a quorum needs. */
   spare(membership: Pick<Membership, 'voters' | 'outgoing'>, counts: (id: NodeId) => boolean): number {
     return spareVoters(membership, this.core.engine.faultModel.quorum, counts)
   }
 
-  /** Of two voters that cannot reach each other, only one counts. A Byzantine member could use this against another. */
+  /**
+   * Returns the healthy voters that must not be counted, because of two voters that cannot reach each other only one
+   * counts. There are none in a Byzantine cluster, where a faulty member could use this against another.
+   */
   private partitionedVoters(): readonly NodeId[] {
     const { membership, leader } = this.core.status
     if (this.core.engine.faultModel.isByzantine) return []
+
     const healthy = [...membership.voters, ...membership.outgoing].filter((id) => isHealthy(this.conditionOf(id)))
     const counted = healthy.filter((id) => id === leader)
+
     // The best connected voters come first, so that one badly connected voter does not discount all the others.
     const reach = (id: NodeId): number => this.peers.reachableFrom(id, healthy).length
-    for (const id of healthy.toSorted((a, b) => reach(b) - reach(a)))
-      if (!counted.some((other) => this.peers.arePartitioned(id, other))) counted.push(id)
+    for (const id of healthy.toSorted((a, b) => reach(b) - reach(a))) {
+      const isCutOff = counted.some((other) => this.peers.arePartitioned(id, other))
+      if (!isCutOff) counted.push(id)
+    }
+
     return healthy.filter((id) => !counted.includes(id))
   }
 
@@ -136,9 +162,9 @@ export class Health {
 
   /** Whether the voters that have not reported a full disk form a quorum, not counting `without`. */
   hasQuorumWithSpace(membership: Membership, without?: NodeId): boolean {
-    return (
-      membership.voters.length === 0 || this.spare(membership, (id) => id !== without && !this.peers.isFull(id)) >= 0
-    )
+    if (membership.voters.length === 0) return true
+
+    return this.spare(membership, (id) => id !== without && !this.peers.isFull(id)) >= 0
   }
 
   // Checks and reports
@@ -148,6 +174,7 @@ export class Health {
     if (this.isShared) this.check()
   }
 
+  /** Runs once per election timeout. */
   check(): void {
     const { timers, options, engine, status } = this.core
     this.revision++
@@ -155,17 +182,24 @@ export class Health {
     if (this.isShared || this.parts.space.hasSpaceHere) this.parts.reads.probe()
     this.logProblem()
     if (!this.isShared) return
+
     timers.set('health', options.electionTimeout)
     this.committedAtCheck = this.own.committed
+
     // Peers respond to a leader's heartbeats, and they campaign if there is no leader.
-    this.peers.check(this.others, !engine.faultModel.isByzantine && (status.leading || status.leader === undefined))
+    const engineHearsAll = !engine.faultModel.isByzantine && (status.leading || status.leader === undefined)
+    this.peers.check(this.others, engineHearsAll)
     this.candidates.check(this.others, (id) => this.conditionOf(id) === 'healthy')
-    this.noteAbsent()
+    this.updateAbsent()
+
     for (const id of this.others) this.ask(id)
   }
 
-  /** A voter whose disk hangs is not absent: it is the slowest of a quorum that needs it. */
-  private noteAbsent(): void {
+  /**
+   * Tells `SyncTimes` which members cannot be part of a quorum. A voter whose disk hangs is not among them: it is the
+   * slowest of a quorum that needs it.
+   */
+  private updateAbsent(): void {
     this.core.syncTimes.absent = this.others.filter((id) => {
       const condition = this.conditionOf(id)
       return !conditions[condition].votes && condition !== 'disk-stalled'
@@ -182,10 +216,11 @@ export class Health {
     this.core.transmit(to, { type: 'syncTime', current: Math.round(current), usual: Math.round(usual) })
   }
 
-  /** Called at the end of each tick. */
+  /** Called at the end of each tick. Reports this member's condition to all peers if it has changed. */
   announce(): void {
     const { condition } = this.own
     if (condition === this.announced || !this.isShared) return
+
     this.announced = condition
     this.reportToAll()
   }
@@ -208,6 +243,7 @@ export class Health {
     return responds && (this.surveyed.get(id) ?? routine) < survey
   }
 
+  /** A member whose condition keeps it from voting responds to a survey at once, because it has nothing to prove. */
   handleQuery(from: NodeId, survey: number): void {
     if (survey === routine || !conditions[this.condition].votes) {
       this.report(from, survey)
@@ -229,23 +265,26 @@ export class Health {
     const { survey = routine } = report
     // After a revert, a late report for the forgotten run may have a higher number than the surveys of this one.
     if (survey !== routine && !this.core.sequences.isForeign(survey)) this.surveyed.set(from, survey)
+
     this.peers.reported(from, report, this.committedAtCheck)
     this.revision++
-    this.noteAbsent()
+    this.updateAbsent()
+
     // A Byzantine member could claim any priority.
     if (this.core.engine.faultModel.isByzantine) return
+
     const candidate = this.candidates.of(from)
     candidate.candidacy = report.candidacy
     if (report.condition !== 'healthy') candidate.restartProbation()
   }
 
-  /** A handover or a survey may be waiting for this peer. */
+  /** It schedules a flush, because a handover or a survey may be waiting for this peer. */
   disconnected(id: NodeId): void {
     this.peers.disconnected(id)
     this.revision++
     this.surveyed.delete(id)
     this.core.syncTimes.disconnected(id)
-    this.noteAbsent()
+    this.updateAbsent()
     this.candidates.of(id).restartProbation()
     if (this.isShared) this.core.scheduleFlush()
   }
@@ -256,7 +295,11 @@ export class Health {
     const sizeBytes = this.core.hooks.sizeBytes?.()
     const candidacy = this.parts.candidacy()
     const report = { survey, condition: this.own.condition, applied: state.applied, sizeBytes, silent, candidacy }
-    if (to === options.self) return this.handleReport(to, report)
+
+    if (to === options.self) {
+      this.handleReport(to, report)
+      return
+    }
 
     // The link may have dropped the last change, but a disk that has never been slow has nothing to correct.
     if (this.core.syncTimes.hasBeenSlow) this.sendSyncTime(to)
@@ -270,7 +313,10 @@ export class Health {
   private logProblem(): void {
     const { problem } = this.own
     const { ports, status } = this.core
-    if (problem === this.logged || (problem === undefined && status.leader === undefined)) return
+    if (problem === this.logged) return
+    // Without a leader, the absence of a problem does not show that the member has recovered.
+    if (problem === undefined && status.leader === undefined) return
+
     this.logged = problem
     if (problem === undefined) ports.log.info('this member is healthy again')
     else ports.log.warn(`this member cannot apply new entries: ${problem}`)

@@ -34,7 +34,10 @@ class Wait {
   private checks = 0
   private limit = checksMax
 
-  /** `position` is undefined if the member is not waiting. Slow disks explain `extraChecks` of the wait. */
+  /**
+   * `position` is a counter that advances with any progress, or undefined if the member is not waiting. Slow disks
+   * explain `extraChecks` of the wait.
+   */
   check(position: number | undefined, extraChecks: number): void {
     this.checks = position !== undefined && position === this.position ? this.checks + 1 : 0
     this.position = position
@@ -49,14 +52,21 @@ class Wait {
 /**
  * Computes this member's own condition. Heartbeats prove nothing: they also arrive if its disk is full or hangs, or if
  * its own messages are lost. It therefore relies on the read indexes that `Health` requests, which write nothing.
+ *
+ * Four waits are watched. Each becomes a problem if it makes no progress for `checksMax` checks.
  */
 export class OwnHealth {
   private readonly core: Core
   private readonly facts: OwnFacts
+  /** For the journal's sync. */
   private readonly disk = new Wait()
+  /** For a read index, while a leader is known. */
   private readonly leader = new Wait()
+  /** For a read index, with or without a leader. */
   private readonly quorum = new Wait()
+  /** For the state machine to apply the next committed entry. */
   private readonly entries = new Wait()
+  /** The indexes at the latest checks, oldest first. */
   private samples: { readonly applied: Index; readonly committed: Index }[] = []
   /** The member is lagging until it has applied this index. */
   private overdue: Index = 0
@@ -72,7 +82,8 @@ export class OwnHealth {
     if (obstacle === 'disk-full' || obstacle === 'disk-stalled') return obstacle
     if (core.state.lifecycle.type === 'stopping') return 'stopping'
     if (core.status.repairing) return 'repairing'
-    return this.core.hooks.isDiverged?.() === true ? 'diverged' : (obstacle ?? 'healthy')
+    if (core.hooks.isDiverged?.() === true) return 'diverged'
+    return obstacle ?? 'healthy'
   }
 
   /** Why this member cannot apply new entries. */
@@ -85,8 +96,8 @@ export class OwnHealth {
     const { stage, applied } = this.core.state
     if (!this.facts.space.hasSpaceHere) return 'disk-full'
     if (this.disk.isStuckAt(this.facts.syncingAfter())) return 'disk-stalled'
-    if (this.leader.isStuckAt(this.waitsAfterResponse)) return 'isolated'
-    if (this.entries.isStuckAt(this.waitsAfterEntry)) return stage.type === 'blocked' ? 'blocked' : 'lagging'
+    if (this.leader.isStuckAt(this.responsePosition)) return 'isolated'
+    if (this.entries.isStuckAt(this.entryPosition)) return stage.type === 'blocked' ? 'blocked' : 'lagging'
     return applied < this.overdue ? 'lagging' : undefined
   }
 
@@ -110,18 +121,22 @@ export class OwnHealth {
     this.disk.check(facts.syncingAfter(), extraChecks)
     this.quorum.check(facts.reads.confirmations.count, extraChecks)
     // An election does not restart this count: only a response shows that this member's messages arrive.
-    if (this.core.status.leader !== undefined) this.leader.check(this.waitsAfterResponse, extraChecks)
-    this.entries.check(this.waitsAfterEntry, extraChecks)
+    if (this.core.status.leader !== undefined) this.leader.check(this.responsePosition, extraChecks)
+    this.entries.check(this.entryPosition, extraChecks)
     this.checkLag(this.core.state.applied, this.committed)
   }
 
-  /** A member starts to lag when it is far behind and has lost ground. It stops only once it is no longer far behind. */
+  /**
+   * A member starts to lag when it is far behind and has lost ground. It stops only once it is no longer far behind.
+   */
   private checkLag(applied: Index, committed: Index): void {
     // One long entry or installation counts as a single check. A series of them is a backlog.
     if (this.isBusy && applied === this.samples.at(-1)?.applied) return
+
     this.samples = [...this.samples.slice(-checksBehindMax), { applied, committed }]
     const oldest = this.samples.at(-1 - checksBehindMax)
     if (oldest === undefined) return
+
     const hasLagGrown = committed - applied > oldest.committed - oldest.applied
     if (hasLagGrown || applied < this.overdue) this.overdue = oldest.committed
   }
@@ -141,15 +156,15 @@ export class OwnHealth {
     }
   }
 
-  /** The absence of a leader is reported by the engine's status. */
-  private get waitsAfterResponse(): number | undefined {
+  /** The position of the wait for the leader. A missing leader is no such wait: the engine's status reports that. */
+  private get responsePosition(): number | undefined {
     const { facts } = this
-    return this.core.status.leader === undefined || !facts.space.hasSpaceHere
-      ? undefined
-      : facts.reads.confirmations.count
+    if (this.core.status.leader === undefined || !facts.space.hasSpaceHere) return undefined
+    return facts.reads.confirmations.count
   }
 
-  private get waitsAfterEntry(): Index | undefined {
+  /** The position of the wait for the state machine. */
+  private get entryPosition(): Index | undefined {
     const { applied } = this.core.state
     return applied < this.committed && !this.isBusy ? applied : undefined
   }

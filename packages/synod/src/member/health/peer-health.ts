@@ -6,7 +6,11 @@ import type { HealthReport } from './report.ts'
 /** How long a `full` message is valid. The peer repeats it every second, and when it refuses entries. */
 const fullValidFor: Milliseconds = 2000
 
-/** What this member has heard from its peers, and the condition of each that follows from it. */
+/**
+ * Stores what this member has heard from its peers, and derives the condition of each for `Health`. A peer is silent
+ * once it has left several queries in a row unanswered. A peer of an earlier release sends no reports, so it is judged
+ * by whether any message arrives from it.
+ */
 export class PeerHealth {
   private readonly clock: Clock
   private readonly links: Pick<PeerLinks<never>, 'releaseOf'>
@@ -35,12 +39,15 @@ export class PeerHealth {
     if (this.links.releaseOf(id) === 'earlier') this.silence.delete(id)
   }
 
-  /** Every release says when it refuses entries for lack of space. */
+  /** Called for a `full` message, which every release sends when it refuses entries for lack of space. */
   reportedFull(id: NodeId): void {
     this.fullUntil.set(id, this.clock.now() + fullValidFor)
   }
 
-  /** Called once per election timeout, before these peers are queried. */
+  /**
+   * Called once per election timeout, before these peers are queried. `engineHearsAll` says that every working peer
+   * sends messages to this member's engine. Otherwise the silence of an earlier release means nothing.
+   */
   check(peers: readonly NodeId[], engineHearsAll: boolean): void {
     const expected = peers.filter((id) => engineHearsAll || this.links.releaseOf(id) !== 'earlier')
     this.silence = new Map(expected.map((id) => [id, (this.silence.get(id) ?? 0) + 1]))
@@ -57,7 +64,10 @@ export class PeerHealth {
   /** Checked for every operation. */
   get isAnyFull(): boolean {
     if (this.fullUntil.size === 0) return false
-    for (const id of this.fullUntil.keys()) if (!this.isFull(id)) this.fullUntil.delete(id)
+
+    for (const id of this.fullUntil.keys()) {
+      if (!this.isFull(id)) this.fullUntil.delete(id)
+    }
     return this.fullUntil.size > 0
   }
 
@@ -68,6 +78,7 @@ export class PeerHealth {
   /** A follower hears nothing from another follower of an earlier release, so it relies on its leader's report. */
   conditionOf(id: NodeId, leader: NodeId | undefined): Condition {
     if (this.links.releaseOf(id) !== 'earlier') return this.reportOf(id)?.condition ?? 'unreachable'
+
     const isSilentAtLeader = leader !== undefined && this.reportOf(leader)?.silent.includes(id) === true
     if (this.isSilent(id) || isSilentAtLeader) return 'unreachable'
     return this.isFull(id) ? 'disk-full' : 'unknown'
@@ -82,7 +93,7 @@ export class PeerHealth {
     return members.filter((other) => !this.arePartitioned(id, other))
   }
 
-  /** Both must say so: one of them alone may not have noticed yet that the other is back. */
+  /** Both must report the other as silent: one of them alone may not have noticed yet that the other is back. */
   arePartitioned(a: NodeId, b: NodeId): boolean {
     return this.reports.get(a)?.silent.includes(b) === true && this.reports.get(b)?.silent.includes(a) === true
   }

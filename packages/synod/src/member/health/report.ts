@@ -2,7 +2,7 @@ import { Malformed, readOptional, writeOptional } from '../../core/index.ts'
 import type { Index, NodeId, Reader, Writer } from '../../core/index.ts'
 import { reportedConditions, type ReportedCondition } from './condition.ts'
 
-/** What a member says about itself as a possible leader. */
+/** What a member reports about itself as a possible leader. */
 export interface Candidacy {
   readonly priority: number
   /** It gave up leadership for a reason that its condition does not show, so its priority must not bring it back. */
@@ -11,7 +11,7 @@ export interface Candidacy {
   readonly wasAskedToTransfer: boolean
 }
 
-/** What a member says about itself. */
+/** What a member reports to its peers about itself, in response to a health query or when its condition changes. */
 export interface HealthReport {
   /** The `survey` of the query to which this responds. Undefined if it was sent because the condition has changed. */
   readonly survey: number | undefined
@@ -35,8 +35,10 @@ export function writeHealthReport(report: HealthReport, out: Writer): void {
 }
 
 export function readHealthReport(input: Reader): HealthReport {
-  const [survey, condition] = [readOptional(input, () => input.u53()), reportedConditions[input.u8()]]
+  const survey = readOptional(input, () => input.u53())
+  const condition = reportedConditions[input.u8()]
   if (condition === undefined) throw new Malformed('a health report without a known condition')
+
   return {
     survey,
     condition,

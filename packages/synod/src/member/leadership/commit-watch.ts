@@ -6,10 +6,14 @@ type Core = Pick<MemberCore, 'options' | 'status' | 'links'>
 /** The extra time for a commit while a link is busy. The largest default command takes 12 seconds at 10 Mbit/s. */
 const transferMax: Milliseconds = 15_000
 
-/** Measures how long a leader has waited for its next commit. It counts checks, so a pause of the process counts once. */
+/**
+ * Measures how long a leader has waited for its next commit, so that `Leadership` can replace one that is stuck. It
+ * counts checks instead of reading the clock, so a pause of the process counts once.
+ */
 export class CommitWatch {
   private readonly core: Core
   private readonly interval: Milliseconds
+  /** A sum of indexes at the last check. It changes with any progress. */
   private progress = 0
   /** The checks without progress. */
   private stalled = 0
@@ -35,23 +39,31 @@ export class CommitWatch {
   check(): void {
     const { status } = this.core
     const { decided, lastIndex, membership } = status
+
     let progress = decided
     for (const id of [...membership.voters, ...membership.outgoing])
       progress += Math.min(status.reached?.(id) ?? 0, decided + 1)
 
     const isStalled = decided < lastIndex && progress === this.progress
     this.progress = progress
-    if (!isStalled) return this.restart()
+    if (!isStalled) {
+      this.restart()
+      return
+    }
 
     this.stalled++
     if (this.stalled > 1 && this.isWaitingForTransfer()) this.transferring++
   }
 
-  /** A successor would have to send the same entries again. The wait is limited, because the link may be broken. */
+  /**
+   * Whether a link to a voter is still carrying entries. A successor would have to send those again. The wait is
+   * limited, because the link may be broken.
+   */
   private isWaitingForTransfer(): boolean {
     const { status, links } = this.core
     const { voters, outgoing } = status.membership
     if (this.transferring * this.interval >= transferMax) return false
+
     return [...voters, ...outgoing].some((id) => links.backlog(id) > links.roundTrip(id) + this.interval)
   }
 }

@@ -1,5 +1,6 @@
 import { conditions } from '../health/condition.ts'
 
+/** A handicap is a problem that makes a leader serve worse than another member would. `Leadership` acts on them. */
 export type HandicapName =
   | 'disk-full'
   | 'slow-disk'
@@ -11,7 +12,7 @@ export type HandicapName =
   | 'lagging'
   | 'no-snapshot'
 
-/** What a handicap means for the decision to make way. */
+/** What a handicap means for the decision to give up leadership. */
 export interface Handicap {
   /** Follows "the leader" in the log. */
   readonly text: string
@@ -23,7 +24,7 @@ export interface Handicap {
    * - `resign`: no successor can catch up with it, so it steps down at once.
    */
   readonly exit: 'transfer' | 'transfer-or-resign' | 'resign'
-  /** Set if a successor may develop it only once it leads. A member then makes way for it only now and then. */
+  /** Set if a successor may develop it only once it leads. A member then only rarely gives up leadership for it. */
   readonly mayFollowLeadership?: true
 }
 

@@ -6,10 +6,14 @@ import type { MemberCore } from '../member-core.ts'
 type Core = Pick<MemberCore, 'options' | 'engine' | 'status' | 'timers' | 'syncTimes'>
 type HealthView = Pick<Health, 'condition' | 'view' | 'isShared' | 'longestRoundTrip' | 'candidates' | 'peers'>
 
-/** Transfers leadership to the best healthy voter, and tries the next if that one does not take over. */
+/**
+ * Transfers leadership to the best healthy voter, and tries the next if that one does not take over. `Leadership` and
+ * `Placement` decide when to do that. The best voter has the highest priority, and then the most complete log.
+ */
 export class Handover {
   private readonly core: Core
   private readonly health: HealthView
+  /** The transfer in progress. `tried` includes `to`. */
   private attempt: { readonly term: Term; readonly to: NodeId; readonly tried: readonly NodeId[] } | undefined
   /** The commit index at this leader's last two checks. */
   private commits: readonly Index[] = []
@@ -36,8 +40,8 @@ export class Handover {
   }
 
   /**
-   * What distance and slow disks add to a transfer. It takes one round trip each for queued entries, the last entry, the
-   * news of its commit, and the request for votes.
+   * What distance and slow disks add to a transfer. It takes one round trip each for queued entries, the last entry,
+   * the news of its commit, and the request for votes.
    */
   get transitTime(): Milliseconds {
     return 4 * this.health.longestRoundTrip + transferSyncs * this.core.syncTimes.usualOfQuorum
@@ -50,7 +54,7 @@ export class Handover {
 
   /** The voters that may take over, the best first. */
   get successors(): readonly NodeId[] {
-    return this.able.toSorted((a, b) => this.rank(b) - this.rank(a) || this.progress(b) - this.progress(a))
+    return this.ableVoters.toSorted((a, b) => this.rank(b) - this.rank(a) || this.progress(b) - this.progress(a))
   }
 
   /** Those of the `successors` whose priority counts. */
@@ -58,21 +62,25 @@ export class Handover {
     return this.successors.filter((id) => this.rank(id) > 0)
   }
 
+  /** Returns a voter's priority, or 0 if it declines, is unreliable or has not caught up. */
   private rank(id: NodeId): number {
     const report = this.health.peers.reportOf(id)
     if (report === undefined || report.candidacy.declines || this.health.candidates.of(id).isUnreliable) return 0
+
     // In Multi-Paxos, `reached` omits the decisions that a voter has fetched.
-    return Math.max(this.progress(id), report.applied) < this.recentCommit ? 0 : report.candidacy.priority
+    const hasCaughtUp = Math.max(this.progress(id), report.applied) >= this.recentCommit
+    return hasCaughtUp ? report.candidacy.priority : 0
   }
 
-  /** Entries that a voter has yet to apply count against it. */
+  /** Returns how far a voter's log reaches, less the entries that it has yet to apply. */
   private progress(id: NodeId): Index {
     return (this.core.status.reached?.(id) ?? 0) - (this.health.peers.reportOf(id)?.lag ?? 0)
   }
 
-  private get able(): readonly NodeId[] {
+  private get ableVoters(): readonly NodeId[] {
     const { health, others } = this
     const voters = health.view().members.filter(({ id }) => others.includes(id))
+
     let able = voters.filter(({ condition }) => isHealthy(condition))
     // If this member cannot go on, a lagging voter would be elected anyway, but only after an outage.
     if (able.length === 0 && !conditions[health.condition].votes)
@@ -89,15 +97,20 @@ export class Handover {
     const { engine } = this.core
     const { successors } = this
     if (to !== undefined) return successors.includes(to) && engine.transfer(to)
+
     // With rotating leadership there is no choice. Without reports, the engine knows best who has responded lately.
     if (engine.faultModel.isByzantine || (!this.health.isShared && successors.length === this.others.length))
       return engine.transfer()
+
     return this.isInProgress || this.transferExcept([])
   }
 
   /** Called at the end of each tick, so that no time is lost on a successor that has just stopped. */
   watchSuccessor(): void {
-    if (this.attempt !== undefined && !(this.isInProgress && this.able.includes(this.attempt.to))) this.tryNext()
+    if (this.attempt === undefined) return
+
+    const isStillPossible = this.isInProgress && this.ableVoters.includes(this.attempt.to)
+    if (!isStillPossible) this.tryNext()
   }
 
   private tryNext(): void {
@@ -106,10 +119,12 @@ export class Handover {
     if (tried !== undefined) this.transferExcept(tried)
   }
 
+  /** Begins a transfer to the best successor that was not tried yet. */
   private transferExcept(tried: readonly NodeId[]): boolean {
     const { engine, status, timers } = this.core
     const to = this.successors.find((id) => !tried.includes(id))
     if (to === undefined || !engine.transfer(to)) return false
+
     if (!this.health.isShared) return true
     this.attempt = { term: status.term, to, tried: [...tried, to] }
     timers.set('handover', this.timeout)

@@ -14,16 +14,19 @@ type Core = Pick<
 >
 
 /**
- * After it has stepped down for a lack of commits, a member stays out of elections for this many checks, which is enough
- * for two attempts by the others. The time restarts under a successor that has committed nothing, or two such members
- * could keep taking turns.
+ * After it has stepped down for a lack of commits, a member stays out of elections for this many checks, which is
+ * enough for two attempts by the others. The time restarts under a successor that has committed nothing, or two such
+ * members could keep taking turns.
  */
 const backOffChecks = 8
 
-/** A member makes way for a handicap that `mayFollowLeadership` only once in this many election timeouts. */
+/** A member steps aside for a handicap that `mayFollowLeadership` only once in this many election timeouts. */
 const restTimeouts = 300
 
-/** A wait that becomes a handicap at `limit`. Slow disks on all members would explain it, if it spans `syncs` of them. */
+/**
+ * A wait that becomes a handicap once `waited` reaches `limit`. It may span `syncs` syncs in a row, so disks that need
+ * `waited / syncs` for each would explain it under any leader.
+ */
 interface Wait {
   readonly name: HandicapName
   readonly waited: Milliseconds
@@ -37,6 +40,7 @@ interface Wait {
  *
  * There is one rule, in `review`: **a leader with a handicap makes way if the other voters would do better.** If they
  * share its problem, it stays. An election would then cure nothing, and this leader at least serves what it can.
+ * `handicaps.ts` lists the handicaps. To make way, the leader transfers leadership through `Handover`, or resigns.
  */
 export class Leadership {
   private readonly core: Core
@@ -45,13 +49,16 @@ export class Leadership {
   private readonly placement: Placement
   private readonly commits: CommitWatch
   private readonly otherVoters: OtherVoters
+  /** Whether the engine may stand for election. */
   private isEligible = true
   private canSaveSnapshots = true
   /** The term in which this member steps down when the timer `resign` fires, unless it has recovered. */
   private resignsIn: Term | undefined
+  /** The remaining checks for which this member stays out of elections. */
   private backOff = 0
   /** The commit index when this member last stepped down for a lack of commits. */
   private stalledAt: Index = 0
+  /** Until this time, this member declines leadership by priority. See `restTimeouts`. */
   private restsUntil: Milliseconds = -Infinity
 
   constructor(core: Core, health: Health) {
@@ -87,8 +94,9 @@ export class Leadership {
   get needsSuccessor(): boolean {
     const { status, options } = this.core
     const { voters, outgoing } = status.membership
-    const isThere = (id: NodeId): boolean => id !== options.self && this.health.conditionOf(id) !== 'unreachable'
-    return status.leading && [...voters, ...outgoing].some(isThere)
+    const isReachablePeer = (id: NodeId): boolean =>
+      id !== options.self && this.health.conditionOf(id) !== 'unreachable'
+    return status.leading && [...voters, ...outgoing].some(isReachablePeer)
   }
 
   private get checkInterval(): Milliseconds {
@@ -179,7 +187,11 @@ export class Leadership {
 
   /** Makes way if the other voters would do better. Called at each check, and at each step of a slow sync. */
   review(): void {
-    if (!this.core.status.leading) return this.otherVoters.endTest()
+    if (!this.core.status.leading) {
+      this.otherVoters.endTest()
+      return
+    }
+
     this.testOtherDisks()
 
     const reason = this.reasonToLeave()
@@ -191,7 +203,7 @@ export class Leadership {
     // Waits come first: such a leader serves nobody, whatever else is wrong with it.
     for (const { name, waited, limit, syncs } of this.waits)
       if (waited >= limit && this.otherVoters.areQuorum(waited / syncs)) return name
-    return this.conditions.find((name) => this.wouldOthersDoBetter(handicaps[name]))
+    return this.reportedHandicaps.find((name) => this.wouldOthersDoBetter(handicaps[name]))
   }
 
   private wouldOthersDoBetter({ countsForQuorum, exit, mayFollowLeadership }: Handicap): boolean {
@@ -204,8 +216,10 @@ export class Leadership {
     return !this.isResting && !this.handover.successors.every(declines)
   }
 
-  /** The handicaps that this member reports, and that it can therefore look up for the others. The worst comes first. */
-  private get conditions(): readonly HandicapName[] {
+  /**
+   * The handicaps that this member reports, and that it can therefore look up for the others. The worst comes first.
+   */
+  private get reportedHandicaps(): readonly HandicapName[] {
     const { condition, isShared } = this.health
     const found: HandicapName[] = []
     if (condition === 'disk-full') found.push(condition)
@@ -217,7 +231,7 @@ export class Leadership {
 
   /**
    * The handicaps for which the others must show that their disks are faster. A sync of the leader may wait for one in
-   * progress. A commit may need two such pairs.
+   * progress, which makes two. A commit may need two such pairs.
    */
   private get waits(): readonly Wait[] {
     const { options, syncTimes } = this.core
@@ -228,14 +242,18 @@ export class Leadership {
   }
 
   /**
-   * The test begins early, so that its result is there when the wait becomes a handicap. PBFT's backups depend on it too:
-   * they have nothing to sync while the primary does, and would blame it without knowing that their own disks are slow.
+   * Asks the other voters to sync their disks during a long wait. The test begins early, so that its result is there
+   * when the wait becomes a handicap. PBFT's backups depend on it too: they have nothing to sync while the primary
+   * does, and would blame it without knowing that their own disks are slow.
    */
   private testOtherDisks(): void {
-    const long = this.waits.filter(({ waited, limit }) => waited >= limit / 5)
-    if (long.length === 0) return this.otherVoters.endTest()
+    const longWaits = this.waits.filter(({ waited, limit }) => waited >= limit / 5)
+    if (longWaits.length === 0) {
+      this.otherVoters.endTest()
+      return
+    }
 
-    const limits = long.map(({ waited, syncs }) => waited / syncs)
+    const limits = longWaits.map(({ waited, syncs }) => waited / syncs)
     this.otherVoters.testDisks(Math.max(...limits))
   }
 
@@ -255,8 +273,9 @@ export class Leadership {
       this.stalledAt = status.decided
     }
 
-    if (!isTransferring) this.core.engine.resign()
-    else if (exit === 'transfer-or-resign') {
+    if (!isTransferring) {
+      this.core.engine.resign()
+    } else if (exit === 'transfer-or-resign') {
       this.resignsIn = term
       timers.set('resign', this.resignAfter)
     }
@@ -273,5 +292,5 @@ export class Leadership {
 }
 
 function isOneOf<const Value extends string>(value: string, values: readonly Value[]): value is Value {
-  return values.some((one) => one === value)
+  return values.some((candidate) => candidate === value)
 }

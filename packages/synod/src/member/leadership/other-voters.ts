@@ -1,4 +1,4 @@
-import type { Milliseconds, NodeId } from '../../core/index.ts'
+import type { Membership, Milliseconds, NodeId } from '../../core/index.ts'
 import { expectedSyncTime } from '../disk/sync-times.ts'
 import { conditions } from '../health/condition.ts'
 import type { Health } from '../health/health.ts'
@@ -6,7 +6,10 @@ import type { MemberCore } from '../member-core.ts'
 
 type Core = Pick<MemberCore, 'options' | 'status' | 'sequences' | 'syncTimes'>
 
-/** Finds out whether the other voters could commit without this member. */
+/**
+ * Finds out whether the other voters could commit without this member. `Leadership` asks before it gives up or declines
+ * leadership. If a slow disk is the reason, the others are first tested with a survey, for which each syncs its disk.
+ */
 export class OtherVoters {
   private readonly core: Core
   private readonly health: Health
@@ -23,7 +26,9 @@ export class OtherVoters {
    * entries would have to wait for that sync.
    */
   testDisks(limit: Milliseconds): void {
-    const survey = (this.survey ??= this.core.sequences.take())
+    this.survey ??= this.core.sequences.take()
+    const { survey } = this
+
     for (const id of this.ids)
       if (this.isFasterThan(id, limit) && this.health.awaits(id, survey)) this.health.ask(id, survey)
   }
@@ -32,7 +37,10 @@ export class OtherVoters {
     this.survey = undefined
   }
 
-  /** With a `limit`, a voter counts only if it has just synced its disk in `testDisks`, and is faster than that. */
+  /**
+   * Whether the other voters that can work form a quorum. With a `limit`, a voter counts only if it has just synced its
+   * disk in `testDisks`, and is faster than that.
+   */
   areQuorum(limit?: Milliseconds): boolean {
     const { health } = this
     const { membership, committedMembership } = this.core.status
@@ -40,9 +48,9 @@ export class OtherVoters {
     const able = new Set(this.ids.filter(counts))
 
     // They may not know an uncommitted membership yet, so they must be a quorum of the committed one too.
-    return [membership, committedMembership].every(
-      (one) => one.voters.length === 0 || health.spare(one, (id) => able.has(id)) >= 0,
-    )
+    const formQuorumOf = (group: Membership): boolean =>
+      group.voters.length === 0 || health.spare(group, (id) => able.has(id)) >= 0
+    return formQuorumOf(membership) && formQuorumOf(committedMembership)
   }
 
   private isAble(id: NodeId): boolean {
@@ -67,6 +75,7 @@ export class OtherVoters {
     return expectedSyncTime(this.core.syncTimes.of(id)) < limit
   }
 
+  /** The other voters of the latest and of the committed membership. */
   private get ids(): readonly NodeId[] {
     const { status, options } = this.core
     const all = [status.membership, status.committedMembership].flatMap(({ voters, outgoing }) =>

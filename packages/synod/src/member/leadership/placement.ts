@@ -8,7 +8,8 @@ import { readContact } from '../membership/contact.ts'
 type Core = Pick<MemberCore, 'ports' | 'options' | 'status' | 'sequences' | 'faultModel'>
 
 // `Leadership` runs two checks per election timeout.
-/** A new leader first serves the requests that have waited for it. */
+
+/** A new leader stays for this many checks, so that it first serves the requests that have waited for it. */
 const tenureChecks = 6
 /** A leader that an operator has chosen stays for 300 election timeouts. */
 const chosenTenureChecks = 600
@@ -17,7 +18,7 @@ const transferChecks = 6
 /** How many election timeouts a voter waits for a better one, so that leadership moves once and not in steps. */
 const waitForBetter = 10
 
-/** How far the leader has come in passing on leadership. */
+/** How far the leader has come in passing on leadership. `since` is the value of `tenure` when a step began. */
 type Move =
   | { readonly type: 'none' }
   /** The successor must sync its disk and report `index` as applied, by the deadline. */
@@ -31,6 +32,10 @@ const none: Move = { type: 'none' }
 /**
  * Moves leadership to the healthy voter with the highest priority. Elections ignore priorities, so no setting can delay
  * or prevent one. Only the leader acts, and only in favor of a higher priority than its own, so moves form no cycle.
+ *
+ * After a minimum tenure, `check` picks a successor and sends it a survey, which proves that its disk works. When the
+ * response arrives, `watchSurvey` begins the transfer. A successor that does not take over, or soon loses leadership,
+ * gets a longer probation (see `Candidate`).
  */
 export class Placement {
   private readonly core: Core
@@ -47,6 +52,7 @@ export class Placement {
   constructor(core: Core, health: Health, handover: Handover) {
     if (core.faultModel.isByzantine && (core.options.leaderPriority ?? 0) > 0)
       throw new TypeError('leaderPriority: a Byzantine engine rotates leadership, so it cannot prefer a member')
+
     this.core = core
     this.health = health
     this.handover = handover
@@ -56,20 +62,20 @@ export class Placement {
     return this.move.type === 'requested'
   }
 
-  /** The peers must know, or they would count the transfer as a failure and undo it. */
+  /** Called for an operator's transfer. The peers must know, or they would count it as a failure and undo it. */
   transferRequested(): void {
     this.move = { type: 'requested', since: this.tenure }
-    this.tellPeers()
+    this.notifyPeers()
   }
 
   /** The peers must also know when a request is over, or they would take a crash for that transfer. */
   private endMove(): void {
     const { wasAskedToTransfer } = this
     this.move = none
-    if (wasAskedToTransfer) this.tellPeers()
+    if (wasAskedToTransfer) this.notifyPeers()
   }
 
-  private tellPeers(): void {
+  private notifyPeers(): void {
     if (this.ownPriority > 0 || this.health.candidates.havePriorities) this.health.reportToAll()
   }
 
@@ -77,13 +83,17 @@ export class Placement {
   followLeader(): void {
     const { leader, leading } = this.core.status
     if (leader === undefined || leader === this.leader) return
+
     const { move, leader: predecessor } = this
     if (move.type === 'transferring' && move.to !== leader) this.transferFailed(move.to)
     if (move.type !== 'requested' || leading) this.endMove()
+
+    // A leader that has lost its place to one of a lower priority has failed, unless an operator asked for that.
     if (predecessor !== undefined && predecessor !== this.core.options.self) {
       const record = this.health.candidates.of(predecessor)
       if (record.priority > this.health.priorityOf(leader) && !record.candidacy.wasAskedToTransfer) record.failed()
     }
+
     this.predecessor = predecessor
     this.leader = leader
     this.tenure = 0
@@ -97,10 +107,13 @@ export class Placement {
     this.tenure++
     if (predecessor !== undefined && health.candidates.of(predecessor).candidacy.wasAskedToTransfer)
       this.tenureMin = chosenTenureChecks
+
+    // Wait while a move is in progress. After that, it has failed.
     if (move.type === 'surveying' && now < move.deadline) return
     if ('since' in move && (this.tenure < move.since + transferChecks || handover.isInProgress)) return
     if (move.type === 'transferring') this.transferFailed(move.to)
     this.endMove()
+
     const to = this.preferred()
     if (to === undefined) return
     // Writes pause during a transfer, and the successor may have failed since its last report.
@@ -113,11 +126,15 @@ export class Placement {
   watchSurvey(): void {
     const { move, health } = this
     if (move.type !== 'surveying' || health.awaits(move.to, move.survey)) return
+
     const { to, index, deadline } = move
     const { clock, log } = this.core.ports
     this.move = none
-    const isReady = clock.now() <= deadline && (health.peers.reportOf(to)?.applied ?? 0) >= index
+
+    const applied = health.peers.reportOf(to)?.applied ?? 0
+    const isReady = clock.now() <= deadline && applied >= index
     if (!isReady || this.preferred() !== to || !this.handover.begin(to)) return
+
     this.move = { type: 'transferring', to, since: this.tenure }
     log.info(`member ${this.nameOf(to)} has a higher leader priority: transferring leadership`)
   }
@@ -128,11 +145,13 @@ export class Placement {
     const { leading, membership } = this.core.status
     if (!health.candidates.havePriorities || !leading || this.tenure < this.tenureMin) return undefined
     if (health.condition !== 'healthy' || handover.isInProgress || isJoint(membership)) return undefined
+
     const better = handover.preferred.filter((id) => health.priorityOf(id) > this.ownPriority && this.reachesAll(id))
     const highest = Math.max(...better.map((id) => health.priorityOf(id)))
-    return better.find((id) =>
-      health.candidates.of(id).hasPassedProbation(health.priorityOf(id) < highest ? waitForBetter : 0),
-    )
+    return better.find((id) => {
+      const extraChecks = health.priorityOf(id) < highest ? waitForBetter : 0
+      return health.candidates.of(id).hasPassedProbation(extraChecks)
+    })
   }
 
   /** Whether a peer reaches every healthy voter, so that none loses its leader through the move. */

@@ -25,7 +25,9 @@ export function validateChanges(
   try {
     for (const change of changes) {
       const result = validateChange(change, context)
-      if ('message' in result) return result
+      const isRefusal = 'message' in result
+      if (isRefusal) return result
+
       completed.push(result)
     }
     return completed
@@ -41,17 +43,21 @@ function validateChange(change: MembershipChange, context: ValidationContext): M
     case 'addVoter':
     case 'addLearner': {
       const contact = mergeContact(undefined, change.contact)
-      const reason = contactProblem(change.id, contact, context)
-      if (reason !== undefined) return reason
+      const problem = contactProblem(change.id, contact, context)
+      if (problem !== undefined) return problem
+
+      // New voters that are still catching up are learners too, but do not count against the limit.
       const { learners, joining } = membership
-      const waiting = learners.filter((id) => !joining.includes(id)).length
-      if (change.type === 'addVoter' || waiting < learnersMax) return { ...change, contact }
-      const message = `too many learners (${waiting}, limit ${learnersMax}): promote or remove one first`
+      const learnerCount = learners.filter((id) => !joining.includes(id)).length
+      if (change.type === 'addVoter' || learnerCount < learnersMax) return { ...change, contact }
+
+      const message = `too many learners (${learnerCount}, limit ${learnersMax}): promote or remove one first`
       return { code: 'too-many-learners', message }
     }
     case 'update':
     case 'promote': {
       if (change.contact === undefined) return change
+
       const contact = mergeContact(membership.contacts[change.id], change.contact)
       return contactProblem(change.id, contact, context) ?? { ...change, contact }
     }
@@ -61,25 +67,29 @@ function validateChange(change: MembershipChange, context: ValidationContext): M
   }
 }
 
+/** Returns why member `id` must not have this contact, or undefined if it may. */
 function contactProblem(id: NodeId, contact: string, context: ValidationContext): ChangeRefusal | undefined {
   if (!isNodeId(id)) return { code: 'malformed', message: `${JSON.stringify(id)} is not a valid member ID` }
+
   const { contacts } = context.membership
   const { peerUrls, disk } = readContact(contact)
   const known = diskIn(contacts, id)
-  const mayName = known ?? (id === context.origin ? context.diskOf : undefined)
-  if (disk !== undefined && disk !== mayName) {
+  const allowedDisk = known ?? (id === context.origin ? context.diskOf : undefined)
+  if (disk !== undefined && disk !== allowedDisk) {
     const message =
       known === undefined
         ? `only member ${id} itself can set its disk ID`
         : `member ${id} is registered with another disk: if that disk is lost, remove the member and add it again`
     return { code: 'lost-disk', message }
   }
+
   const unreachable = peerUrls.find((url) => addressIn(url) === undefined)
   if (unreachable !== undefined)
     return { code: 'malformed', message: `${unreachable} is not http://host:port or https://host:port` }
+
   // A member keeps its existing addresses, even if a faulty peer has since published the same ones.
-  const own = Object.hasOwn(contacts, id) ? readContact(contacts[id]).peerUrls : []
-  const added = new Set(peerUrls.filter((url) => !own.includes(url)))
+  const existing = Object.hasOwn(contacts, id) ? readContact(contacts[id]).peerUrls : []
+  const added = new Set(peerUrls.filter((url) => !existing.includes(url)))
   for (const [other, text] of Object.entries(contacts)) {
     const taken = readContact(text).peerUrls.find((url) => added.has(url))
     if (taken !== undefined) return { code: 'exists', message: `${taken} is the address of member ${other}` }

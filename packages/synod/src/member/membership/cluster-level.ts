@@ -15,7 +15,7 @@ export class LevelSupport {
   /** The highest level that this release supports. */
   readonly newest: number
   private readonly levelOfEarlierRelease: (features: readonly string[]) => number
-  /** Requests ask for these levels, so the metadata of a membership is parsed only once. */
+  /** A cache. Requests ask for these levels, so the metadata of a membership is parsed only once. */
   private readonly known = new WeakMap<Membership, ReadonlyMap<NodeId, number>>()
 
   /** Releases before 0.2.0 publish no level, so `levelOfEarlierRelease` derives it from their other features. */
@@ -36,7 +36,10 @@ export class LevelSupport {
 
   /** The members that are known to lack a level, including those that do not vote. */
   membersBelow(membership: Membership, level: number): NodeId[] {
-    return membersOf(membership).filter((member) => (this.of(membership, member) ?? level) < level)
+    return membersOf(membership).filter((member) => {
+      const supported = this.of(membership, member)
+      return supported !== undefined && supported < level
+    })
   }
 
   /**

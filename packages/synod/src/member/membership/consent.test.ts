@@ -4,9 +4,11 @@ import { mergeContact } from './contact.ts'
 
 test('consent is merged into a contact, and replaces the previous consent', () => {
   const change = { type: 'addVoter', id: 'e', contact: writeContactWithKey(['http://e:2380'], 'key') } as const
+
   const contact = mergeContact('{"v":1,"name":"a"}', writeConsent(change))
   expect(consentIn(contact)).toEqual(change)
   expect(signerIn(change.contact)).toBe('key')
+
   const other = mergeContact(contact, writeConsent({ type: 'remove', id: 'b' }))
   expect(consentIn(other)).toEqual({ type: 'remove', id: 'b' })
 })
@@ -24,6 +26,7 @@ test.each([
 
 test('a member cannot replace the key that the others consented to', () => {
   const known = writeContactWithKey(['http://e:2380'], 'key')
+
   expect(mayReplaceContact(mergeContact(known, '{"v":1,"name":"e"}'), known)).toBe(true)
   expect(mayReplaceContact(mergeContact(known, '{"v":1,"signer":"other"}'), known)).toBe(false)
   expect(mayReplaceContact('{"v":1,"name":"e"}', known)).toBe(false)

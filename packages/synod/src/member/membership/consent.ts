@@ -1,11 +1,13 @@
+/**
+ * In a Byzantine cluster, no member can change the membership alone. Each one publishes the change that it consents to
+ * in its own contact (its metadata, a JSON text), and the change is made once a quorum names the same one. A contact
+ * also holds the member's public key. The others were configured with that key or consented to it, so the member cannot
+ * replace it.
+ *
+ * `{"v":1,…,"consent":{"type":"remove","id":"8e9e05c52164694d"},"signer":"MCowBQYDK2VwAyEA…"}`
+ */
 import type { MembershipChange } from '../../core/index.ts'
 import { isContact } from './contact.ts'
-
-// In a Byzantine cluster, no member can change the membership alone. Each one publishes the change that it consents to
-// in its own contact, and the change is made once a quorum names the same one. A contact also holds the member's public
-// key. The others were configured with that key or consented to it, so the member cannot replace it.
-//
-// {"v":1,…,"consent":{"type":"remove","id":"8e9e05c52164694d"},"signer":"MCowBQYDK2VwAyEA…"}
 
 /** Returns the contact patch that consents to this change. It replaces any earlier consent. */
 export function writeConsent(change: MembershipChange): string {
@@ -42,8 +44,10 @@ function fieldIn(contact: string, name: string): unknown {
 /** A faulty member may publish anything in this field. */
 function isChange(value: unknown): value is MembershipChange {
   if (typeof value !== 'object' || value === null) return false
+
   const { type, id, contact } = value as Readonly<Record<string, unknown>>
   if (typeof id !== 'string') return false
-  const isAdded = type === 'addVoter' || type === 'addLearner'
-  return isAdded ? typeof contact === 'string' && isContact(contact) : type === 'promote' || type === 'remove'
+
+  if (type === 'addVoter' || type === 'addLearner') return typeof contact === 'string' && isContact(contact)
+  return type === 'promote' || type === 'remove'
 }

@@ -5,6 +5,7 @@ import { Consents } from './consents.ts'
 import type { ChangeAnswer } from './membership-changes.ts'
 
 test('a committed removal waits for the new voters as long as decisions are made', () => {
+  // The removal of e is committed, but the cluster stays in joint consensus. Publishing the consent succeeds at once.
   const patience = 1000
   const joint = { ...simpleMembership(['a', 'b', 'c', 'd']), outgoing: ['a', 'b', 'c', 'd', 'e'] }
   const status = { decided: 1, committedMembership: joint }
@@ -25,11 +26,13 @@ test('a committed removal waits for the new voters as long as decisions are made
   const answer = vi.fn<ChangeAnswer>()
   consents.submit([{ type: 'remove', id: 'e' }], answer)
 
+  // A decision extends the timeout.
   now += patience
   status.decided++
   consents.respond()
   expect(answer).not.toHaveBeenCalled()
 
+  // Without one, the request times out.
   now += patience
   consents.respond()
   expect(answer.mock.calls).toMatchObject([[{ name: 'Unknown', message: expect.stringContaining('is committed') }]])

@@ -6,6 +6,7 @@ import { changesVoters, notInForce, type ChangeAnswer, type MembershipChanges } 
 
 type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'engine' | 'status' | 'syncTimes'>
 
+/** A change to which this member has consented, and which waits for the other members' consent. */
 interface Awaited {
   readonly change: MembershipChange
   readonly answer: ChangeAnswer
@@ -31,42 +32,45 @@ export class Consents {
   submit(changes: readonly MembershipChange[], answer: ChangeAnswer): Rejected | undefined {
     const { options, state, engine, ports } = this.core
     const [change] = changes
-    if (change === undefined || changes.length > 1 || change.type === 'update')
-      return this.changes.submit(changes, answer)
+    const isPassedOn = change === undefined || changes.length > 1 || change.type === 'update'
+    if (isPassedOn) return this.changes.submit(changes, answer)
+
+    // A Byzantine engine only checks the change here.
     const refused = state.runsEngine ? engine.change(changes) : undefined
     if (refused !== undefined && 'code' in refused && refused.code !== 'pending')
       return new Rejected(refused.message, { code: refused.code === 'not-leader' ? 'no-leader' : refused.code })
-    return this.changes.submit(
-      [{ type: 'update', id: options.self, contact: writeConsent(change) }],
-      (outcome) => {
-        if (!('membership' in outcome)) return answer(outcome)
-        if (state.lifecycle.type === 'stopping') return answer(waitsForOthers('stopping'))
-        this.awaited = [...this.awaited, { change, answer, deadline: ports.clock.now() + options.changes.patience }]
-      },
-      changes,
-    )
+
+    const consent: MembershipChange = { type: 'update', id: options.self, contact: writeConsent(change) }
+    const awaitOthers: ChangeAnswer = (outcome) => {
+      if (!('membership' in outcome)) return answer(outcome)
+      if (state.lifecycle.type === 'stopping') return answer(waitsForOthers('stopping'))
+
+      this.awaited = [...this.awaited, { change, answer, deadline: ports.clock.now() + options.changes.patience }]
+    }
+    return this.changes.submit([consent], awaitOthers, changes)
   }
 
-  /** Called at the end of each tick. */
+  /** Called at the end of each tick. Responds to the changes that are in force or have timed out. */
   respond(): void {
     if (this.awaited.length === 0) return
+
     const { status } = this.core
     const { committedMembership: membership, decided: index } = status
     const now = this.core.ports.clock.now()
 
     // New voters take over only after hundreds of decisions, so a committed change may wait while these continue.
     if (index > this.lastDecided) {
-      const committed = this.awaited.filter(({ change }) => isMade(change, membership))
-      for (const one of committed) one.deadline = now + this.core.options.changes.patience
+      const committed = this.awaited.filter(({ change }) => isCommitted(change, membership))
+      for (const request of committed) request.deadline = now + this.core.options.changes.patience
     }
     this.lastDecided = index
 
     const expired = now - this.core.syncTimes.extraPatience
     const due = this.awaited.filter(({ change, deadline }) => isInForce(change, status) || deadline <= expired)
-    this.awaited = this.awaited.filter((one) => !due.includes(one))
+    this.awaited = this.awaited.filter((request) => !due.includes(request))
 
     for (const { change, answer } of due)
-      answer(isInForce(change, status) ? { index, membership } : unfinished(change, membership, 'timeout'))
+      answer(isInForce(change, status) ? { index, membership } : unfinishedError(change, membership, 'timeout'))
   }
 
   /** A member that stops does not wait for the other administrators. */
@@ -74,24 +78,25 @@ export class Consents {
     const { awaited } = this
     this.awaited = []
     for (const { change, answer } of awaited)
-      answer(unfinished(change, this.core.status.committedMembership, 'stopping'))
+      answer(unfinishedError(change, this.core.status.committedMembership, 'stopping'))
   }
 }
 
 /** Whether the change is committed, and the old voters are no longer needed, even after a power failure. */
 function isInForce(change: MembershipChange, { committedMembership, handingOver }: EngineStatus): boolean {
   const needsOldVoters = isJoint(committedMembership) || handingOver === true
-  return isMade(change, committedMembership) && !(changesVoters(change) && needsOldVoters)
+  return isCommitted(change, committedMembership) && !(changesVoters(change) && needsOldVoters)
 }
 
-function unfinished(change: MembershipChange, membership: Membership, code: 'timeout' | 'stopping'): Failure {
-  return isMade(change, membership) ? notInForce(code) : waitsForOthers(code)
+function unfinishedError(change: MembershipChange, membership: Membership, code: 'timeout' | 'stopping'): Failure {
+  return isCommitted(change, membership) ? notInForce(code) : waitsForOthers(code)
 }
 
-/** Whether the change is committed. */
-function isMade({ type, id }: MembershipChange, { voters, learners }: Membership): boolean {
+function isCommitted({ type, id }: MembershipChange, { voters, learners }: Membership): boolean {
   if (type === 'promote') return voters.includes(id)
-  return (voters.includes(id) || learners.includes(id)) === (type !== 'remove')
+
+  const isMember = voters.includes(id) || learners.includes(id)
+  return type === 'remove' ? !isMember : isMember
 }
 
 function waitsForOthers(code: 'timeout' | 'stopping'): Failure {

@@ -12,15 +12,18 @@ describe('a contact', () => {
 
   it('has one canonical encoding', () => {
     const known = writeContact({ disk: 'd', name: 'a', peerUrls: ['http://a:1'] })
-    expect(mergeContact(writeContact({ peerUrls: ['http://a:1'], name: 'a' }), '{"v":1,"disk":"d"}')).toBe(known)
+    const reordered = writeContact({ peerUrls: ['http://a:1'], name: 'a' })
+
+    expect(mergeContact(reordered, '{"v":1,"disk":"d"}')).toBe(known)
     expect(mergeContact(known, '{"v":1}')).toBe(known)
   })
 
   it('keeps unknown fields, and fields that a patch omits', () => {
     const later = '{"zone":"north","v":1,"name":"a","color":3}'
-    expect(mergeContact(later, writeContact({ clientUrls: ['http://a:2'] }))).toBe(
-      '{"v":1,"name":"a","clientUrls":["http://a:2"],"color":3,"zone":"north"}',
-    )
+
+    const merged = mergeContact(later, writeContact({ clientUrls: ['http://a:2'] }))
+
+    expect(merged).toBe('{"v":1,"name":"a","clientUrls":["http://a:2"],"color":3,"zone":"north"}')
   })
 
   const malformed = ['nonsense', '[]', '{}', '{"v":2}', '{"v":1,"name":3}', '{"v":1,"peerUrls":"http://a:1"}']
@@ -40,30 +43,35 @@ describe('the leader', () => {
       c: '{"v":1,"peerUrls":["http://c:1"]}',
     },
   }
-  const judged = (change: MembershipChange, origin = 'a', diskOf?: string): unknown =>
+
+  /** Validates a change that `origin` has requested. `diskOf` is the disk with which `origin` has connected. */
+  const validate = (change: MembershipChange, origin = 'a', diskOf?: string): unknown =>
     validateChanges([change], { origin, membership, diskOf, learnersMax: 2 })
   const update = (id: string, contact: string): MembershipChange => ({ type: 'update', id, contact })
 
   it('merges an update into the existing contact', () => {
-    expect(judged(update('a', '{"v":1,"clientUrls":["http://a:2"]}'))).toEqual([
+    expect(validate(update('a', '{"v":1,"clientUrls":["http://a:2"]}'))).toEqual([
       update('a', '{"v":1,"name":"a","peerUrls":["http://a:1"],"clientUrls":["http://a:2"],"disk":"disk of a"}'),
     ])
   })
 
   it('accepts a disk ID only from its member, and only if it matches the known one', () => {
-    const said = update('b', '{"v":1,"disk":"disk of b"}')
-    expect(judged(said, 'b', 'disk of b')).toMatchObject([{ id: 'b' }])
-    expect(judged(said, 'a', 'disk of b')).toMatchObject({ code: 'lost-disk' })
-    expect(judged(said, 'b', 'another')).toMatchObject({ code: 'lost-disk' })
-    expect(judged(update('a', '{"v":1,"disk":"another"}'), 'a', 'another')).toMatchObject({ code: 'lost-disk' })
-    expect(judged({ type: 'promote', id: 'c', contact: '{"v":1,"disk":"x"}' }, 'a')).toMatchObject({
+    const diskUpdate = update('b', '{"v":1,"disk":"disk of b"}')
+
+    expect(validate(diskUpdate, 'b', 'disk of b')).toMatchObject([{ id: 'b' }])
+    expect(validate(diskUpdate, 'a', 'disk of b')).toMatchObject({ code: 'lost-disk' })
+    expect(validate(diskUpdate, 'b', 'another')).toMatchObject({ code: 'lost-disk' })
+
+    expect(validate(update('a', '{"v":1,"disk":"another"}'), 'a', 'another')).toMatchObject({ code: 'lost-disk' })
+    expect(validate({ type: 'promote', id: 'c', contact: '{"v":1,"disk":"x"}' }, 'a')).toMatchObject({
       code: 'lost-disk',
     })
-    expect(judged({ type: 'addVoter', id: 'e', contact: '{"v":1,"disk":"x"}' })).toMatchObject({ code: 'lost-disk' })
+    expect(validate({ type: 'addVoter', id: 'e', contact: '{"v":1,"disk":"x"}' })).toMatchObject({ code: 'lost-disk' })
   })
 
   it('does not count joining voters toward the learner limit', () => {
-    expect(judged({ type: 'addLearner', id: 'e', contact: '{"v":1}' })).toMatchObject([{ id: 'e' }])
+    expect(validate({ type: 'addLearner', id: 'e', contact: '{"v":1}' })).toMatchObject([{ id: 'e' }])
+
     const full = { ...membership, joining: [] }
     const added = { type: 'addLearner', id: 'e', contact: '{"v":1}' } as const
     expect(validateChanges([added], { origin: 'a', membership: full, diskOf: undefined, learnersMax: 2 })).toEqual({
@@ -78,7 +86,7 @@ describe('the leader', () => {
       { type: 'demote', id: 'a' },
       { type: 'promote', id: 'b' },
     ] as const) {
-      expect(judged(change)).toEqual([change])
+      expect(validate(change)).toEqual([change])
     }
   })
 })

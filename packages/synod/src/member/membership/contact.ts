@@ -65,6 +65,7 @@ export function writeContact(contact: Partial<Contact>): string {
 /** Replaces the fields that `patch` has, and keeps all others. Throws `Malformed`. */
 export function mergeContact(known: string | undefined, patch: string): string {
   const merged = format({ ...parse(known), ...parse(patch) })
+  // The result may be too long, although both parts are valid.
   parse(merged)
   return merged
 }
@@ -78,20 +79,29 @@ export interface Address {
   readonly secure: boolean
 }
 
+/** The groups are the scheme, an IPv6 address with an optional zone, any other host, and the port. */
+const urlPattern = /^(https?):\/\/(?:\[([\d.:A-Fa-f]+(?:%[\w.-]+)?)\]|([\w.-]+)):(\d{1,5})$/
+
 /** Parses `http://host:port` or `https://host:port`. Returns undefined for any other text. */
 export function addressIn(url: string): Address | undefined {
-  const match = /^(https?):\/\/(?:\[([\d.:A-Fa-f]+(?:%[\w.-]+)?)\]|([\w.-]+)):(\d{1,5})$/.exec(url)
-  const host = match?.[2] ?? match?.[3]
-  const port = Number(match?.[4])
+  const match = urlPattern.exec(url)
+  if (match === null) return undefined
+
+  const [, scheme, ipv6Host, otherHost, portDigits] = match
+  const host = ipv6Host ?? otherHost
+  const port = Number(portDigits)
   if (host === undefined || port > 65_535 || !isHost(host)) return undefined
-  return { host, port, secure: match?.[1] === 'https' }
+  return { host, port, secure: scheme === 'https' }
 }
 
 /** A host that ends with a number must be a valid IPv4 address, since no host name ends with one. */
 function isHost(host: string): boolean {
-  if (host.includes(':')) return true
+  const isIpv6 = host.includes(':')
+  if (isIpv6) return true
+
   const labels = host.replace(/\.$/, '').split('.')
-  if (!/^\d+$/.test(labels.at(-1) ?? '')) return labels.every((label) => label !== '')
+  const endsWithNumber = /^\d+$/.test(labels.at(-1) ?? '')
+  if (!endsWithNumber) return labels.every((label) => label !== '')
   return labels.length === 4 && labels.every((label) => /^\d{1,3}$/.test(label) && Number(label) <= 255)
 }
 
@@ -100,17 +110,21 @@ export function diskIn(contacts: Readonly<Record<NodeId, string>>, id: NodeId): 
   return Object.hasOwn(contacts, id) ? readContact(contacts[id]).disk : undefined
 }
 
+/** Returns all fields except the version, including unknown ones. Throws `Malformed`. */
 function parse(text: string | undefined): Fields {
   if (text === undefined || text === '') return {}
   if (text.length > contactLengthMax) {
     throw new Malformed(`member metadata has ${text.length} characters, but the limit is ${contactLengthMax}`)
   }
+
   const { v, ...fields } = objectIn(text)
   // Not `String(v)`, which throws if the JSON has a field named `toString`.
   if (v !== version)
     throw new Malformed(
       `member metadata has version ${JSON.stringify(v)}, but this release supports version ${version}`,
     )
+
+  // These calls only check the types of the known fields.
   textIn(fields, 'name')
   textsIn(fields, 'peerUrls')
   textsIn(fields, 'clientUrls')
@@ -146,6 +160,6 @@ function textIn(fields: Fields, name: string): string | undefined {
 
 function textsIn(fields: Fields, name: string): string[] {
   const value = fields[name] ?? []
-  if (Array.isArray(value) && value.every((one) => typeof one === 'string')) return value
+  if (Array.isArray(value) && value.every((item) => typeof item === 'string')) return value
   throw new Malformed(`${name} in member metadata must be a list of strings`)
 }

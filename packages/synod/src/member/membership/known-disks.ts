@@ -45,7 +45,8 @@ const removedMax = 256
 const slowWrite: Milliseconds = 500
 
 /**
- * Remembers the disk ID of each peer.
+ * Remembers the disk ID of each peer in the file `peers`, and decides whether to accept a peer's handshake. A member
+ * gets a random disk ID when its data directory is formatted.
  *
  * A member whose disk was wiped or replaced has forgotten its votes and acknowledgements. If it rejoined under its old
  * ID, committed entries could be lost (openraft's FAQ, etcd#21271). "Disk identity" in docs/contribute/membership.md
@@ -59,7 +60,9 @@ export class KnownDisks {
   private readonly directory: Directory
   private readonly dependencies: KnownDisksDependencies
   private peers: Peers = noPeers
+  /** The peers that have accepted this member's disk. */
   private readonly welcomedBy = new Set<NodeId>()
+  /** Whether the file has been read. */
   private ready = false
   /** The callbacks that wait for the write in progress, or undefined if there is none. */
   private writing: (() => void)[] | undefined
@@ -85,47 +88,67 @@ export class KnownDisks {
 
   /** Handles a peer's handshake. The peer's disk ID is made durable before the peer is accepted. */
   greeted(hello: Hello, answer: (refusal: Refusal | undefined) => void): void {
-    const { self, cluster, protocol, membership } = this.dependencies
-    if (!this.ready) return answer({ code: 'busy', message: `member ${self} is still starting` })
-    const engines =
-      hello.protocol === protocol
-        ? undefined
-        : `member ${self} runs the engine ${protocol}, but the connecting member runs ${hello.protocol}`
-    if (hello.cluster !== cluster) {
-      const message = `cluster ID mismatch: member ${self} is in cluster ${cluster}, but the connecting member is in ${hello.cluster}`
-      return answer({
-        code: 'cluster-mismatch',
-        message: engines === undefined ? message : `${message}; ${engines}`,
-      })
+    const refusal = this.checkCluster(hello) ?? this.checkSender(hello)
+    if (refusal !== undefined) {
+      answer(refusal)
+      return
     }
-    if (engines !== undefined) return answer({ code: 'engine-mismatch', message: engines })
-    if (hello.to !== self) {
-      return answer({
-        code: 'wrong-address',
-        message: `a connection for member ${hello.to} reached member ${self}: check the peer addresses in --initial-cluster`,
-      })
-    }
-    if (hello.from === self)
-      return answer({ code: 'unknown-member', message: `the connecting process has the same ID as member ${self}` })
-    if (!isNodeId(hello.from)) {
-      return answer({ code: 'unknown-member', message: `${JSON.stringify(hello.from)} is not a valid member ID` })
-    }
-    if (this.peers.removed.includes(hello.from)) {
-      return answer({ code: 'removed', message: `member ${hello.from} was removed from the cluster` })
-    }
-    if (!this.dependencies.isMember(hello.from) && !this.dependencies.admitsStranger(hello.from)) {
-      return answer({ code: 'busy', message: `member ${self} does not know member ${hello.from} yet` })
-    }
-    const known = diskIn(membership.contacts, hello.from) ?? this.diskOf(hello.from)
-    if (known !== undefined && known !== hello.diskId) {
-      return answer({ code: 'lost-disk', message: `member ${hello.from} is registered with another disk` })
-    }
+
     // Nothing is written for non-members, because any process can connect as often as it likes.
     if (this.dependencies.isMember(hello.from)) this.rememberDisk(hello.from, hello.diskId)
     this.onceWritten(() => {
       answer(undefined)
       this.dependencies.peerWelcomed(hello)
     })
+  }
+
+  /** Returns a refusal unless this member is ready, and the handshake is meant for it, its cluster and its engine. */
+  private checkCluster(hello: Hello): Refusal | undefined {
+    const { self, cluster, protocol } = this.dependencies
+    if (!this.ready) return { code: 'busy', message: `member ${self} is still starting` }
+
+    const engineProblem =
+      hello.protocol === protocol
+        ? undefined
+        : `member ${self} runs the engine ${protocol}, but the connecting member runs ${hello.protocol}`
+    if (hello.cluster !== cluster) {
+      const message = `cluster ID mismatch: member ${self} is in cluster ${cluster}, but the connecting member is in ${hello.cluster}`
+      return {
+        code: 'cluster-mismatch',
+        message: engineProblem === undefined ? message : `${message}; ${engineProblem}`,
+      }
+    }
+    if (engineProblem !== undefined) return { code: 'engine-mismatch', message: engineProblem }
+
+    if (hello.to !== self) {
+      return {
+        code: 'wrong-address',
+        message: `a connection for member ${hello.to} reached member ${self}: check the peer addresses in --initial-cluster`,
+      }
+    }
+    return undefined
+  }
+
+  /** Returns a refusal unless the sender may connect under its ID and with its disk. */
+  private checkSender(hello: Hello): Refusal | undefined {
+    const { self, membership } = this.dependencies
+    if (hello.from === self)
+      return { code: 'unknown-member', message: `the connecting process has the same ID as member ${self}` }
+    if (!isNodeId(hello.from)) {
+      return { code: 'unknown-member', message: `${JSON.stringify(hello.from)} is not a valid member ID` }
+    }
+    if (this.peers.removed.includes(hello.from)) {
+      return { code: 'removed', message: `member ${hello.from} was removed from the cluster` }
+    }
+    if (!this.dependencies.isMember(hello.from) && !this.dependencies.admitsStranger(hello.from)) {
+      return { code: 'busy', message: `member ${self} does not know member ${hello.from} yet` }
+    }
+
+    const known = diskIn(membership.contacts, hello.from) ?? this.diskOf(hello.from)
+    if (known !== undefined && known !== hello.diskId) {
+      return { code: 'lost-disk', message: `member ${hello.from} is registered with another disk` }
+    }
+    return undefined
   }
 
   diskOf(id: NodeId): string | undefined {
@@ -139,6 +162,7 @@ export class KnownDisks {
   checkDisk(id: NodeId, disk: string): boolean {
     const known = diskIn(this.dependencies.membership.contacts, id) ?? this.diskOf(id)
     if (known !== undefined) return known === disk
+
     this.rememberDisk(id, disk)
     this.onceWritten(() => {})
     return true
@@ -154,11 +178,13 @@ export class KnownDisks {
    */
   forgetMismatches(): NodeId[] {
     const { contacts } = this.dependencies.membership
-    const wrong = Object.entries(this.peers.disks).filter(
-      ([id, disk]) => id in contacts && (diskIn(contacts, id) ?? disk) !== disk,
-    )
-    if (wrong.length > 0) this.forget(wrong.map(([id]) => id))
-    return wrong.map(([id]) => id)
+    const differs = (id: NodeId, disk: string): boolean => id in contacts && (diskIn(contacts, id) ?? disk) !== disk
+    const mismatched = Object.entries(this.peers.disks)
+      .filter(([id, disk]) => differs(id, disk))
+      .map(([id]) => id)
+
+    if (mismatched.length > 0) this.forget(mismatched)
+    return mismatched
   }
 
   /** Records that these members were removed. Their IDs are never reused. */
@@ -186,27 +212,37 @@ export class KnownDisks {
 
   private confirmIfWelcomedByAll(): void {
     if (!this.ready || this.peers.confirmed) return
+
     const others = membersOf(this.dependencies.membership).filter((member) => member !== this.dependencies.self)
     if (!others.every((member) => this.welcomedBy.has(member))) return
+
     this.remember({ confirmed: true })
     this.onceWritten(() => this.dependencies.confirmed())
   }
 
-  private onceWritten(then: () => void): void {
-    if (!this.changed && this.writing === undefined) return then()
+  /** Calls `callback` once all changes so far are durable, and starts a write if that is necessary. */
+  private onceWritten(callback: () => void): void {
+    if (!this.changed && this.writing === undefined) {
+      callback()
+      return
+    }
 
     // On a slow disk, a handshake times out and is repeated. If each attempt needed a new write, none would succeed. On
     // a fast one that write is harmless, and users' replay files depend on its events.
-    if (!this.changed && this.isDiskSlow) return void this.writing?.push(then)
+    if (!this.changed && this.isDiskSlow) {
+      this.writing?.push(callback)
+      return
+    }
 
-    this.waiting.push(then)
+    this.waiting.push(callback)
     this.write()
   }
 
   private write(): void {
     if (this.writing !== undefined) return
-    const served = this.waiting
-    this.writing = served
+
+    const callbacks = this.waiting
+    this.writing = callbacks
     this.waiting = []
     this.changed = false
 
@@ -216,7 +252,8 @@ export class KnownDisks {
       this.isDiskSlow ||= clock.now() - began >= slowWrite
       this.writing = undefined
       if (error !== undefined) return this.dependencies.failed(error)
-      for (const then of served) then()
+
+      for (const callback of callbacks) callback()
       if (this.changed || this.waiting.length > 0) this.write()
     })
   }

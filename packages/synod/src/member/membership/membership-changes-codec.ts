@@ -1,3 +1,4 @@
+/** The encoding of the membership changes that a member forwards to its leader, and of the leader's refusals. */
 import {
   Malformed,
   readList,
@@ -33,7 +34,10 @@ export const changeRefusals: readonly ChangeRefusal['code'][] = [
   'malformed',
 ]
 
+/** A frame encodes each type as its position in this list. */
 const types: readonly MembershipChange['type'][] = ['addVoter', 'addLearner', 'promote', 'demote', 'remove', 'update']
+/** The type, the length of the ID, and the flag that says whether a contact follows. */
+const changeBytesMin = 6
 
 export function writeChanges(changes: readonly MembershipChange[], out: Writer): void {
   writeList(changes, writeChange, out)
@@ -47,13 +51,15 @@ function writeChange(change: MembershipChange, out: Writer): void {
 
 /** Throws `Malformed` for bytes that no member of this version writes. */
 export function readChanges(input: Reader): MembershipChange[] {
-  return readList(input, 6, readChange)
+  return readList(input, changeBytesMin, readChange)
 }
 
 function readChange(input: Reader): MembershipChange {
-  const [type, id] = [types[input.u8()], input.text()]
+  const type = types[input.u8()]
+  const id = input.text()
   const contact = readOptional(input, () => input.text())
   if (type === undefined) throw new Malformed('a change of unknown kind')
+
   switch (type) {
     case 'addVoter':
     case 'addLearner':

@@ -16,7 +16,7 @@ import type { PeerMessage } from '../peer-messages.ts'
 
 const remove: MembershipChange = { type: 'remove', id: 'c' }
 const membership = simpleMembership(['a', 'b', 'c'])
-const standing: EngineStatus = {
+const followerStatus: EngineStatus = {
   term: 3,
   leader: 'b',
   leading: false,
@@ -33,44 +33,50 @@ const standing: EngineStatus = {
 
 describe('a change that was sent to the leader of a term', () => {
   let now: number
-  let said: PeerMessage<never>[]
-  let current: EngineStatus
+  let sent: PeerMessage<never>[]
+  let status: EngineStatus
   let outcomes: (MembershipChanged | Failure)[]
   let changes: MembershipChanges
   let sequence: number
 
+  // Member a has sent the removal to its leader b in term 3, as request 100. The arguments of `decided` are the index,
+  // the term, and whether the entry is one of the engine's own, as a membership change is.
   beforeEach(() => {
     now = 0
-    said = []
-    current = standing
+    sent = []
+    status = followerStatus
     outcomes = []
     sequence = 100
     const member = {
       engine: { faultModel: crashFaults },
       options: { self: 'a', retry: 300, changes: { waiting: 2, learners: 1, patience: 1000, pause: 10 } },
       get status() {
-        return current
+        return status
       },
       ports: { clock: { now: () => now } },
       timers: { ensureWithin: () => undefined },
       sequences: { take: () => sequence++ },
-      transmit: (_: string, message: PeerMessage<never>) => said.push(message),
+      transmit: (_: string, message: PeerMessage<never>) => sent.push(message),
     }
     changes = new MembershipChanges(member as unknown as MemberCore, {} as Health, () => undefined)
+
     changes.submit([remove], (outcome) => outcomes.push(outcome))
     changes.flush()
   })
 
   it('succeeds when the entry at its index is committed in that term', () => {
-    expect(said).toEqual([{ type: 'change', term: 3, id: 100, changes: [remove] }])
+    expect(sent).toEqual([{ type: 'change', term: 3, id: 100, changes: [remove] }])
+
     changes.handleAppended('b', { type: 'changing', id: 100, index: 6 })
     changes.decided(6, 3, true)
+
     expect(outcomes).toEqual([{ index: 6, membership }])
   })
 
   it('succeeds if that entry was committed before its index was known', () => {
     changes.decided(6, 3, true)
     expect(outcomes).toEqual([])
+
     changes.handleAppended('b', { type: 'changing', id: 100, index: 6 })
     expect(outcomes).toEqual([{ index: 6, membership }])
   })
@@ -79,10 +85,12 @@ describe('a change that was sent to the leader of a term', () => {
     changes.handleAppended('b', { type: 'changing', id: 100, index: 6 })
     changes.decided(6, 4, true)
     expect(outcomes).toEqual([])
-    current = { ...standing, term: 4, leader: 'c' }
+
+    status = { ...followerStatus, term: 4, leader: 'c' }
     now = 10
     changes.flush()
-    expect(said.at(-1)).toEqual({ type: 'change', term: 4, id: 101, changes: [remove] })
+    expect(sent.at(-1)).toEqual({ type: 'change', term: 4, id: 101, changes: [remove] })
+
     // The previous leader's response no longer counts.
     changes.handleAppended('b', { type: 'changing', id: 100, index: 7 })
     changes.decided(7, 4, true)
@@ -94,18 +102,21 @@ describe('a change that was sent to the leader of a term', () => {
     changes.decided(7, 4, true)
     now = 1000
     changes.repeat(now)
+
     expect(outcomes).toMatchObject([{ name: 'Rejected', detail: { code: 'no-leader' } }])
   })
 
   it('has an unknown outcome if a committed entry of that leader could be the change', () => {
     changes.decided(6, 3, true)
     changes.decided(7, 4, true)
+
     expect(outcomes).toMatchObject([{ name: 'Unknown', detail: { code: 'timeout' } }])
   })
 
   it('has an unknown outcome after a timeout, or when a snapshot is installed', () => {
     changes.repeat(1000)
     expect(outcomes).toMatchObject([{ name: 'Unknown' }])
+
     changes.submit([remove], (outcome) => outcomes.push(outcome))
     changes.flush()
     changes.stateReplaced()
@@ -114,10 +125,12 @@ describe('a change that was sent to the leader of a term', () => {
 
   it('is resent with the same ID, and only the leader can refuse it', () => {
     changes.repeat(300)
-    expect(said).toHaveLength(2)
-    expect(said[1]).toEqual(said[0])
+    expect(sent).toHaveLength(2)
+    expect(sent[1]).toEqual(sent[0])
+
     changes.handleRefusal('c', { type: 'unchanged', id: 100, code: 'exists', message: 'not of the leader' })
     expect(outcomes).toEqual([])
+
     changes.handleRefusal('b', { type: 'unchanged', id: 100, code: 'loses-quorum', message: '1 of 3' })
     expect(outcomes).toMatchObject([{ name: 'Rejected', detail: { code: 'loses-quorum' }, message: '1 of 3' }])
   })
@@ -125,9 +138,11 @@ describe('a change that was sent to the leader of a term', () => {
   it('is retried while another change is pending, and reports that on timeout', () => {
     changes.handleRefusal('b', { type: 'unchanged', id: 100, code: 'pending', message: 'the change at 5' })
     expect(outcomes).toEqual([])
+
     now = 10
     changes.flush()
-    expect(said.at(-1)).toMatchObject({ id: 101 })
+    expect(sent.at(-1)).toMatchObject({ id: 101 })
+
     changes.handleRefusal('b', { type: 'unchanged', id: 101, code: 'pending', message: 'the change at 5' })
     changes.repeat(1000)
     expect(outcomes).toMatchObject([{ name: 'Rejected', detail: { code: 'pending' }, message: 'the change at 5' }])
@@ -136,8 +151,10 @@ describe('a change that was sent to the leader of a term', () => {
   it('is rejected when the member stops, unless it is in flight', () => {
     changes.submit([remove], (outcome) => outcomes.push(outcome))
     expect(changes.submit([remove], () => undefined)).toMatchObject({ detail: { code: 'overloaded' } })
+
     changes.close()
     expect(outcomes).toMatchObject([{ name: 'Rejected', detail: { code: 'stopping' } }])
+
     changes.stop()
     expect(outcomes).toMatchObject([{ name: 'Rejected' }, { name: 'Unknown', detail: { code: 'stopping' } }])
     expect(changes.outstanding).toBe(0)

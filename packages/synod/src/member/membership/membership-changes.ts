@@ -37,25 +37,26 @@ export interface MembershipChanged {
 /** Receives the outcome of a membership change. */
 export type ChangeAnswer = (outcome: MembershipChanged | Failure) => void
 
-/**
- * In state `asked`, the request `id` was sent to the leader of `term`, which has not responded yet. `seen` lists the
- * indexes of internal entries committed in that term since then. One of them may be this change.
- *
- * In state `committed`, the change waits to take effect.
- */
+/** A change goes from `waiting` through `asked` and `appended` to `committed`. If it is lost, it waits again. */
 type State =
+  /** It is sent once it is first in the queue, but not before `until`. `why` is the last refusal, if any. */
   | { readonly type: 'waiting'; readonly until: Milliseconds; readonly why: Rejected | undefined }
+  /** The request `id` was sent to the leader of `term`, which has not responded yet. */
   | {
       readonly type: 'asked'
       readonly id: number
       readonly term: Term
       readonly leader: NodeId
+      /** The indexes of the internal entries that were committed in that term since then. One may be this change. */
       readonly seen: Index[]
       /** When the request was last sent. */
       at: Milliseconds
     }
+  /** It is in the leader's log. */
   | { readonly type: 'appended'; readonly index: Index; readonly term: Term }
+  /** It waits to take effect. */
   | { readonly type: 'committed'; readonly index: Index }
+  /** In a Byzantine cluster, this replaces `asked` and `appended`: the engine is ordering this member's new contact. */
   | { readonly type: 'published'; readonly contact: string }
 
 interface Pending {
@@ -66,7 +67,7 @@ interface Pending {
   /** Checks the change to which this member is about to consent. */
   readonly consentCheck: QuorumCheck | undefined
   /** A change that waits to be published is retried on every tick, but validated only once per membership. */
-  validated?: { readonly against: Membership; readonly sound: readonly MembershipChange[] | ChangeRefusal }
+  validated?: { readonly against: Membership; readonly result: readonly MembershipChange[] | ChangeRefusal }
 }
 
 type AppendOutcome = { readonly index: Index } | ChangeRefusal
@@ -87,6 +88,9 @@ const temporaryRefusals: ReadonlySet<ChangeRefusal['code']> = new Set(['not-lead
  * Tracks membership changes from the local request to the commit, one at a time. As with commands, the leader of a term
  * appends a change in that term or never. The origin can therefore tell from its own log whether the change was
  * committed or lost, and retries only if it was lost.
+ *
+ * The origin is the member that received the request. It forwards the change to the leader, which validates it, checks
+ * that a healthy quorum would remain, and gives it to the engine. This class has both sides.
  */
 export class MembershipChanges {
   private readonly core: Core
@@ -113,7 +117,7 @@ export class MembershipChanges {
 
   /**
    * `answer` is called once, never inside the call. If `submit` returns a refusal, the caller has to deliver it, and
-   * `answer` is not called. If `changes` publishes a consent, `consentsTo` is its subject.
+   * `answer` is not called. If `changes` publishes a consent, `consentsTo` is the change to which it consents.
    */
   submit(
     changes: readonly MembershipChange[],
@@ -125,9 +129,10 @@ export class MembershipChanges {
         code: 'overloaded',
       })
     }
+
     const now = this.core.ports.clock.now()
     const state = { type: 'waiting', until: now, why: undefined } as const
-    const consentCheck = consentsTo && new QuorumCheck(this.core, this.health, consentsTo)
+    const consentCheck = consentsTo === undefined ? undefined : new QuorumCheck(this.core, this.health, consentsTo)
     this.queue.push({ changes, answer, consentCheck, deadline: now + this.limits.patience, state })
     return undefined
   }
@@ -135,52 +140,77 @@ export class MembershipChanges {
   /** Called once per tick. Continues the leader's checks, and sends the first waiting change to the leader. */
   flush(): void {
     this.answerIfInForce()
-    for (const [from, request] of this.received) if (request.outcome === undefined) this.respond(from, request)
+    for (const [from, request] of this.received) {
+      if (request.outcome === undefined) this.respond(from, request)
+    }
+
     const [first] = this.queue
     if (first?.state.type !== 'waiting') return
+
     const { status, options, engine } = this.core
     const { leading, leader, term } = status
     const now = this.core.ports.clock.now()
-    if (first.state.until > now) return this.core.timers.ensureWithin('repeat', first.state.until - now)
-    if (isByzantineEngine(engine)) return this.publish(first, engine)
+    if (first.state.until > now) {
+      this.core.timers.ensureWithin('repeat', first.state.until - now)
+      return
+    }
+    if (isByzantineEngine(engine)) {
+      this.publish(first, engine)
+      return
+    }
     if (leader === undefined) return
+
     const id = this.core.sequences.take()
     first.state = { type: 'asked', id, term, leader, seen: [], at: now }
     if (leading) this.handleRequest(options.self, { type: 'change', term, id, changes: first.changes })
-    else this.ask(first.changes, id, term, leader)
+    else this.sendToLeader(first.changes, id, term, leader)
   }
 
+  /** In a Byzantine cluster, a member changes only its own contact, and does so through its own engine. */
   private publish(pending: Pending, engine: ByzantineEngine<unknown, unknown, unknown>): void {
     const { status } = this.core
     const { self } = this.core.options
     // During a repair, its own contact may be stale and hold a consent that it has since withdrawn.
     if (status.repairing) return
+
     if (pending.validated?.against !== status.membership)
-      pending.validated = { against: status.membership, sound: this.validate(self, pending.changes) }
-    const { sound } = pending.validated
-    if ('code' in sound) return this.handleOutcome(pending, sound, 0)
-    const [change] = sound
-    if (change?.type !== 'update' || change.id !== self || sound.length > 1) {
-      const message = `only member ${self} itself can change its name and its addresses`
-      return this.finish(pending, new Rejected(message, { code: 'fixed-members' }))
+      pending.validated = { against: status.membership, result: this.validate(self, pending.changes) }
+    const validated = pending.validated.result
+    if ('code' in validated) {
+      this.handleOutcome(pending, validated, 0)
+      return
     }
+
+    const [change] = validated
+    if (change?.type !== 'update' || change.id !== self || validated.length > 1) {
+      const message = `only member ${self} itself can change its name and its addresses`
+      this.finish(pending, new Rejected(message, { code: 'fixed-members' }))
+      return
+    }
+
     const verdict = pending.consentCheck?.advance() ?? 'passed'
-    if (verdict !== 'passed') return verdict === 'waiting' ? undefined : this.handleOutcome(pending, verdict, 0)
+    if (verdict === 'waiting') return
+    if (verdict !== 'passed') {
+      this.handleOutcome(pending, verdict, 0)
+      return
+    }
+
     // If this fails, one of this member's commands is in flight, and the next tick retries.
     if (engine.publishContact(change.contact, this.core.sequences.take()))
       pending.state = { type: 'published', contact: change.contact }
   }
 
-  private ask(changes: readonly MembershipChange[], id: number, term: Term, leader: NodeId): void {
+  private sendToLeader(changes: readonly MembershipChange[], id: number, term: Term, leader: NodeId): void {
     this.core.transmit(leader, { type: 'change', term, id, changes })
   }
 
-  /** Handles the response of the leader, which may be this member. */
+  /** Handles the response of the leader, which may be this member. `term` matters only if the change was appended. */
   private handleOutcome(pending: Pending, outcome: AppendOutcome, term: Term): void {
     if ('index' in outcome) {
       pending.state = { type: 'appended', index: outcome.index, term }
       return
     }
+
     const { code, message } = outcome
     const detail: RejectedDetail = { code: code === 'not-leader' ? 'no-leader' : code }
     const refused = new Rejected(message, detail)
@@ -189,7 +219,11 @@ export class MembershipChanges {
   }
 
   private retryLater(pending: Pending, why: Rejected): void {
-    if (this.closed) return this.finish(pending, why)
+    if (this.closed) {
+      this.finish(pending, why)
+      return
+    }
+
     pending.state = { type: 'waiting', until: this.core.ports.clock.now() + this.limits.pause, why }
     this.core.timers.ensureWithin('repeat', this.limits.pause)
   }
@@ -197,29 +231,40 @@ export class MembershipChanges {
   // As leader
 
   /**
-   * Handles a change from any member, including this one. A duplicate gets the same response, and is not appended again.
+   * Handles a change from any member, including this one. A duplicate gets the same response, and is not appended
+   * again.
    */
   handleRequest(from: NodeId, { term, id, changes }: Extract<PeerMessage<never>, { type: 'change' }>): void {
     const { status } = this.core
     // Only the current leader of that term may refuse. A former leader may already have appended an earlier copy.
     if (!status.leading || status.term !== term) return
+
     const known = this.received.get(from)
-    if (known?.term === term && id <= known.id) return id === known.id ? this.respond(from, known) : undefined
+    if (known?.term === term && id <= known.id) {
+      if (id === known.id) this.respond(from, known)
+      return
+    }
+
     const request = { id, term, changes, check: new QuorumCheck(this.core, this.health, changes) }
     this.received.set(from, request)
     this.respond(from, request)
   }
 
+  /** Sends the outcome to the origin. It does nothing yet if the quorum check is still waiting for responses. */
   private respond(to: NodeId, request: Received): void {
     const outcome = request.outcome ?? this.checkAndAppend(to, request)
     if (outcome === 'waiting') return
+
     request.outcome = outcome
     const { id, term } = request
     if (to === this.core.options.self) {
       const pending = this.waitingFor(to, id)
       if (pending !== undefined) this.handleOutcome(pending, outcome, term)
-    } else if ('index' in outcome) this.core.transmit(to, { type: 'changing', id, index: outcome.index })
-    else this.core.transmit(to, { type: 'unchanged', id, ...outcome })
+    } else if ('index' in outcome) {
+      this.core.transmit(to, { type: 'changing', id, index: outcome.index })
+    } else {
+      this.core.transmit(to, { type: 'unchanged', id, ...outcome })
+    }
   }
 
   private checkAndAppend(origin: NodeId, { term, changes, check }: Received): AppendOutcome | 'waiting' {
@@ -229,10 +274,12 @@ export class MembershipChanges {
         code: 'not-leader',
         message: 'the leader changed while it checked the members: the change was not applied',
       }
-    const sound = this.validate(origin, changes)
-    if ('code' in sound) return sound
+
+    const validated = this.validate(origin, changes)
+    if ('code' in validated) return validated
+
     const verdict = check.advance()
-    return verdict === 'passed' ? engine.change(sound) : verdict
+    return verdict === 'passed' ? engine.change(validated) : verdict
   }
 
   private validate(origin: NodeId, changes: readonly MembershipChange[]): readonly MembershipChange[] | ChangeRefusal {
@@ -247,6 +294,7 @@ export class MembershipChanges {
   handleAppended(from: NodeId, { id, index }: Extract<PeerMessage<never>, { type: 'changing' }>): void {
     const pending = this.waitingFor(from, id)
     if (pending?.state.type !== 'asked') return
+
     const { term, seen } = pending.state
     this.handleOutcome(pending, { index }, term)
     // The entry may have been committed here before the response arrived.
@@ -259,28 +307,39 @@ export class MembershipChanges {
     if (pending?.state.type === 'asked') this.handleOutcome(pending, { code, message }, pending.state.term)
   }
 
+  /** Returns the change that waits for this leader's response to this request, if any. */
   private waitingFor(from: NodeId, id: number): Pending | undefined {
     const [first] = this.queue
     return first?.state.type === 'asked' && first.state.id === id && first.state.leader === from ? first : undefined
   }
 
-  /** Called for each applied entry. `own` is true for an internal entry of the protocol, such as a membership. */
-  decided(index: Index, term: Term, own: boolean): void {
+  /** Called for each applied entry. `isInternal` is true for an entry of the engine itself, such as a membership. */
+  decided(index: Index, term: Term, isInternal: boolean): void {
     const [first] = this.queue
     if (first === undefined || first.state.type === 'waiting' || first.state.type === 'committed') return
+
     const { state } = first
     if (state.type === 'published') {
       const { contacts } = this.core.status.committedMembership
-      return own && contacts[this.core.options.self] === state.contact ? this.succeed(first, index) : undefined
+      if (isInternal && contacts[this.core.options.self] === state.contact) this.succeed(first, index)
+      return
     }
-    if (state.type === 'appended' && state.index === index && state.term === term) return this.succeed(first, index)
-    if (state.type === 'asked' && state.term === term && own) state.seen.push(index)
+
+    if (state.type === 'appended' && state.index === index && state.term === term) {
+      this.succeed(first, index)
+      return
+    }
+    if (state.type === 'asked' && state.term === term && isInternal) state.seen.push(index)
     if (state.term >= term) return
+
     // A change from an earlier term that is not committed by now never will be.
     if (state.type === 'appended' || state.seen.length === 0) {
       const message = 'the leader changed before the membership change was committed: it was not applied'
-      return this.retryLater(first, new Rejected(message, { code: 'no-leader' }))
+      this.retryLater(first, new Rejected(message, { code: 'no-leader' }))
+      return
     }
+
+    // One of the entries that were committed before the term ended may have been this change.
     this.finish(
       first,
       new Unknown('the leader changed before it responded: list the members to see whether the change was applied', {
@@ -293,6 +352,7 @@ export class MembershipChanges {
   stateReplaced(): void {
     const [first] = this.queue
     if (first === undefined || first.state.type === 'waiting' || first.state.type === 'committed') return
+
     const message =
       'a snapshot was installed before the response arrived: list the members to see whether the change was applied'
     this.finish(first, new Unknown(message, { code: 'timeout' }))
@@ -325,16 +385,20 @@ export class MembershipChanges {
    * Returns true if any are left.
    */
   repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
-    const waiting = this.queue.slice()
-    for (const pending of waiting) if (pending.deadline <= expired) this.giveUp(pending, pending === waiting[0])
+    const queued = this.queue.slice()
+    for (const pending of queued) {
+      if (pending.deadline <= expired) this.giveUp(pending, pending === queued[0])
+    }
+
     const [first] = this.queue
     const { term } = this.core.status
     if (first?.state.type === 'asked' && first.state.term === term && first.state.leader !== this.core.options.self) {
-      const left = first.state.at + this.core.options.retry - now
-      if (left > 0) this.core.timers.ensureWithin('repeat', left)
-      else {
+      const untilDue = first.state.at + this.core.options.retry - now
+      if (untilDue > 0) {
+        this.core.timers.ensureWithin('repeat', untilDue)
+      } else {
         first.state.at = now
-        this.ask(first.changes, first.state.id, term, first.state.leader)
+        this.sendToLeader(first.changes, first.state.id, term, first.state.leader)
       }
     }
     return first !== undefined
@@ -343,13 +407,13 @@ export class MembershipChanges {
   private giveUp(pending: Pending, wasFirst: boolean): void {
     const { state } = pending
     if (state.type === 'waiting') {
-      return this.finish(pending, state.why ?? neverAppended(wasFirst))
+      this.finish(pending, state.why ?? neverAppended(wasFirst))
+    } else if (state.type === 'committed') {
+      this.finish(pending, notInForce('timeout'))
+    } else {
+      const message = 'timed out: the membership change may have been applied, or may still be'
+      this.finish(pending, new Unknown(message, { code: 'timeout' }))
     }
-    if (state.type === 'committed') return this.finish(pending, notInForce('timeout'))
-    this.finish(
-      pending,
-      new Unknown('timed out: the membership change may have been applied, or may still be', { code: 'timeout' }),
-    )
   }
 
   /** Rejects the changes that are still waiting, and lets only the one in flight finish. */
@@ -364,8 +428,9 @@ export class MembershipChanges {
   /** Fails all changes, because the member has halted. */
   stop(): void {
     for (const pending of this.queue.slice()) {
-      const stopping = pending.state.type === 'waiting' ? Rejected : Unknown
-      this.finish(pending, new stopping('the member is stopping', { code: 'stopping' }))
+      // A change that has left this member may still be applied.
+      const Outcome = pending.state.type === 'waiting' ? Rejected : Unknown
+      this.finish(pending, new Outcome('the member is stopping', { code: 'stopping' }))
     }
   }
 }

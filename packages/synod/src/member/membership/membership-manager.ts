@@ -44,6 +44,7 @@ export class MembershipManager {
     const { directory, protocol } = parts
     const { self, cluster, farewell } = core.options
     this.core = core
+
     this.knownDisks = new KnownDisks(directory, {
       self,
       cluster,
@@ -60,6 +61,7 @@ export class MembershipManager {
       peerWelcomed: (hello) => this.peerSet.peerWelcomed(hello),
       failed: (error) => core.diskFailed(error),
     })
+
     this.peerSet = new PeerSet(core, this.knownDisks, {
       membershipChanged: () => this.selfDescription.publishIfNew(),
       selfRemoved: () => {
@@ -67,9 +69,9 @@ export class MembershipManager {
         this.removal.begin(`member ${self} was removed from the cluster by ${cause}`, farewell)
       },
     })
-    this.changes = new MembershipChanges(core, parts.health, (id) =>
-      id === self ? core.state.diskId : this.knownDisks.diskOf(id),
-    )
+
+    const diskOf = (id: NodeId): string | undefined => (id === self ? core.state.diskId : this.knownDisks.diskOf(id))
+    this.changes = new MembershipChanges(core, parts.health, diskOf)
     this.promotion = new AutomaticPromotion(core, parts.health)
     this.removal = new Removal(core, directory, () => parts.removed())
     this.selfDescription = new SelfDescription(core, (changes, answer) => parts.change(changes, answer))
@@ -81,11 +83,15 @@ export class MembershipManager {
     const { core } = this
     const { self } = core.options
     if (!this.peerSet.trusts(by)) return
+
     const reporters = this.refusedBy.get(code) ?? new Set()
-    this.refusedBy.set(code, reporters.add(by))
+    reporters.add(by)
+    this.refusedBy.set(code, reporters)
     if (!believes(core.engine, reporters)) return
+
     if (code === 'removed')
       this.removal.begin(`member ${self} was removed from the cluster (reported by member ${by})`, 0)
+
     // Only a member that has never participated can have the wrong engine. If an established member is refused, the
     // peer that refused it was just added with the wrong engine.
     if (code === 'engine-mismatch' && this.isNew) {

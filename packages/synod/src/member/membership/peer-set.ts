@@ -36,13 +36,15 @@ export class PeerSet {
   private readonly core: Core
   private readonly knownDisks: KnownDisks
   private readonly events: PeerSetEvents
+  /** The latest and the committed membership at the last refresh. */
   private newest: Membership | undefined
   private committed: Membership | undefined
   /**
-   * The committed membership at the last refresh. It is undefined during a repair, which starts from a guess and
-   * replays older memberships.
+   * Like `committed`, but it stands still during a repair, which starts from a guess and replays older memberships. A
+   * member counts as removed when it disappears from this one.
    */
   private decided: Membership | undefined
+  /** The contacts of the seed peers, through which a joining member finds its cluster. */
   private introducers: Readonly<Record<NodeId, string>> = {}
   private readonly unknownPeers = new Map<NodeId, UnknownPeer>()
   private readonly removedPeers = new Map<NodeId, { readonly contact: string; readonly until: Milliseconds }>()
@@ -61,9 +63,9 @@ export class PeerSet {
   /**
    * Whether to accept protocol messages from this peer.
    *
-   * A leader ignores a learner until the membership names the learner's disk. An ignored learner cannot catch up, so it is
-   * never promoted. Every membership therefore names the disk of each voter that was added, and an acknowledgement from
-   * another disk never counts.
+   * A leader ignores a learner until the membership names the learner's disk. An ignored learner cannot catch up, so it
+   * is never promoted. Every membership therefore names the disk of each voter that was added, and an acknowledgement
+   * from another disk never counts.
    *
    * Followers skip the check: their membership may be stale, and the "learner" may be the current leader.
    */
@@ -81,27 +83,32 @@ export class PeerSet {
   /** Called after anything that may have changed the latest or the committed membership. */
   refresh(): void {
     const { membership, committedMembership, repairing } = this.core.status
-    const isSeen = repairing || this.decided !== undefined
-    if (membership === this.newest && committedMembership === this.committed && isSeen) return
-    const before = this.decided
-    const former = { ...this.committed?.contacts, ...this.newest?.contacts }
+    const isUpToDate = repairing || this.decided !== undefined
+    if (membership === this.newest && committedMembership === this.committed && isUpToDate) return
+
+    const previous = this.decided
+    const formerContacts = { ...this.committed?.contacts, ...this.newest?.contacts }
     this.newest = membership
     this.committed = committedMembership
     this.learnersWithoutDisk = new Set(
       membership.learners.filter((id) => diskIn(membership.contacts, id) === undefined),
     )
+
     this.admitUnknownPeers(membersOf(membership))
-    this.keepRemovedPeers(former)
+    this.keepRemovedPeers(formerContacts)
     this.connect()
     for (const id of this.knownDisks.forgetMismatches()) this.requireHandshake(id)
+
     const { self } = this.core.options
-    const named = diskIn(membership.contacts, self)
-    if (named !== undefined && named !== this.core.state.diskId) {
+    const registeredDisk = diskIn(membership.contacts, self)
+    if (registeredDisk !== undefined && registeredDisk !== this.core.state.diskId) {
       const message = `member ${self} is registered with another disk: remove it and add it again`
-      return this.core.halt({ code: 'lost-disk', message })
+      this.core.halt({ code: 'lost-disk', message })
+      return
     }
+
     if (!repairing) this.decided = committedMembership
-    if (before !== undefined && this.decided !== before) this.reportRemovals(before, committedMembership)
+    if (previous !== undefined && this.decided !== previous) this.reportRemovals(previous, committedMembership)
     this.events.membershipChanged()
   }
 
@@ -115,23 +122,30 @@ export class PeerSet {
     }
   }
 
-  /** Reports the members that are in `before`, and not in the later `after`. */
+  /** Handles the removal of the members that are in `before`, and not in the later `after`. */
   private reportRemovals(before: Membership, after: Membership): void {
-    const left = new Set(membersOf(after))
-    const gone = membersOf(before).filter((id) => !left.has(id))
-    if (gone.includes(this.core.options.self)) return this.events.selfRemoved()
+    const remaining = new Set(membersOf(after))
+    const gone = membersOf(before).filter((id) => !remaining.has(id))
+
+    if (gone.includes(this.core.options.self)) {
+      this.events.selfRemoved()
+      return
+    }
+
     // Until the removal is durable, a power loss could make the engine need their votes again.
     if (gone.length > 0) this.core.effects.onceDurable(() => this.knownDisks.membersRemoved(gone))
   }
 
-  private keepRemovedPeers(former: Readonly<Record<NodeId, string>>): void {
-    const present = this.contacts()
-    for (const [id, contact] of Object.entries(former)) {
-      if (id in present) continue
+  /** Starts the grace period of the peers that have just left the membership, and ends it for any that are back. */
+  private keepRemovedPeers(formerContacts: Readonly<Record<NodeId, string>>): void {
+    const current = this.contacts()
+    for (const [id, contact] of Object.entries(formerContacts)) {
+      if (id in current) continue
       this.removedPeers.set(id, { contact, until: this.core.ports.clock.now() + this.core.options.farewell })
       this.scheduleDrop()
     }
-    for (const id of this.removedPeers.keys()) if (id in present) this.removedPeers.delete(id)
+
+    for (const id of this.removedPeers.keys()) if (id in current) this.removedPeers.delete(id)
   }
 
   /** The contacts of the latest membership, plus those of the committed one, which returns if the latest is lost. */
@@ -145,9 +159,10 @@ export class PeerSet {
     return contacts
   }
 
+  /** Tells the links which peers to connect to. */
   private connect(): void {
-    const others = [...this.unknownPeers, ...this.removedPeers].filter(([, { contact }]) => contact !== '')
-    const reachable = Object.fromEntries(others.map(([id, { contact }]) => [id, contact]))
+    const temporary = [...this.unknownPeers, ...this.removedPeers].filter(([, { contact }]) => contact !== '')
+    const reachable = Object.fromEntries(temporary.map(([id, { contact }]) => [id, contact]))
     this.core.ports.links.reconfigure({ ...this.introducersInUse(), ...reachable, ...this.contacts() })
   }
 
@@ -176,26 +191,30 @@ export class PeerSet {
       if (!this.knownDisks.checkDisk(from, disk)) this.requireHandshake(from)
       return
     }
+
     const known = this.unknownPeers.get(from)
     if (known?.contact === contact && known.disk === disk) return
+
     const [oldest] = this.unknownPeers.keys()
     if (known === undefined && this.unknownPeers.size >= unknownPeersMax && oldest !== undefined) {
       this.unknownPeers.delete(oldest)
       this.requireHandshake(oldest)
     }
+
     this.unknownPeers.set(from, { contact, disk })
     this.connect()
   }
 
   /** Closes the links to removed peers that were notified or have timed out. Returns true if any are left. */
   dropRemovedPeers(now: Milliseconds): boolean {
-    const { removedPeers } = this.core.status
-    const over = [...this.removedPeers].filter(([id, { until }]) => until <= now && !removedPeers.includes(id))
-    for (const [id] of over) {
+    const notYetNotified = this.core.status.removedPeers
+    const expired = [...this.removedPeers].filter(([id, { until }]) => until <= now && !notYetNotified.includes(id))
+    for (const [id] of expired) {
       this.removedPeers.delete(id)
       this.requireHandshake(id)
     }
-    if (over.length > 0) this.connect()
+
+    if (expired.length > 0) this.connect()
     return this.removedPeers.size > 0
   }
 

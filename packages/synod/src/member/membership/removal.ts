@@ -14,8 +14,8 @@ export class Removal {
   private readonly directory: Directory
   private readonly onBegin: () => void
   private reason: string | undefined
-  private written = false
-  private due = false
+  private isRecorded = false
+  private isGraceOver = false
 
   constructor(core: Core, directory: Directory, onBegin: () => void) {
     this.core = core
@@ -28,27 +28,30 @@ export class Removal {
     return this.reason !== undefined
   }
 
+  /** Called when the member learns of its removal. It halts after `delay`, or later if its disk is slow. */
   begin(reason: string, delay: Milliseconds): void {
     if (this.begun) return
+
     this.reason = reason
     this.onBegin()
     this.core.ports.log.info(reason)
     this.core.timers.set('halt', delay)
+
     this.directory.writeRemoved({ reason }, (error) => {
       if (error !== undefined) return this.core.diskFailed(error)
-      this.written = true
+      this.isRecorded = true
       this.haltIfReady()
     })
   }
 
   /** Called when the grace period for sending the last messages is over. */
   halt(): void {
-    this.due = true
+    this.isGraceOver = true
     this.haltIfReady()
   }
 
   private haltIfReady(): void {
-    if (this.due && this.written) this.core.halt(removedHalt(this.reason ?? ''))
+    if (this.isGraceOver && this.isRecorded) this.core.halt(removedHalt(this.reason ?? ''))
   }
 }
 

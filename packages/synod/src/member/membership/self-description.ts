@@ -8,7 +8,7 @@ type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'status' | 'timers'
 type Change = (changes: readonly MembershipChange[], answer: ChangeAnswer) => void
 
 /** Permanent refusals, for which retrying the same description does not help. */
-const lasting: ReadonlySet<string> = new Set(['malformed', 'lost-disk'])
+const permanentRefusals: ReadonlySet<string> = new Set(['malformed', 'lost-disk'])
 
 /** The metadata that a member publishes about itself. Set `peerUrls` only if its peer address has changed. */
 export type MemberDescription = Pick<Contact, 'name' | 'clientUrls'> & Partial<Pick<Contact, 'peerUrls' | 'features'>>
@@ -42,7 +42,7 @@ export class SelfDescription {
    * (see `PeerSet`).
    */
   publishIfNew(): void {
-    this.compare(false)
+    this.publishIfDifferent(false)
   }
 
   private scheduleRetry(): void {
@@ -50,40 +50,46 @@ export class SelfDescription {
   }
 
   retry(): void {
-    this.compare(true)
+    this.publishIfDifferent(true)
   }
 
   /**
-   * Publishes the description if the membership has a different one.
+   * Publishes the description if the membership has a different one. `hasWaited` is true after the retry interval.
    *
    * An uncommitted entry in a learner's log may be lost. The new leader ignores the learner until the membership
    * records its disk, so it would never send the entry that replaces the lost one. A learner therefore publishes again
    * if its entry stays uncommitted.
    */
-  private compare(hasWaited: boolean): void {
+  private publishIfDifferent(hasWaited: boolean): void {
     const { state, status } = this.core
     const { diskId } = state
     const { self } = this.core.options
     const { membership, committedMembership, leader } = status
+
     if (!state.runsEngine || this.isInFlight || diskId === undefined) return
     // This member is being removed, and the latest membership no longer has its contact.
     if (membersOf(committedMembership).includes(self) && !membersOf(membership).includes(self)) return
+
     const contact = writeContact({ ...this.description, disk: diskId })
-    const isSaidIn = ({ contacts }: Membership): boolean => mergeContact(contacts[self], contact) === contacts[self]
+    const isPublishedIn = ({ contacts }: Membership): boolean =>
+      mergeContact(contacts[self], contact) === contacts[self]
     try {
-      if (isSaidIn(membership)) {
-        if (isSaidIn(committedMembership) || !membership.learners.includes(self)) return
+      if (isPublishedIn(membership)) {
+        if (isPublishedIn(committedMembership) || !membership.learners.includes(self)) return
         if (!hasWaited || leader === undefined) return this.scheduleRetry()
       }
     } catch (error) {
       if (!(error instanceof Malformed)) throw error
-      return this.logProblem(error.message)
+      this.logProblem(error.message)
+      return
     }
+
     this.isInFlight = true
     this.change([{ type: 'update', id: self, contact }], (outcome) => {
       this.isInFlight = false
       if ('membership' in outcome) return this.publishIfNew()
-      if (outcome instanceof Rejected && lasting.has(outcome.detail.code)) this.logProblem(outcome.message)
+
+      if (outcome instanceof Rejected && permanentRefusals.has(outcome.detail.code)) this.logProblem(outcome.message)
       // Retry indefinitely.
       this.scheduleRetry()
     })

@@ -3,6 +3,9 @@ import { simpleMembership, type Membership } from '../../core/index.ts'
 import { writeContact } from '../membership/contact.ts'
 import { isForeignSnapshot } from './foreign-snapshot.ts'
 
+// The arguments of `isForeignSnapshot` are the membership in the file, the one in the journal, and whether the file is
+// the last of its snapshot.
+
 function withDisks(disks: Readonly<Record<string, string>>): Membership {
   const contacts = Object.entries(disks).map(([id, disk]) => [id, writeContact({ disk })] as const)
   return simpleMembership(Object.keys(disks), Object.fromEntries(contacts))

@@ -17,23 +17,33 @@ function fileOf(pieces: readonly Uint8Array[]): Uint8Array {
   return Uint8Array.from(bytes)
 }
 
-/** `steps` is how often `prepare` returns true. The result has the tick of each call to it. */
+/**
+ * Loads the file with reads whose lengths cycle through `portions`. `steps` is how often the sink's `prepare` asks to
+ * be called again. The result has the bytes that the sink received, and the tick of each call to `prepare`.
+ */
 function load(file: Uint8Array, portions: readonly number[], steps = 0) {
   const due: (() => void)[] = []
-  let turn = 0
+  let tick = 0
   const disk = {
     read: (_name: string, offset: number, _length: number, done: (bytes: Uint8Array) => void) =>
-      due.push(() => done(file.subarray(offset, offset + (portions[turn % portions.length] ?? 1)))),
+      due.push(() => done(file.subarray(offset, offset + (portions[tick % portions.length] ?? 1)))),
     size: (_name: string, done: (size: number) => void) => due.push(() => done(file.length)),
   }
-  const result = { bytes: [] as number[], turns: [] as number[], finished: false, outcome: undefined as unknown }
+
+  const result = { bytes: [] as number[], ticks: [] as number[], finished: false, outcome: undefined as unknown }
   const sink: SnapshotSink = {
     write: (bytes) => void result.bytes.push(...bytes),
-    prepare: () => result.turns.push(turn) <= steps,
-    finish: () => void (result.finished = true),
+    prepare: () => {
+      result.ticks.push(tick)
+      return result.ticks.length <= steps
+    },
+    finish: () => {
+      result.finished = true
+    },
   }
+
   loadFiles(disk as unknown as Disk, crc32, { names: ['snapshot-7-1'] }, sink, (outcome) => (result.outcome = outcome))
-  for (; due.length > 0; turn++) due.shift()?.()
+  for (; due.length > 0; tick++) due.shift()?.()
   return result
 }
 
@@ -53,7 +63,9 @@ test('a truncated file does not replace the state', () => {
   fc.assert(
     fc.property(somePieces, somePortions, fc.nat(), (pieces, portions, cut) => {
       const file = fileOf(pieces)
+
       const result = load(file.subarray(0, cut % file.length), portions)
+
       expect(result).toMatchObject({ finished: false, outcome: expect.any(Malformed) })
       expect(String(result.outcome)).toContain('snapshot-7-1: ')
     }),
@@ -61,14 +73,19 @@ test('a truncated file does not replace the state', () => {
 })
 
 test('each preparation step runs in its own tick', () => {
-  const { turns, finished } = load(fileOf([Uint8Array.of(1)]), [1000], 3)
-  expect([new Set(turns).size, finished]).toEqual([4, true])
+  const { ticks, finished } = load(fileOf([Uint8Array.of(1)]), [1000], 3)
+
+  expect(new Set(ticks).size).toBe(4)
+  expect(finished).toBe(true)
 })
 
 test('a file with an unknown format version is refused', () => {
   const file = fileOf([Uint8Array.of(1)])
-  new DataView(file.buffer).setUint32(8, 99, true)
+  const versionOffset = 8
+  new DataView(file.buffer).setUint32(versionOffset, 99, true)
+
   const { outcome, bytes, finished } = load(file, [file.length])
+
   expect(String(outcome)).toContain('it has format version 99, but this release supports version')
   expect({ bytes, finished }).toEqual({ bytes: [], finished: false })
 })

@@ -28,7 +28,11 @@ export interface SnapshotParts {
   readonly membership?: Membership | undefined
 }
 
-/** Passes the contents of a snapshot's files to the sink, one after the other. */
+/**
+ * Loads a snapshot into a state machine: passes the contents of its files to the sink, one after the other, and then
+ * finishes the sink. The first file is a full snapshot, and any others are incremental. After a problem, the sink is
+ * not finished, so the state machine keeps its old state.
+ */
 export function loadFiles(
   disk: Disk,
   checksum: Checksum,
@@ -37,35 +41,42 @@ export function loadFiles(
   done: (outcome: Loaded | Malformed | Incompatible | DiskError) => void,
 ): void {
   let bytes = 0
-  let malformed: Malformed | Incompatible | undefined
-  const piece = (part: Uint8Array): void => {
+  // The first problem with the contents. The rest of that file is still read, but no longer reaches the sink.
+  let problem: Malformed | Incompatible | undefined
+
+  const writePiece = (part: Uint8Array): void => {
     bytes += part.length
-    malformed ??= attempt(() => sink.write(part))
+    problem ??= attempt(() => sink.write(part))
   }
-  const read = (at: number): void => {
-    const name = names[at] ?? ''
-    readSnapshot(disk, name, checksum, piece, (snapshot) => {
+
+  const readFile = (fileIndex: number): void => {
+    const name = names[fileIndex] ?? ''
+    readSnapshot(disk, name, checksum, writePiece, (snapshot) => {
       if (snapshot instanceof Malformed) return done(new Malformed(`${name}: ${snapshot.message}`, { cause: snapshot }))
       if (isError(snapshot)) return done(snapshot)
-      if (!leadsTo(name, snapshot)) malformed ??= new Malformed(`${name}: its contents do not match its name`)
+      if (!leadsTo(name, snapshot)) problem ??= new Malformed(`${name}: its contents do not match its name`)
 
-      const isLast = at === names.length - 1
+      const isLast = fileIndex === names.length - 1
       if (membership !== undefined && isForeignSnapshot(snapshot.membership, membership, isLast))
         return done(new Malformed(`${name} belongs to another cluster: put this member’s own file back`))
 
-      if (malformed === undefined && !isLast) return read(at + 1)
+      if (problem === undefined && !isLast) return readFile(fileIndex + 1)
       finish(snapshot)
     })
   }
+
   const finish = (snapshot: SnapshotId): void => {
-    // Any disk call yields to the event loop, as the reads did. Its result is irrelevant.
-    if (malformed === undefined && sink.prepare?.() === true) return disk.size(names[0] ?? '', () => finish(snapshot))
-    malformed ??= attempt(() => sink.finish())
-    done(malformed ?? { snapshot, bytes, files: names.length })
+    // The sink needs another step. Any disk call yields to the event loop, as the reads did. Its result is irrelevant.
+    if (problem === undefined && sink.prepare?.() === true) return disk.size(names[0] ?? '', () => finish(snapshot))
+
+    problem ??= attempt(() => sink.finish())
+    done(problem ?? { snapshot, bytes, files: names.length })
   }
-  read(0)
+
+  readFile(0)
 }
 
+/** Runs a call into the sink, and returns its complaint about the data instead of throwing it. */
 function attempt(step: () => void): Malformed | Incompatible | undefined {
   try {
     step()

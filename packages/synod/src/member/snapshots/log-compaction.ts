@@ -20,7 +20,14 @@ export type CompactedJournal = Pick<Journal<never>, 'position' | 'segments' | 'c
 /** Every member keeps this fraction of `keepBytes`, because the next leader needs it for slightly lagging peers. */
 const recentShare = 1 / 16
 
-/** Bounds the size of log and journal: decides when to take a snapshot, and what to delete once it is durable. */
+/**
+ * Bounds the size of log and journal: decides when to take a snapshot, and what to delete once it is durable.
+ *
+ * `Snapshots` calls `takeSnapshotIfDue` in each tick. When `SnapshotTaker` has written the file, `snapshotTaken` lets
+ * the engine compact its log. Once the journal has recorded that, older snapshot files and journal segments are
+ * deleted. In a Byzantine cluster, the engine chooses the positions instead, and calls for each snapshot through
+ * `takeSnapshot`.
+ */
 export class LogCompaction {
   private readonly core: Core
   private readonly journal: CompactedJournal
@@ -53,18 +60,29 @@ export class LogCompaction {
     this.limitShare = shareOf(ports.checksum(encodeUtf8(`${options.self} ${state.applied}`)))
   }
 
+  /** Begins a snapshot if the entries, the journal bytes or the replay time since the last one have reached a limit. */
   takeSnapshotIfDue(): void {
     const { engine, state } = this.core
     // The members must take identical snapshots, so the engine chooses when.
-    if (isByzantineEngine(engine)) return this.deleteIfSuperseded()
-    if (this.taker.busy) return this.taker.journalGrew(this.journal.position - this.snapshotPosition)
+    if (isByzantineEngine(engine)) {
+      this.deleteIfSuperseded()
+      return
+    }
+    if (this.taker.busy) {
+      this.taker.journalGrew(this.journal.position - this.snapshotPosition)
+      return
+    }
     // The state machine's own files are ahead of the replay, so it does not hold the state at this index.
     if (this.store.storedIndex > state.applied) return
-    const entries = state.applied - (engine.status.snapshot?.index ?? 0)
-    const predatesMigration = (this.core.machine.obsoleteThrough ?? 0) > state.applied - entries
+
+    const lastSnapshotIndex = engine.status.snapshot?.index ?? 0
+    const entries = state.applied - lastSnapshotIndex
+    // The log still has entries that future code may be unable to apply.
+    const predatesMigration = (this.core.machine.obsoleteThrough ?? 0) > lastSnapshotIndex
     // With a share of 0, any new entry makes a snapshot due.
     const share = entries > 0 && (predatesMigration || this.isReplayLong()) ? 0 : this.limitShare
     if (!this.taker.due(entries, this.journal.position - this.snapshotPosition, share)) return
+
     this.take(engine.snapshotAt(state.applied))
   }
 
@@ -79,13 +97,17 @@ export class LogCompaction {
   takeSnapshot(snapshot: SnapshotId): void {
     const { engine, options, ports } = this.core
     if (this.taker.busy) return
-    const waiting = this.store.files.between(engine.status.snapshot?.index ?? 0, snapshot.index)
+
+    const unconfirmed = this.store.files.between(engine.status.snapshot?.index ?? 0, snapshot.index)
     const chance = ports.checksum(encodeUtf8(`${options.self} ${snapshot.index}`))
-    const next = this.taker.lackedSpace ? 'replace' : this.waiting.next(waiting.length, chance)
-    if (next === 'skip') return
-    for (const old of next === 'replace' ? waiting : []) {
-      if (isByzantineEngine(engine)) engine.abandonSnapshot(old.index)
-      this.store.remove(snapshotName(old))
+    const action = this.taker.lackedSpace ? 'replace' : this.waiting.next(unconfirmed.length, chance)
+    if (action === 'skip') return
+
+    if (action === 'replace') {
+      for (const old of unconfirmed) {
+        if (isByzantineEngine(engine)) engine.abandonSnapshot(old.index)
+        this.store.remove(snapshotName(old))
+      }
     }
     this.take(snapshot)
   }
@@ -129,10 +151,12 @@ export class LogCompaction {
     const { snapshot: newest, compacted } = engine.status
     this.duration = ports.clock.now() - this.began.at
     if (newest !== undefined && newest.index >= snapshot.index) return
-    // A peer that is fetching a snapshot will need the entries after it.
+
     const kept = Math.max(this.keptAfter(snapshot), this.core.machine.obsoleteThrough ?? 0)
+    // A peer that is fetching a snapshot will need the entries after it.
     const through = Math.min(kept, snapshot.index, this.store.served.least(ports.clock.now()))
     engine.compact(snapshot, Math.max(through, compacted))
+
     if (isByzantineEngine(engine)) return this.deleteIfSuperseded()
     // The engine may ignore this snapshot and still rely on the previous one.
     this.deleteSuperseded(engine.status.snapshot ?? snapshot)
@@ -146,11 +170,15 @@ export class LogCompaction {
       snapshot.index - keepEntries,
       this.journal.segments.indexWithin(keepBytes, this.journal.position),
     )
+
     const recent = this.journal.segments.indexBefore(recentShare * keepBytes, this.journal.position)
     return Math.max(oldest, Math.min(recent, this.reachedByAll()))
   }
 
-  /** A follower does not know its peers' progress, and serves them only if it is elected. */
+  /**
+   * Returns the index that all peers are known to have. A follower does not know its peers' progress, and serves them
+   * only if it is elected.
+   */
   private reachedByAll(): Index {
     const { engine, options } = this.core
     const { status } = engine
@@ -161,9 +189,11 @@ export class LogCompaction {
     return Math.min(...peers.map((id) => status.reached?.(id) ?? 0))
   }
 
+  /** In a Byzantine cluster: deletes older files once the engine has adopted a newer snapshot. */
   private deleteIfSuperseded(): void {
     const { snapshot } = this.core.engine.status
     if (snapshot === undefined || snapshot.index <= this.cleared) return
+
     this.waiting.adopted()
     this.deleteSuperseded(snapshot)
   }
@@ -208,8 +238,14 @@ class WaitingSnapshots {
   /** Decides what to do when a snapshot is due and `waiting` others are unconfirmed. `chance` is a random integer. */
   next(waiting: number, chance: number): 'take' | 'skip' | 'replace' {
     if (waiting < waitingMax) return 'take'
+
     this.skipsLeft ??= 1 + (chance % this.skipLimit)
-    if (this.skipsLeft-- > 0) return 'skip'
+
+    if (this.skipsLeft > 0) {
+      this.skipsLeft--
+      return 'skip'
+    }
+
     this.skipsLeft = undefined
     this.skipLimit = Math.min(skipLimitMax, 2 * this.skipLimit)
     return 'replace'

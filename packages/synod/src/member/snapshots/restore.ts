@@ -1,6 +1,6 @@
 /**
- * Disaster recovery: reads the data of a stopped member, and writes the directory of an initial member whose cluster
- * begins with existing data, such as that of a backup.
+ * Disaster recovery: writes the directory of an initial member whose cluster begins with existing data, such as that of
+ * a backup. The directory gets a snapshot of that data, a journal that begins after it, and an identity.
  *
  * @module
  */
@@ -42,7 +42,10 @@ export function writeRestored<Durable>(
   member: RestoredMember<Durable>,
   done: (error: DiskError | undefined) => void,
 ): void {
-  writeState(member, (error) => (error === undefined ? formatRestored(member, done) : done(error)))
+  writeState(member, (error) => {
+    if (error === undefined) formatRestored(member, done)
+    else done(error)
+  })
 }
 
 /** The rest of `writeRestored`, for a caller that has written and synced the snapshot's file. */
@@ -52,14 +55,15 @@ export function formatRestored<Durable>(
 ): void {
   const { disk, checksum, identity, codec, checkpoint, segmentBytes, random } = member
   const directory = new Directory(disk, checksum)
-  const journal = new Journal(disk, codec, { segmentBytes, checksum, random }, unopened(checkpoint))
-  journal.format(checkpoint, (error) =>
-    error === undefined ? runTask(writeIdentityFiles(directory, identity), done) : done(error),
-  )
+  const journal = new Journal(disk, codec, { segmentBytes, checksum, random }, ignoredEvents(checkpoint))
+  journal.format(checkpoint, (error) => {
+    if (error === undefined) runTask(writeIdentityFiles(directory, identity), done)
+    else done(error)
+  })
 }
 
 /** A journal that is only formatted has no events. */
-function unopened<Durable>(record: Durable): ConstructorParameters<typeof Journal<Durable>>[3] {
+function ignoredEvents<Durable>(record: Durable): ConstructorParameters<typeof Journal<Durable>>[3] {
   return { checkpoint: () => ({ record, index: 1 }), durable: () => {}, failed: () => {}, room: () => {} }
 }
 
@@ -69,11 +73,13 @@ function writeState(
 ): void {
   const name = snapshotName(snapshot)
   const writer = new SnapshotWriter(disk, name, checksum)
+
   let error = writer.head(snapshot)
   for (let piece = state.next(); piece !== undefined && error === undefined; piece = state.next())
     error = writer.piece(piece)
   state.close()
   error ??= writer.end()
-  if (error !== undefined) return done(error)
-  disk.sync(name, done)
+
+  if (error === undefined) disk.sync(name, done)
+  else done(error)
 }

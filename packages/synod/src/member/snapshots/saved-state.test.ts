@@ -11,11 +11,15 @@ const mebibyte = 2 ** 20
 function writtenFor(total: number, live: number): number {
   const store = { version: 0, wholeBytes: 0, oldest: 0, keepFrom: () => {}, since: () => expect.unreachable() }
   const saved = new SavedStates(store)
-  let [put, written] = [0, 0]
+  let put = 0
+  let written = 0
+
   for (let index = 1; put < total; index++) {
+    // A snapshot is due at 75% of the limit at the earliest, and the default limit is at least 16 MiB.
     const changed = 0.75 * Math.max(16 * mebibyte, saved.intervalBytes(1))
     put += changed
     store.wholeBytes = Math.min(put, live)
+
     const base = saved.base(1)
     const bytes = base === undefined ? store.wholeBytes : changed
     written += bytes

@@ -4,6 +4,7 @@ import type { Position } from './snapshot-files.ts'
 /** The latest durable state, which an incremental snapshot can follow. */
 interface SavedState {
   readonly position: Position
+  /** The state machine's own counter for that state. See `Increments`. */
   readonly version: number
   /** The total size of its files. */
   readonly bytes: number
@@ -11,6 +12,7 @@ interface SavedState {
   readonly files: number
 }
 
+/** After a full snapshot did not fit on the disk, incremental ones are preferred for this long. */
 const lacksSpaceFor: Milliseconds = 600_000
 /** An incremental snapshot is due when the journal has grown by this fraction of the state's size. */
 const incrementShare = 1 / 32
@@ -22,9 +24,10 @@ const filesMax = 256
 const wholeFor: Milliseconds = 30_000
 
 /**
- * Decides whether the next snapshot is incremental, and so contains only the changes. Once the files are twice the size
- * of a full snapshot, a full one is written. Over time, each byte that a client writes therefore costs at most two
- * bytes of snapshots.
+ * Remembers the latest saved state, so that `SnapshotTaker` can ask whether the next snapshot may be incremental, and
+ * so contain only the changes. A full snapshot is called whole here. Once the files are twice the size of a full
+ * snapshot, a full one is written. Over time, each byte that a client writes therefore costs at most two bytes of
+ * snapshots.
  */
 export class SavedStates {
   readonly increments: Increments | undefined
@@ -45,7 +48,9 @@ export class SavedStates {
     const { increments, newest } = this
     if (increments === undefined || newest === undefined || now < this.wholeUntil) return undefined
     if (newest.version < increments.oldest || newest.files >= filesMax) return undefined
-    return newest.bytes <= 2 * increments.wholeBytes || now < this.lacksSpaceUntil ? newest : undefined
+
+    const isCompact = newest.bytes <= 2 * increments.wholeBytes
+    return isCompact || now < this.lacksSpaceUntil ? newest : undefined
   }
 
   /**

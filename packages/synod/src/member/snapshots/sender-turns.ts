@@ -17,6 +17,7 @@ export class SenderTurns {
   private readonly offeredAt = new Map<NodeId, Milliseconds>()
   private readonly failures = new Map<NodeId, number>()
 
+  /** A peer counts as offering for `offerLasts` after its last offer. */
   constructor(offerLasts: Milliseconds) {
     this.offerLasts = offerLasts
   }
@@ -25,11 +26,14 @@ export class SenderTurns {
     this.offeredAt.set(peer, now)
   }
 
+  /** Whether no peer that is still offering has failed less often than this one. */
   isNext(peer: NodeId, now: Milliseconds): boolean {
-    const own = this.failures.get(peer) ?? 0
-    return [...this.offeredAt].every(
-      ([other, at]) => now - at > this.offerLasts || (this.failures.get(other) ?? 0) >= own,
-    )
+    const failures = this.failures.get(peer) ?? 0
+    for (const [other, offeredAt] of this.offeredAt) {
+      const isOffering = now - offeredAt <= this.offerLasts
+      if (isOffering && (this.failures.get(other) ?? 0) < failures) return false
+    }
+    return true
   }
 
   failed(peer: NodeId): void {

@@ -8,11 +8,15 @@ interface Served {
   supersededAt: Milliseconds
 }
 
+/** A snapshot is kept for this long after the last request for it. */
 const servedFor: Milliseconds = 30_000
 /** One megabyte per second. */
 const slowestBytesPerMs = 1000
 
-/** The snapshots that peers are fetching. Their files are kept, and so is the log after them. */
+/**
+ * Tracks the snapshots that peers are fetching, by file name. Their files must be kept, and so must the log after them.
+ * `SnapshotServer` reports each request, and compaction asks before it deletes anything.
+ */
 export class ServedSnapshots {
   /**
    * Set in a Byzantine cluster, where a peer could keep asking forever. It gets only the time that the slowest link
@@ -25,21 +29,25 @@ export class ServedSnapshots {
     this.isBounded = isBounded
   }
 
+  /** Called for each request of a peer. */
   asked(name: string, index: Index, now: Milliseconds): void {
     const served = this.served.get(name)
     if (served === undefined) this.served.set(name, { index, askedAt: now, bytes: 0, supersededAt: Infinity })
     else served.askedAt = now
   }
 
+  /** Records the size of the file. */
   measured(name: string, bytes: number): void {
     const served = this.served.get(name)
     if (served !== undefined) served.bytes = bytes
   }
 
-  /** Returns the index of the oldest snapshot that is being fetched. */
+  /** Returns the index of the oldest snapshot that is being fetched, or Infinity if there is none. */
   least(now: Milliseconds): Index {
     let least = Infinity
-    for (const served of this.served.values()) if (this.isHeld(served, now)) least = Math.min(least, served.index)
+    for (const served of this.served.values()) {
+      if (this.isHeld(served, now)) least = Math.min(least, served.index)
+    }
     return least
   }
 

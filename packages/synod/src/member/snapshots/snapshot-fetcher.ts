@@ -15,7 +15,9 @@ type Core = SnapshotHost & Pick<MemberCore, 'links'>
 interface Fetching {
   readonly snapshot: SnapshotId
   from: NodeId
+  /** The number of bytes that have arrived. */
   offset: number
+  /** The size of the file, or -1 until the first chunk has arrived. */
   total: number
   /** The requests in flight: where each ends, when it was sent, and how many were then in flight. */
   requests: { readonly end: number; readonly at: Milliseconds; readonly inFlight: number }[]
@@ -35,7 +37,13 @@ interface Fetching {
 export const fetchingFile = 'snapshot-incoming'
 const defaultFetchBytesMax = 64 * 2 ** 30
 
-/** Fetches a snapshot file from a peer. This member controls the rate, and resumes if a message is lost. */
+/**
+ * Fetches a snapshot file from a peer. This member controls the rate, and resumes if a message is lost.
+ *
+ * An offer from a peer starts the fetch. Each request asks for a few chunks, and several requests are in flight on a
+ * long link. The chunks are written in order to a temporary file, which is verified and then renamed. In a Byzantine
+ * cluster, transfers are limited in size and time, because the sender may be faulty.
+ */
 export class SnapshotFetcher {
   private readonly core: Core
   private readonly store: SnapshotStore
@@ -68,8 +76,10 @@ export class SnapshotFetcher {
     const now = ports.clock.now()
     this.turns?.offered(from, now)
     if (now < this.store.pausedUntil) return
+
     if (this.fetching !== undefined && this.fetching.from !== from) this.reconsiderSender(this.fetching, from, now)
     if (this.isFetching || this.turns?.isNext(from, now) === false) return
+
     const turnEnds = now + (this.turns?.length ?? Infinity)
     const fetching = {
       snapshot,
@@ -84,10 +94,11 @@ export class SnapshotFetcher {
       ready: false,
     }
     this.fetching = fetching
+
     ports.disk.remove(fetchingFile, (error) => {
       if (error !== undefined && error.code !== 'not-found') return this.core.diskFailed(error)
       fetching.ready = true
-      if (this.fetching === fetching) this.request(fetching)
+      if (this.fetching === fetching) this.restartRequests(fetching)
     })
     timers.ensure('fetch', this.limits.retry)
   }
@@ -96,20 +107,22 @@ export class SnapshotFetcher {
   private reconsiderSender(fetching: Fetching, other: NodeId, now: Milliseconds): void {
     const isStalled = now - fetching.progress >= 2 * this.limits.retry * (this.turns?.stallFactor ?? 1)
     if (this.turns === undefined) {
-      // The new leader may have the old snapshot too. If not, it says so, and the next offer is fetched.
+      // The new leader may have the old snapshot too. If not, it responds with `gone`, and the next offer is fetched.
       if (isStalled) fetching.from = other
       return
     }
+
     // The next sender starts over. If it continued the bytes of a faulty peer, it would be blamed for them.
-    const isOver = now >= fetching.turnEnds
-    if (fetching.complete || !(isStalled || isOver)) return
-    if (isOver) this.turns.length *= 2
+    const isTurnOver = now >= fetching.turnEnds
+    if (fetching.complete || !(isStalled || isTurnOver)) return
+
+    if (isTurnOver) this.turns.length *= 2
     else this.turns.stalled()
     this.giveUp(fetching)
   }
 
   /** Requests the bytes after those that have arrived, and forgets earlier requests. */
-  private request(fetching: Fetching): void {
+  private restartRequests(fetching: Fetching): void {
     fetching.requests = []
     this.requestNext(fetching)
   }
@@ -117,8 +130,10 @@ export class SnapshotFetcher {
   private requestNext({ from, snapshot: { index, term }, offset: arrived, requests }: Fetching): void {
     const offset = requests.at(-1)?.end ?? arrived
     const { chunkBytes } = this.limits
+
     // A repeated request may begin at any chunk. The next one is aligned again.
-    const end = (Math.floor(offset / chunkBytes / chunksPerRequest) + 1) * chunksPerRequest * chunkBytes
+    const requestNumber = Math.floor(offset / chunkBytes / chunksPerRequest)
+    const end = (requestNumber + 1) * chunksPerRequest * chunkBytes
     requests.push({ end, at: this.core.ports.clock.now(), inFlight: requests.length + 1 })
     this.core.transmit(from, { type: 'fetch', index, term, offset })
   }
@@ -128,7 +143,9 @@ export class SnapshotFetcher {
     const { ports, links } = this.core
     const { from, requests, total } = fetching
     const { at, inFlight } = present(requests.shift(), 'chunks arrive only after a request')
+
     const needed = 2 + windowAfter(inFlight, ports.clock.now() - at, links.roundTrip(from))
+
     // An earlier release ignores a request while it serves another.
     const window = links.releaseOf(from) === 'current' ? Math.min(Math.round(needed), requestsMax) : 1
     while (requests.length < window && (requests.at(-1)?.end ?? 0) < total) this.requestNext(fetching)
@@ -139,62 +156,85 @@ export class SnapshotFetcher {
     const { fetching } = this
     const { ports, timers } = this.core
     if (fetching === undefined) return
+
     const timeout = this.limits.retry + 2 * this.core.links.roundTrip(fetching.from)
     // New chunks are queued behind the duplicates that the last repetition caused. Another would cause more, forever.
     const silence = ports.clock.now() - Math.max(fetching.progress, fetching.duplicated)
-    if (!fetching.complete && silence >= timeout) this.request(fetching)
+    if (!fetching.complete && silence >= timeout) this.restartRequests(fetching)
     timers.ensure('fetch', this.limits.retry)
   }
 
+  /** Accepts only the chunk that comes next in the file. After a gap, `repeat` requests the rest again. */
   handleChunk(from: NodeId, chunk: Extract<PeerMessage<never>, { type: 'chunk' }>): void {
     const { disk, clock, log } = this.core.ports
     const { offset, total, bytes } = chunk
-    const fetching = this.current(from, chunk)
+    const fetching = this.fetchFor(from, chunk)
     if (fetching?.ready !== true || fetching.complete || bytes.length === 0) return
+
     if (fetching.total >= 0 && fetching.total !== total) return this.giveUp(fetching)
     if (offset < fetching.offset) fetching.duplicated = clock.now()
     if (offset !== fetching.offset) return
+
     if (total > this.bytesMax) {
       log.warn('refused a snapshot that is larger than the size limit', {
         from,
         bytes: total,
         limit: this.bytesMax,
       })
-      return this.giveUp(fetching)
+      this.giveUp(fetching)
+      return
     }
+
     const error = disk.write(fetchingFile, offset, bytes)
     if (error !== undefined) {
-      if (error.lacks === undefined) return this.core.diskFailed(error)
-      log.warn(`cannot save a fetched snapshot (no ${error.lacks} available): will retry`, { error: error.message })
-      this.store.pausedUntil = clock.now() + pauseAfterFailure
-      this.giveUp(fetching)
-      return this.store.remove(fetchingFile)
+      this.writeFailed(fetching, error)
+      return
     }
+
     fetching.total = total
     fetching.offset += bytes.length
     fetching.progress = clock.now()
+
     if (fetching.offset >= total) this.verify(fetching)
     else if (fetching.offset >= (fetching.requests[0]?.end ?? 0)) this.requestMore(fetching)
+  }
+
+  private writeFailed(fetching: Fetching, error: DiskError): void {
+    const { clock, log } = this.core.ports
+    if (error.lacks === undefined) {
+      this.core.diskFailed(error)
+      return
+    }
+
+    log.warn(`cannot save a fetched snapshot (no ${error.lacks} available): will retry`, { error: error.message })
+    this.store.pausedUntil = clock.now() + pauseAfterFailure
+    this.giveUp(fetching)
+    this.store.remove(fetchingFile)
   }
 
   /** Checks every piece of the complete file before the engine relies on it. */
   private verify(fetching: Fetching): void {
     const { disk, checksum, log } = this.core.ports
     fetching.complete = true
-    const digest = this.core.digests && new StateDigest(this.core.digests)
+
+    const { digests } = this.core
+    const digest = digests === undefined ? undefined : new StateDigest(digests)
     const addPiece = (piece: Uint8Array): void => digest?.add(piece)
     readSnapshot(disk, fetchingFile, checksum, addPiece, (outcome) => {
       if (this.fetching !== fetching) return
       if (outcome instanceof DiskError && outcome.code !== 'unreadable') return this.core.diskFailed(outcome)
-      if (
+
+      const isDamaged =
         isError(outcome) ||
         outcome.index !== fetching.snapshot.index ||
         outcome.term !== fetching.snapshot.term ||
         digest?.finish() !== fetching.snapshot.digest
-      ) {
+      if (isDamaged) {
         log.warn('a fetched snapshot is damaged: it will be fetched again', { from: fetching.from })
-        return this.giveUp(fetching)
+        this.giveUp(fetching)
+        return
       }
+
       this.store.publish(fetchingFile, snapshotName(fetching.snapshot), (error) => {
         if (error !== undefined) return this.core.diskFailed(error)
         this.fetching = undefined
@@ -206,12 +246,12 @@ export class SnapshotFetcher {
 
   /** The sender does not have the file any more. It will offer a newer one. */
   handleGone(from: NodeId, gone: Extract<PeerMessage<never>, { type: 'gone' }>): void {
-    const fetching = this.current(from, gone)
+    const fetching = this.fetchFor(from, gone)
     if (fetching?.complete === false) this.giveUp(fetching)
   }
 
   /** Returns the fetch to which a response belongs. Only the peer that was asked can affect it. */
-  private current(from: NodeId, { index, term }: Position): Fetching | undefined {
+  private fetchFor(from: NodeId, { index, term }: Position): Fetching | undefined {
     const { fetching } = this
     if (fetching?.from !== from || fetching.snapshot.index !== index) return undefined
     return fetching.snapshot.term === term ? fetching : undefined

@@ -1,3 +1,17 @@
+/**
+ * Writes and reads the file of a snapshot. The state machine's data is stored as a series of pieces, each with a
+ * checksum, so that neither side has to hold all of it in memory.
+ *
+ * | bytes | what |
+ * |---|---|
+ * | 8 | magic, "SYNODSNP" |
+ * | 4 | format version |
+ * | 4 | CRC-32 of the head's fields |
+ * | 4 | length of the head's fields |
+ * | | the fields: index, term, membership |
+ * | 4 + 4 + n | pieces: length (not 0), CRC-32 continued from the piece before, bytes |
+ * | 4 + 4 | the end: 0, and the CRC-32 of the last piece |
+ */
 import {
   DiskError,
   Malformed,
@@ -10,27 +24,21 @@ import {
   type SnapshotId,
 } from '../../core/index.ts'
 
-/**
- * The file of a snapshot:
- *
- * | bytes | what |
- * |---|---|
- * | 8 | magic, "SYNODSNP" |
- * | 4 | format version |
- * | 4 | CRC-32 of the head's fields |
- * | 4 | length of the head's fields |
- * | | the fields: index, term, membership |
- * | 4 + 4 + n | pieces: length (not 0), CRC-32 continued from the piece before, bytes |
- * | 4 + 4 | the end: 0, and the CRC-32 of the last piece |
- */
 export const snapshotVersion = 2
 const magic = 'SYNODSNP'
+const versionOffset = 8
+const checksumOffset = 12
+const fieldsLengthOffset = 16
+/** The length of the head without its fields. */
 const headLength = 20
+const longestFields = 1024 * 1024
+/** The length and the checksum that precede each piece. */
+const pieceHeadLength = 8
 const readBytes = 1024 * 1024
 /** Maximum length of a piece, so that a corrupt length cannot make a reader buffer the rest of the file. */
 const longestPiece = 16 * 1024 * 1024
 
-/** Writes a snapshot's file piece by piece. */
+/** Writes a snapshot's file. Call `head`, then `piece` any number of times, and then `end`. */
 export class SnapshotWriter {
   readonly disk: Pick<Disk, 'write'>
   readonly name: string
@@ -51,24 +59,26 @@ export class SnapshotWriter {
     const { out } = this
     out.reset(headLength)
     writeSnapshotId(snapshot, out)
+
     const { control, view, length } = out
     this.crc = this.checksum(control.subarray(headLength, length))
-    for (let i = 0; i < 8; i++) control[i] = magic.charCodeAt(i)
-    view.setUint32(8, snapshotVersion, true)
-    view.setUint32(12, this.crc, true)
-    view.setUint32(16, length - headLength, true)
-    return this.put()
+    for (let i = 0; i < magic.length; i++) control[i] = magic.charCodeAt(i)
+    view.setUint32(versionOffset, snapshotVersion, true)
+    view.setUint32(checksumOffset, this.crc, true)
+    view.setUint32(fieldsLengthOffset, length - headLength, true)
+    return this.append()
   }
 
   piece(bytes: Uint8Array): DiskError | undefined {
     if (bytes.length === 0) return undefined
+
     this.crc = this.checksum(bytes, this.crc)
     const { out } = this
     out.reset()
     out.u32(bytes.length)
     out.u32(this.crc)
     out.raw(bytes)
-    return this.put()
+    return this.append()
   }
 
   end(): DiskError | undefined {
@@ -76,10 +86,10 @@ export class SnapshotWriter {
     out.reset()
     out.u32(0)
     out.u32(this.crc)
-    return this.put()
+    return this.append()
   }
 
-  private put(): DiskError | undefined {
+  private append(): DiskError | undefined {
     const { control, length } = this.out
     const error = this.disk.write(this.name, this.length, control.subarray(0, length))
     this.length += length
@@ -91,6 +101,7 @@ export class SnapshotWriter {
 class Parser {
   private readonly checksum: Checksum
   private readonly piece: (bytes: Uint8Array) => void
+  /** The beginning of the head or of a piece, whose end has not arrived yet. */
   private rest: Uint8Array = new Uint8Array(0)
   private crc = 0
   private ended = false
@@ -101,36 +112,48 @@ class Parser {
     this.piece = piece
   }
 
-  /** Copies only a piece that spans two chunks. */
+  /** Takes the next chunk of the file. Only a piece that spans two chunks is copied. */
   push(bytes: Uint8Array): void {
     const { rest } = this
-    const isLengthKnown = this.head !== undefined && rest.length >= 8
-    const missing = isLengthKnown ? 8 + viewOf(rest).getUint32(0, true) - rest.length : bytes.length
-    if (rest.length === 0) return this.parse(bytes)
+    if (rest.length === 0) {
+      this.parse(bytes)
+      return
+    }
+
+    // Complete the unfinished piece. If its length is not known yet, take the whole chunk.
+    const isLengthKnown = this.head !== undefined && rest.length >= pieceHeadLength
+    const missing = isLengthKnown ? pieceHeadLength + viewOf(rest).getUint32(0, true) - rest.length : bytes.length
     const joined = new Uint8Array(rest.length + Math.min(missing, bytes.length))
     joined.set(rest)
     joined.set(bytes.subarray(0, missing), rest.length)
     this.parse(joined)
+
     if (missing < bytes.length) this.parse(bytes.subarray(missing))
   }
 
+  /** Passes on all complete pieces, and leaves the remaining bytes in `rest`. */
   private parse(all: Uint8Array): void {
     let at = 0
     const view = viewOf(all)
     if (this.head === undefined) {
       at = this.readHead(all, view)
     }
-    while (this.head !== undefined && all.length - at >= 8) {
+
+    while (this.head !== undefined && all.length - at >= pieceHeadLength) {
       if (this.ended) throw new Malformed('bytes after the end')
       const length = view.getUint32(at, true)
       const crc = view.getUint32(at + 4, true)
       if (length > longestPiece) throw new Malformed(`a chunk of ${length} bytes exceeds the limit`)
-      if (all.length - at - 8 < length) break
-      const piece = all.subarray(at + 8, at + 8 + length)
+
+      const start = at + pieceHeadLength
+      if (all.length - start < length) break
+
+      const piece = all.subarray(start, start + length)
       const expected = length === 0 ? this.crc : this.checksum(piece, this.crc)
       if (expected !== crc) throw new Malformed('checksum mismatch in a chunk')
+
       this.crc = crc
-      at += 8 + length
+      at = start + length
       if (length === 0) this.ended = true
       else this.piece(piece)
     }
@@ -144,17 +167,21 @@ class Parser {
   /** Returns the head's length, or 0 while the head is incomplete. */
   private readHead(all: Uint8Array, view: DataView): number {
     if (all.length < headLength) return 0
-    for (let i = 0; i < 8; i++)
+
+    for (let i = 0; i < magic.length; i++)
       if (all[i] !== magic.charCodeAt(i)) throw new Malformed(`it does not begin with ${magic}`)
-    const version = view.getUint32(8, true)
+    const version = view.getUint32(versionOffset, true)
     if (version !== snapshotVersion)
       throw new Malformed(`it has format version ${version}, but this release supports version ${snapshotVersion}`)
-    const length = view.getUint32(16, true)
-    if (length > 1024 * 1024) throw new Malformed(`a header of ${length} bytes exceeds the limit`)
+
+    const length = view.getUint32(fieldsLengthOffset, true)
+    if (length > longestFields) throw new Malformed(`a header of ${length} bytes exceeds the limit`)
     if (all.length < headLength + length) return 0
+
     const fields = all.subarray(headLength, headLength + length)
     this.crc = this.checksum(fields)
-    if (this.crc !== view.getUint32(12, true)) throw new Malformed('checksum mismatch in the header')
+    if (this.crc !== view.getUint32(checksumOffset, true)) throw new Malformed('checksum mismatch in the header')
+
     const input = new Reader(fields)
     this.head = readSnapshotId(input)
     input.done()
@@ -175,7 +202,7 @@ export function readSnapshot(
   done: (outcome: SnapshotId | Malformed | DiskError) => void,
 ): void {
   const parser = new Parser(checksum, piece)
-  const step = (offset: number): void => {
+  const readFrom = (offset: number): void => {
     disk.read(name, offset, readBytes, (bytes) => {
       if (bytes instanceof DiskError) return done(bytes)
       try {
@@ -185,9 +212,10 @@ export function readSnapshot(
         if (error instanceof Malformed) return done(error)
         throw error
       }
-      if (bytes.length > 0) return step(offset + bytes.length)
-      done(parser.head ?? new Malformed('it has no header'))
+
+      if (bytes.length > 0) readFrom(offset + bytes.length)
+      else done(parser.head ?? new Malformed('it has no header'))
     })
   }
-  step(0)
+  readFrom(0)
 }

@@ -1,11 +1,15 @@
 import { expect, test } from 'vitest'
 import { SnapshotFiles } from './snapshot-files.ts'
 
+// The file `increment-30-2-20-1` leads to the state at index 30 and term 2, from the one at index 20 and term 1.
+
 test("a snapshot's files are found in reading order, past an incremental one whose base is missing", () => {
   const files = new SnapshotFiles()
   files.add(['increment-30-2-25-2', 'increment-30-2-20-1', 'increment-20-1-10-1', 'snapshot-10-1', 'snapshot-5-1'])
+
   expect(files.of({ index: 30, term: 2 })).toEqual(['snapshot-10-1', 'increment-20-1-10-1', 'increment-30-2-20-1'])
   expect(files.of({ index: 30, term: 1 })).toBeUndefined()
+
   files.delete('snapshot-10-1')
   expect(files.of({ index: 30, term: 2 })).toBeUndefined()
 })
@@ -14,6 +18,7 @@ test('a gap is reported at the oldest file that is left', () => {
   const files = new SnapshotFiles()
   files.add(['increment-30-2-20-1', 'increment-20-1-10-1', 'snapshot-10-1'])
   expect(files.describeGap({ index: 30, term: 2 })).toBeUndefined()
+
   files.delete('snapshot-10-1')
   expect(files.describeGap({ index: 30, term: 2 })).toBe('the file that precedes increment-20-1-10-1 is missing')
 })
@@ -21,8 +26,10 @@ test('a gap is reported at the oldest file that is left', () => {
 test('a deleted incremental snapshot is forgotten, and another one for the same state is kept', () => {
   const files = new SnapshotFiles()
   files.add(['snapshot-5-1', 'snapshot-10-1', 'increment-20-1-10-1', 'increment-20-1-5-1', 'increment-20-1-10-1'])
+
   files.delete('increment-20-1-10-1')
   expect(files.of({ index: 20, term: 1 })).toEqual(['snapshot-5-1', 'increment-20-1-5-1'])
+
   files.clear()
   files.add(['snapshot-5-1'])
   expect(files.of({ index: 20, term: 1 })).toBeUndefined()

@@ -1,3 +1,11 @@
+/**
+ * The names of snapshot files, and how the files combine. A name has the index and term of the state that the file
+ * produces. An incremental file also names the state that it starts from, so the files form a chain:
+ *
+ *     snapshot-100-2, increment-180-2-100-2, increment-250-3-180-2
+ *
+ * Reading these three in order gives the state at index 250, term 3.
+ */
 import type { Index, Term } from '../../core/index.ts'
 
 /** The log position of a state. */
@@ -36,8 +44,8 @@ function incrementIn(name: string): Increment | undefined {
 }
 
 /**
- * The snapshot files on this disk. A snapshot is either one full file, or an earlier snapshot's files followed by an
- * incremental one.
+ * An index of the snapshot files on this disk, which does no I/O itself. A snapshot is either one full (whole) file, or
+ * an earlier snapshot's files followed by an incremental one.
  */
 export class SnapshotFiles {
   private readonly all = new Set<string>()
@@ -48,13 +56,17 @@ export class SnapshotFiles {
    */
   private readonly increments = new Map<string, readonly Increment[]>()
 
+  /** Adds the snapshot files among these names, and ignores the others. */
   add(names: readonly string[]): void {
     for (const name of names) {
       if (this.all.has(name)) continue
+
       const increment = incrementIn(name)
       if (increment !== undefined || wholeFile.test(name)) this.all.add(name)
-      if (increment !== undefined)
-        this.increments.set(increment.state, [...(this.increments.get(increment.state) ?? []), increment])
+      if (increment === undefined) continue
+
+      const others = this.increments.get(increment.state) ?? []
+      this.increments.set(increment.state, [...others, increment])
     }
   }
 
@@ -62,8 +74,9 @@ export class SnapshotFiles {
     this.all.delete(name)
     const state = incrementIn(name)?.state
     if (state === undefined) return
-    const left = this.increments.get(state)?.filter((increment) => increment.name !== name) ?? []
-    if (left.length > 0) this.increments.set(state, left)
+
+    const remaining = this.increments.get(state)?.filter((increment) => increment.name !== name) ?? []
+    if (remaining.length > 0) this.increments.set(state, remaining)
     else this.increments.delete(state)
   }
 
@@ -74,7 +87,7 @@ export class SnapshotFiles {
 
   /** The positions of the states that the files produce. */
   get positions(): Position[] {
-    return [...this.names].map((name) => ({ index: indexOf(name), term: Number(name.split('-')[2]) }))
+    return [...this.names].map((name) => positionOf(name))
   }
 
   isWhole(snapshot: Position): boolean {
@@ -91,6 +104,7 @@ export class SnapshotFiles {
     return this.of(snapshot) === undefined ? this.gapBefore(snapshotName(snapshot)) : undefined
   }
 
+  /** Follows the chain backwards from this state, and describes where it breaks. */
   private gapBefore(state: string): string | undefined {
     const [increment] = this.increments.get(state) ?? []
     if (increment === undefined) return undefined
@@ -101,8 +115,10 @@ export class SnapshotFiles {
     if (this.names.has(state)) return [state]
     for (const { name, before } of this.increments.get(state) ?? []) {
       const files = this.filesOf(before)
-      files?.push(name)
-      if (files !== undefined) return files
+      if (files === undefined) continue
+
+      files.push(name)
+      return files
     }
     return undefined
   }
@@ -111,7 +127,7 @@ export class SnapshotFiles {
   between(after: Index, before: Index): Position[] {
     return [...this.names]
       .filter((name) => isSnapshot(name) && after < indexOf(name) && indexOf(name) < before)
-      .map((name) => ({ index: indexOf(name), term: Number(name.split('-')[2]) }))
+      .map((name) => positionOf(name))
       .toSorted((a, b) => a.index - b.index)
   }
 
@@ -119,7 +135,9 @@ export class SnapshotFiles {
    * Returns the files that are not needed for `newest`, for a later snapshot, or for an incremental one after `saved`.
    */
   superseded(newest: Position, saved: Position | undefined): string[] {
-    const kept = new Set([...(this.of(newest) ?? []), ...((saved && this.of(saved)) ?? [])])
+    const newestFiles = this.of(newest) ?? []
+    const savedFiles = saved === undefined ? [] : (this.of(saved) ?? [])
+    const kept = new Set([...newestFiles, ...savedFiles])
     return [...this.names].filter((name) => !kept.has(name) && indexOf(name) <= newest.index)
   }
 }
@@ -132,6 +150,11 @@ function incrementPrefix({ index, term }: Position): string {
 /** Whether the file with this name produces that state. */
 export function leadsTo(name: string, state: Position): boolean {
   return name === snapshotName(state) || name.startsWith(incrementPrefix(state))
+}
+
+/** Returns the position of the state that a full or incremental file produces. */
+function positionOf(name: string): Position {
+  return { index: indexOf(name), term: Number(name.split('-')[2]) }
 }
 
 function indexOf(name: string): Index {

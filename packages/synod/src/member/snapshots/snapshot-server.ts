@@ -12,13 +12,16 @@ export const chunksPerRequest = 4
 /** Maximum number of one peer's requests in flight. Their chunks fit in the transport's queue. */
 export const requestsMax = 64
 
-/** Sends snapshot files to the peers that request them. */
+/**
+ * Sends snapshot files to the peers that request them. A peer's `SnapshotFetcher` sends `fetch` with an offset, and
+ * gets the next few chunks of the file. If the snapshot is not here as one intact file, the response is `gone`.
+ */
 export class SnapshotServer {
   private readonly core: SnapshotHost
   private readonly store: SnapshotStore
   private readonly taker: SnapshotTaker
   /** For each peer, the file whose last byte it was sent. */
-  private readonly sentWhole = new Map<NodeId, string>()
+  private readonly lastFileSent = new Map<NodeId, string>()
   /**
    * The read in progress for each peer, and where the requested bytes end. A request for the next bytes waits its turn.
    * Other requests are ignored, since each would cost a buffer.
@@ -36,24 +39,34 @@ export class SnapshotServer {
     const snapshot = { index, term }
     const name = snapshotName(snapshot)
     const now = this.core.ports.clock.now()
+
     if (!this.store.files.isWhole(snapshot)) {
       this.taker.requestWhole(snapshot, now)
-      return this.sendGone(to, snapshot)
+      this.sendGone(to, snapshot)
+      return
     }
+
     this.store.served.asked(name, index, now)
     // A peer that starts over after the last byte has found the file damaged, on its disk or on this one.
-    if (offset === 0 && this.sentWhole.get(to) === name) this.checkServed(to, snapshot)
+    if (offset === 0 && this.lastFileSent.get(to) === name) this.verifyAndResend(to, snapshot)
     else this.sendChunks(to, snapshot, offset)
   }
 
   private sendChunks(to: NodeId, snapshot: Position, offset: number): void {
     const requestBytes = this.core.options.snapshots.chunkBytes * chunksPerRequest
     const reading = this.readingFor.get(to)
-    if (reading === undefined) return this.read(to, snapshot, offset, offset + requestBytes)
+    if (reading === undefined) {
+      this.read(to, snapshot, offset, offset + requestBytes)
+      return
+    }
+
     const isNext = reading.name === snapshotName(snapshot) && reading.end === offset
     if (isNext && offset - reading.offset < requestsMax * requestBytes) reading.end += requestBytes
   }
 
+  /**
+   * Reads and sends one request's chunks, and goes on with the next until it reaches `end`, which may grow meanwhile.
+   */
   private read(to: NodeId, snapshot: Position, offset: number, end: number): void {
     const { disk } = this.core.ports
     const { chunkBytes } = this.core.options.snapshots
@@ -61,22 +74,28 @@ export class SnapshotServer {
     const name = snapshotName(snapshot)
     const reading = { name, offset, end }
     this.readingFor.set(to, reading)
+
     disk.size(name, (total) => {
       if (total instanceof DiskError) {
         this.readingFor.delete(to)
-        return this.sendGone(to, snapshot)
+        this.sendGone(to, snapshot)
+        return
       }
+
       this.store.served.measured(name, total)
       disk.read(name, offset, chunkBytes * chunksPerRequest, (bytes) => {
         this.readingFor.delete(to)
         if (bytes instanceof DiskError) {
           if (bytes.code === 'unreadable') this.taker.replaceDamaged(bytes)
-          return this.sendGone(to, snapshot)
+          this.sendGone(to, snapshot)
+          return
         }
+
         for (let at = 0; at < bytes.length; at += chunkBytes) {
           const chunk = bytes.subarray(at, at + chunkBytes)
           this.core.transmit(to, { type: 'chunk', index, term, offset: offset + at, total, bytes: chunk })
         }
+
         const next = offset + chunkBytes * chunksPerRequest
         if (offset + bytes.length >= total) this.sentLastByte(to, snapshot, total)
         else if (next < reading.end) this.read(to, snapshot, next, reading.end)
@@ -86,25 +105,31 @@ export class SnapshotServer {
 
   private sentLastByte(to: NodeId, snapshot: Position, bytes: number): void {
     const name = snapshotName(snapshot)
-    if (this.sentWhole.get(to) === name) return
-    this.sentWhole.set(to, name)
-    const title = readContact(this.core.status?.membership.contacts[to]).name || to
-    this.core.ports.log.info(`sent a snapshot to ${title}`, { ...snapshot, bytes })
+    if (this.lastFileSent.get(to) === name) return
+
+    this.lastFileSent.set(to, name)
+    const peerName = readContact(this.core.status?.membership.contacts[to]).name || to
+    this.core.ports.log.info(`sent a snapshot to ${peerName}`, { ...snapshot, bytes })
   }
 
   /** Verifies the whole file before it is sent to a peer again. The peer's requests are ignored meanwhile. */
-  private checkServed(to: NodeId, snapshot: Position): void {
+  private verifyAndResend(to: NodeId, snapshot: Position): void {
     if (this.isChecking) return
+
     this.isChecking = true
     const { disk, checksum } = this.core.ports
     const ignore = (): void => undefined
     readSnapshot(disk, snapshotName(snapshot), checksum, ignore, (outcome) => {
       this.isChecking = false
-      this.sentWhole.delete(to)
-      if (outcome instanceof Malformed || (outcome instanceof DiskError && outcome.code === 'unreadable')) {
+      this.lastFileSent.delete(to)
+
+      const isDamaged = outcome instanceof Malformed || (outcome instanceof DiskError && outcome.code === 'unreadable')
+      if (isDamaged) {
         this.taker.replaceDamaged(outcome)
         this.sendGone(to, snapshot)
-      } else this.sendChunks(to, snapshot, 0)
+      } else {
+        this.sendChunks(to, snapshot, 0)
+      }
     })
   }
 

@@ -25,7 +25,12 @@ export interface SnapshotHost extends Pick<
 
 export const pauseAfterFailure: Milliseconds = 10_000
 
-/** The snapshots on this member's disk: adds finished files, loads them, and deletes those that nobody needs. */
+/**
+ * The snapshots on this member's disk: adds finished files, loads them, and deletes those that nobody needs.
+ *
+ * Some state machines, such as SQLite's, keep their own files (`machine.stored`). Those files stand for the snapshot,
+ * and a snapshot file is written only when a peer needs a copy.
+ */
 export class SnapshotStore {
   readonly files: SnapshotFiles = new SnapshotFiles()
   readonly saved: SavedStates
@@ -55,7 +60,7 @@ export class SnapshotStore {
     return this.files.of(snapshot) !== undefined
   }
 
-  /** The newest file is unusable, and the others were not checked. From now on, any offered snapshot is fetched. */
+  /** Called if the newest file is unusable. The others were not checked, so any offered snapshot is now fetched. */
   forget(): void {
     this.files.clear()
     this.saved.forget()
@@ -75,12 +80,17 @@ export class SnapshotStore {
    */
   load(snapshot: SnapshotId, done: (outcome: SnapshotId | Malformed | DiskError) => void): void {
     const { ports, machine } = this.core
-    if (this.storedIndex >= snapshot.index) return this.adoptStored(snapshot, done)
+    if (this.storedIndex >= snapshot.index) {
+      this.adoptStored(snapshot, done)
+      return
+    }
+
     const names = this.files.of(snapshot) ?? [snapshotName(snapshot)]
     const parts = { names, membership: snapshot.membership }
     loadFiles(ports.disk, ports.checksum, parts, machine.install(snapshot.index), (outcome) => {
       if (outcome instanceof Incompatible) return this.core.halt({ code: 'incompatible', message: outcome.message })
       if (isError(outcome)) return done(outcome)
+
       const { snapshot: position, bytes, files } = outcome
       this.saved.save({ position, version: this.saved.increments?.version ?? 0, bytes, files })
       done(position)
@@ -93,9 +103,11 @@ export class SnapshotStore {
    */
   adoptStored(snapshot: SnapshotId, done: (outcome: SnapshotId | DiskError) => void): void {
     const { ports, machine } = this.core
-    present(machine.stored, 'the state machine keeps its own files').sync((failure) =>
+    const stored = present(machine.stored, 'the state machine keeps its own files')
+    stored.sync((failure) =>
       ports.disk.syncDirectory((error) => {
         if (failure !== undefined) return done(new DiskError('io', failure.message, failure))
+
         if (error === undefined) this.saved.save({ position: snapshot, version: 0, bytes: 0, files: 0 })
         done(error ?? snapshot)
       }),
@@ -105,7 +117,9 @@ export class SnapshotStore {
   /** Removes the files that `newest` supersedes, unless a peer is fetching them. The engine must durably rely on it. */
   clear(newest: SnapshotId): void {
     const served = this.served.supersede(newest.index, this.core.ports.clock.now())
-    for (const name of this.files.superseded(newest, this.saved.position)) if (!served.has(name)) this.remove(name)
+    for (const name of this.files.superseded(newest, this.saved.position)) {
+      if (!served.has(name)) this.remove(name)
+    }
   }
 
   remove(name: string): void {

@@ -12,6 +12,7 @@ interface TakerEvents {
   postponed(): void
 }
 
+/** A snapshot that is being written. */
 interface Taking {
   readonly snapshot: SnapshotId
   readonly name: string
@@ -35,7 +36,13 @@ const leastShare = 1 / 16
  */
 const syncShare = 1 / 64
 
-/** Writes the state machine to a snapshot file in small steps, while writes go on. */
+/**
+ * Writes the state machine to a snapshot file in small steps, while writes go on. `LogCompaction` calls `take`. Each
+ * `step` then copies a few pieces to a temporary file, which is renamed when it is complete.
+ *
+ * The snapshot is incremental if `SavedStates` allows that, and otherwise full (whole). A state machine that keeps its
+ * own files (`machine.stored`) is only synced, unless a peer needs a copy.
+ */
 export class SnapshotTaker {
   /** The last attempt failed for lack of space. */
   lackedSpace = false
@@ -69,9 +76,12 @@ export class SnapshotTaker {
     const now = this.core.ports.clock.now()
     if (this.busy || now < this.store.pausedUntil) return false
     if (this.wantsWhole) return true
-    if (this.core.machine.stored !== undefined && this.store.files.names.size > 0)
+
+    if (this.core.machine.stored !== undefined && this.store.files.names.size > 0) {
       // The file is a copy for peers. A newer snapshot would be offered in its place, and cannot shorten the log yet.
       return entries > 0 && this.store.served.least(now) === Infinity
+    }
+
     const limits = this.core.options.snapshots
     return entries >= share * limits.entries || (bytes >= share * this.bytesMax(now) && entries > 0)
   }
@@ -92,25 +102,32 @@ export class SnapshotTaker {
       if (machine.stored.index < snapshot.index) return
       if (!this.wantsWhole) return this.syncStored(snapshot)
     }
+
+    // `base` is the earlier state that an incremental snapshot follows.
     const base = this.wantsWhole ? undefined : this.store.saved.base(ports.clock.now())
+    const version = increments?.version ?? 0
+    const changes = base === undefined ? undefined : increments?.since(base.version)
     const writer = new SnapshotWriter(ports.disk, takingFile, ports.checksum)
     const taking: Taking = {
       snapshot,
       name: base === undefined ? snapshotName(snapshot) : incrementName(snapshot, base.position),
-      version: increments?.version ?? 0,
+      version,
       before: base ?? { bytes: 0, files: 0 },
       synced: 0,
       journalBytes: 0,
-      source: (base && increments?.since(base.version)) ?? machine.snapshot(),
+      source: changes ?? machine.snapshot(),
       writer,
-      digest: digests && new StateDigest(digests),
+      digest: digests === undefined ? undefined : new StateDigest(digests),
     }
+
     this.taking = taking
     this.wantsWhole = false
     this.lackedSpace = false
+
     ports.disk.remove(takingFile, (error) => {
       if (this.taking !== taking) return
       if (error !== undefined && error.code !== 'not-found') return this.abandon(error)
+
       const failure = writer.head(snapshot)
       if (failure !== undefined) return this.abandon(failure)
       this.scheduleStep()
@@ -123,9 +140,13 @@ export class SnapshotTaker {
     this.isCancelled = false
     this.store.adoptStored(snapshot, (outcome) => {
       this.publishing = false
-      if (!isError(outcome)) return this.isCancelled ? undefined : this.events.taken(snapshot)
-      if (outcome.lacks === undefined) return this.core.diskFailed(outcome)
-      this.store.pausedUntil = this.core.ports.clock.now() + pauseAfterFailure
+      if (!isError(outcome)) {
+        if (!this.isCancelled) this.events.taken(snapshot)
+      } else if (outcome.lacks === undefined) {
+        this.core.diskFailed(outcome)
+      } else {
+        this.store.pausedUntil = this.core.ports.clock.now() + pauseAfterFailure
+      }
     })
   }
 
@@ -141,6 +162,7 @@ export class SnapshotTaker {
   step(): void {
     const { taking } = this
     if (taking === undefined) return
+
     this.steps++
 
     const limits = this.core.options.snapshots
@@ -158,12 +180,16 @@ export class SnapshotTaker {
       if (piece === undefined) return this.publish(taking)
     }
 
-    if (taking.writer.length < syncAt) return this.scheduleStep()
+    if (taking.writer.length < syncAt) this.scheduleStep()
+    else this.syncAndContinue(taking)
+  }
+
+  private syncAndContinue(taking: Taking): void {
     taking.synced = taking.writer.length
     this.core.ports.disk.sync(takingFile, (error) => {
       if (this.taking !== taking) return
-      if (error !== undefined) return this.abandon(error)
-      this.scheduleStep()
+      if (error === undefined) this.scheduleStep()
+      else this.abandon(error)
     })
   }
 
@@ -177,12 +203,14 @@ export class SnapshotTaker {
       this.publishing = false
       if (this.taking !== taking) return
       if (error !== undefined) return this.abandon(error)
+
       const { snapshot, version, before, writer, digest } = taking
       const bytes = before.bytes + writer.length
       this.store.saved.save({ position: snapshot, version, bytes, files: before.files + 1 })
       // The peer that needs this copy has yet to ask for it.
       if (this.core.machine.stored !== undefined)
         this.store.served.asked(taking.name, snapshot.index, this.core.ports.clock.now())
+
       this.close()
       this.events.taken(digest === undefined ? snapshot : { ...snapshot, digest: digest.finish() })
     })
@@ -191,9 +219,14 @@ export class SnapshotTaker {
   /** If space or a file descriptor is lacking, the snapshot is tried again later. Any other error halts the member. */
   private abandon(error: DiskError): void {
     const { clock, log } = this.core.ports
-    if (error.lacks === 'space' && this.taking?.before.files === 0) this.store.saved.noRoomForWhole(clock.now())
+    const wasFullSnapshot = this.taking?.before.files === 0
+    if (error.lacks === 'space' && wasFullSnapshot) this.store.saved.noRoomForWhole(clock.now())
     this.close()
-    if (error.lacks === undefined) return this.core.diskFailed(error)
+    if (error.lacks === undefined) {
+      this.core.diskFailed(error)
+      return
+    }
+
     this.lackedSpace = error.lacks === 'space'
     this.store.pausedUntil = clock.now() + pauseAfterFailure
     log.warn(`cannot save a snapshot (no ${error.lacks} available): ${this.remedy('will retry')}`, {
@@ -215,7 +248,9 @@ export class SnapshotTaker {
     this.taking = undefined
   }
 
-  /** A peer asks for a snapshot that is not here as one file. If it is the newest state, a full snapshot becomes due. */
+  /**
+   * A peer asks for a snapshot that is not here as one file. If it is the newest state, a full snapshot becomes due.
+   */
   requestWhole(snapshot: Position, now: Milliseconds): void {
     if (!this.busy && this.store.saved.askWhole(snapshot, now)) this.wantsWhole = true
   }
@@ -228,12 +263,13 @@ export class SnapshotTaker {
     const { clock, log } = this.core.ports
     const now = clock.now()
     if (now < this.damageIgnoredUntil) return
+
     this.damageIgnoredUntil = now + pauseAfterFailure
     this.wantsWhole = true
     log.warn(`a snapshot is damaged: ${this.remedy('it will be rewritten')}`, { error: error.message })
   }
 
-  /** Members that agree on their snapshots take none at other positions of the log. */
+  /** Returns what happens next, for the log. Byzantine members cannot retry: they take snapshots only where all do. */
   private remedy(usual: string): string {
     return this.core.faultModel.isByzantine ? 'the next one will replace it' : usual
   }

@@ -28,10 +28,14 @@ const offersMax = 4
  * replays those that were not saved.
  */
 const saveAfter: Milliseconds = 50
+const loadRetryAfter: Milliseconds = 1000
 
 /**
  * A member's snapshots. `compaction` decides when the `taker` writes one to the `store`. The `server` sends it to a
  * lagging peer, where the `fetcher` receives it.
+ *
+ * An engine's message carries only a snapshot's ID. The receiver holds such an offer back, fetches the file, and then
+ * passes the message to its engine, which asks for the snapshot to be installed.
  */
 export class Snapshots<Message> {
   readonly store: SnapshotStore
@@ -65,7 +69,10 @@ export class Snapshots<Message> {
     this.server = new SnapshotServer(core, this.store, this.taker)
     this.fetcher = new SnapshotFetcher(core, this.store, (snapshot) => this.fetched(snapshot))
     this.compaction = new LogCompaction(core, journal, this.store, this.taker)
-    core.timers.on('save', () => (this.isSaveDue = true))
+
+    core.timers.on('save', () => {
+      this.isSaveDue = true
+    })
     core.timers.on('install', () => this.retryLoad?.())
   }
 
@@ -73,9 +80,10 @@ export class Snapshots<Message> {
 
   /** Called at the end of each tick, and between two entries that are applied in different ticks. */
   advance(): void {
-    const { state, status, machine, timers } = this.core
+    const { state, status, timers } = this.core
     if (this.isSaveDue) this.saveStored()
-    else if (state.applied > (machine.stored?.index ?? Infinity)) timers.ensure('save', saveAfter)
+    else if (this.hasUnsavedEntries) timers.ensure('save', saveAfter)
+
     // The engine may have moved on to a peer's snapshot, whose installation waits in the backlog.
     if (state.runsEngine && state.stage.type === 'idle' && state.applied >= (status.snapshot?.index ?? 0))
       this.compaction.takeSnapshotIfDue()
@@ -87,7 +95,13 @@ export class Snapshots<Message> {
     if (!state.runsEngine || !state.allows.saving || hooks.defersSaving?.() === true) return
 
     this.isSaveDue = false
-    if (state.applied > (machine.stored?.index ?? Infinity)) machine.stored?.save(state.applied)
+    if (this.hasUnsavedEntries) machine.stored?.save(state.applied)
+  }
+
+  /** Whether the state machine keeps its own files, and has applied entries that they lack. */
+  private get hasUnsavedEntries(): boolean {
+    const { state, machine } = this.core
+    return state.applied > (machine.stored?.index ?? Infinity)
   }
 
   // Replacing the state
@@ -95,18 +109,20 @@ export class Snapshots<Message> {
   /** Passes a message that offers a snapshot to the engine. If the snapshot is needed, it is fetched first. */
   handleOffer(from: NodeId, message: Message, snapshot: SnapshotId): void {
     const { engine, state } = this.core
-    if (
+    const needsNoFetch =
       this.store.has(snapshot) ||
       snapshot.index <= state.applied ||
       (isByzantineEngine(engine) && !engine.expectsSnapshot(snapshot))
-    )
-      return engine.receive(message, from)
-    this.offers = [
-      ...this.offers.filter((offer) => offer.snapshot.index !== snapshot.index),
-      { snapshot, message, from },
-    ]
-    // The oldest offer is for the snapshot that is being fetched: without it, those bytes would be useless.
+    if (needsNoFetch) {
+      engine.receive(message, from)
+      return
+    }
+
+    this.offers = this.offers.filter((offer) => offer.snapshot.index !== snapshot.index)
+    this.offers.push({ snapshot, message, from })
+    // Drop the second oldest. The oldest is for the snapshot that is being fetched, whose bytes are useless without it.
     if (this.offers.length > offersMax) this.offers.splice(1, 1)
+
     this.fetcher.fetch(from, snapshot)
   }
 
@@ -129,12 +145,15 @@ export class Snapshots<Message> {
     const { core } = this
     this.store.load(snapshot, (outcome) => {
       if (!isError(outcome)) return done()
+
       if (outcome instanceof DiskError && outcome.lacks !== undefined) {
         const fields = { error: outcome.message }
         core.ports.log.warn(`cannot read a snapshot (no ${outcome.lacks} available): will retry`, fields)
         this.retryLoad = () => this.load(snapshot, done)
-        return core.timers.set('install', 1000)
+        core.timers.set('install', loadRetryAfter)
+        return
       }
+
       // A snapshot that the disk cannot read counts as damaged: the next start fetches another one.
       const code = outcome instanceof DiskError && outcome.code !== 'unreadable' ? 'disk' : 'corrupt'
       const message = `the snapshot at index ${snapshot.index} cannot be read: ${outcome.message}`

@@ -9,8 +9,9 @@ const blockBytes = 256 * 1024
 export class StateDigest {
   private readonly digests: Digests
   private readonly block = new Uint8Array(blockBytes)
+  /** How much of `block` is filled. */
   private length = 0
-  private readonly blocks: string[] = []
+  private readonly blockDigests: string[] = []
 
   constructor(digests: Digests) {
     this.digests = digests
@@ -27,12 +28,12 @@ export class StateDigest {
   }
 
   private endBlock(): void {
-    this.blocks.push(this.digests.digest(this.block.subarray(0, this.length)))
+    this.blockDigests.push(this.digests.digest(this.block.subarray(0, this.length)))
     this.length = 0
   }
 
   finish(): Digest {
     this.endBlock()
-    return this.digests.digest(encodeUtf8(this.blocks.join('')))
+    return this.digests.digest(encodeUtf8(this.blockDigests.join('')))
   }
 }

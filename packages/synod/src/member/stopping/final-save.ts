@@ -39,9 +39,10 @@ const stallTime: Milliseconds = 10_000
 
 /**
  * Ends a graceful stop with a save of the state, after which nothing is applied. The next start then runs no command
- * a second time, which other code or another runtime might do with another result.
+ * a second time, which other code or another runtime might do with another result. `Member.stopAndSave` asks for it,
+ * and `GracefulStop` calls `advance` in each tick to move it through the stages above.
  *
- * A large state may take any time, so only a lack of progress ends the wait.
+ * Saving a large state may take any time, so only a lack of progress ends the wait.
  */
 export class FinalSave {
   private readonly core: FinalSaveCore
@@ -54,8 +55,9 @@ export class FinalSave {
   private readonly lastIndex: Index
   /** The number of read indexes that a follower had received when the stop began. A leader needs none. */
   private readonly confirmationsBefore: number | undefined
+  /** A summary of all progress counters at the last check. It is only compared. */
   private lastProgress = ''
-  /** It is counted in checks, so that a pause of the process counts once. */
+  /** How long there has been no progress. It is counted in checks, so that a pause of the process counts once. */
   private stalledFor: Milliseconds = 0
 
   constructor(core: FinalSaveCore, parts: FinalSaveParts, grace: Milliseconds) {
@@ -85,7 +87,10 @@ export class FinalSave {
     for (const done of this.callbacks.splice(0)) done(outcome)
   }
 
-  /** Called at the end of each tick while the engine runs. Returns true once there is nothing more to save. */
+  /**
+   * Called at the end of each tick while the engine runs. `isDrained` says that the member has no requests left and
+   * needs no successor. Returns true once there is nothing more to save.
+   */
   advance(isDrained: boolean): boolean {
     const { state } = this.core
     const { taker } = this.parts.snapshots
@@ -129,8 +134,8 @@ export class FinalSave {
 
   private get reachesQuorum(): boolean {
     const { health } = this.parts
-    const isThere = (id: NodeId): boolean => !['unreachable', 'unknown'].includes(health.conditionOf(id))
-    return health.spare(this.core.status.membership, isThere) >= 0
+    const isReachable = (id: NodeId): boolean => !['unreachable', 'unknown'].includes(health.conditionOf(id))
+    return health.spare(this.core.status.membership, isReachable) >= 0
   }
 
   private get awaitsReadIndex(): boolean {
@@ -164,7 +169,10 @@ export class FinalSave {
     }
 
     // Without space, the journal could not record the snapshot.
-    if (!this.parts.space.hasSpaceHere) return this.skipSave('the disk is full')
+    if (!this.parts.space.hasSpaceHere) {
+      this.skipSave('the disk is full')
+      return
+    }
     if (taker.busy) return
 
     this.stage = 'writing'
@@ -196,7 +204,10 @@ export class FinalSave {
     const progress = `${this.stage} ${this.parts.snapshots.taker.steps} ${applyTime.total}`
     this.stalledFor = progress === this.lastProgress ? this.stalledFor + checkInterval : 0
     this.lastProgress = progress
-    if (this.stalledFor < stallTime + syncTimes.extraPatience) return this.watchProgress()
+    if (this.stalledFor < stallTime + syncTimes.extraPatience) {
+      this.watchProgress()
+      return
+    }
 
     this.warn('the disk does not respond')
     this.finish('stalled')

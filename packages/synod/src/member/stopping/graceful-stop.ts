@@ -54,8 +54,10 @@ export class GracefulStop {
   flush(): void {
     const { state } = this.core
     if (this.callbacks.length === 0) return
+
     // The process must not end before the revert is recorded. The halt follows that.
     if (state.lifecycle.type === 'reverted') return
+
     if (state.runsEngine) {
       const isReady = this.finalSave?.advance(this.isDrained) ?? this.isDrained
       if (!isReady) return
@@ -67,6 +69,7 @@ export class GracefulStop {
     else done()
   }
 
+  /** Whether the member has handed over leadership, and has no request or entry in progress. */
   private get isDrained(): boolean {
     const { leadership, requests } = this.parts
     const { hooks, state } = this.core
@@ -85,6 +88,7 @@ export class GracefulStop {
     effects.onceDurable(() => {
       const watermarks = this.parts.watermarks()
       if (watermarks === undefined) return done()
+
       watermarks.report()
       watermarks.save(done)
     })
