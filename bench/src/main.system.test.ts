@@ -14,8 +14,8 @@ test('a benchmark is selected by name, and an unknown name prints the list', () 
     stderr: expect.stringMatching(/unknown benchmark nothing\n.*raft-vs-/s),
   })
   expect(bench('--help')).toMatchObject({ status: 0, stdout: expect.stringContaining('etcd') })
-  expect(bench('explorer', '--help')).toMatchObject({ status: 0, stdout: expect.stringContaining('no options') })
-  expect(bench('explorer', '--fast')).toMatchObject({ status: 2, stderr: expect.stringContaining('has no options') })
+  expect(bench('simulator', '--help')).toMatchObject({ status: 0, stdout: expect.stringContaining('no options') })
+  expect(bench('simulator', '--fast')).toMatchObject({ status: 2, stderr: expect.stringContaining('has no options') })
 })
 
 test('a missing h2load is reported with the package that has it', () => {

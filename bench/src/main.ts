@@ -36,10 +36,6 @@ const benches: Readonly<Record<string, Bench>> = {
     about: 'fixed costs: the time of `synod get`, the memory of an idle member, and a restart against etcd',
     run: async (options) => (await import('./startup.ts')).main(options),
   },
-  store: {
-    about: 'memory, CPU time and longest pauses of a store with many keys',
-    run: async (options) => (await import('./store.ts')).main(options),
-  },
   scale: {
     about: 'Synod against etcd with a million keys: memory, restarts, snapshots, large reads, a wiped follower',
     run: async (options) => (await import('./scale/main.ts')).main(options),
@@ -82,13 +78,6 @@ const benches: Readonly<Record<string, Bench>> = {
   },
   simulator: withoutOptions('the speed of the simulator with all invariants enabled', async () =>
     (await import('./simulator.ts')).main(),
-  ),
-  'simulate-cluster': withoutOptions("the CPU time of one seed of a user's test", async () =>
-    (await import('./simulate-cluster.ts')).main(),
-  ),
-  explorer: withoutOptions('the speed of the model checker', async () => (await import('./explorer.ts')).main()),
-  history: withoutOptions('the speed of the linearizability checker', async () =>
-    (await import('./history.ts')).main(),
   ),
 }
 

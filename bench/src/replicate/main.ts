@@ -21,7 +21,7 @@ const usage = `Compares the throughput of \`replicate\` with another system. Eac
   --rounds N     number of rounds, each on fresh clusters (default 3)
   --seconds N    minimum duration of each row (default 3)
   --requests N   minimum number of puts in each of the server's rows, at least 1000 (default 20000)
-  --beside NAME  server: Synod's server (default); antietcd: the npm package, installed into a temporary folder;
+  --beside NAME  server: Synod's server (default);
                  go: a counter on hashicorp/raft and on dragonboat, which needs Go (about 90 s with --seconds 1);
                  hiqlite: inserts into sqlite() with both ways of execution, and into hiqlite, which needs Rust
 `
@@ -68,19 +68,12 @@ interface Comparison {
   readonly others: Readonly<Record<string, Round>>
 }
 
-/** The systems to compare `replicate` with. Each may install its files in `folder`. */
-const comparisons: Readonly<Record<string, (options: Options, folder: string) => Comparison>> = {
+/** The systems to compare `replicate` with. */
+const comparisons: Readonly<Record<string, (options: Options) => Comparison>> = {
   server: (options) => ({
     own: { replicate: replicas(inNode('member.ts'), options.seconds) },
     others: { server: server(options) },
   }),
-  antietcd: ({ seconds }, folder) => {
-    install('antietcd@1.3.1', folder)
-    return {
-      own: { replicate: replicas(inNode('member.ts'), seconds) },
-      others: { antietcd: replicas(inNode('antietcd-member.ts'), seconds, folder) },
-    }
-  },
   go: ({ seconds }) => {
     const program = built('build-go-member')
     const rounds = ['hashicorp/raft', 'dragonboat'].map((name) => [name, replicas([program], seconds, name)] as const)
@@ -125,7 +118,7 @@ async function run(options: Options): Promise<number> {
   const folder = scratchFolder()
   console.log(`${conditions(folder)}; ${rounds} rounds of ${seconds} s per row\n`)
 
-  const { own = {}, others = {} } = comparisons[beside]?.(options, join(folder, 'other')) ?? {}
+  const { own = {}, others = {} } = comparisons[beside]?.(options) ?? {}
   const ownColumns = columnsOf(own)
   const otherColumns = columnsOf(others)
   const columns = [...ownColumns, ...otherColumns]
@@ -190,12 +183,6 @@ function replicas(command: readonly string[], seconds: number, ...more: readonly
       await Promise.all(members.map(async (member) => member.stop()))
     }
   }
-}
-
-/** Installs a package on demand, so that it need not be a dependency of the repository. */
-function install(what: string, folder: string): void {
-  const commandLine = ['install', '--ignore-scripts', '--no-audit', '--no-fund', '--prefix', folder, what]
-  execFileSync('npm', commandLine, { stdio: ['ignore', 'ignore', 'inherit'] })
 }
 
 interface MemberProcess {
