@@ -50,7 +50,7 @@ interface CallSite {
 
 /** Where the faults go. */
 export interface FaultSink {
-  /** False for a fault that shrinking has left out, and after the world is healed. */
+  /** False for a fault that shrinking has left out, in a quiet period, and after the world is healed. */
   wants(number: number): boolean
   begin(number: number, fault: Fault, duration: number): void
   leader(): Machine | undefined

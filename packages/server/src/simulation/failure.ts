@@ -5,7 +5,7 @@ import { runSeed } from './run.ts'
 import type { Run, Setup } from './run.ts'
 import { timelineLines, timelineText } from './timeline/text.ts'
 
-/** Limits the work of shrinking to some seconds. It counts callbacks, so that the result is the same on every machine. */
+/** Limits the work of shrinking. It counts callbacks and not time, so that the result is the same on every machine. */
 const shrinkCallbacksMax = 1_500_000
 
 /** A failed seed, reduced to few faults. */
@@ -23,6 +23,13 @@ function messageOf(error: unknown): string {
 /** Failures count as the same if their first lines differ only in numbers. */
 function kindOf({ failure }: Run): string | undefined {
   return failure && messageOf(failure.error).split('\n', 1).join().replaceAll(/\d+/g, '0')
+}
+
+/** Names a failure at once, because shrinking it can take longer than the user or the test runner will wait. */
+export function shrinkingNotice({ seed, failure, randomFaults }: Run): string {
+  const [firstLine] = messageOf(failure?.error).split('\n', 1)
+  const faults = counted(randomFaults.length, 'random fault')
+  return `simulateCluster: seed ${seed} failed: ${firstLine}\nShrinking its ${faults}…\n`
 }
 
 /** Repeats the failed run, and then removes as many of its random faults and bottlenecks as possible. */

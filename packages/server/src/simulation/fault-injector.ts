@@ -6,7 +6,7 @@ import type { Fault, FaultType } from './faults.ts'
 import type { Operator } from './operator.ts'
 import type { Machine, Site } from './os/machine.ts'
 import { scenarioHost } from './os/speeds.ts'
-import { planFaults } from './random-faults.ts'
+import { planFaults, timeUntilQuiet } from './random-faults.ts'
 import type { PlannedFault } from './random-faults.ts'
 import { shortened } from './timeline/lines.ts'
 import { textOf } from './timeline/timeline.ts'
@@ -34,14 +34,17 @@ export class FaultInjector {
 
   /** Starts the seed's random faults. If `only` is given, faults with other numbers are left out. */
   start(types: readonly FaultType[], only: readonly number[] | undefined, leader: () => Machine | undefined): void {
-    const { draws } = this.site
+    const { draws, loop } = this.site
+    const startedAt = loop.now
+    const timeLeft = (): number => timeUntilQuiet(loop.now - startedAt)
+
     const sink: FaultSink = {
       leader,
-      wants: (number) => !this.isHealed && only?.includes(number) !== false,
+      wants: (number) => !this.isHealed && timeLeft() > 0 && only?.includes(number) !== false,
       begin: (number, fault, duration) => {
         if (this.obstacleTo(fault.type, fault.target) !== undefined) return
         this.numbers.push(number)
-        this.begin(fault, duration, `fault ${number}`, draws.for(`strength of fault ${number}`))
+        this.begin(fault, Math.min(duration, timeLeft()), `fault ${number}`, draws.for(`strength of fault ${number}`))
       },
     }
     for (const sequence of ['timed', 'extra'] as const) {

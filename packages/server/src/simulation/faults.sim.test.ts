@@ -132,6 +132,27 @@ describe('random faults', () => {
     expect(new Set(numbers).size).toBe(7500)
   })
 
+  test('every second minute is free of them, and then they resume', async () => {
+    const minute = 60_000
+    const minutesWithRestart = new Set<number>()
+
+    await simulateCluster({ members: 0, seeds: 3, faults: ['crash'], determinism: 'off' }, async (world) => {
+      const start = Date.now()
+      const ticks: number[] = []
+      void world.process('worker', async () => {
+        // A crash ends with its minute at the latest, so a restart exactly at the border counts for that minute.
+        minutesWithRestart.add(Math.floor(Math.max(0, Date.now() - start - 10) / minute))
+        setInterval(() => ticks.push(Date.now() - start), 1000)
+      })
+      await sleep(4 * minute)
+
+      const ticksInSecondMinute = ticks.filter((time) => time >= minute && time < 2 * minute)
+      expect(ticksInSecondMinute.length, 'the worker was down in a quiet minute').toBeGreaterThanOrEqual(59)
+    })
+
+    expect(minutesWithRestart).toEqual(new Set([0, 2]))
+  })
+
   test.each([1, 21, 41])(
     'a blind retry of a single write is found, shrunk and replayed, from seed %i',
     async (first) => {

@@ -20,7 +20,8 @@ import type { Call } from './timeline/timeline.ts'
  * - `drop-incoming`, `drop-outgoing`: packets are dropped in one direction.
  * - `firewall`: the connections that it opens carry nothing, but those that others open to it work.
  * - `slow-network`: packets are delayed by up to a second.
- * - `half-open`: existing connections carry nothing more, and neither end is told. New connections work.
+ * - `half-open`: existing connections carry nothing more, and neither end is told. An end notices only through TCP
+ *   keepalive, or 15 minutes after a write. New connections work.
  * - `slow-reader`: each socket is read at 4 KiB per second.
  * - `full-disk`: no file can be created or grow.
  * - `hanging-disk`: disk operations do not complete.

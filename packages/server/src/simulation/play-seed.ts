@@ -1,4 +1,4 @@
-import { differenceBetween, differenceCauses, failureText, shrinkFailure } from './failure.ts'
+import { differenceBetween, differenceCauses, failureText, shrinkFailure, shrinkingNotice } from './failure.ts'
 import type { Failure } from './failure.ts'
 import { runSeed } from './run.ts'
 import type { Run, Setup } from './run.ts'
@@ -26,8 +26,13 @@ export async function playSeed(setup: Setup, { seed, onlyFaults, isRepeated }: S
     return run
   }
   const run = await play()
-  if (run.failure !== undefined)
-    throw errorOf(onlyFaults === undefined ? await shrinkFailure(setup, run) : { run, remark: 'This was a replay.' })
+  if (run.failure !== undefined) {
+    if (onlyFaults !== undefined) throw errorOf({ run, remark: 'This was a replay.' })
+
+    if (run.randomFaults.length > 0) process.stderr.write(shrinkingNotice(run))
+    throw errorOf(await shrinkFailure(setup, run))
+  }
+
   const missed = onlyFaults?.find((number) => !run.randomFaults.includes(number))
   if (missed !== undefined)
     throw new Error(

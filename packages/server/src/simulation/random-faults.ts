@@ -26,6 +26,17 @@ const durations = [
   [10_000, 40_000],
 ] as const
 
+/**
+ * Random faults may overlap, and could keep a correct program from ever finishing. So each active period of this length
+ * is followed by an equally long one without any.
+ */
+const periodMs = 60_000
+
+/** Returns how much is left of the active period, `elapsed` ms after the first began. It is 0 in a quiet period. */
+export function timeUntilQuiet(elapsed: number): number {
+  return Math.max(0, periodMs - (elapsed % (2 * periodMs)))
+}
+
 const block = 1000
 const sequences: readonly Sequence[] = ['timed', 'aimed', 'extra']
 

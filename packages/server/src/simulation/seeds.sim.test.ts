@@ -22,6 +22,21 @@ test('a replay that fails runs once', async () => {
   expect(scenario).toHaveBeenCalledOnce()
 })
 
+test('a failing seed is named before it is shrunk', async () => {
+  const events: string[] = []
+  using _ = vi.spyOn(process.stderr, 'write').mockImplementation((text) => events.push(String(text)) > 0)
+
+  const simulation = simulateCluster({ members: 0, seed: 2, faults: ['crash'] }, async (world) => {
+    events.push('run')
+    void world.process('job', async () => sleep(60_000))
+    await sleep(30_000)
+    throw new Error('wrong\ndetails')
+  })
+
+  await expect(simulation).rejects.toThrow('Seed 2 failed: wrong')
+  expect(events.slice(0, 3)).toEqual(['run', expect.stringMatching(/seed 2 failed: wrong\nShrinking/), 'run'])
+})
+
 describe('a passing seed that does not repeat', () => {
   test('causes one warning, with the first line that differs', async () => {
     using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()

@@ -159,10 +159,6 @@ describe('failures', () => {
     expect(message).toMatch(/^Seed 1 failed: .*JSON[^]* careless +failed/)
   })
 
-  test('process.exit fails the seed instead of ending the test runner', async () => {
-    expect(await failureOf(alone, async () => process.exit(0))).toContain('process.exit(0) was called in a simulation')
-  })
-
   test('waiting for a promise from outside the simulation fails the seed', async () => {
     let isWaiting = false
     const outside = vi.waitUntil(() => isWaiting, { interval: 1, timeout: 60_000 })

@@ -27,7 +27,8 @@ export interface SimulationSummary {
 
 /**
  * Runs `scenario` for each seed, against real Synod members on simulated networks, disks and clocks. The scenario
- * starts when the cluster has a leader, and random faults occur from then until it calls `world.heal`.
+ * starts when the cluster has a leader, and random faults occur from then until it calls `world.heal`. Every
+ * second minute is free of them.
  *
  * Inside the scenario, timers, clocks and random numbers follow the simulation. Code outside it is not affected.
  *

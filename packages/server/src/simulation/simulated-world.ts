@@ -12,7 +12,7 @@ import { checkFaultType, faultKinds, faultText } from './faults.ts'
 import type { FaultType } from './faults.ts'
 import { clientUrlOf, elected, MemberProgram } from './member-program.ts'
 import type { ServerConfig } from '../config/server-config.ts'
-import { terminate } from './node/lifecycle.ts'
+import { raiseException, terminate } from './node/lifecycle.ts'
 import { checkTurn } from './node/real-io.ts'
 import { Operator, pollMs } from './operator.ts'
 import { EventLoop } from './os/event-loop.ts'
@@ -105,6 +105,7 @@ export class SimulatedWorld implements World {
     let starts = 0
     const run = async (process: Process): Promise<void> => {
       process.runsUserCode = true
+      process.onUncaught = (error) => raiseException(process, error)
       if (starts++ > 0) this.site.timeline.note(name, 'restarted')
       const result = await main()
       checkTurn(process)

@@ -22,8 +22,8 @@ export interface World {
   /** Creates a client for all members. It belongs to the calling process, and only that process should use it. */
   connect(options?: ConnectOptions): Client
   /**
-   * Runs `main` as a process on a machine of its own, where faults can hit it. After a crash, `main` is called again.
-   * Resolves with its first result. If it rejects, the seed fails.
+   * Runs `main` as a process on a machine of its own, where faults can hit it. After a crash or `process.exit`,
+   * `main` is called again. Resolves with its first result. If it rejects, the seed fails.
    */
   process<Result>(name: string, main: () => Promise<Result>): Promise<Result>
   /** Starts a fault at a member or process. Returns a function that ends it. */

@@ -23,7 +23,15 @@ class Delivery {
     this.deliver = function (...values) {
       const call = (): unknown => listener.apply(this, values)
       if (!process.canRun) return process.enter(() => isCanceled() || call(), scope)
-      return running.getStore() === process ? call() : scope.runInAsyncScope(call)
+      if (running.getStore() === process) return call()
+
+      try {
+        return scope.runInAsyncScope(call)
+      } catch (error) {
+        // `process.exit` throws to unwind the stack of its own process, which ends here.
+        if (process.isAlive) throw error
+        return undefined
+      }
     }
   }
 }

@@ -18,7 +18,9 @@ interface Agent {
   destroy(): Promise<void>
 }
 
+// The defaults of undici.
 const connectTimeoutMs = 10_000
+const keepAliveMs = 60_000
 
 /** The agents that `fetch` uses by default. A test's `MockAgent` is left alone. */
 function globalAgents(): Set<Agent> {
@@ -48,7 +50,7 @@ export function redirectFetch(): void {
 
 function dial(process: Process, { protocol, hostname, port }: Target, done: Connected): void {
   if (protocol === 'https:') refuseTls(process)
-  const socket = connectIn(process, { host: hostname, port: port || 80 })
+  const socket = connectIn(process, { host: hostname, port: port || 80 }).setKeepAlive(true, keepAliveMs)
   const timer = setTimeoutIn(process, () => socket.destroy(timeoutError('Connect')), connectTimeoutMs).unref()
   let isSettled = false
   const settle = (error: Error | null = null): void => {

@@ -3,6 +3,6 @@ export function hiddenField(owner: object, description: string): unknown {
   const key = Object.getOwnPropertySymbols(owner).find((symbol) => symbol.description === description)
   if (key !== undefined) return Reflect.get(owner, key)
   throw new Error(
-    `cannot simulate HTTP on Node.js ${process.version}: ${owner.constructor.name} has no "${description}". Upgrade Synod`,
+    `cannot simulate the network on Node.js ${process.version}: ${owner.constructor.name} has no "${description}". Upgrade Synod`,
   )
 }

@@ -9,6 +9,7 @@ import { recordReplicateCalls } from '../timeline/replicate-calls.ts'
 import { redirectClocks, redirectDefaultTimes } from './clocks.ts'
 import { redirectIo } from './io.ts'
 import { isolateProcesses } from './isolation.ts'
+import { raiseException, raiseRejection } from './lifecycle.ts'
 import { redirectOutputDescriptors } from './output.ts'
 import { fillIn, randomBytesIn, randomFillIn, randomIntIn, randomUuidIn, timedUuidIn } from './random.ts'
 import { realIoDetector } from './real-io.ts'
@@ -89,7 +90,7 @@ function redirectTimers(): void {
       try {
         callback()
       } catch (error) {
-        process.fail(error)
+        process.onUncaught(error)
       }
     }),
   )
@@ -110,11 +111,14 @@ function redirectRandomness(): void {
 }
 
 function redirectReports(): void {
-  // These errors fail the seed that caused them, instead of reaching the test runner.
+  // These errors go to the simulated process that caused them, instead of reaching the test runner.
   replace(process, 'emit', (original) => (event: unknown, ...values: unknown[]) => {
     const culprit = event === 'unhandledRejection' || event === 'uncaughtException' ? running.getStore() : undefined
     if (culprit === undefined) return original.call(process, event, ...values)
-    culprit.fail(values[0])
+
+    const [error, promise] = values
+    if (event === 'unhandledRejection') raiseRejection(culprit, error, promise)
+    else raiseException(culprit, error)
     return true
   })
 }

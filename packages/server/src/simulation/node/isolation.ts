@@ -1,7 +1,6 @@
 import { EventLoop } from '../os/event-loop.ts'
 import { running } from '../os/process.ts'
 import type { Process } from '../os/process.ts'
-import { scenarioHost } from '../os/speeds.ts'
 import { isolateEmitters, isolateEventTargets } from './event-isolation.ts'
 import { redirectProperty, replace } from './redirect.ts'
 import type { Original } from './redirect.ts'
@@ -14,11 +13,6 @@ export function isolateProcesses(): void {
   isolatePromises()
   isolateEmitters()
   isolateEventTargets()
-}
-
-/** No fault hits the scenario, so it keeps native promises, and with them its asynchronous stack traces. */
-function canBeStopped(process: Process): boolean {
-  return process.runsUserCode && process.host.name !== scenarioHost
 }
 
 const NativePromise = Promise
@@ -36,10 +30,11 @@ Object.defineProperty(PromiseAlias, Symbol.species, {
   },
 })
 
+/** No fault hits the scenario, so it keeps native promises, and with them its asynchronous stack traces. */
 function isolatePromises(): void {
   // `await` bypasses `then`, unless the promise's `constructor` is something other than the native one.
   const alias = (process: Process, original: unknown): unknown =>
-    canBeStopped(process) && original === NativePromise ? PromiseAlias : original
+    process.isUserProcess && original === NativePromise ? PromiseAlias : original
   redirectProperty(NativePromise.prototype, 'constructor', alias)
   redirectProperty(globalThis, 'Promise', alias)
   replace(
@@ -48,7 +43,7 @@ function isolatePromises(): void {
     (original) =>
       function (this: unknown, fulfilled: unknown, rejected: unknown) {
         const process = running.getStore()
-        return process !== undefined && canBeStopped(process)
+        return process?.isUserProcess === true
           ? original.call(this, reactionIn(process, fulfilled), reactionIn(process, rejected))
           : original.call(this, fulfilled, rejected)
       },

@@ -12,8 +12,8 @@ const graceMs = 10_000
 const idlePollMs = 10
 
 /**
- * The events of `process` that each simulated process has for itself. The simulation emits only signals: a library
- * such as pino adds one `exit` listener for all its instances, which would close those of other processes too.
+ * The events of `process` that each simulated process has for itself. The simulation emits no `exit` event: a
+ * library such as pino adds one listener for all its instances, which would close those of other processes too.
  */
 const ownEvents = /^(SIG[A-Z\d]+|exit|beforeExit|uncaughtException|unhandledRejection)$/
 
@@ -60,8 +60,7 @@ export function terminate(process: Process): void {
 }
 
 function send(process: Process, signal: string): void {
-  const exitIfIdle = (): void =>
-    process.isHeld ? process.post(exitIfIdle, idlePollMs) : end(process, 'exited with code 0')
+  const exitIfIdle = (): void => (process.isHeld ? process.post(exitIfIdle, idlePollMs) : exit(process))
   const stops = signal === 'SIGTERM' || signal === 'SIGINT'
   machineOf(process).isStopping ||= stops
   process.post(() => {
@@ -87,11 +86,51 @@ function killIn(process: Process, pid: number, signal: string | number = 'SIGTER
 /** `process.exit`. It throws so that it does not return. The errors of a process that has ended are ignored. */
 function exitIn(process: Process, code?: number): never {
   const call = `process.exit(${code ?? ''}) was called in a simulation`
-  const { isStopping } = machineOf(process)
-  const error = new Error(isStopping ? call : `${call}, other than after SIGTERM: return or throw instead`)
-  if (isStopping) end(process, `exited with code ${code ?? 0}`)
-  else process.fail(error)
+  if (process.isUserProcess) {
+    exit(process, code)
+    throw new Error(call)
+  }
+
+  const error = new Error(`${call}, outside of world.process: return or throw instead`)
+  process.fail(error)
   throw error
+}
+
+/** Passes an unhandled rejection to the process's handler. As in Node.js, it is an uncaught exception if there is none. */
+export function raiseRejection(process: Process, reason: unknown, promise: unknown): void {
+  if (!hasHandler(process, 'unhandledRejection')) {
+    raiseException(process, reason, 'unhandledRejection')
+    return
+  }
+
+  try {
+    eventsOf(process).emit('unhandledRejection', reason, promise)
+  } catch (handlerError) {
+    raiseException(process, handlerError)
+  }
+}
+
+/** Passes an uncaught exception to the process's handler. The seed fails if there is none, or if the handler throws. */
+export function raiseException(process: Process, error: unknown, origin = 'uncaughtException'): void {
+  if (!hasHandler(process, 'uncaughtException')) {
+    process.fail(error)
+    return
+  }
+
+  try {
+    eventsOf(process).emit('uncaughtException', error, origin)
+  } catch (handlerError) {
+    process.fail(handlerError)
+  }
+}
+
+/** The scenario's handlers do not count, because they would hide its failed assertions. */
+function hasHandler(process: Process, event: string): boolean {
+  return process.isAlive && process.isUserProcess && eventsOf(process).listenerCount(event) > 0
+}
+
+function exit(process: Process, code = globalThis.process.exitCode ?? 0): void {
+  end(process, `exited with code ${code}`)
 }
 
 function end(process: Process, how: string): void {

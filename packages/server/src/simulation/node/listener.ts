@@ -15,6 +15,9 @@ interface NodeServer extends Server {
   readonly _unref: boolean
   readonly allowHalfOpen: boolean
   readonly pauseOnConnect: boolean
+  readonly keepAlive: boolean
+  /** In seconds. */
+  readonly keepAliveInitialDelay: number
   _emitCloseIfDrained(): void
 }
 
@@ -50,6 +53,7 @@ export class Listener extends ReferencedObject implements Handle {
   accept(client: Socket, address: string): void {
     const { process, server } = this
     const socket = new Socket(process, this.port, server.allowHalfOpen)
+    socket.setKeepAlive(server.keepAlive, 1000 * server.keepAliveInitialDelay)
     socket.localAddress = address
     if (isLoopback(address)) client.localAddress = address
     socket.join(client, client.process.host)

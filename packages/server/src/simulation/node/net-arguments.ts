@@ -3,6 +3,8 @@ import { refuseRealIo } from './real-io.ts'
 
 interface Options {
   readonly allowHalfOpen?: boolean
+  readonly keepAlive?: boolean
+  readonly keepAliveInitialDelay?: number
   readonly timeout?: number
   readonly signal?: AbortSignal
 }

@@ -32,9 +32,12 @@ export function redirectNet(): void {
 
 /** `net.connect`. */
 export function connectIn(process: Process, ...values: unknown[]): Socket {
-  const { host = 'localhost', port, allowHalfOpen, timeout, signal, listener } = readArguments(process, values)
+  const options = readArguments(process, values)
+  const { host = 'localhost', port, allowHalfOpen, timeout, signal, listener } = options
+
   const socket = new Socket(process, machineOf(process).freePort(), allowHalfOpen)
   socket.connecting = true
+  socket.setKeepAlive(Boolean(options.keepAlive), options.keepAliveInitialDelay)
   if (listener !== undefined) socket.once('connect', listener)
   if (timeout !== undefined) socket.setTimeout(timeout)
   if (signal !== undefined) addAbortSignal(signal, socket)

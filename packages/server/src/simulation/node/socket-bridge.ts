@@ -1,5 +1,6 @@
 // oxlint-disable no-underscore-dangle -- These are the names of Node.js's methods.
-import type net from 'node:net'
+import net from 'node:net'
+import { hiddenField } from './hidden-field.ts'
 import type { Socket } from './socket.ts'
 
 type Done = (error?: Error | null) => void
@@ -22,6 +23,7 @@ export function bridge(outer: net.Socket, inner: Socket): void {
   // Node.js overrides `write` when the peer ends the previous connection.
   Reflect.deleteProperty(outer, 'write')
   for (const name of fields) Object.defineProperty(outer, name, { get: () => inner[name], configurable: true })
+  copyKeepAlive(outer, inner)
   const chained = (call: () => unknown) => (): net.Socket => {
     call()
     return outer
@@ -45,6 +47,11 @@ export function bridge(outer: net.Socket, inner: Socket): void {
       inner.resetAndDestroy()
       return outer.destroy()
     },
+    setKeepAlive(...values: [enable?: boolean, initialDelay?: number]) {
+      net.Socket.prototype.setKeepAlive.apply(outer, values)
+      copyKeepAlive(outer, inner)
+      return outer
+    },
     setTimeout(timeout: number, listener?: () => void) {
       inner.setTimeout(timeout)
       if (listener !== undefined) outer[timeout > 0 ? 'once' : 'off']('timeout', listener)
@@ -59,4 +66,11 @@ export function bridge(outer: net.Socket, inner: Socket): void {
     outer.push(null)
     outer.read(0)
   })
+}
+
+/** A `net.Socket` without a native handle only stores the setting, from its constructor or from `setKeepAlive`. */
+function copyKeepAlive(outer: net.Socket, inner: Socket): void {
+  const isEnabled = hiddenField(outer, 'kSetKeepAlive') as boolean
+  const seconds = hiddenField(outer, 'kSetKeepAliveInitialDelay') as number
+  inner.setKeepAlive(isEnabled, 1000 * seconds)
 }

@@ -6,6 +6,7 @@ import { Pipe } from '../os/pipe.ts'
 import type { Segment } from '../os/pipe.ts'
 import { running } from '../os/process.ts'
 import type { Handle, Host, Process } from '../os/process.ts'
+import { DeadConnection } from './dead-connection.ts'
 import { familyOf } from './dns.ts'
 import { referenced } from './referenced.ts'
 import type { Referenced } from './referenced.ts'
@@ -17,13 +18,17 @@ const windowBytes = 256 * 1024
 const readBytes = 64 * 1024
 /** A slow reader takes this many bytes after each delay. */
 const slowRead = { bytes: 1024, delayMs: 250 }
-/** When TCP gives up on a peer that is gone: by keepalive probes if it is idle, and by retransmissions otherwise. */
-const keepAliveMs = 40_000
-const retransmissionsMs = 15 * 60_000
+/** Linux's default for the idle time before the first keepalive probe. */
+const defaultKeepAliveMs = 2 * 3_600_000
 
 /** Sees the data that a socket's process writes and reads. */
 export interface Tap {
   record(direction: 'sent' | 'received', data: Buffer): void
+}
+
+interface KeepAliveOptions {
+  readonly enable?: boolean
+  readonly initialDelay?: number
 }
 
 const ReferencedDuplex: Referenced<typeof Duplex> = referenced(Duplex)
@@ -48,7 +53,12 @@ export class Socket extends ReferencedDuplex implements Handle {
   /** Continues a write that waits for the connection, or for the peer to read. */
   private blocked: (() => void) | undefined
   private isGone = false
+  private hasLostPower = false
   private idleTimer: Timer | undefined
+  /** The idle time before the first keepalive probe, or undefined if keepalive is off. */
+  private keepAliveDelay: number | undefined
+  /** Set once nothing can arrive from the peer any more. */
+  private dead: DeadConnection | undefined
 
   constructor(process: Process, localPort: number, allowHalfOpen = false) {
     super({ allowHalfOpen })
@@ -115,10 +125,20 @@ export class Socket extends ReferencedDuplex implements Handle {
     const ends = this.link === undefined || this.link.peer.process === this.process ? [] : [this, this.link.peer]
     for (const end of ends) {
       end.link?.out.cut()
-      const timeOut = (): void => void end.destroy(systemError('read', 'ETIMEDOUT'))
-      end.process.post(() => end.link?.out.isEmpty === true && timeOut(), keepAliveMs)
-      end.process.post(timeOut, retransmissionsMs)
+      end.losePeer()
     }
+  }
+
+  private losePeer(): void {
+    if (this.link === undefined || this.dead !== undefined || !this.isOpen) return
+
+    // A writer that waits for the reader keeps probing its window, which counts as sending data.
+    const { out } = this.link
+    if (this.blocked !== undefined) out.send(Buffer.alloc(0))
+
+    this.dead = new DeadConnection(this.process, out, (code) => this.destroy(systemError('read', code)))
+    this.dead.setKeepAlive(this.keepAliveDelay)
+    this.dead.checkUnacknowledged()
   }
 
   override _write(chunk: Buffer, _encoding: BufferEncoding, done: () => void): void {
@@ -147,6 +167,7 @@ export class Socket extends ReferencedDuplex implements Handle {
     if (segment !== 'fin') this.bytesWritten += segment.length
     this.idleTimer?.refresh()
     if (this.isOpen && segment.length > 0) link.out.send(segment === 'fin' ? segment : Buffer.from(segment))
+    this.dead?.checkUnacknowledged()
     if (this.hasWindow) done()
     else this.blocked = done
   }
@@ -164,7 +185,9 @@ export class Socket extends ReferencedDuplex implements Handle {
 
   private arrived(segment: Segment): void {
     if (this.isGone) {
-      if (typeof segment !== 'string') this.link?.out.send('rst')
+      // A closed socket still accepts its peer's FIN, but a machine that has rebooted does not know the connection.
+      const isUnexpected = segment === 'fin' ? this.hasLostPower : segment !== 'rst'
+      if (isUnexpected) this.link?.out.send('rst')
       return
     }
     this.inbox.push(segment)
@@ -236,9 +259,9 @@ export class Socket extends ReferencedDuplex implements Handle {
     this.isGone = true
     const out = this.link?.out
     if (this.process.host.powerFailures > 0) {
-      // The peer finds out when the machine is back and resets the connection in response to data or a probe.
+      this.hasLostPower = true
       out?.clear()
-      this.process.loop.schedule.after(keepAliveMs, () => out?.send('rst'))
+      this.link?.peer.losePeer()
     } else if (this.inbox.some((segment) => typeof segment !== 'string')) out?.send('rst')
     else if (!this.writableFinished) out?.send('fin')
   }
@@ -265,7 +288,15 @@ export class Socket extends ReferencedDuplex implements Handle {
     return this
   }
 
-  setKeepAlive(): this {
+  setKeepAlive(enable: boolean | KeepAliveOptions = false, initialDelay = 0): this {
+    if (typeof enable === 'object') return this.setKeepAlive(enable.enable, enable.initialDelay)
+
+    // Node.js passes whole seconds to the kernel, and 0 leaves the delay as it was.
+    const seconds = Math.floor(initialDelay / 1000)
+    const delay = seconds > 0 ? 1000 * seconds : (this.keepAliveDelay ?? defaultKeepAliveMs)
+
+    this.keepAliveDelay = enable ? delay : undefined
+    this.dead?.setKeepAlive(this.keepAliveDelay)
     return this
   }
 }

@@ -1,5 +1,6 @@
 import { setImmediate } from 'node:timers'
 import { Schedule } from 'synod/internal/simulator'
+import { restoreExitCode } from './exit-code.ts'
 
 /** Node.js's own function, taken before a simulation or a test's fake timers can replace it. */
 const realSetImmediate = setImmediate
@@ -42,6 +43,7 @@ export class EventLoop {
       for (let i = 0; i < batch; i++) realSetImmediate(this.step)
       await new Promise((resolve) => realSetImmediate(resolve))
       EventLoop.current = undefined
+      restoreExitCode()
       if (signal?.aborted === true) this.fail(signal.reason)
     }
   }

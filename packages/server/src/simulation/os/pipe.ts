@@ -31,6 +31,11 @@ export class Pipe extends ScheduledEvent implements Sender {
     return this.inFlight.length === 0 && !this.hasUnsent
   }
 
+  /** Whether a segment that is sent now would arrive. */
+  get canDeliver(): boolean {
+    return !this.isCut && !this.network.drops(this.route)
+  }
+
   get hasUnsent(): boolean {
     return this.unsent.length > 0
   }

@@ -2,6 +2,9 @@ import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 import type { RandomState } from 'synod/internal/core'
 import type { VirtualClock } from 'synod/internal/simulator'
 import type { EventLoop } from './event-loop.ts'
+import { useExitCodeOf } from './exit-code.ts'
+import type { ExitCode } from './exit-code.ts'
+import { scenarioHost } from './speeds.ts'
 
 /** What processes share with others that run, or have run, on the same machine. */
 export interface Host {
@@ -41,6 +44,10 @@ export class Process {
   isAlive = true
   /** True for the scenario and its processes, and false for members. */
   runsUserCode = false
+  /** Its `process.exitCode`, while another process or the test is running. */
+  exitCode: ExitCode
+  /** Receives the exceptions that its code does not catch. */
+  onUncaught: (error: unknown) => void = (error) => this.fail(error)
   /** Entering a prepared context is much faster than `running.run`. */
   private readonly scope = running.run(this, () => new AsyncResource('SimulatedProcess'))
   private pauses = 0
@@ -52,6 +59,11 @@ export class Process {
     this.loop = loop
     this.host = host
     this.random = random
+  }
+
+  /** Whether it was started with `world.process`, and is thus neither a member nor the scenario. */
+  get isUserProcess(): boolean {
+    return this.runsUserCode && this.host.name !== scenarioHost
   }
 
   /** Runs the callback as an event of its own, after `delay` milliseconds of world time. */
@@ -75,14 +87,16 @@ export class Process {
 
   private call(callback: () => void, scope: AsyncResource): void {
     this.lastCallback = ++this.loop.callbacks
+    useExitCodeOf(this)
+
     try {
       scope.runInAsyncScope(callback)
     } catch (error) {
-      this.fail(error)
+      scope.runInAsyncScope(() => this.onUncaught(error))
     }
   }
 
-  /** Fails the simulation, as an uncaught exception does. */
+  /** Fails the simulation, unless the process has ended. */
   fail(error: unknown): void {
     if (this.isAlive) this.loop.fail(error, this.host.name)
   }
