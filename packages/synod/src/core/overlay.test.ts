@@ -18,14 +18,19 @@ class Counter extends Base {
 test('an overlay forwards inherited methods with all arguments, fields and getters', () => {
   const counter = new Counter()
   const view = overlay(counter, { name: 'view' })
+
   view.total = 1
   view.add(2, 3)
+
   expect([view.name, view.total, view.text, counter.total]).toEqual(['view', 7, '7 kg', 7])
 })
 
 test('an overlay replaces a method without changing its target', () => {
   const counter = new Counter()
-  overlay(counter, { add: (amount: number) => counter.add(amount, 10) }).add(1)
+  const view = overlay(counter, { add: (amount: number) => counter.add(amount, 10) })
+
+  view.add(1)
   counter.add(1)
+
   expect(counter.total).toBe(11)
 })

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { exp, ln, lnErfc } from './portable-math.ts'
 
-// Goal: the functions behind φ are accurate. Method: compare them with JavaScript's own, which may differ only in the
-// last bits, and with tables of erfc (Abramowitz and Stegun 7.1, and mpmath beyond that).
+// Goal: the portable functions, which the φ accrual failure detector uses, are accurate. Method: compare them with
+// JavaScript's own, and with tables of erfc (Abramowitz and Stegun 7.1, and mpmath beyond that).
 
 const spread = Array.from({ length: 400 }, (_, i) => (i - 200) / 7.3)
 

@@ -3,13 +3,41 @@ import { present, random } from '../core/index.ts'
 import { Bench, command, values, write, type Record } from '../../test/fixtures/journal/journal-bench.ts'
 import { formatVersion, JournalUnreadable, segmentFileName, UnknownFormat, type Journal } from './index.ts'
 
+// Goal: recovery reads everything that is left of a damaged journal, and tells a torn tail from a hole. Method: write
+// numbered records to a virtual disk, flip bytes, and scan the journal again. `values` lists the numbers that were
+// found, with 'hole' for each loss. A segment file has 16 KiB: a head, the records, and a copy of the head.
+
+const headBytes = 4096
+/** The offset of the head's copy, which is also where the records must end. */
+const headCopy = 16_384 - headBytes
+/** Offsets within a head. Damage to the ID only invalidates its checksum. */
+const versionByte = 8
+const idByte = 30
+
+/** The numbers from 1 to `last`. */
+function upTo(last: number): number[] {
+  return Array.from({ length: last }, (_, i) => i + 1)
+}
+
+/** Writes numbered records after `last` until that many segments are in use. Returns the last number. */
+function writeUntilSegments(bench: Bench, journal: Journal<Record>, segments: number, last = 0): number {
+  let value = last
+  while (journal.segments.inUse.length < segments) {
+    value++
+    write(bench, journal, value, value)
+  }
+  return value
+}
+
 describe('a damaged journal', () => {
   it('refuses an unknown format, and names both versions', () => {
     const bench = new Bench()
     bench.formatted()
+
     // Both heads have the unknown version.
-    bench.disk.corrupt(segmentFileName(1), 8)
-    bench.disk.corrupt(segmentFileName(1), 16_384 - 4096 + 8)
+    bench.disk.corrupt(segmentFileName(1), versionByte)
+    bench.disk.corrupt(segmentFileName(1), headCopy + versionByte)
+
     const outcome = bench.outcome()
     expect(outcome).toBeInstanceOf(UnknownFormat)
     expect(outcome).toHaveProperty(
@@ -18,19 +46,21 @@ describe('a damaged journal', () => {
     )
   })
 
-  it.each([0, 8, 30, 16_384 - 4096 + 30])(
+  it.each([0, versionByte, idByte, headCopy + idByte])(
     'reads a whole segment when one of its two heads is damaged at byte %i',
     (byte) => {
       const bench = new Bench()
       bench.formatted()
       const { journal } = bench.opened()
       write(bench, journal, 1, 20)
+
       bench.disk.corrupt(segmentFileName(1), byte)
       expect(values(bench.scan().items).at(-1)).toBe(20)
+
       // The next startup repairs that head, so the other one can be damaged afterwards.
       const again = bench.opened()
       write(bench, again.journal, 21, 25)
-      bench.disk.corrupt(segmentFileName(1), 30)
+      bench.disk.corrupt(segmentFileName(1), idByte)
       expect(values(bench.scan().items).at(-1)).toBe(25)
     },
   )
@@ -40,64 +70,71 @@ describe('a damaged journal', () => {
     bench.formatted()
     write(bench, bench.opened().journal, 1, 20)
     const written: number[] = []
-    const put = bench.disk.write.bind(bench.disk)
+    const originalWrite = bench.disk.write.bind(bench.disk)
     bench.disk.write = (name, offset, bytes) => {
       written.push(offset)
-      return put(name, offset, bytes)
+      return originalWrite(name, offset, bytes)
     }
+
     bench.opened()
-    expect(written.filter((offset) => offset < 4096 || offset >= 16_384 - 4096)).toEqual([])
-    bench.disk.corrupt(segmentFileName(1), 16_384 - 4096 + 30)
+    const headWrites = (): number[] => written.filter((offset) => offset < headBytes || offset >= headCopy)
+    expect(headWrites()).toEqual([])
+
+    bench.disk.corrupt(segmentFileName(1), headCopy + idByte)
     bench.opened()
-    expect(written.filter((offset) => offset < 4096 || offset >= 16_384 - 4096)).toEqual([0, 16_384 - 4096])
+    expect(headWrites()).toEqual([0, headCopy])
   })
 
   describe('a later segment with both heads damaged', () => {
     /** Flips a byte in each head of a segment. */
-    const behead = (bench: Bench, id: number): void => {
-      bench.disk.corrupt(segmentFileName(id), 30)
-      bench.disk.corrupt(segmentFileName(id), 16_384 - 4096 + 30)
+    const damageBothHeads = (bench: Bench, id: number): void => {
+      bench.disk.corrupt(segmentFileName(id), idByte)
+      bench.disk.corrupt(segmentFileName(id), headCopy + idByte)
     }
 
     /** Ends a little after the beginning of its third segment. */
     const threeSegments = (bench: Bench, segmentBytes?: number): { journal: Journal<Record>; last: number } => {
       bench.formatted(segmentBytes)
       const { journal } = bench.opened(segmentBytes)
-      let last = 0
-      while (journal.segments.inUse.length < 3) write(bench, journal, ++last, last)
+      const last = writeUntilSegments(bench, journal, 3)
       write(bench, journal, last + 1, last + 4)
       return { journal, last: last + 4 }
     }
-    const all = (last: number): number[] => Array.from({ length: last }, (_, i) => i + 1)
 
     it.each([{ ids: [2] }, { ids: [3] }, { ids: [2, 3] }])('is still read completely: $ids', ({ ids }) => {
       const bench = new Bench()
       const { last } = threeSegments(bench)
-      for (const id of ids) behead(bench, id)
-      expect(values(bench.scan().items)).toEqual(all(last))
+
+      for (const id of ids) damageBothHeads(bench, id)
+      expect(values(bench.scan().items)).toEqual(upTo(last))
+
       // Its heads are reconstructed, and writing continues.
       const { journal } = bench.opened()
       write(bench, journal, last + 1, last + 5)
-      expect(values(bench.scan().items)).toEqual(all(last + 5))
+      expect(values(bench.scan().items)).toEqual(upTo(last + 5))
     })
 
     it('is read whole even if its head took more than 4,096 bytes', () => {
       const bench = new Bench()
       bench.checkpoint = { value: 0, filler: 5000 }
       const { last } = threeSegments(bench, 65_536)
-      bench.disk.corrupt(segmentFileName(3), 30)
-      bench.disk.corrupt(segmentFileName(3), 65_536 - 8192 + 30)
-      expect(values(bench.scan().items)).toEqual(all(last))
+
+      bench.disk.corrupt(segmentFileName(3), idByte)
+      bench.disk.corrupt(segmentFileName(3), 65_536 - 2 * headBytes + idByte)
+      expect(values(bench.scan().items)).toEqual(upTo(last))
+
       bench.checkpoint = { value: 0 }
       write(bench, bench.opened(65_536).journal, last + 1, last + 5)
-      expect(values(bench.scan().items)).toEqual(all(last + 5))
+      expect(values(bench.scan().items)).toEqual(upTo(last + 5))
     })
 
     it('is reported as a hole if its first records are damaged too', () => {
       const bench = new Bench()
       const { last } = threeSegments(bench)
-      behead(bench, 3)
-      bench.disk.corrupt(segmentFileName(3), 4096, 8)
+
+      damageBothHeads(bench, 3)
+      bench.disk.corrupt(segmentFileName(3), headBytes, 8)
+
       const found = values(bench.scan().items)
       expect(found.filter((value) => value === 'hole')).toHaveLength(1)
       expect(found.at(-1)).toBe(last)
@@ -106,16 +143,18 @@ describe('a damaged journal', () => {
     it('never becomes the first segment, since it has no checkpoint', () => {
       const bench = new Bench()
       const { last } = threeSegments(bench)
-      behead(bench, 2)
+      damageBothHeads(bench, 2)
       const { journal } = bench.opened()
       bench.index = last
       write(bench, journal, last + 1, last + 300)
+
       // Compact far enough that the second segment would become the first.
-      const [, , third] = journal.segments.inUse
-      journal.cut(present(third, 'there are three segments').index - 1)
+      const third = present(journal.segments.inUse[2], 'there are three segments')
+      journal.cut(third.index - 1)
       bench.run()
       expect(journal.segments.inUse[0]?.id).toBe(1)
-      journal.cut(present(third, 'there are three segments').index)
+
+      journal.cut(third.index)
       bench.run()
       expect(journal.segments.inUse[0]?.id).toBe(3)
       expect(values(bench.scan().items).at(-1)).toBe(last + 300)
@@ -125,26 +164,26 @@ describe('a damaged journal', () => {
       const bench = new Bench()
       bench.formatted()
       const { journal: first } = bench.opened()
-      let last = 0
-      const until = (journal: Journal<Record>, segments: number): void => {
-        while (journal.segments.inUse.length < segments) write(bench, journal, ++last, last)
-      }
-      until(first, 2)
-      behead(bench, 2)
+      let last = writeUntilSegments(bench, first, 2)
+
+      damageBothHeads(bench, 2)
       const { journal } = bench.opened()
-      until(journal, 3)
+      last = writeUntilSegments(bench, journal, 3, last)
+
       // The first segment's file is reused as the next one, and the second is still waiting.
       journal.cut(present(journal.segments.inUse[2], 'there are three segments').index)
       bench.run()
-      until(journal, 2)
+      last = writeUntilSegments(bench, journal, 2, last)
       expect([...bench.disk.files.keys()].toSorted().slice(0, 2)).toEqual([segmentFileName(2), segmentFileName(3)])
+
       const { items, segments } = bench.scan()
       expect(items[0]?.type).toBe('checkpoint')
       expect(segments[0]?.id).toBe(3)
       expect(values(items).at(-1)).toBe(last)
-      // It is not forgotten on the disk.
+
+      // After a restart, the file is still reused or removed eventually.
       const again = bench.opened().journal
-      until(again, 4)
+      writeUntilSegments(bench, again, 4, last)
       expect([...bench.disk.files.keys()]).not.toContain(segmentFileName(2))
     })
 
@@ -154,18 +193,23 @@ describe('a damaged journal', () => {
         for (let i = 0; i < seed; i++) random(bench.random)
         bench.formatted()
         const { journal } = bench.opened()
+
+        // Stop with the first flush of the second segment in progress.
         let last = 0
         while (journal.segments.inUse.length < 2) {
-          journal.append({ value: ++last, command: command(100, last) })
+          last++
+          journal.append({ value: last, command: command(100, last) })
           journal.flush()
           if (journal.segments.inUse.length < 2) bench.run()
         }
+
         bench.powerCut()
         const { found, journal: next } = bench.opened()
         const read = values(found.items)
-        expect([all(last), all(last - 1)]).toContainEqual(read)
+        expect([upTo(last), upTo(last - 1)]).toContainEqual(read)
+
         write(bench, next, last + 1, last + 5)
-        expect(values(bench.scan().items)).toEqual([...read, ...all(last + 5).slice(last)])
+        expect(values(bench.scan().items)).toEqual([...read, ...upTo(last + 5).slice(last)])
       }
     })
   })
@@ -175,11 +219,16 @@ describe('a damaged journal', () => {
     const cutAtTheEnd = (bench: Bench, torn: number): number => {
       bench.formatted()
       const { journal } = bench.opened()
+
+      // In the first segment, an offset is the position plus the head.
+      const offset = (): number => headBytes + journal.position
+      const left = (): number => headCopy - offset()
       let last = 0
-      // Nothing but the first segment is in use yet.
-      const offset = (): number => 4096 + journal.position
-      const left = (): number => 16_384 - 4096 - offset()
-      while (left() > 400) write(bench, journal, ++last, last, left() > 1000 ? 100 : 8)
+      while (left() > 400) {
+        last++
+        write(bench, journal, last, last, left() > 1000 ? 100 : 8)
+      }
+
       const at = offset()
       journal.append({ value: last + 1, command: command(20, last + 1) })
       journal.flush()
@@ -187,11 +236,13 @@ describe('a damaged journal', () => {
       bench.steps.at(-1)?.()
       bench.powerCut()
       bench.disk.corrupt(segmentFileName(1), at + torn)
+
       // No space is left after the record that startup writes.
       bench.checkpoint = { value: 0, filler: 600 }
       const opened = bench.opened()
-      expect(values(opened.found.items)).toEqual(Array.from({ length: last }, (_, i) => i + 1))
+      expect(values(opened.found.items)).toEqual(upTo(last))
       expect(opened.journal.segments.lastId).toBe(2)
+
       write(bench, opened.journal, 1000, 1002)
       return last
     }
@@ -209,9 +260,9 @@ describe('a damaged journal', () => {
       bench.formatted()
       const { journal } = bench.opened()
       write(bench, journal, 1, 5)
-      const mark = 4096 + journal.position
+      const mark = headBytes + journal.position
       journal.mark()
-      const flush = 4096 + journal.position
+      const flush = headBytes + journal.position
       write(bench, journal, 6, 6)
       return { mark, flush, journal }
     }
@@ -219,8 +270,10 @@ describe('a damaged journal', () => {
     it('does not truncate the later records, which may have been relied on', () => {
       const bench = new Bench()
       const { mark } = markedAndWritten(bench)
+
       bench.disk.corrupt(segmentFileName(1), mark)
       expect(values(bench.scan().items)).toEqual([1, 2, 3, 4, 5, 6])
+
       // Nor is it reported as a hole later, when all of that is known to be synced.
       const { journal } = bench.opened()
       write(bench, journal, 7, 8)
@@ -231,12 +284,15 @@ describe('a damaged journal', () => {
     it('is truncated with the following flush if that was torn too, and is then overwritten', () => {
       const bench = new Bench()
       const { mark, journal } = markedAndWritten(bench)
+
       bench.disk.corrupt(segmentFileName(1), mark)
       // Only the last bytes of one command in the flush are lost.
-      bench.disk.corrupt(segmentFileName(1), 4096 + journal.position - 12)
+      bench.disk.corrupt(segmentFileName(1), headBytes + journal.position - 12)
+
       const again = bench.opened()
       expect(values(again.found.items)).toEqual([1, 2, 3, 4, 5])
-      expect(4096 + again.found.position).toBe(mark)
+      expect(headBytes + again.found.position).toBe(mark)
+
       write(bench, again.journal, 7, 8)
       expect(values(bench.scan().items)).toEqual([1, 2, 3, 4, 5, 7, 8])
     })
@@ -245,6 +301,7 @@ describe('a damaged journal', () => {
       const bench = new Bench()
       const { flush } = markedAndWritten(bench)
       write(bench, bench.opened().journal, 7, 7)
+
       bench.disk.corrupt(segmentFileName(1), flush)
       expect(values(bench.scan().items)).toEqual([1, 2, 3, 4, 5, 'hole', 7])
     })
@@ -254,15 +311,16 @@ describe('a damaged journal', () => {
     const bench = new Bench()
     bench.formatted()
     const { journal } = bench.opened()
-    const old = bench.disk.files.get(segmentFileName(1))?.bytes.slice(0, 4096) ?? new Uint8Array(0)
-    let last = 0
-    while (journal.segments.inUse.length < 3) write(bench, journal, ++last, last)
+    const old = bench.disk.files.get(segmentFileName(1))?.bytes.slice(0, headBytes) ?? new Uint8Array(0)
+    const last = writeUntilSegments(bench, journal, 3)
     journal.cut(last)
     bench.run()
-    // It is the only one left.
+
+    // Leave only the third segment, and give it the first one's head.
     for (const id of [1, 2]) bench.disk.remove(segmentFileName(id), () => undefined)
     bench.disk.write(segmentFileName(3), 0, old)
     bench.run()
+
     expect(values(bench.scan().items).at(-1)).toBe(last)
   })
 
@@ -270,18 +328,21 @@ describe('a damaged journal', () => {
     const bench = new Bench()
     bench.formatted()
     const { journal } = bench.opened()
-    let last = 0
-    while (journal.segments.inUse.length < 3) write(bench, journal, ++last, last)
-    bench.disk.corrupt(segmentFileName(2), 8)
-    bench.disk.corrupt(segmentFileName(2), 16_384 - 4096 + 30)
-    expect(values(bench.scan().items)).toEqual(Array.from({ length: last }, (_, i) => i + 1))
+    const last = writeUntilSegments(bench, journal, 3)
+
+    bench.disk.corrupt(segmentFileName(2), versionByte)
+    bench.disk.corrupt(segmentFileName(2), headCopy + idByte)
+
+    expect(values(bench.scan().items)).toEqual(upTo(last))
   })
 
   it('cannot be opened without a readable head', () => {
     const bench = new Bench()
     bench.formatted()
-    bench.disk.corrupt(segmentFileName(1), 30)
-    bench.disk.corrupt(segmentFileName(1), 16_384 - 4096 + 30)
+
+    bench.disk.corrupt(segmentFileName(1), idByte)
+    bench.disk.corrupt(segmentFileName(1), headCopy + idByte)
+
     expect(bench.outcome()).toBeInstanceOf(JournalUnreadable)
   })
 })

@@ -3,29 +3,39 @@ import { random } from '../core/index.ts'
 import { Bench, command, values, write } from '../../test/fixtures/journal/journal-bench.ts'
 import { segmentFileName } from './index.ts'
 
+// Goal: the journal returns what was durably appended, through power losses, failed syncs and the reuse of its files.
+// Method: a `Bench` is a virtual disk with segments of 16 KiB. `write` appends the records with the numbers in a range,
+// each in its own flush. `values` lists the numbers that a scan has found, with 'hole' for each loss.
+
 describe('a journal', () => {
   it('returns the appended records in order, across several segments', () => {
     const bench = new Bench()
     bench.formatted()
     const { journal } = bench.opened()
+
     write(bench, journal, 1, 300)
+
     expect(journal.segments.inUse.length).toBeGreaterThan(2)
+
+    // The count includes the record that startup writes.
     expect(bench.durable).toBe(301)
+
     const found = bench.scan()
     expect(values(found.items)).toEqual(Array.from({ length: 300 }, (_, i) => i + 1))
-    expect(found.items.flatMap((item) => (item.type === 'records' ? item.records : [])).at(-1)?.command).toEqual(
-      command(100, 300),
-    )
+    const records = found.items.flatMap((item) => (item.type === 'records' ? item.records : []))
+    expect(records.at(-1)?.command).toEqual(command(100, 300))
   })
 
   it('does not keep a nearly empty segment in memory after recovery', () => {
     const bench = new Bench()
     bench.formatted()
     write(bench, bench.opened().journal, 1, 3)
+
     const { items, segments, fileBytes } = bench.scan()
     const records = items.flatMap((item) => (item.type === 'records' ? item.records : []))
     const commands = records.flatMap((record) => (record.command === undefined ? [] : [record.command.bytes]))
     expect(commands).toHaveLength(3)
+
     const kept = [...segments.map(({ checkpoint }) => checkpoint), ...commands]
     for (const bytes of kept) expect(bytes.buffer.byteLength).toBeLessThan(fileBytes / 4)
   })
@@ -37,12 +47,15 @@ describe('a journal', () => {
       bench.formatted()
       const { journal } = bench.opened()
       write(bench, journal, 1, 20)
+
       journal.append({ value: 21, command: command(3000, 21) })
       journal.flush()
       bench.powerCut()
+
       const { found, journal: next } = bench.opened()
       expect(values(found.items).slice(0, 20)).toEqual(Array.from({ length: 20 }, (_, i) => i + 1))
       expect(values(found.items)).not.toContain('hole')
+
       // Torn records stay in the file, and are never taken for live ones later.
       write(bench, next, 31, 33)
       bench.powerCut()
@@ -56,11 +69,13 @@ describe('a journal', () => {
     bench.formatted()
     const { journal } = bench.opened()
     write(bench, journal, 1, 9)
+
     const file = segmentFileName(1)
     const bytes = bench.disk.files.get(file)?.bytes ?? new Uint8Array(0)
     // The command of the fifth record: its bytes are unlike all others.
     const at = indexOf(bytes, command(100, 5).bytes)
     bench.disk.corrupt(file, at + 50)
+
     expect(values(bench.scan().items)).toEqual([1, 2, 3, 4, 'hole', 6, 7, 8, 9])
   })
 
@@ -71,8 +86,10 @@ describe('a journal', () => {
     write(bench, journal, 1, 3)
     const bytes = bench.disk.files.get(segmentFileName(1))?.bytes ?? new Uint8Array(0)
     const at = indexOf(bytes, command(100, 3).bytes)
+
     journal.mark()
     bench.disk.corrupt(segmentFileName(1), at)
+
     expect(values(bench.scan().items)).toEqual([1, 2, 'hole'])
   })
 
@@ -81,9 +98,11 @@ describe('a journal', () => {
     bench.formatted()
     const { journal } = bench.opened()
     write(bench, journal, 1, 300)
+
     bench.disk.remove(segmentFileName(2), () => undefined)
     bench.run()
     const found = values(bench.scan().items)
+
     expect(found.filter((value) => value === 'hole')).toHaveLength(1)
     expect(found[0]).toBe(1)
     expect(found.at(-1)).toBe(300)
@@ -94,9 +113,12 @@ describe('a journal', () => {
     bench.formatted()
     const { journal } = bench.opened()
     write(bench, journal, 1, 300)
+
     bench.disk.corrupt(segmentFileName(1), 4096, 8000)
+
     const { items } = bench.scan()
     const hole = items.findIndex((item) => item.type === 'hole')
+    // The head's checkpoint is the record with the number 0.
     expect(items.slice(hole).some((item) => item.type === 'records' && item.records[0]?.value === 0)).toBe(true)
   })
 
@@ -104,15 +126,19 @@ describe('a journal', () => {
     const bench = new Bench()
     bench.formatted()
     const { journal } = bench.opened()
+
     for (let round = 0; round < 20; round++) {
       write(bench, journal, round * 100 + 1, round * 100 + 100)
       journal.cut(round * 100 + 50)
       bench.run()
     }
+
     expect([...bench.disk.files.keys()].length).toBeLessThan(8)
     const found = values(bench.scan().items)
     expect(found).not.toContain('hole')
     expect(found.at(-1)).toBe(2000)
+
+    // The records that remain are consecutive.
     expect(found).toEqual(Array.from({ length: found.length }, (_, i) => 2000 - found.length + 1 + i))
   })
 
@@ -120,8 +146,9 @@ describe('a journal', () => {
     const bench = new Bench()
     bench.formatted()
     const { journal } = bench.opened()
-    const made = vi.spyOn(bench.disk, 'allocate')
+    const allocated = vi.spyOn(bench.disk, 'allocate')
     const removed = vi.spyOn(bench.disk, 'remove')
+
     let last = 0
     for (const records of [150, 100, 150, 80, 150]) {
       write(bench, journal, last + 1, last + records)
@@ -130,27 +157,32 @@ describe('a journal', () => {
       bench.run()
       expect(journal.segments.inUse).toHaveLength(1)
     }
-    expect(made.mock.calls.length).toBeLessThan(9)
+
+    expect(allocated.mock.calls.length).toBeLessThan(9)
     expect(removed).not.toHaveBeenCalled()
-    made.mockClear()
+
+    allocated.mockClear()
     write(bench, journal, last + 1, last + 150)
-    expect(made).not.toHaveBeenCalled()
+    expect(allocated).not.toHaveBeenCalled()
   })
 
   it('keeps as many files as the last compaction interval needed, and frees a backlog', () => {
     const bench = new Bench()
     bench.formatted()
     const { journal } = bench.opened()
-    const round = (from: number, to: number): void => {
+    const writeAndCompact = (from: number, to: number): void => {
       write(bench, journal, from, to)
       journal.cut(to)
       bench.run()
     }
-    round(1, 1500)
-    const made = vi.spyOn(bench.disk, 'allocate')
-    round(1501, 2900)
-    expect(made).not.toHaveBeenCalled()
-    round(2901, 3000)
+
+    writeAndCompact(1, 1500)
+
+    const allocated = vi.spyOn(bench.disk, 'allocate')
+    writeAndCompact(1501, 2900)
+    expect(allocated).not.toHaveBeenCalled()
+
+    writeAndCompact(2901, 3000)
     expect(bench.disk.files.size).toBe(8)
   })
 
@@ -164,13 +196,16 @@ describe('a journal', () => {
     bench.formatted()
     const { journal } = bench.opened()
     write(bench, journal, 1, 50)
+
     bench.checkpoint = { value: 0, filler }
     write(bench, journal, 51, 53, size)
     write(bench, journal, 54, 200)
     bench.powerCut()
+
     // Startup first writes the checkpoint, and may find the last segment empty.
     const { found, journal: next } = bench.opened()
     expect(values(found.items)).toEqual(Array.from({ length: 200 }, (_, i) => i + 1))
+
     bench.checkpoint = { value: 0 }
     write(bench, next, 201, 400)
     next.cut(200)
@@ -184,10 +219,12 @@ describe('a journal', () => {
     const bench = new Bench()
     bench.formatted()
     bench.checkpoint = { value: 0, filler: 10_000 }
+
     for (const value of [1, 2, 3]) {
       write(bench, bench.opened().journal, value, value)
       bench.powerCut()
     }
+
     expect(values(bench.scan().items)).toEqual([1, 2, 3])
     expect(bench.failures).toEqual([])
   })
@@ -196,16 +233,20 @@ describe('a journal', () => {
     const bench = new Bench({ capacity: 40_000 })
     bench.formatted()
     const { journal } = bench.opened()
+
     write(bench, journal, 1, 70)
     expect(bench.rooms).toEqual(['low'])
     expect(bench.failures).toEqual([])
+
     const durable = bench.durable
     write(bench, journal, 71, 75)
     expect(bench.durable).toBe(durable + 5)
+
     bench.disk.faults.capacity = 1_000_000
     journal.segments.maintain()
     bench.run()
     expect(bench.rooms).toEqual(['low', 'ready'])
+
     write(bench, journal, 76, 300)
     expect(values(bench.scan().items).at(-1)).toBe(300)
   })
@@ -216,10 +257,12 @@ describe('a journal', () => {
     const { journal } = bench.opened()
     write(bench, journal, 1, 3)
     const { durable } = bench
+
     bench.disk.faults.failsSync = () => true
     write(bench, journal, 4, 4)
     expect(bench.failures).toHaveLength(1)
     expect(bench.durable).toBe(durable)
+
     bench.disk.faults.failsSync = () => false
     write(bench, journal, 5, 6)
     expect(bench.durable).toBe(durable)
@@ -233,11 +276,14 @@ describe('a journal', () => {
       bench.formatted()
       const { journal } = bench.opened()
       write(bench, journal, 1, 3)
+
       bench.disk.faults.failsSync = () => true
       write(bench, journal, 4, 4)
       bench.disk.faults.failsSync = () => false
+
       const again = bench.opened()
       expect(values(again.found.items)).toEqual([1, 2, 3, 4])
+
       again.journal.mark()
       bench.powerCut()
       expect(values(bench.scan().items), `seed ${seed}`).toEqual([1, 2, 3, 4])
@@ -247,6 +293,7 @@ describe('a journal', () => {
   it('increases its epoch with each durable startup', () => {
     const bench = new Bench()
     bench.formatted()
+
     const epochs = [1, 2, 3].map(() => bench.opened().journal.epoch)
     expect(epochs).toEqual([1, 2, 3])
   })
@@ -264,6 +311,7 @@ it('finds the oldest segment from which the journal fits in a size limit', () =>
   bench.formatted()
   const { journal } = bench.opened()
   write(bench, journal, 1, 200)
+
   const { segments, position } = journal
   const indexes = segments.inUse.map(({ index }) => index)
   expect(new Set(indexes).size).toBeGreaterThan(2)

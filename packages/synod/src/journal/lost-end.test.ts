@@ -2,7 +2,8 @@ import { expect, test } from 'vitest'
 import { Bench, values, write } from '../../test/fixtures/journal/journal-bench.ts'
 import { segmentFileName } from './segments.ts'
 
-// Goal: a journal whose newest file is short or missing never looks like one that simply ends there.
+// Goal: a journal whose newest file is short or missing never looks like one that simply ends there. Method: write
+// numbered records, truncate a file, and scan again. The length `undefined` removes the file.
 
 const count = 20
 
@@ -17,12 +18,14 @@ function written(): { bench: Bench; newest: string } {
 test('truncating the newest segment at any length either loses no record or leaves a hole', () => {
   const { bench, newest } = written()
   const intact = bench.disk.copy()
+
   const ends = new Set<unknown>()
   for (let length = 0; length < 16_384; length += 60) {
     bench.disk.revert(intact)
     bench.disk.truncate(newest, length)
     ends.add(values(bench.scan().items).at(-1))
   }
+
   expect(ends).toEqual(new Set(['hole', count]))
 })
 
@@ -33,11 +36,15 @@ test.each([undefined, 0, 4096, 6000])(
       const { bench, newest } = written()
       bench.disk.truncate(newest, length)
       bench.disk.revert(bench.disk.copy())
+
       const interrupted = bench.journal()
       expect(bench.scan(interrupted).lostEnd).toContain(newest)
+
+      // Cut the power after some of the disk operations of a startup.
       interrupted.begin(interrupted.epoch)
       for (let step = 0; step < steps; step++) bench.steps.shift()?.()
       bench.powerCut()
+
       write(bench, bench.opened().journal, 21, 22)
       const { items, lostEnd } = bench.scan()
       expect(values(items).slice(-3)).toEqual(['hole', 21, 22])
@@ -48,8 +55,11 @@ test.each([undefined, 0, 4096, 6000])(
 
 test.each([undefined, 0, 9000])('a damaged spare segment is not a loss (length %s)', (length) => {
   const { bench } = written()
-  bench.disk.truncate([...bench.disk.files.keys()].toSorted().at(-1) ?? '', length)
+  const spare = [...bench.disk.files.keys()].toSorted().at(-1) ?? ''
+  bench.disk.truncate(spare, length)
+
   write(bench, bench.opened().journal, 21, 40, 900)
+
   expect(values(bench.scan().items)).toEqual(Array.from({ length: 40 }, (_, i) => i + 1))
 })
 
@@ -59,8 +69,10 @@ test.each([false, true])(
     const { bench, newest } = written()
     bench.disk.truncate(newest, 16_001)
     if (isBad) bench.disk.spoil(newest, 9000)
+
     const { journal } = bench.opened()
     write(bench, journal, 21, 21)
+
     expect(bench.failures).toEqual([])
     expect(journal.segments.file).not.toBe(newest)
     expect(values(bench.scan().items).slice(-2)).toEqual([isBad ? 'hole' : 20, 21])

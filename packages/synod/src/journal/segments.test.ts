@@ -14,11 +14,15 @@ test('compaction immediately frees the space of a backlog beyond 512 MiB', () =>
     },
     syncDirectory: (done) => done(undefined),
   }
+
   const segments = new Segments(disk as Disk, segmentBytes, { ready: ignored, room: ignored, failed: ignored })
   const head = { version: 3, seed: 0, epoch: 1, length: 4096, checkpoint: new Uint8Array(0) }
   const heads = Array.from({ length: 200 }, (_, i) => ({ ...head, id: i + 1, index: i, start: i * segmentBytes }))
   segments.restore(heads, [], segmentBytes)
   segments.nextReady = true
+
   segments.cut(198)
-  expect((201 - removed.length) * segmentBytes).toBe(512 * 1024 * 1024)
+
+  const filesLeft = heads.length + 1 - removed.length // Including the next segment's file.
+  expect(filesLeft * segmentBytes).toBe(512 * 1024 * 1024)
 })

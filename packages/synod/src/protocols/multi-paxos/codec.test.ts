@@ -4,6 +4,9 @@ import { Malformed, Reader, simpleMembership, Writer } from '../../core/index.ts
 import { multiPaxosCodec } from './codec.ts'
 import type { Durable, Message } from './messages.ts'
 
+// Goal: the codec reads back what it wrote, and rejects anything else as `Malformed`. Method: fast-check generates
+// messages and records from the arbitraries below.
+
 const number = fc.oneof(fc.nat(), fc.maxSafeNat())
 const node = fc.string({ maxLength: 12 })
 const nodes = fc.array(node, { maxLength: 3 })
@@ -70,38 +73,37 @@ const repair = fc.record({
   told: nodes,
   members: listOf(members),
 })
-const hard = { promised: ballot, decided: number }
+const hardState = { promised: ballot, decided: number }
 const durable: fc.Arbitrary<Durable> = fc.oneof(
-  fc.record({ type: type('hard'), ...hard }),
-  fc.record({ type: type('accepted'), ...hard, accepted: listOf(placed) }),
-  fc.record({ type: type('snapshot'), ...hard, snapshot, through: number }),
+  fc.record({ type: type('hard'), ...hardState }),
+  fc.record({ type: type('accepted'), ...hardState, accepted: listOf(placed) }),
+  fc.record({ type: type('snapshot'), ...hardState, snapshot, through: number }),
   fc.record({
     type: type('checkpoint'),
-    ...hard,
+    ...hardState,
     last: number,
     snapshot: optional(snapshot),
     memberships: fc.array(fc.record({ index: number, membership }), { minLength: 1, maxLength: 3 }),
     repair: optional(repair),
   }),
-  fc.record({ type: type('repairing'), ...hard, repair }),
-  fc.record({ type: type('repaired'), ...hard, digest: fc.nat() }),
+  fc.record({ type: type('repairing'), ...hardState, repair }),
+  fc.record({ type: type('repaired'), ...hardState, digest: fc.nat() }),
 )
 
-function reader(out: Writer): Reader {
+function readerOf(out: Writer): Reader {
   const payload = new Uint8Array(out.payload.flatMap((bytes) => [...bytes]))
   return new Reader(out.control.slice(0, out.length), payload)
 }
 
-// Goal: every message and record is read as it was written, and other bytes are refused. Method: arbitrary messages and
-// records.
 describe('the codec', () => {
   test('reads every message as it was written', () => {
     fc.assert(
-      fc.property(message, (said) => {
+      fc.property(message, (sent) => {
         const out = new Writer()
-        multiPaxosCodec.message(said, out)
-        const input = reader(out)
-        expect(multiPaxosCodec.readMessage(input)).toEqual(said)
+        multiPaxosCodec.message(sent, out)
+
+        const input = readerOf(out)
+        expect(multiPaxosCodec.readMessage(input)).toEqual(sent)
         input.done()
       }),
     )
@@ -112,22 +114,27 @@ describe('the codec', () => {
       fc.property(durable, (written) => {
         const out = new Writer()
         multiPaxosCodec.record(written, out)
-        const input = reader(out)
+
+        const input = readerOf(out)
         expect(multiPaxosCodec.readRecord(input)).toEqual(written)
         input.done()
       }),
     )
   })
 
-  test('refuses a message that is cut off, and bytes that are none', () => {
+  test('rejects a truncated message', () => {
     fc.assert(
-      fc.property(message, fc.nat(), (said, cut) => {
+      fc.property(message, fc.nat(), (sent, cut) => {
         const out = new Writer()
-        multiPaxosCodec.message(said, out)
-        const short = new Reader(out.control.slice(0, cut % out.length), reader(out).payload)
+        multiPaxosCodec.message(sent, out)
+
+        const short = new Reader(out.control.slice(0, cut % out.length), readerOf(out).payload)
         expect(() => multiPaxosCodec.readMessage(short)).toThrow(Malformed)
       }),
     )
+  })
+
+  test('throws only Malformed for random bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => {
         for (const read of ['readMessage', 'readRecord'] as const) {
@@ -141,14 +148,19 @@ describe('the codec', () => {
     )
   })
 
-  test('lets values wait behind everything else, and names the snapshot that a message needs', () => {
+  test('sends proposals as bulk messages, and heartbeats as urgent ones', () => {
     const round = { ballot: { round: 1, id: 'a' }, decided: 0, stable: 0, round: 1 }
+
     expect(multiPaxosCodec.urgency({ type: 'accept', ...round, proposals: [] })).toBe('urgent')
     expect(multiPaxosCodec.urgency({ type: 'accept', ...round, proposals: [{ slot: 1, value: { term: 1 } }] })).toBe(
       'bulk',
     )
-    const name = { index: 5, term: 2, membership: simpleMembership(['a']) }
-    expect(multiPaxosCodec.attachment({ type: 'installSnapshot', snapshot: name })).toBe(name)
+  })
+
+  test('names the snapshot that a message needs', () => {
+    const snapshotId = { index: 5, term: 2, membership: simpleMembership(['a']) }
+
+    expect(multiPaxosCodec.attachment({ type: 'installSnapshot', snapshot: snapshotId })).toBe(snapshotId)
     expect(multiPaxosCodec.attachment({ type: 'learn', from: 1 })).toBeUndefined()
   })
 })

@@ -11,27 +11,29 @@ import {
 } from '../../../test/fixtures/log-engine/link-faults.ts'
 import { multiPaxosParts } from '../../../test/fixtures/multi-paxos/multi-paxos-parts.ts'
 
-// Goal: a cluster behaves under faults of its links as the README says. Method: each fault is a minute of virtual time,
-// several seeds, commands all the while; the worst run counts.
+// Goal: under each network fault, a cluster behaves as the README says. Method: each fault is a minute of virtual time
+// under load. The worst outcome of several seeds counts. The election timeout is one second.
 const readmeOfRaft = readFileSync(new URL('../raft/README.md', import.meta.url), 'utf8')
 
-describe('a cluster ends as Raft does with Pre-Vote and CheckQuorum, within four election timeouts', () => {
+describe("the outcome is the same as Raft's with Pre-Vote and CheckQuorum, within four election timeouts", () => {
   test.each(linkFaults.map((fault) => [fault.name, fault] as const))('%s', (_, fault) => {
     const { worst, seconds } = worstOf(fault)
+
     expect(worst).toBe(promisedIn(readmeOfRaft, fault)[0])
     expect(seconds).toBeLessThanOrEqual(4)
   })
 })
 
-test('the only member that reaches a quorum leads within two election timeouts, though it lacks something', () => {
+test('the only member that reaches a quorum leads within two election timeouts, even if it lacks a decided value', () => {
   const { worst, seconds } = worstOf(constrainedAndBehind)
+
   expect(worst).toBe('settles')
   expect(seconds).toBeLessThanOrEqual(2)
 })
 
 function worstOf(fault: LinkFault): { worst: Outcome | undefined; seconds: number } {
   const seeds = [1, 2, 3, 4, 5]
-  const met = seeds.map((seed) => new FaultyCluster(multiPaxosParts(), fault, seed).outcome())
-  const worst = outcomes.findLast((one) => met.some(({ outcome }) => outcome === one))
-  return { worst, seconds: Math.max(...met.map(({ settledAfter }) => settledAfter)) / 1000 }
+  const runs = seeds.map((seed) => new FaultyCluster(multiPaxosParts(), fault, seed).outcome())
+  const worst = outcomes.findLast((candidate) => runs.some(({ outcome }) => outcome === candidate))
+  return { worst, seconds: Math.max(...runs.map(({ settledAfter }) => settledAfter)) / 1000 }
 }

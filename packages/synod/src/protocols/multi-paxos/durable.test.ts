@@ -11,7 +11,9 @@ test.each([
 ])('an earlier repair that ended at slot $decided counts only if the snapshot and log reach it', (repair) => {
   const state = initialState()
   loseRecords(state)
+
   restore(state, { type: 'repaired', promised: state.promised, decided: repair.decided, digest: digestOf(state) })
+
   expect(state.repair === undefined).toBe(repair.isRepaired)
   expect(state.claimed).toBe(0)
 })

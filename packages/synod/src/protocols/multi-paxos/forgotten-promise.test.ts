@@ -10,7 +10,7 @@ import type { Ballot, Value } from './messages.ts'
 const three = ['a', 'b', 'c']
 const five = ['a', 'b', 'c', 'd', 'e']
 
-/** Has lost its promise of ballot (1, b). */
+/** A member that has lost the record of its promise for the ballot (1, b), and has restarted. */
 function forgetful(voters: readonly NodeId[]): OneMember {
   const member = new OneMember(voters)
   member.prepare('b', 1)
@@ -19,10 +19,12 @@ function forgetful(voters: readonly NodeId[]): OneMember {
   return member
 }
 
+/** Delivers a peer's response to the member's question about promises. */
 function report(member: OneMember, from: NodeId, members: readonly NodeId[], promised = ballotOf(1, 'b')): void {
   member.receive(from, { type: 'tellPromise', promised, lastIndex: 0, memberships: [{ index: 0, members }] })
 }
 
+/** Tells the member that this value is chosen in its next slot. */
 function learn(member: OneMember, ballot: Ballot, value: Value): void {
   const first = member.state.decided + 1
   member.receive(ballot.id, { type: 'chosen', first, values: [{ ballot, value }], decided: first })

@@ -4,9 +4,9 @@ import { multiPaxosInvariants, type MultiPaxosNode } from './invariants.ts'
 import type { Value } from './messages.ts'
 import { commandOf, OneMember } from '../../../test/fixtures/multi-paxos/one-member.ts'
 
-// Goal: the invariants see every difference between two values of a slot, and find none where there is none.
-// Method: a slot that two acceptors have accepted, and is therefore chosen, and a leader that proposes for it anew, as the
-// protocol does or with another value.
+// Goal: the invariants notice every difference between two values of a slot, and accept equal ones. Method: b and c
+// accept a membership in slot 2, so it is chosen. A later leader, a, then proposes either the same value there or
+// another one.
 
 /** A node with this member's state, all of which is durable. */
 function nodeOf(id: string, { state, options: { alpha } }: OneMember): MultiPaxosNode {
@@ -14,11 +14,11 @@ function nodeOf(id: string, { state, options: { alpha } }: OneMember): MultiPaxo
 }
 
 /** What the invariants report when these nodes are checked one after the other. */
-function judged(nodes: readonly MultiPaxosNode[]): string | undefined {
-  const watches = multiPaxosInvariants.map((invariant) => ({ name: invariant.name, look: invariant.watch() }))
+function violationIn(nodes: readonly MultiPaxosNode[]): string | undefined {
+  const watches = multiPaxosInvariants.map((invariant) => ({ name: invariant.name, check: invariant.watch() }))
   for (const node of nodes) {
-    for (const { name, look } of watches) {
-      const broken = look(node, nodes)
+    for (const { name, check } of watches) {
+      const broken = check(node, nodes)
       if (broken !== undefined) return `${name}: ${broken}`
     }
   }
@@ -34,9 +34,12 @@ function acceptorOf(value: Value): OneMember {
 const four: Membership = { ...simpleMembership(['a', 'b', 'c']), learners: ['d'], contacts: { d: '{"v":1}' } }
 const change: Value = { term: 1, membership: four }
 
-/** Of a ballot in which `b` proposes, `b` and `c` accept; then `a` leads, and has learned of it by phase 1. */
-function ledAnew(value: Value): MultiPaxosNode[] {
-  const [b, c, a] = [acceptorOf(value), acceptorOf(value), new OneMember()]
+/** The nodes b and c, which have accepted `value` from b, and the next leader a, which has found it in phase 1. */
+function afterNewLeader(value: Value): MultiPaxosNode[] {
+  const b = acceptorOf(value)
+  const c = acceptorOf(value)
+
+  const a = new OneMember()
   a.prepare('b', 1)
   a.campaign()
   a.promise('b', {
@@ -44,15 +47,24 @@ function ledAnew(value: Value): MultiPaxosNode[] {
     2: { round: 1, id: 'b', value },
   })
   a.settle()
+
   b.timeout('lease')
   b.prepare('a', a.state.promised.round)
   return [nodeOf('b', b), nodeOf('c', c), nodeOf('a', a)]
 }
 
+/** What the invariants report if b and c have accepted `change`, but the next leader proposes `value` in that slot. */
+function violationIfLeaderProposes(value: Value): string | undefined {
+  const acceptors = afterNewLeader(change).slice(0, 2)
+  const leader = afterNewLeader(value).slice(2)
+  return violationIn([...acceptors, ...leader])
+}
+
 describe('a membership that is chosen', () => {
-  test('is proposed again as it is by a leader that learns of it', () => {
-    const nodes = ledAnew(change)
-    expect(judged(nodes)).toBe(undefined)
+  test('is proposed again unchanged by the next leader', () => {
+    const nodes = afterNewLeader(change)
+
+    expect(violationIn(nodes)).toBe(undefined)
     expect(nodes[2]?.state.log[1]?.value).toEqual(change)
   })
 
@@ -60,20 +72,21 @@ describe('a membership that is chosen', () => {
     ['another learner', { ...four, learners: ['e'], contacts: {} }],
     ['another contact', { ...four, contacts: { d: '{"v":1,"name":"d"}' } }],
     ['a voter instead', simpleMembership(['a', 'b', 'c', 'd'], four.contacts)],
-    ['one that is on the way to vote', { ...four, joining: ['d'] }],
-  ])('is not taken for one with %s', (_, membership) => {
-    expect(judged([...ledAnew(change).slice(0, 2), ...ledAnew({ term: 1, membership }).slice(2)])).toMatch(
+    ['a learner that is joining', { ...four, joining: ['d'] }],
+  ])('differs from one with %s', (_, membership) => {
+    expect(violationIfLeaderProposes({ term: 1, membership })).toMatch(
       /^P2c: in slot 2 members a b c of term 1 was chosen/,
     )
   })
 
-  test('is the same one after it was read from a disk', () => {
-    const read: Value = { term: 1, membership: { ...four, contacts: { ...four.contacts } } }
-    expect(judged([...ledAnew(change).slice(0, 2), ...ledAnew(read).slice(2)])).toBe(undefined)
+  test('equals a copy of itself, such as one that was read from a disk', () => {
+    const copy: Value = { term: 1, membership: { ...four, contacts: { ...four.contacts } } }
+
+    expect(violationIfLeaderProposes(copy)).toBe(undefined)
   })
 
-  test('is neither nothing nor a command', () => {
+  test('differs from a no-op and from a command', () => {
     for (const value of [{ term: 1 }, commandOf('x')])
-      expect(judged([...ledAnew(change).slice(0, 2), ...ledAnew(value).slice(2)])).toMatch(/^P2c: in slot 2/)
+      expect(violationIfLeaderProposes(value)).toMatch(/^P2c: in slot 2/)
   })
 })

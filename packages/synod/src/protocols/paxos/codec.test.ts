@@ -12,7 +12,7 @@ const ballot = fc.record({ round: fc.maxSafeNat(), id: fc.string({ maxLength: 8 
 const proposal = fc.record({ ballot, value })
 const message: fc.Arbitrary<Message> = fc.oneof(
   value.map((wish) => ({ type: 'wish' as const, value: wish })),
-  ballot.map((one) => ({ type: 'prepare' as const, ballot: one })),
+  ballot.map((prepared) => ({ type: 'prepare' as const, ballot: prepared })),
   fc.record({ type: fc.constant('promise' as const), ballot, accepted: fc.option(proposal, { nil: undefined }) }),
   fc.record({ type: fc.constantFrom('accept' as const, 'accepted' as const, 'chosen' as const), ballot, value }),
   fc.record({ type: fc.constant('refused' as const), ballot, promised: ballot }),
@@ -36,11 +36,14 @@ function bytesOf(out: Writer): [Uint8Array, Uint8Array] {
 test('messages and records survive a round trip', () => {
   fc.assert(
     fc.property(message, record, (sent, written) => {
-      const [one, other] = [new Writer(), new Writer()]
-      paxosCodec.message(sent, one)
-      paxosCodec.record(written, other)
-      expect(paxosCodec.readMessage(new Reader(...bytesOf(one), crc32))).toEqual(sent)
-      expect(paxosCodec.readRecord(new Reader(...bytesOf(other), crc32))).toEqual(written)
+      const messageOut = new Writer()
+      const recordOut = new Writer()
+
+      paxosCodec.message(sent, messageOut)
+      paxosCodec.record(written, recordOut)
+
+      expect(paxosCodec.readMessage(new Reader(...bytesOf(messageOut), crc32))).toEqual(sent)
+      expect(paxosCodec.readRecord(new Reader(...bytesOf(recordOut), crc32))).toEqual(written)
     }),
   )
 })
@@ -52,6 +55,7 @@ test('decoding arbitrary bytes throws only Malformed', () => {
         (input) => paxosCodec.readMessage(input),
         (input) => paxosCodec.readRecord(input),
       ]
+
       for (const read of readers) {
         try {
           read(new Reader(bytes))

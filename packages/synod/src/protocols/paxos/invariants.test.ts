@@ -6,6 +6,7 @@ import { initialState, type PaxosState } from './state.ts'
 
 // Goal: each invariant detects its violation. Method: constructed states that violate it, and states that do not.
 
+/** A node with these differences from the initial state, in memory and on disk. */
 function node(
   id: string,
   state: Partial<PaxosState>,
@@ -15,10 +16,13 @@ function node(
   return { id, incarnation, state: { ...initialState(), ...state }, durable: { ...initialState(), ...durable } }
 }
 
+/** Shows the invariant these successive states of the cluster, and returns its first complaint. */
 function violationOf(name: string, ...snapshots: PaxosNode[][]): string | undefined {
   const watch = paxosInvariants.find((invariant) => invariant.name === name)?.watch()
   let violation: string | undefined
-  for (const nodes of snapshots) for (const seen of nodes) violation ??= watch?.(seen, nodes)
+  for (const nodes of snapshots) {
+    for (const changed of nodes) violation ??= watch?.(changed, nodes)
+  }
   return violation
 }
 
@@ -30,6 +34,7 @@ const proposal = (round: number, text: string, id = 'a'): Proposal => ({
 
 test('one value is chosen', () => {
   const x = node('a', { chosen: proposal(1, 'x') })
+
   expect(violationOf('one value is chosen', [x], [node('b', { chosen: proposal(2, 'y') })])).toContain(
     'a learns x/1, and b',
   )
@@ -38,8 +43,10 @@ test('one value is chosen', () => {
 
 test('P2c', () => {
   const accepted = [node('c', { accepted: proposal(1, 'x') })]
+  // b proposes a value in ballot 2, after a promise from `from` that reports nothing.
   const attempt = (text: string, from: string): PaxosNode =>
     node('b', { attempt: { ballot: ballot(2, 'b'), promises: { [from]: null }, value: value(text) } })
+
   expect(violationOf('P2c', accepted, [attempt('y', 'c')])).toContain('b proposes y/1 in 2.b, though x/1 was accepted')
   expect(violationOf('P2c', accepted, [attempt('y', 'a')])).toBe(undefined)
   expect(violationOf('P2c', accepted, [attempt('x', 'c')])).toBe(undefined)
@@ -47,6 +54,7 @@ test('P2c', () => {
 
 test('one value per ballot', () => {
   const x = node('a', { accepted: proposal(1, 'x') })
+
   expect(violationOf('one value a ballot', [x], [node('b', { accepted: proposal(1, 'y') })])).toContain(
     'ballot 1.a has two values',
   )
@@ -55,16 +63,19 @@ test('one value per ballot', () => {
 
 test('promises are kept', () => {
   const before = [node('a', { promised: ballot(2), accepted: proposal(2, 'x') })]
+
   expect(violationOf('promises are kept', before, [node('a', {})])).toContain('promised 2.a')
   expect(violationOf('promises are kept', before, [node('a', { promised: ballot(3) })])).toContain('accepted 2.a')
   expect(violationOf('promises are kept', [node('a', { accepted: proposal(1, 'x') })])).toContain(
     'has promised only 0.',
   )
+
   const later = node('a', { promised: ballot(3), accepted: proposal(3, 'x') })
   expect(violationOf('promises are kept', before, [later])).toBe(undefined)
 })
 
 test('ballots are never reused', () => {
+  // a has begun `round`, while its disk has the round `durable`.
   const begins = (round: number, durable: number, incarnation: number, id = 'a'): PaxosNode[] => [
     node(
       'a',
@@ -73,6 +84,7 @@ test('ballots are never reused', () => {
       incarnation,
     ),
   ]
+
   expect(violationOf('ballots are new', begins(3, 3, 1), begins(3, 3, 2))).toContain('a begins round 3 again')
   expect(violationOf('ballots are new', begins(3, 3, 1), begins(2, 3, 1))).toContain('a begins round 2 again')
   expect(violationOf('ballots are new', begins(3, 3, 1, 'b'))).toContain('a uses the ballot 3.b')
@@ -83,8 +95,10 @@ test('ballots are never reused', () => {
 test('durable before sent', () => {
   const learner = (round: number): PaxosNode => node('a', { votes: [{ ...proposal(round, 'x'), from: ['b'] }] })
   const disk = node('b', {}, { promised: ballot(1), accepted: proposal(1, 'x') })
+
   expect(violationOf('durable before sent', [learner(2), disk])).toContain("counts b's vote in 2.a")
   expect(violationOf('durable before sent', [learner(1), disk])).toBe(undefined)
+
   const proposer = (round: number): PaxosNode =>
     node('a', { attempt: { ballot: ballot(round), promises: { b: null }, value: undefined } })
   expect(violationOf('durable before sent', [proposer(2), disk])).toContain("counts b's promise in 2.a")

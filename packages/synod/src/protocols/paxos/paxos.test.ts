@@ -5,30 +5,39 @@ import { paxosWorld, value } from '../../../test/fixtures/paxos/paxos-script.ts'
 
 describe('a fault-free decision takes the documented number of messages between nodes', () => {
   test.each([3, 4, 5, 7])('%i participants', (n) => {
-    const counted = (acceptedTo: 'everybody' | 'proposer'): number => {
+    const countMessages = (acceptedTo: 'everybody' | 'proposer'): number => {
       const world = paxosWorld('abcdefg'.slice(0, n), { acceptedTo })
       world.ask('a', (proposer) => proposer.propose(value('x')))
+
       let messages = 0
       world.deliverAll(({ from, to }) => {
         if (from !== to) messages++
         return true
       })
+
       expect(world.decided).toHaveLength(n)
       return messages
     }
-    expect(counted('everybody')).toBe(3 * (n - 1) + n * (n - 1))
-    expect(counted('proposer')).toBe(5 * (n - 1))
+
+    expect(countMessages('everybody')).toBe(3 * (n - 1) + n * (n - 1))
+    expect(countMessages('proposer')).toBe(5 * (n - 1))
   })
 })
 
-test('quorums must intersect, but need not be majorities', () => {
+test('quorums that might not intersect, or that exceed the cluster, are rejected', () => {
   expect(() => paxosWorld('abcd', { quorums: { prepare: 2, accept: 2 } })).toThrow(
     'every phase 1 quorum must intersect',
   )
   expect(() => paxosWorld('abc', { quorums: { prepare: 4, accept: 1 } })).toThrow('quorum sizes must be between')
+})
+
+test('a phase 2 quorum need not be a majority', () => {
   const world = paxosWorld('abcd', { quorums: { prepare: 3, accept: 2 } })
+
+  // d gets no message, and c only the prepare.
   world.ask('a', (proposer) => proposer.propose(value('x')))
   world.deliverAll(({ to, message: { type } }) => to !== 'd' && (to !== 'c' || type === 'prepare'))
+
   expect(world.decided.map(({ id }) => id)).toEqual(['a', 'b'])
 })
 
@@ -36,8 +45,10 @@ test('a proposer without a value abandons its ballot if no acceptor reports one'
   const world = paxosWorld('abc')
   const accepted = { type: 'accepted', ballot: { round: 1, id: 'b' }, value: value('x') } as const
   world.ask('c', (learner) => learner.receive(accepted, 'b'))
+
   world.fire('c', 'retry')
   world.deliverAll()
+
   expect(world.decided).toEqual([])
   expect(world.node('c').state.attempt).toBe(undefined)
   expect(world.timers('c')).toEqual([])
@@ -47,7 +58,9 @@ test('the chosen value is reported again after a restart', () => {
   const world = paxosWorld('a')
   world.ask('a', (proposer) => proposer.propose(value('x')))
   world.deliverAll()
+
   world.crash('a')
   world.start('a')
+
   expect(world.decided).toHaveLength(2)
 })

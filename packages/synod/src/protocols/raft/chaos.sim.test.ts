@@ -1,84 +1,76 @@
 import { expect, test } from 'vitest'
+import { present } from '../../core/index.ts'
 import { chaos } from '../../../test/fixtures/raft/chaos.ts'
+import type { Dangers } from '../../lab/log-engine/random-world.ts'
 
-// Goal: no schedule of losses, crashes and partitions breaks an invariant, and once healed every world goes on.
-// Method: random worlds by seed; all invariants after every event. A failing seed is replayed by chaos(seed).
-test('random worlds keep every invariant, and recover', () => {
-  const met: Record<string, number> = {}
-  for (let seed = 1; seed <= 100; seed++) {
-    try {
-      const outcome = chaos(seed)
-      for (const [what, times] of Object.entries(outcome.met)) met[what] = (met[what] ?? 0) + times
-    } catch (error) {
-      throw new Error(`seed ${seed}: replay it with chaos(${seed})`, { cause: error })
-    }
-  }
-  // Every situation that is worth testing was reached.
-  for (const what of [
-    'proposed',
-    'read',
-    'answered',
-    'dropped',
-    'crash',
-    'partition',
-    'compaction',
-    'installed',
-    'transfer',
-  ]) {
-    expect(met[what] ?? 0, what).toBeGreaterThan(10)
-  }
-})
+// Goal: no schedule of lost messages, crashes and partitions violates an invariant, and every cluster makes progress
+// once the faults end. Method: `chaos(seed)` plays one random run, and checks all invariants after every event. It also
+// counts the situations that it has met, which shows that the runs really reach them.
 
-// As above, and one member's disk loses records that were durable, its last one too, or its snapshot.
-test('a member whose disk is damaged does no harm, and is made whole', () => {
-  const met: Record<string, number> = {}
-  const seeds = 80
+/** Plays the seeds from 1 to `seeds`, and returns how often each situation occurred. */
+function playSeeds(seeds: number, dangersOf: (seed: number) => Dangers): Record<string, number> {
+  const counts: Record<string, number> = {}
   for (let seed = 1; seed <= seeds; seed++) {
+    const dangers = dangersOf(seed)
     try {
-      const outcome = chaos(seed, { damage: true })
-      for (const [what, times] of Object.entries(outcome.met)) met[what] = (met[what] ?? 0) + times
+      const { met } = chaos(seed, dangers)
+      for (const [situation, times] of Object.entries(met)) counts[situation] = (counts[situation] ?? 0) + times
     } catch (error) {
-      throw new Error(`seed ${seed}: replay it with chaos(${seed}, { damage: true })`, { cause: error })
+      throw new Error(`seed ${seed}: replay it with chaos(${seed}, ${JSON.stringify(dangers)})`, { cause: error })
     }
   }
-  expect(met['records lost'] ?? 0).toBeGreaterThan(20)
-  expect(met['snapshot lost'] ?? 0).toBeGreaterThan(0)
-  // The others wait for a leader of a later term, which a calm world does not need.
-  expect(met['whole'] ?? 0).toBeGreaterThan(seeds * 0.8)
+  return counts
+}
+
+test('random runs violate no invariant, and recover', () => {
+  const counts = playSeeds(100, () => ({}))
+
+  const faults = ['crash', 'partition']
+  const operations = ['proposed', 'read', 'answered', 'dropped', 'compaction', 'installed', 'transfer']
+  for (const situation of [...faults, ...operations]) expect(counts[situation] ?? 0, situation).toBeGreaterThan(10)
 })
 
-// As the first, and voters and learners are added, promoted, demoted and removed, one or several at once.
-test('members come and go, and every invariant is kept', () => {
-  const met: Record<string, number> = {}
-  for (let seed = 1; seed <= 100; seed++) {
-    try {
-      const outcome = chaos(seed, { changes: true, damage: seed % 4 === 0 })
-      for (const [what, times] of Object.entries(outcome.met)) met[what] = (met[what] ?? 0) + times
-    } catch (error) {
-      throw new Error(`seed ${seed}: replay it with chaos(${seed}, { changes: true, damage: ${seed % 4 === 0} })`, {
-        cause: error,
-      })
-    }
-  }
-  const situations = ['changed', 'joint', 'left', 'promoted', 'taken back', 'installed', 'too-early']
-  for (const what of [...situations, 'pending', 'exists', 'unknown-member', 'not-learner']) {
-    expect(met[what] ?? 0, what).toBeGreaterThan(5)
-  }
+// One member's disk also loses durable records, including its last one, or its snapshot.
+test('a member whose disk is damaged violates no invariant, and is repaired', () => {
+  const seeds = 80
+
+  const counts = playSeeds(seeds, () => ({ damage: true }))
+
+  expect(counts['records lost'] ?? 0).toBeGreaterThan(20)
+  expect(counts['snapshot lost'] ?? 0).toBeGreaterThan(0)
+
+  // The remaining repairs wait for a leader of a later term, which a cluster without faults never elects.
+  expect(counts['whole'] ?? 0).toBeGreaterThan(seeds * 0.8)
 })
 
-test('the same seed is the same run', () => {
+// Voters and learners are added, promoted, demoted and removed, one or several at once.
+test('random membership changes violate no invariant', () => {
+  const counts = playSeeds(100, (seed) => ({ changes: true, damage: seed % 4 === 0 }))
+
+  const changes = ['changed', 'joint', 'left', 'promoted', 'taken back', 'installed']
+  const refusals = ['too-early', 'pending', 'exists', 'unknown-member', 'not-learner']
+  for (const situation of [...changes, ...refusals]) expect(counts[situation] ?? 0, situation).toBeGreaterThan(5)
+})
+
+test('the same seed gives the same run', () => {
   const run = (): unknown => chaos(11, { changes: true }).world.happenings
+
   expect(run()).toEqual(run())
 })
 
-test('the state is one plain object: a copy of it goes on as the original would', () => {
+test('the state is one plain object: a member continues normally with a copy of it', () => {
   const { world } = chaos(12)
+
   for (const member of world.members.values()) {
     expect(structuredClone(member.state)).toEqual(member.state)
+
     world.raft(member.id).state = structuredClone(member.state)
   }
-  const leader = world.leader() ?? ''
+
+  const leader = present(world.leader(), 'there is a leader')
   expect(world.propose(leader, 5000)).toBe(true)
+
   world.run(1000)
+
   for (const { machine } of world.members.values()) expect(machine.commands.at(-1)).toBe(`${leader}5000`)
 })

@@ -12,10 +12,13 @@ import {
 import { raftCodec } from './codec.ts'
 import type { Durable, Message } from './messages.ts'
 
+// Goal: Raft's codec reads back what it wrote, and rejects anything else as `Malformed`. Method: fast-check generates
+// messages and records from the arbitraries below.
+
 const number = fc.oneof(fc.nat(), fc.maxSafeNat())
 const node = fc.string({ maxLength: 12 })
 const flag = fc.boolean()
-/** Each of a few members is something at random; what follows from it makes a sound membership. */
+/** Gives a few members random roles, and builds a valid membership from them. */
 const membership = fc
   .record({
     roles: fc.dictionary(
@@ -27,19 +30,19 @@ const membership = fc
     auto: flag,
   })
   .map(({ roles, contact, auto }) => {
-    const those = (...wanted: string[]): string[] =>
+    const withRoles = (...wanted: string[]): string[] =>
       Object.keys(roles)
         .filter((id) => wanted.includes(roles[id] ?? ''))
         .toSorted()
-    const outgoing = those('outgoing', 'both', 'staged')
+    const outgoing = withRoles('outgoing', 'both', 'staged')
     return {
-      voters: those('voter', 'both'),
+      voters: withRoles('voter', 'both'),
       outgoing,
-      learners: those('learner', 'joining'),
-      learnersNext: those('staged'),
+      learners: withRoles('learner', 'joining'),
+      learnersNext: withRoles('staged'),
       autoLeave: auto && outgoing.length > 0,
-      joining: those('joining'),
-      contacts: Object.fromEntries(those('voter', 'joining', 'outgoing').map((id) => [id, contact])),
+      joining: withRoles('joining'),
+      contacts: Object.fromEntries(withRoles('voter', 'joining', 'outgoing').map((id) => [id, contact])),
     }
   })
 const command = fc.record({
@@ -97,7 +100,7 @@ const message: fc.Arbitrary<Message> = fc.oneof(
   }),
 )
 
-const hard = { currentTerm: number, votedFor: optional(node) }
+const hardState = { currentTerm: number, votedFor: optional(node) }
 const position = fc.record({ index: number, term: number })
 const repair = fc.record({
   through: number,
@@ -111,29 +114,30 @@ const repair = fc.record({
   known: fc.array(fc.record({ index: number, members: fc.array(node, { maxLength: 3 }) }), { maxLength: 3 }),
 })
 const placed = fc.array(fc.record({ index: number, membership }), { minLength: 1, maxLength: 3 })
-const whole: fc.Arbitrary<Durable> = fc.oneof(
-  fc.record({ type: type('hardState'), ...hard }),
-  fc.record({ type: type('entries'), ...hard, prevIndex: number, prevTerm: number, entries }),
-  fc.record({ type: type('snapshot'), ...hard, snapshot, through: position }),
+const intactRecord: fc.Arbitrary<Durable> = fc.oneof(
+  fc.record({ type: type('hardState'), ...hardState }),
+  fc.record({ type: type('entries'), ...hardState, prevIndex: number, prevTerm: number, entries }),
+  fc.record({ type: type('snapshot'), ...hardState, snapshot, through: position }),
   fc.record({
     type: type('checkpoint'),
-    ...hard,
+    ...hardState,
     last: position,
     snapshot: optional(snapshot),
     memberships: placed,
     repair: optional(repair),
   }),
-  fc.record({ type: type('repairing'), ...hard, repair }),
-  fc.record({ type: type('hardState'), ...hard, committed: position }),
-  fc.record({ type: type('repaired'), ...hard, last: position, snapshot: optional(snapshot) }),
+  fc.record({ type: type('repairing'), ...hardState, repair }),
+  fc.record({ type: type('hardState'), ...hardState, committed: position }),
+  fc.record({ type: type('repaired'), ...hardState, last: position, snapshot: optional(snapshot) }),
 )
 
-const doubtful = (written: Durable): Durable => ({ ...written, repairing: true })
-const record = fc.oneof(whole, whole.map(doubtful))
+const writtenDuringRepair = (written: Durable): Durable => ({ ...written, repairing: true })
+const record = fc.oneof(intactRecord, intactRecord.map(writtenDuringRepair))
 
 function bytesOf(write: (out: Writer) => void): { control: Uint8Array; payload: Uint8Array } {
   const out = new Writer()
   write(out)
+
   const payload = new Uint8Array(out.payloadLength)
   let at = 0
   for (const part of out.payload) {
@@ -143,12 +147,13 @@ function bytesOf(write: (out: Writer) => void): { control: Uint8Array; payload: 
   return { control: out.control.slice(0, out.length), payload }
 }
 
-describe('what is written is what is read', () => {
+describe('decoding returns what was encoded', () => {
   test('messages', () => {
     fc.assert(
       fc.property(message, (sent) => {
         const { control, payload } = bytesOf((out) => raftCodec.message(sent, out))
         const input = new Reader(control, payload)
+
         expect(raftCodec.readMessage(input)).toEqual(sent)
         input.done()
       }),
@@ -160,6 +165,7 @@ describe('what is written is what is read', () => {
       fc.property(record, (written) => {
         const { control, payload } = bytesOf((out) => raftCodec.record(written, out))
         const input = new Reader(control, payload)
+
         expect(raftCodec.readRecord(input)).toEqual(written)
         input.done()
       }),
@@ -167,7 +173,7 @@ describe('what is written is what is read', () => {
   })
 })
 
-describe('memberships that come again', () => {
+describe('a membership that was read before', () => {
   const bytesOf = (membership: Membership): Uint8Array => {
     const out = new Writer()
     writeMembership(membership, out)
@@ -175,15 +181,17 @@ describe('memberships that come again', () => {
   }
   const bytes = bytesOf(simpleMembership(['a', 'b', 'c'], { a: 'here' }))
 
-  test('are one object, and what follows them is read', () => {
+  test('is returned as the same object, and the input continues after it', () => {
     const input = new Reader(Uint8Array.of(...bytes, ...bytes, 7))
+
     const first = readMembership(input)
     expect(readMembership(input)).toBe(first)
     expect(input.u8()).toBe(7)
   })
 
-  test('are told from others that begin as they do, and from what is cut short', () => {
+  test('is not confused with one that has the same prefix, or with a truncated one', () => {
     readMembership(new Reader(bytes))
+
     expect(readMembership(new Reader(bytesOf(simpleMembership(['a', 'b', 'c'], { a: 'hers' }))))).toMatchObject({
       contacts: { a: 'hers' },
     })
@@ -191,8 +199,8 @@ describe('memberships that come again', () => {
   })
 })
 
-describe('bytes that are nothing of ours are Malformed, and nothing else', () => {
-  test.each(['readMessage', 'readRecord'] as const)('%s: any bytes', (read) => {
+describe('invalid bytes throw Malformed, and no other error', () => {
+  test.each(['readMessage', 'readRecord'] as const)('%s: random bytes', (read) => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), fc.nat(9), (bytes, tag) => {
         const control = Uint8Array.of(tag, ...bytes)
@@ -206,11 +214,12 @@ describe('bytes that are nothing of ours are Malformed, and nothing else', () =>
     )
   })
 
-  test('each message and record that is cut short', () => {
+  test('every truncated message and record', () => {
     fc.assert(
       fc.property(message, record, fc.nat(), (sent, written, cut) => {
         const first = bytesOf((out) => raftCodec.message(sent, out)).control
         expect(() => raftCodec.readMessage(new Reader(first.subarray(0, cut % first.length)))).toThrow(Malformed)
+
         const second = bytesOf((out) => raftCodec.record(written, out)).control
         expect(() => raftCodec.readRecord(new Reader(second.subarray(0, cut % second.length)))).toThrow(Malformed)
       }),
@@ -226,20 +235,21 @@ describe('bytes that are nothing of ours are Malformed, and nothing else', () =>
     ['x is to become a voter, and is no learner', { ...abc, joining: ['x'] }],
     ['autoLeave is set outside joint consensus', { ...abc, autoLeave: true }],
     ['x has contact information, but is not a member', { ...abc, contacts: { x: 'nowhere' } }],
-  ])('a membership that cannot be: %s', (reason, impossible) => {
+  ])('an invalid membership: %s', (reason, impossible) => {
     const snapshotOf = { index: 1, term: 1, membership: impossible }
     const { control } = bytesOf((out) =>
       raftCodec.message({ type: 'installSnapshot', term: 1, round: 1, snapshot: snapshotOf }, out),
     )
+
     expect(() => raftCodec.readMessage(new Reader(control))).toThrow(reason)
   })
 })
 
-test('only appends with entries may wait behind others', () => {
+test('only appends with entries are bulk messages, and only snapshot offers have an attachment', () => {
   fc.assert(
     fc.property(message, (sent) => {
-      const carries = sent.type === 'appendEntries' && sent.entries.length > 0
-      expect(raftCodec.urgency(sent)).toBe(carries ? 'bulk' : 'urgent')
+      const hasEntries = sent.type === 'appendEntries' && sent.entries.length > 0
+      expect(raftCodec.urgency(sent)).toBe(hasEntries ? 'bulk' : 'urgent')
       expect(raftCodec.attachment(sent)).toEqual(sent.type === 'installSnapshot' ? sent.snapshot : undefined)
     }),
   )

@@ -19,11 +19,11 @@ import {
   type RaftState,
 } from './index.ts'
 
-type StruckRaft = FaultyCluster<RaftState, Message, Durable, EngineNode<RaftState>>
+type FaultyRaft = FaultyCluster<RaftState, Message, Durable, EngineNode<RaftState>>
 
-// Goal: a cluster behaves under faults of its links as the README's table says, for each setting of Pre-Vote and
-// CheckQuorum, and with both within the given time. Method: each cell is a minute of virtual time, several seeds,
-// commands all the while; the worst run counts.
+// Goal: under each network fault, a cluster behaves as the README's table says, for each setting of Pre-Vote and
+// CheckQuorum. Method: each cell of the table is a minute of virtual time under load. The worst outcome of several
+// seeds counts.
 const settings = [
   { name: 'both', preVote: true, checkQuorum: true },
   { name: 'Pre-Vote only', preVote: true, checkQuorum: false },
@@ -32,7 +32,7 @@ const settings = [
 ]
 const seeds = [1, 2]
 
-function struck(fault: LinkFault, preVote: boolean, checkQuorum: boolean, seed: number): StruckRaft {
+function clusterWith(fault: LinkFault, preVote: boolean, checkQuorum: boolean, seed: number): FaultyRaft {
   const parts = {
     name: 'Raft',
     create: (env: RaftEnvironment) => new Raft(env, { ...defaultRaftOptions, preVote, checkQuorum }),
@@ -42,23 +42,25 @@ function struck(fault: LinkFault, preVote: boolean, checkQuorum: boolean, seed: 
   return new FaultyCluster(parts, fault, seed)
 }
 
-describe('README promises, and it is so, for Pre-Vote and CheckQuorum: both, the first, the second, neither', () => {
+describe("the README's table has the measured outcome for each setting", () => {
   const readme = readFileSync(new URL('README.md', import.meta.url), 'utf8')
+
   test.each([...linkFaults, constrainedAndBehind].map((fault) => [fault.name, fault] as const))('%s', (_, fault) => {
     const measured = settings.map(({ preVote, checkQuorum }) => {
-      const met = new Set(seeds.map((seed) => struck(fault, preVote, checkQuorum, seed).outcome().outcome))
+      const met = new Set(seeds.map((seed) => clusterWith(fault, preVote, checkQuorum, seed).outcome().outcome))
       return outcomes.findLast((outcome) => met.has(outcome))
     })
+
     expect(measured).toEqual(promisedIn(readme, fault))
   })
 })
 
-describe('with both, where some member reaches a quorum and has all that is decided', () => {
+describe('with Pre-Vote and CheckQuorum, if some member reaches a quorum and has every committed entry', () => {
   test.each(linkFaults.map((fault) => [fault.name, fault] as const))(
     '%s: a stable leader within ten election timeouts',
     (_, fault) => {
       for (const seed of [11, 12, 13]) {
-        const { outcome, settledAfter } = struck(fault, true, true, seed).outcome()
+        const { outcome, settledAfter } = clusterWith(fault, true, true, seed).outcome()
         expect(['undisturbed', 'settles']).toContain(outcome)
         expect(settledAfter).toBeLessThanOrEqual(10_000)
       }
@@ -72,6 +74,7 @@ describe('the constrained scenario, where the only member that reaches a quorum 
   test('no member leads, and nothing is decided', () => {
     const { world, drive } = constrained()
     drive(60_000)
+
     expect(world.leader()).toBeUndefined()
     const { decided: known } = world.engine('b').status
     for (const id of ['c', 'd']) expect(world.engine(id).status.decided).toBe(known)
@@ -84,20 +87,23 @@ describe('the constrained scenario, where the only member that reaches a quorum 
     // e has entries that no other member has, and reaches no quorum by this link either.
     ['be', false],
     ['ae', false],
-  ])('ten election timeouts after the link %s works again it is over: %s', (link, over) => {
+  ])('the link %s works again: progress resumes within ten election timeouts is %s', (link, resumes) => {
     const { world, drive, decided } = constrained()
     drive(20_000)
-    const [one, other] = [link.charAt(0), link.charAt(1)]
-    world.cut.delete(`${one}>${other}`)
-    world.cut.delete(`${other}>${one}`)
+
+    const from = link.charAt(0)
+    const to = link.charAt(1)
+    world.cut.delete(`${from}>${to}`)
+    world.cut.delete(`${to}>${from}`)
+
     drive(10_000)
     const before = decided()
     drive(10_000)
-    expect(decided() > before + 10).toBe(over)
+    expect(decided() > before + 10).toBe(resumes)
   })
 
-  function constrained(): { world: StruckRaft['world']; drive: (time: number) => void; decided: () => number } {
-    const one = struck(constrainedAndBehind, true, true, 1)
-    return { world: one.world, drive: (time) => one.drive(time), decided: () => one.decided }
+  function constrained(): { world: FaultyRaft['world']; drive: (time: number) => void; decided: () => number } {
+    const cluster = clusterWith(constrainedAndBehind, true, true, 1)
+    return { world: cluster.world, drive: (time) => cluster.drive(time), decided: () => cluster.decided }
   }
 })

@@ -6,6 +6,7 @@ import type { AppendEntries, RequestVote, TellTerm } from './messages.ts'
 // Goal: a member that may have forgotten a vote acknowledges nothing until that vote can elect nobody. Method: b loses
 // the end of its journal, and the test plays its peers.
 
+/** A cluster in which a has committed two entries. b has lost its last record, and is running but isolated. */
 function withDamagedB(members: string): World {
   const world = new World({ members: members.split('') })
   world.elect('a')
@@ -20,6 +21,7 @@ function withDamagedB(members: string): World {
   return world
 }
 
+/** A peer's response to b's question about terms and log lengths. `members` has one letter for each. */
 function report(members: string, fields: Partial<TellTerm> = {}): TellTerm {
   const memberships = [{ index: 1, members: members.split('') }]
   return { type: 'tellTerm', term: 1, lastIndex: 2, memberships, ...fields }

@@ -1,16 +1,17 @@
 import { describe, expect, test } from 'vitest'
-import { choose, seeded, type NodeId } from '../../core/index.ts'
+import { choose, present, seeded, type NodeId } from '../../core/index.ts'
 import { World, type WorldOptions } from '../../../test/fixtures/raft/world.ts'
 import type { Message } from './messages.ts'
 
-// Goal: what the labs of MIT 6.5840 (3A to 3D) and hashicorp/raft's fuzzy tests ask of a Raft. Method: by their names, those
-// that are about chance or about numbers; the others are scripts (testdata/lab-*.txt; README, "Scenarios of others").
+// Goal: Raft passes the scenarios of the MIT 6.5840 labs (3A to 3D) and of hashicorp/raft's fuzzy tests. Each title
+// begins with the original test's name. Method: simulated clusters, whose invariants are checked after every event.
+// This file has the random scenarios and those that count messages. The others are scripts in testdata/lab-*.txt.
 const three = ['a', 'b', 'c']
 const five = ['a', 'b', 'c', 'd', 'e']
 const seven = ['a', 'b', 'c', 'd', 'e', 'f', 'g']
 const unreliable = { lost: 100, duplicated: 50, delay: [1, 27] } as const
 
-function begun(options: Partial<WorldOptions> & Pick<WorldOptions, 'members'>): World {
+function startedCluster(options: Partial<WorldOptions> & Pick<WorldOptions, 'members'>): World {
   const world = new World(options)
   world.startAll()
   world.run(3000)
@@ -21,22 +22,27 @@ function begun(options: Partial<WorldOptions> & Pick<WorldOptions, 'members'>): 
 function agree(world: World, sequence: number, among: readonly NodeId[]): void {
   const isEverywhere = (): boolean =>
     among.every((id) => world.member(id).machine.commands.some((command) => command.slice(1) === `${sequence}`))
-  let asked = ''
+
+  let lastProposedTo = ''
   for (let tries = 0; tries < 300 && !isEverywhere(); tries++) {
     const leader = world.leader()
-    if (leader !== undefined && `${leader} ${world.state(leader).currentTerm}` !== asked) {
-      if (world.propose(leader, sequence)) asked = `${leader} ${world.state(leader).currentTerm}`
+    if (leader !== undefined) {
+      const leaderAndTerm = `${leader} ${world.state(leader).currentTerm}`
+      if (leaderAndTerm !== lastProposedTo && world.propose(leader, sequence)) lastProposedTo = leaderAndTerm
     }
     world.run(50)
   }
+
   expect(isEverywhere(), `${sequence} is decided by ${among.join(' ')}`).toBe(true)
 }
 
-function expectAlike(world: World): string[] {
+/** Ends all faults, checks that every member has applied the same commands, and returns those. */
+function expectConvergence(world: World): string[] {
   world.heal()
   world.startAll()
   agree(world, 9999, [...world.members.keys()])
   world.run(1000)
+
   const [first, ...others] = [...world.members.values()].map(({ machine }) => machine.commands)
   for (const commands of others) expect(commands).toEqual(first)
   return first ?? []
@@ -44,19 +50,23 @@ function expectAlike(world: World): string[] {
 
 describe('3A', () => {
   test('ManyElections: seven members, three at random cut off, ten times', () => {
-    const world = begun({ members: seven, seed: 3 })
+    const world = startedCluster({ members: seven, seed: 3 })
     const dice = seeded(3)
+
     for (let times = 0; times < 10; times++) {
       const left = [...seven]
       for (let cut = 0; cut < 3; cut++) left.splice(choose(dice, left.length), 1)
       world.partition(left)
       world.run(5000)
+
       const leading = left.filter((id) => world.state(id).role === 'leader')
       expect(leading).toHaveLength(1)
+
       world.heal()
       world.run(2000)
     }
-    expectAlike(world)
+
+    expectConvergence(world)
   })
 })
 
@@ -65,26 +75,32 @@ describe('3B', () => {
     entries.reduce((sum, { command }) => sum + (command?.bytes.length ?? 0), 0)
 
   test('RPCBytes: each command goes to each peer once', () => {
-    const world = begun({ members: three })
-    const leader = world.leader() ?? ''
+    const world = startedCluster({ members: three })
+    const leader = present(world.leader(), 'there is a leader')
+
     for (let i = 1; i <= 10; i++) {
       world.propose(leader, i, 5000)
       world.run(100)
     }
+
     const sent = world.sent('appendEntries').reduce((sum, message) => sum + bytesOf(message), 0)
     expect(sent).toBe(10 * 5000 * 2)
   })
 
   test('Count: few messages for an election, for commands, and for a second without any', () => {
-    const world = begun({ members: three })
+    const world = startedCluster({ members: three })
     const count = (): number => world.happenings.filter(({ type }) => type === 'sent').length
-    // One that loses its rehearsal included.
-    const elected = world.happenings.filter((one) => one.type === 'sent' && /ote/.test(one.message.type)).length
-    expect(elected).toBeLessThanOrEqual(16)
-    const [idle, leader] = [count(), world.leader() ?? '']
+
+    // The limit allows for one candidate that loses its pre-vote.
+    const electionMessages = world.sent('requestVote').length + world.sent('vote').length
+    expect(electionMessages).toBeLessThanOrEqual(16)
+
+    const idle = count()
+    const leader = present(world.leader(), 'there is a leader')
     world.run(1000)
-    // A heartbeat each 100 ms to each of two peers, and its answer.
+    // A heartbeat every 100 ms to each of two peers, and its response.
     expect(count() - idle).toBeLessThanOrEqual(44)
+
     const before = count()
     for (let i = 1; i <= 10; i++) world.propose(leader, i)
     world.deliver()
@@ -92,52 +108,63 @@ describe('3B', () => {
   })
 
   test('ConcurrentStarts: commands that are proposed at once are all decided, once each', () => {
-    const world = begun({ members: three })
-    const leader = world.leader() ?? ''
+    const world = startedCluster({ members: three })
+    const leader = present(world.leader(), 'there is a leader')
+
     for (let i = 1; i <= 5; i++) world.propose(leader, i)
     world.run(500)
+
     expect(world.member(leader).machine.commands).toEqual([1, 2, 3, 4, 5].map((i) => `${leader}${i}`))
   })
 
   test('Backup: tails of fifty commands that were never decided are gone after a few rounds', () => {
-    const world = begun({ members: five })
-    const first = world.leader() ?? ''
+    const world = startedCluster({ members: five })
+    const first = present(world.leader(), 'there is a leader')
     const others = five.filter((id) => id !== first)
+
+    // The first leader appends fifty commands that reach only one follower.
     world.partition([first, others[0] ?? ''])
     for (let i = 1; i <= 50; i++) world.propose(first, i)
     world.run(500)
+
+    // The other three decide fifty different ones.
     world.partition(others.slice(1))
     world.run(5000)
     for (let i = 100; i < 150; i++) agree(world, i, others.slice(1))
+
     world.heal()
     const before = world.sent('appended').length
     world.run(3000)
+
     const rejections = world
       .sent('appended')
       .slice(before)
       .filter(({ rejection }) => rejection !== undefined)
     expect(rejections.length).toBeLessThanOrEqual(8)
-    expect(expectAlike(world)).not.toContain(`${first}1`)
+    expect(expectConvergence(world)).not.toContain(`${first}1`)
   })
 })
 
 describe('3C', () => {
   test('UnreliableAgree: commands are decided over links that lose, repeat and reorder', () => {
-    const world = begun({ members: five, ...unreliable })
+    const world = startedCluster({ members: five, ...unreliable })
+
     for (let i = 1; i <= 50; i++) {
       const leader = world.leader()
       for (let more = 1; more <= 4; more++) if (leader !== undefined) world.propose(leader, 1000 + i * 4 + more)
       agree(world, i, five)
     }
-    expect(expectAlike(world).length).toBeGreaterThan(50)
+
+    expect(expectConvergence(world).length).toBeGreaterThan(50)
   })
 
   test.each([
     ['Figure8', {}],
     ['Figure8Unreliable', { ...unreliable, delay: [1, 250] as const }],
-  ])('%s: leaders fail right after they took commands', (_, links) => {
-    const world = begun({ members: five, ...links })
+  ])('%s: leaders crash right after they accept commands', (_, links) => {
+    const world = startedCluster({ members: five, ...links })
     const dice = seeded(8)
+
     for (let i = 1; i <= 200; i++) {
       const leader = world.leader()
       if (leader !== undefined) world.propose(leader, i)
@@ -146,27 +173,30 @@ describe('3C', () => {
       const up = five.filter((id) => world.member(id).up)
       if (up.length < 3) world.start(five.find((id) => !up.includes(id)) ?? '')
     }
-    expectAlike(world)
+
+    expectConvergence(world)
   })
 
   test.each([
     ['ReliableChurn', {}],
     ['UnreliableChurn', unreliable],
   ])('%s: whatever a client saw decided is in the log at the end', (_, links) => {
-    const world = begun({ members: five, ...links })
+    const world = startedCluster({ members: five, ...links })
     const dice = seeded(17)
     const seen = new Set<string>()
+
     for (let i = 1; i <= 150; i++) {
       const leader = world.leader()
       if (leader !== undefined) world.propose(leader, i)
       world.run(30 + choose(dice, 100))
       for (const { up, machine } of world.members.values())
         if (up) for (const command of machine.commands) seen.add(command)
-      const one = five[choose(dice, 5)] ?? 'a'
-      if (choose(dice, 5) === 0 && world.member(one).up) world.crash(one)
-      else if (choose(dice, 2) === 0 && !world.member(one).up) world.start(one)
+      const victim = five[choose(dice, 5)] ?? 'a'
+      if (choose(dice, 5) === 0 && world.member(victim).up) world.crash(victim)
+      else if (choose(dice, 2) === 0 && !world.member(victim).up) world.start(victim)
     }
-    const final = expectAlike(world)
+
+    const final = expectConvergence(world)
     expect(final).toEqual(expect.arrayContaining([...seen]))
     expect(new Set(final).size).toBe(final.length)
     expect(seen.size).toBeGreaterThan(30)
@@ -177,32 +207,37 @@ describe('3D', () => {
   test.each([
     ['SnapshotInstallUnreliable: cut off', unreliable, false],
     ['SnapshotInstallUnCrash: down', unreliable, true],
-  ])('%s while the others compact, over bad links, again and again', (_, links, crash) => {
-    const world = begun({ members: three, ...links })
+  ])('%s while the others compact, repeatedly and over unreliable links', (_, links, crash) => {
+    const world = startedCluster({ members: three, ...links })
     const dice = seeded(5)
     let sequence = 0
+
     for (let times = 0; times < 15; times++) {
       const victim = three[choose(dice, 3)] ?? 'a'
       if (crash) world.crash(victim)
       else world.partition(three.filter((id) => id !== victim))
       const others = three.filter((id) => id !== victim)
       for (let i = 0; i < 5; i++) agree(world, ++sequence, others)
+
       for (const id of others) {
         const { machine, state } = world.member(id)
         if (machine.applied > state.compacted.index) world.compact(id)
       }
+
       if (crash) world.start(victim)
       else world.heal()
       agree(world, ++sequence, three)
     }
-    expect(expectAlike(world).length).toBeGreaterThanOrEqual(90)
+
+    expect(expectConvergence(world).length).toBeGreaterThanOrEqual(90)
     expect(world.happenings.some(({ type }) => type === 'installed')).toBe(true)
   })
 })
 
 describe("hashicorp/raft's fuzzy", () => {
   test('LeaderPartitions: each leader is cut off, again and again', () => {
-    const world = begun({ members: five })
+    const world = startedCluster({ members: five })
+
     for (let i = 1; i <= 20; i++) {
       const leader = world.leader() ?? 'a'
       world.propose(leader, i)
@@ -212,7 +247,8 @@ describe("hashicorp/raft's fuzzy", () => {
       agree(world, 100 + i, others)
       world.heal()
     }
-    expectAlike(world)
+
+    expectConvergence(world)
   })
 
   test.each(['requestVote', 'vote'] as const)(
@@ -220,45 +256,60 @@ describe("hashicorp/raft's fuzzy", () => {
     (type) => {
       const world = new World({ members: five, seed: 4 })
       world.slow = ({ from, message }) => (message.type === type && (from === 'a' || from === 'b') ? 1500 : 0)
+
       world.startAll()
       world.run(30_000)
+
       agree(world, 1, five)
-      expectAlike(world)
+      expectConvergence(world)
     },
   )
 
   test('AddMembership, RemoveLeader and RemovePartitionedNode: from three to five and back', () => {
-    const world = begun({ members: three })
+    const world = startedCluster({ members: three })
+
     for (const id of ['d', 'e']) {
       world.add(id)
       world.start(id)
       agree(world, world.members.size, three)
-      expect(world.change(world.leader() ?? '', { type: 'addVoter', id, contact: '' })).toHaveProperty('index')
+      expect(
+        world.change(present(world.leader(), 'there is a leader'), { type: 'addVoter', id, contact: '' }),
+      ).toHaveProperty('index')
+
       world.run(1000)
     }
     expect(world.raft('a').status.committedMembership.voters).toEqual(five)
-    const first = world.leader() ?? ''
+
+    // Remove the leader.
+    const first = present(world.leader(), 'there is a leader')
     expect(world.change(first, { type: 'remove', id: first })).toHaveProperty('index')
+
     world.run(3000)
-    const second = world.leader() ?? ''
+    const second = present(world.leader(), 'there is a leader')
     expect(second).not.toBe(first)
-    const apart = five.find((id) => id !== first && id !== second) ?? ''
-    world.partition(five.filter((id) => id !== first && id !== apart))
+
+    // Remove a member that is cut off.
+    const isolated = five.find((id) => id !== first && id !== second) ?? ''
+    world.partition(five.filter((id) => id !== first && id !== isolated))
     world.run(3000)
-    const third = world.leader() ?? ''
-    expect(world.change(third, { type: 'remove', id: apart })).toHaveProperty('index')
+    const third = present(world.leader(), 'there is a leader')
+    expect(world.change(third, { type: 'remove', id: isolated })).toHaveProperty('index')
+
     world.run(3000)
-    const left = five.filter((id) => id !== first && id !== apart)
+    const left = five.filter((id) => id !== first && id !== isolated)
     expect(world.raft(third).status.committedMembership.voters).toEqual(left)
+
     world.heal()
     world.run(20_000)
     expect(world.leader()).toBe(third)
+
     agree(world, 50, left)
   })
 
   test('AddRemoveNodesNotLeader: only a leader changes the membership', () => {
-    const world = begun({ members: three })
+    const world = startedCluster({ members: three })
     const follower = three.find((id) => id !== world.leader()) ?? ''
+
     for (const type of ['addVoter', 'addLearner'] as const) {
       expect(world.change(follower, { type, id: 'd', contact: '' })).toMatchObject({ code: 'not-leader' })
     }

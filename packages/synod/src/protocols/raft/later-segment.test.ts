@@ -3,8 +3,8 @@ import { simpleMembership } from '../../core/index.ts'
 import { World } from '../../../test/fixtures/raft/world.ts'
 import type { Durable } from './messages.ts'
 
-// Goal: a log whose first segments were released goes on from its snapshot, whatever follows the head with which it
-// begins. Method: a member is started on a journal that the test has written.
+// Goal: after its first segments were deleted, a journal still restores a log that continues from the snapshot. Method:
+// b is started on a hand-written journal, which begins with a segment head at index 10.
 
 describe('a journal that begins at a later segment', () => {
   const memberships = [{ index: 0, membership: simpleMembership(['a', 'b', 'c']) }]
@@ -28,7 +28,7 @@ describe('a journal that begins at a later segment', () => {
     return world
   }
 
-  test('goes back behind its head when a new leader did', () => {
+  test('restores entries from before its head, if a new leader truncated the log there', () => {
     const world = started(
       head,
       {
@@ -41,10 +41,11 @@ describe('a journal that begins at a later segment', () => {
       },
       { type: 'snapshot', currentTerm: 2, votedFor: undefined, snapshot, through: { index: 11, term: 2 } },
     )
+
     expect(world.raft('b').status).toMatchObject({ lastIndex: 15, compacted: 11, decided: 12, repairing: false })
   })
 
-  test('begins with a snapshot that lies beyond the log', () => {
+  test('continues from a snapshot that is beyond the end of its log', () => {
     const world = started(head, {
       type: 'snapshot',
       currentTerm: 2,
@@ -52,10 +53,11 @@ describe('a journal that begins at a later segment', () => {
       snapshot,
       through: { index: 12, term: 2 },
     })
+
     expect(world.raft('b').status).toMatchObject({ lastIndex: 12, compacted: 12, decided: 12, repairing: false })
   })
 
-  test('and lost the record of its newest snapshot has entries missing between the two, and asks its peers for them', () => {
+  test('starts a repair if no snapshot covers the entries before its head', () => {
     const world = started(head, {
       type: 'entries',
       currentTerm: 2,
@@ -64,6 +66,7 @@ describe('a journal that begins at a later segment', () => {
       prevTerm: 1,
       entries: [{ term: 2 }],
     })
+
     expect(world.raft('b').status).toMatchObject({ lastIndex: 0, compacted: 0, decided: 0, repairing: true })
     expect(world.state('b').repair).toMatchObject({ through: 11, bounded: true })
   })

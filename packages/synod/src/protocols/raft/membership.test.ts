@@ -14,10 +14,11 @@ import { enterJoint, isImpossible, leaveJoint, simpleChange, type NextMembership
 import { playBlocks } from '../../../test/fixtures/scripts/play-script.ts'
 import { expectRecorded } from '../../../test/fixtures/scripts/test-scripts.ts'
 
-// Goal: memberships change by the rules of Ongaro §4.1 and §4.3. Method: testdata/membership, our own cases for what etcd's
-// nine files of confchange hold (58 of them), and more about learners; and random changes against each other.
+// Goal: memberships change by the rules of Ongaro §4.1 and §4.3. Method: the scripts in testdata/membership list
+// changes with their recorded results. They cover the 58 cases of etcd's confchange tests, and more about learners.
+// Random changes then check two general properties.
 const folder = new URL('testdata/membership/', import.meta.url)
-const ofEtcd = [
+const etcdCounterparts = [
   'contacts.txt',
   'joint-guarded.txt',
   'joint-left-by-itself.txt',
@@ -29,17 +30,18 @@ const ofEtcd = [
   'simple-up-and-down.txt',
 ]
 
-/** `a=voter`, `a=joining@contact`, … */
+/** Parses one step of a script, such as `a=voter` or `a=joining@contact`. */
 function stepOf(word: string): MembershipStep {
   const found = /^(?<id>[a-z])=(?<become>voter|learner|joining|gone|same)(@(?<contact>\w+))?$/.exec(word)?.groups
   const { id = '', become = '', contact } = found ?? {}
-  const at = contact === undefined ? {} : { contact }
+  const withContact = contact === undefined ? {} : { contact }
+
   switch (become) {
     case 'voter':
     case 'learner':
-      return { id, become, ...at }
+      return { id, become, ...withContact }
     case 'joining':
-      return { id, become: 'learner', joining: true, ...at }
+      return { id, become: 'learner', joining: true, ...withContact }
     case 'gone':
       return { id, become }
     case 'same':
@@ -61,17 +63,19 @@ function describeMembership(membership: Membership, since: ReadonlyMap<NodeId, n
   const lists = { voters, outgoing, learners, 'learners next': learnersNext, joining }
   const parts = Object.entries(lists).flatMap(([name, ids]) => (ids.length === 0 ? [] : [`${name} ${ids.join(' ')}`]))
   if (autoLeave) parts.push('leaves by itself')
+
   const followed = membersOf(membership).map(
     (id) => `${id} since ${since.get(id)}${contacts[id] === undefined ? '' : ` at ${contacts[id]}`}`,
   )
   return `${parts.join('; ')}\nfollowed: ${followed.join(', ')}`
 }
 
-/** Plays a file and gives it back with what came of each line. `since`: the line by which a member came, and stayed. */
+/** Plays a script, and returns it with each line's result. `since` has the line at which each member was added. */
 function play(text: string): string {
   let membership = simpleMembership([])
   const since = new Map<NodeId, number>()
   let line = 0
+
   return playBlocks(text, (verb, words) => {
     const next = perform(membership, [verb, ...words])
     line++
@@ -80,19 +84,20 @@ function play(text: string): string {
       for (const id of since.keys()) if (!membersOf(next).includes(id)) since.delete(id)
       for (const id of membersOf(next)) if (!since.has(id)) since.set(id, line)
     }
+
     return [isImpossible(next) ? `impossible: ${next.message}` : describeMembership(next, since)]
   })
 }
 
 const files = readdirSync(folder)
 
-describe('each change leads where its file says', () => {
+describe('each scripted change has its recorded result', () => {
   test.each(files)('%s', (name) => expectRecorded(folder, name, play))
 
   test("etcd's 58 cases have their counterparts", () => {
     const cases = (name: string): number => readFileSync(new URL(name, folder), 'utf8').split('\n----\n').length - 1
-    expect(ofEtcd.map(cases).reduce((sum, many) => sum + many)).toBe(58)
-    expect(files).toEqual(expect.arrayContaining(ofEtcd))
+    expect(etcdCounterparts.map(cases).reduce((sum, count) => sum + count)).toBe(58)
+    expect(files).toEqual(expect.arrayContaining(etcdCounterparts))
   })
 })
 
@@ -109,47 +114,51 @@ const step: fc.Arbitrary<MembershipStep> = fc.oneof(
 )
 const steps = fc.array(step, { minLength: 1, maxLength: 8 })
 
-/** From one voter by simple changes, as many of them as are possible. */
+/** Starts with one voter, and applies each step that is a valid simple change. */
 function grown(first: readonly MembershipStep[]): Membership {
   let membership = simpleMembership(['a'], { a: '1' })
-  for (const one of first) {
-    const next = simpleChange(membership, [one])
+  for (const single of first) {
+    const next = simpleChange(membership, [single])
     if (!isImpossible(next)) membership = next
   }
   return membership
 }
 
-test('many simple changes, or one joint phase, lead to the same', () => {
+test('a sequence of simple changes has the same result as one joint change', () => {
   fc.assert(
     fc.property(steps, steps, (before, change) => {
       const start = grown(before)
-      let slowly: NextMembership = start
-      for (const one of change) if (!isImpossible(slowly)) slowly = simpleChange(slowly, [one])
-      // On the way there was a moment without a voter.
-      fc.pre(!isImpossible(slowly))
+      let stepwise: NextMembership = start
+      for (const single of change) if (!isImpossible(stepwise)) stepwise = simpleChange(stepwise, [single])
+      // Skip sequences that leave no voter at some point.
+      fc.pre(!isImpossible(stepwise))
+
       const joint = enterJoint(start, true, change)
       expect(isImpossible(joint)).toBe(false)
-      expect(isImpossible(joint) ? joint : leaveJoint(joint)).toEqual(slowly)
+      expect(isImpossible(joint) ? joint : leaveJoint(joint)).toEqual(stepwise)
     }),
     { numRuns: 2000 },
   )
 })
 
-test('what is possible is sound, and every two quorums that follow each other have a member in common', () => {
+test('every allowed change gives a valid membership, whose quorums intersect those of the previous one', () => {
   const quorums = ({ voters, outgoing }: Membership): NodeId[][] => {
     const all = [...new Set([...voters, ...outgoing])]
     const isQuorum = (some: NodeId[]): boolean =>
       [voters, outgoing].every(
         (half) => half.length === 0 || half.filter((id) => some.includes(id)).length * 2 > half.length,
       )
-    return Array.from({ length: 2 ** all.length }, (_, bits) => all.filter((_id, i) => ((bits >> i) & 1) === 1)).filter(
-      isQuorum,
+    const subsets = Array.from({ length: 2 ** all.length }, (_, bits) =>
+      all.filter((_id, i) => ((bits >> i) & 1) === 1),
     )
+    return subsets.filter(isQuorum)
   }
-  const overlap = (before: Membership, after: Membership): void => {
-    for (const one of quorums(before))
-      for (const other of quorums(after)) expect(one.some((id) => other.includes(id))).toBe(true)
+
+  const expectQuorumsIntersect = (before: Membership, after: Membership): void => {
+    for (const quorum of quorums(before))
+      for (const other of quorums(after)) expect(quorum.some((id) => other.includes(id))).toBe(true)
   }
+
   fc.assert(
     fc.property(steps, steps, fc.boolean(), (before, change, auto) => {
       const start = grown(before)
@@ -159,14 +168,15 @@ test('what is possible is sound, and every two quorums that follow each other ha
         if (isImpossible(next)) continue
         expect(membershipProblem(next)).toBeUndefined()
         expect(next.voters.length).toBeGreaterThan(0)
-        overlap(start, next)
+        expectQuorumsIntersect(start, next)
       }
+
       if (isImpossible(joint)) return
       const left = leaveJoint(joint)
       expect(isImpossible(left) ? left.message : membershipProblem(left)).toBeUndefined()
       if (!isImpossible(left)) {
         expect(isJoint(left)).toBe(false)
-        overlap(joint, left)
+        expectQuorumsIntersect(joint, left)
       }
     }),
     { numRuns: 300 },

@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { describe, expect, inject, test } from 'vitest'
 import { committedIndex, voteResult, type Electorate, type VoteResult } from '../../core/index.ts'
 
-// Goal: quorum arithmetic agrees with etcd's, case by case. Method: the data-driven files of etcd's own tests (etcd-io/raft,
-// quorum/testdata), each case also with the two halves exchanged.
+// Goal: quorum arithmetic agrees with etcd's, case by case. Method: the data-driven files of etcd's own tests
+// (etcd-io/raft, quorum/testdata), each case also with the two halves exchanged.
 const folder = join(inject('published')['quorum'] ?? '', 'etcd-raft/quorum')
 
 interface Case extends Electorate {
@@ -14,29 +14,39 @@ interface Case extends Electorate {
   readonly answer: string
 }
 
-/** A directive, `----`, and lines of which the last one is the answer. */
+/**
+ * Parses one of etcd's files. A case is a directive such as `vote cfg=(1,2) cfgj=(3) votes=(y,_,n)`, a line `----`, and
+ * output whose last line is the expected answer. `cfgj` is the outgoing half, and `_` stands for no response.
+ */
 function casesOf(file: string): Case[] {
   const lines = readFileSync(join(folder, file), 'utf8').split('\n')
   const cases: Case[] = []
   for (const [at, line] of lines.entries()) {
     if (line !== '----') continue
+
     const directive = lines[at - 1] ?? ''
     const end = lines.findIndex((other, i) => i > at && other === '')
     const list = (name: string): string[] => {
       const inside = new RegExp(`${name}=\\(([^)]*)\\)`).exec(directive)?.[1] ?? ''
       return inside === '' ? [] : inside.split(',').map((word) => word.trim())
     }
-    const [voters, outgoing] = [list('cfg'), list('cfgj')]
+
+    const voters = list('cfg')
+    const outgoing = list('cfgj')
     const everybody = [...new Set([...voters, ...outgoing])]
-    const values = list(directive.startsWith('vote') ? 'votes' : 'idx')
+    const values: Record<string, string> = {}
+    const listed = list(directive.startsWith('vote') ? 'votes' : 'idx')
+    for (const [i, voter] of everybody.entries()) {
+      const value = listed[i] ?? '_'
+      if (value !== '_') values[voter] = value
+    }
+
     cases.push({
       line: directive,
       verb: directive.split(' ')[0] ?? '',
       voters,
       outgoing,
-      values: Object.fromEntries(
-        everybody.flatMap((voter, i) => ((values[i] ?? '_') === '_' ? [] : [[voter, values[i] ?? '']])),
-      ),
+      values,
       answer: lines[(end < 0 ? lines.length : end) - 1]?.replace('<empty majority quorum>', '').trim() ?? '',
     })
   }
@@ -49,21 +59,22 @@ function answer({ verb, values }: Case, electorate: Electorate): string {
   if (verb === 'committed') {
     return `${committedIndex(electorate, (voter) => (voter in values ? Number(values[voter]) : undefined))}`
   }
-  return voteResult(
-    electorate,
-    Object.fromEntries(Object.entries(values).map(([voter, value]) => [voter, value === 'y'])),
-  )
+
+  const votes = Object.fromEntries(Object.entries(values).map(([voter, value]) => [voter, value === 'y']))
+  return voteResult(electorate, votes)
 }
 
 const files = ['majority_vote.txt', 'majority_commit.txt', 'joint_vote.txt', 'joint_commit.txt']
 
 describe.each(files)('%s', (file) => {
-  test.each(casesOf(file).map((one) => [one.line, one] as const))('%s', (_, one) => {
-    const expected = answers[one.answer] ?? one.answer.replace('∞', 'Infinity')
-    const { voters, outgoing } = one
-    expect(answer(one, { voters, outgoing })).toBe(expected)
-    // Neither half comes before the other.
-    expect(answer(one, { voters: outgoing, outgoing: voters })).toBe(expected)
+  test.each(casesOf(file).map((etcdCase) => [etcdCase.line, etcdCase] as const))('%s', (_, etcdCase) => {
+    const expected = answers[etcdCase.answer] ?? etcdCase.answer.replace('∞', 'Infinity')
+    const { voters, outgoing } = etcdCase
+
+    expect(answer(etcdCase, { voters, outgoing })).toBe(expected)
+
+    // The two halves are symmetric.
+    expect(answer(etcdCase, { voters: outgoing, outgoing: voters })).toBe(expected)
   })
 })
 

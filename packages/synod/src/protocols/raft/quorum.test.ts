@@ -2,10 +2,12 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { committedIndex, voteResult, type Electorate } from '../../core/index.ts'
 
-// Goal: majorities and joint majorities are counted rightly (Ongaro §4.3). Method: cases that are easy to get wrong, each also
-// with the two halves exchanged; and definitions that are slow and plain. `npm run reference` adds etcd's own cases.
+// Goal: majorities and joint majorities are counted correctly (Ongaro §4.3). Method: tables of cases that are easy to
+// get wrong, each also with the two halves exchanged, and a comparison with brute force. `npm run reference` adds
+// etcd's cases.
 
-const [yes, no] = [true, false]
+const yes = true
+const no = false
 
 describe('votes', () => {
   test.each([
@@ -76,17 +78,17 @@ describe('the committed index', () => {
   })
 })
 
-// The same by definition, as slowly as can be: all ways in which the silent ones may vote, and one index after the other.
+// Brute force: try every way in which the silent members may vote, and every index.
 const ids = fc.uniqueArray(fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f'), { maxLength: 5 })
 const electorates = fc.record({ voters: ids, outgoing: ids })
-const isMore = (part: number, of: readonly string[]): boolean => of.length === 0 || part * 2 > of.length
+const isMajority = (part: number, of: readonly string[]): boolean => of.length === 0 || part * 2 > of.length
 
 function outcomes({ voters, outgoing }: Electorate, votes: Readonly<Record<string, boolean>>): Set<boolean> {
   const silent = [...new Set([...voters, ...outgoing])].filter((id) => votes[id] === undefined)
   const won = new Set<boolean>()
   for (let way = 0; way < 2 ** silent.length; way++) {
     const all = { ...votes, ...Object.fromEntries(silent.map((id, i) => [id, ((way >> i) & 1) === 1])) }
-    won.add([voters, outgoing].every((half) => isMore(half.filter((id) => all[id] === true).length, half)))
+    won.add([voters, outgoing].every((half) => isMajority(half.filter((id) => all[id] === true).length, half)))
   }
   return won
 }
@@ -96,7 +98,9 @@ test('an election is won or lost when no silent member can change it, and pendin
   fc.assert(
     fc.property(electorates, votes, (electorate, cast) => {
       const possible = outcomes(electorate, cast)
-      const expected = possible.size === 2 ? 'pending' : possible.has(true) ? 'won' : 'lost'
+      let expected = possible.has(true) ? 'won' : 'lost'
+      if (possible.size === 2) expected = 'pending'
+
       expect(voteResult(electorate, cast)).toBe(expected)
     }),
     { numRuns: 3000 },
@@ -109,9 +113,10 @@ test('the committed index is the highest that more than half of each half has re
     fc.property(electorates, reached, (electorate, indexes) => {
       const { voters, outgoing } = electorate
       const isCommitted = (index: number): boolean =>
-        [voters, outgoing].every((half) => isMore(half.filter((id) => (indexes[id] ?? 0) >= index).length, half))
+        [voters, outgoing].every((half) => isMajority(half.filter((id) => (indexes[id] ?? 0) >= index).length, half))
       let expected = voters.length + outgoing.length === 0 ? Infinity : 0
       while (expected < 12 && isCommitted(expected + 1)) expected++
+
       expect(committedIndex(electorate, (id) => indexes[id])).toBe(expected)
     }),
     { numRuns: 3000 },

@@ -3,21 +3,22 @@ import { simpleMembership, type NodeId } from '../../core/index.ts'
 import { World } from '../../../test/fixtures/raft/world.ts'
 import type { AppendEntries, Message, RequestVote } from './messages.ts'
 
-// Goal: the paper's §5, rule by rule. Method: etcd's raft_paper_test.go names 26 of the rules. Here they are in the
-// order of the paper, each tested by messages to one member, or by a few members.
+// Goal: each rule in §5 of the Raft paper holds. Method: most tests start only member a, and play its peers by sending
+// it messages. The names in parentheses are those of the corresponding tests in etcd's raft_paper_test.go.
 const abc = ['a', 'b', 'c']
 
-/** A world in which the state of `a` has entries that are on no disk. */
-function forged(members: readonly NodeId[]): World {
+/** A cluster without the invariants that made-up votes and acknowledgements would violate. */
+function worldForMadeUpPeers(members: readonly NodeId[]): World {
   const world = new World({ members, raft: { preVote: false, checkQuorum: false } })
   world.ignore('elected by a quorum', 'durable quorum')
   return world
 }
 
-function one(log: readonly number[] = [], term = 0): World {
-  const world = forged(abc)
+/** Starts a as a follower, with entries of these terms. */
+function follower(log: readonly number[] = [], term = 0): World {
+  const world = worldForMadeUpPeers(abc)
   const { journal } = world.member('a')
-  const entries = log.map((of) => ({ term: of }))
+  const entries = log.map((entryTerm) => ({ term: entryTerm }))
   const currentTerm = Math.max(term, ...log)
   journal.push({ type: 'entries', currentTerm, votedFor: undefined, prevIndex: 0, prevTerm: 0, entries })
   world.member('a').synced = journal.length
@@ -35,7 +36,7 @@ const append = (term: number, change: Partial<AppendEntries> = {}): AppendEntrie
   round: 1,
   ...change,
 })
-const ask = (term: number, lastLogIndex = 0, lastLogTerm = 0): RequestVote => ({
+const voteRequest = (term: number, lastLogIndex = 0, lastLogTerm = 0): RequestVote => ({
   type: 'requestVote',
   term,
   lastLogIndex,
@@ -45,60 +46,65 @@ const ask = (term: number, lastLogIndex = 0, lastLogTerm = 0): RequestVote => ({
 })
 
 /** Sends this message to `a`, and returns what `a` sent in response. */
-function tell(world: World, message: Message, from: NodeId): Message[] {
+function sendToA(world: World, message: Message, from: NodeId): Message[] {
   const before = world.happenings.length
   world.raft('a').receive(message, from)
   world.deliver()
-  return world.happenings
-    .slice(before)
-    .flatMap((seen) => (seen.type === 'sent' && seen.from === 'a' ? [seen.message] : []))
+
+  const events = world.happenings.slice(before)
+  return events.flatMap((event) => (event.type === 'sent' && event.from === 'a' ? [event.message] : []))
 }
 
 function candidate(): World {
-  const world = one()
+  const world = follower()
   world.fire('a', 'election')
   world.deliver()
   return world
 }
 
 function leader(log: readonly number[] = []): World {
-  const world = one(log)
+  const world = follower(log)
   world.fire('a', 'election')
   world.deliver()
   const { currentTerm: term } = world.state('a')
-  tell(world, { type: 'vote', term, granted: true, preVote: false }, 'b')
+  sendToA(world, { type: 'vote', term, granted: true, preVote: false }, 'b')
   return world
 }
 
 describe('§5.1 terms', () => {
   test.each([
-    ['a follower', () => one([], 1)],
+    ['a follower', () => follower([], 1)],
     ['a candidate', candidate],
     ['a leader', leader],
   ])('%s that sees a later term enters it, as a follower (…UpdateTermFromMessage)', (_, begin) => {
     const world = begin()
-    tell(world, append(2), 'b')
+
+    sendToA(world, append(2), 'b')
+
     expect(world.state('a')).toMatchObject({ role: 'follower', currentTerm: 2, leader: 'b' })
   })
 
-  test('what comes from an older term changes nothing (RejectStaleTermMessage)', () => {
-    const world = one([1, 2], 3)
-    const [answer] = tell(world, append(2, { prevLogIndex: 1, prevLogTerm: 1, entries: [{ term: 9 }] }), 'b')
+  test('a request from an older term changes nothing (RejectStaleTermMessage)', () => {
+    const world = follower([1, 2], 3)
+
+    const [answer] = sendToA(world, append(2, { prevLogIndex: 1, prevLogTerm: 1, entries: [{ term: 9 }] }), 'b')
     expect(answer).toMatchObject({ type: 'appended', term: 3, rejection: { prevLogIndex: 0 } })
     expect(world.state('a').log.map(({ term }) => term)).toEqual([1, 2])
-    expect(tell(world, ask(2, 9, 9), 'c')).toMatchObject([{ type: 'vote', term: 3, granted: false }])
+    expect(sendToA(world, voteRequest(2, 9, 9), 'c')).toMatchObject([{ type: 'vote', term: 3, granted: false }])
   })
 })
 
 describe('§5.2 leader election', () => {
   test('a server starts as a follower (StartAsFollower)', () => {
-    expect(one().state('a').role).toBe('follower')
+    expect(follower().state('a').role).toBe('follower')
   })
 
   test('a leader sends heartbeats to all (LeaderBcastBeat)', () => {
     const world = leader()
     const before = world.sent('appendEntries').length
+
     world.fire('a', 'heartbeat')
+
     expect(world.sent('appendEntries').slice(before)).toMatchObject([
       { to: 'b', entries: [] },
       { to: 'c', entries: [] },
@@ -106,13 +112,15 @@ describe('§5.2 leader election', () => {
   })
 
   test.each([
-    ['a follower', () => one([], 1), 2],
+    ['a follower', () => follower([], 1), 2],
     ['a candidate', candidate, 2],
   ])('%s whose election times out votes for itself in the next term and asks all (StartElection)', (_, begin, term) => {
     const world = begin()
     const before = world.sent('requestVote').length
+
     world.fire('a', 'election')
     world.deliver()
+
     expect(world.state('a')).toMatchObject({ role: 'candidate', currentTerm: term, votedFor: 'a' })
     expect(world.sent('requestVote').slice(before)).toMatchObject([
       { to: 'b', term },
@@ -121,25 +129,23 @@ describe('§5.2 leader election', () => {
   })
 
   test.each([
-    [1, [], 'leader'],
-    [3, ['b'], 'candidate'],
-    [3, ['b', 'c'], 'candidate'],
-    [5, ['b'], 'candidate'],
-    [5, ['b', 'c'], 'leader'],
-    [5, ['b', 'c', 'd'], 'leader'],
-  ] as const)(
-    'of %i members a candidate with the votes of %j is %s (LeaderElectionInOneRoundRPC)',
-    (size, granted, role) => {
-      const world = forged(['a', 'b', 'c', 'd', 'e'].slice(0, size))
+    { size: 1, voters: [], granted: true, role: 'leader' },
+    { size: 3, voters: ['b'], granted: false, role: 'candidate' },
+    { size: 3, voters: ['b', 'c'], granted: false, role: 'follower' },
+    { size: 5, voters: ['b'], granted: true, role: 'candidate' },
+    { size: 5, voters: ['b', 'c'], granted: true, role: 'leader' },
+    { size: 5, voters: ['b', 'c', 'd'], granted: true, role: 'leader' },
+  ])(
+    'with $size members, a candidate to which $voters respond $granted is then a $role (LeaderElectionInOneRoundRPC)',
+    ({ size, voters, granted, role }) => {
+      const world = worldForMadeUpPeers(['a', 'b', 'c', 'd', 'e'].slice(0, size))
       world.start('a')
       world.fire('a', 'election')
       world.deliver()
-      // In a cluster of three the last one refuses: two refusals are not won either.
-      for (const from of granted) {
-        tell(world, { type: 'vote', term: 1, granted: size !== 3, preVote: false }, from)
-      }
-      const expected = size === 3 && granted.length === 2 ? 'follower' : role
-      expect(world.state('a').role).toBe(expected)
+
+      for (const from of voters) sendToA(world, { type: 'vote', term: 1, granted, preVote: false }, from)
+
+      expect(world.state('a').role).toBe(role)
     },
   )
 
@@ -150,28 +156,34 @@ describe('§5.2 leader election', () => {
     ['b', 'c', false],
     ['c', 'b', false],
   ])('a follower that voted for %s, asked by %s, grants: %s (FollowerVote)', (votedFor, from, granted) => {
-    const world = one([], 1)
-    if (votedFor !== undefined) tell(world, ask(1), votedFor)
-    expect(tell(world, ask(1), from)).toMatchObject([{ type: 'vote', term: 1, granted }])
+    const world = follower([], 1)
+    if (votedFor !== undefined) sendToA(world, voteRequest(1), votedFor)
+
+    expect(sendToA(world, voteRequest(1), from)).toMatchObject([{ type: 'vote', term: 1, granted }])
   })
 
   test.each([1, 2])(
     'a candidate of term 1 that hears from the leader of term %i follows it (CandidateFallback)',
     (term) => {
       const world = candidate()
-      tell(world, append(term), 'b')
+
+      sendToA(world, append(term), 'b')
+
       expect(world.state('a')).toMatchObject({ role: 'follower', currentTerm: term, leader: 'b' })
     },
   )
 
   test('each wait for an election is drawn anew from [T, 2T) (…ElectionTimeoutRandomized, …Nonconflict)', () => {
-    const waits = new Set<number>()
-    const world = one()
+    const tenthsOfASecond = new Set<number>()
+    const world = follower()
+
     for (let i = 0; i < 300; i++) {
       world.fire('a', 'election')
-      waits.add(Math.floor(((world.member('a').timers.get('election') ?? 0) - world.now) / 100))
+      const timeout = (world.member('a').timers.get('election') ?? 0) - world.now
+      tenthsOfASecond.add(Math.floor(timeout / 100))
     }
-    expect([...waits].toSorted((a, b) => a - b)).toEqual([10, 11, 12, 13, 14, 15, 16, 17, 18, 19])
+
+    expect([...tenthsOfASecond].toSorted((a, b) => a - b)).toEqual([10, 11, 12, 13, 14, 15, 16, 17, 18, 19])
   })
 })
 
@@ -180,10 +192,12 @@ describe('§5.3 log replication', () => {
 
   test('a leader appends a command and sends it, after the entry before it (LeaderStartReplication)', () => {
     const world = leader()
-    tell(world, { type: 'appended', term: 1, matchIndex: 1, rejection: undefined, round: 1 }, 'b')
-    tell(world, { type: 'appended', term: 1, matchIndex: 1, rejection: undefined, round: 1 }, 'c')
+    sendToA(world, { type: 'appended', term: 1, matchIndex: 1, rejection: undefined, round: 1 }, 'b')
+    sendToA(world, { type: 'appended', term: 1, matchIndex: 1, rejection: undefined, round: 1 }, 'c')
     const before = world.sent('appendEntries').length
+
     expect(world.raft('a').propose(command)).toBe(true)
+
     const head = { prevLogIndex: 1, prevLogTerm: 1, entries: [{ term: 1, command }], leaderCommit: 1 }
     expect(world.sent('appendEntries').slice(before)).toMatchObject([
       { to: 'b', ...head },
@@ -194,7 +208,9 @@ describe('§5.3 log replication', () => {
 
   test('an entry that a majority has is committed, and the others are told (LeaderCommitEntry)', () => {
     const world = leader()
-    const sent = tell(world, { type: 'appended', term: 1, matchIndex: 1, rejection: undefined, round: 1 }, 'b')
+
+    const sent = sendToA(world, { type: 'appended', term: 1, matchIndex: 1, rejection: undefined, round: 1 }, 'b')
+
     expect(world.state('a').commitIndex).toBe(1)
     expect(sent).toMatchObject([{ type: 'appendEntries', leaderCommit: 1 }])
   })
@@ -205,17 +221,22 @@ describe('§5.3 log replication', () => {
     [3, ['b'], true],
     [5, ['b'], false],
     [5, ['b', 'c'], true],
-  ])('of %i members an entry that %j have too is committed: %s (LeaderAcknowledgeCommit)', (size, acks, committed) => {
-    const world = forged(['a', 'b', 'c', 'd', 'e'].slice(0, size))
-    world.elect('a')
-    world.partition(['a'])
-    world.propose('a', 1)
-    world.deliver()
-    for (const from of acks) {
-      tell(world, { type: 'appended', term: 1, matchIndex: 2, rejection: undefined, round: 1 }, from)
-    }
-    expect(world.state('a').commitIndex === 2).toBe(committed)
-  })
+  ])(
+    'with %i members, an entry that %j acknowledge is committed: %s (LeaderAcknowledgeCommit)',
+    (size, acks, committed) => {
+      const world = worldForMadeUpPeers(['a', 'b', 'c', 'd', 'e'].slice(0, size))
+      world.elect('a')
+      world.partition(['a'])
+      world.propose('a', 1)
+      world.deliver()
+
+      for (const from of acks) {
+        sendToA(world, { type: 'appended', term: 1, matchIndex: 2, rejection: undefined, round: 1 }, from)
+      }
+
+      expect(world.state('a').commitIndex === 2).toBe(committed)
+    },
+  )
 
   test.each([[[]], [[2]], [[1, 2]], [[1]]])(
     'committing an entry commits all before it: %j (LeaderCommitPrecedingEntries)',
@@ -223,18 +244,22 @@ describe('§5.3 log replication', () => {
       const world = leader(log)
       const { currentTerm: term } = world.state('a')
       const matchIndex = log.length + 1
-      tell(world, { type: 'appended', term, matchIndex, rejection: undefined, round: 1 }, 'b')
+
+      sendToA(world, { type: 'appended', term, matchIndex, rejection: undefined, round: 1 }, 'b')
+
       const decided = world.happenings.flatMap((seen) => (seen.type === 'decided' ? [seen.term] : []))
       expect(decided).toEqual([...log, term])
     },
   )
 
   test('a follower applies what the leader has committed, in order (FollowerCommitEntry)', () => {
-    const world = one([], 1)
+    const world = follower([], 1)
     const entries = [{ term: 1 }, { term: 1, command }]
-    tell(world, append(1, { entries, leaderCommit: 1 }), 'b')
+
+    sendToA(world, append(1, { entries, leaderCommit: 1 }), 'b')
     expect(world.member('a').machine.applied).toBe(1)
-    tell(world, append(1, { entries, leaderCommit: 2 }), 'b')
+
+    sendToA(world, append(1, { entries, leaderCommit: 2 }), 'b')
     expect(world.member('a').machine).toEqual({ applied: 2, commands: ['a1'] })
   })
 
@@ -244,10 +269,13 @@ describe('§5.3 log replication', () => {
     [2, 2, undefined],
     [1, 2, { prevLogIndex: 1, conflictTerm: 1, conflictIndex: 1 }],
     [3, 3, { prevLogIndex: 3, conflictTerm: undefined, conflictIndex: 3 }],
-  ])('an append after %i/%i to a log of terms 1 2 (FollowerCheckMsgApp)', (prevLogIndex, prevLogTerm, rejection) => {
-    const [answer] = tell(one([1, 2]), append(3, { prevLogIndex, prevLogTerm }), 'b')
-    expect(answer).toMatchObject({ type: 'appended', term: 3, rejection })
-  })
+  ])(
+    'a log with the terms 1, 2 checks an append after index %i, term %i (FollowerCheckMsgApp)',
+    (prevLogIndex, prevLogTerm, rejection) => {
+      const [answer] = sendToA(follower([1, 2]), append(3, { prevLogIndex, prevLogTerm }), 'b')
+      expect(answer).toMatchObject({ type: 'appended', term: 3, rejection })
+    },
+  )
 
   test.each([
     [2, 2, [3], [1, 2, 3]],
@@ -255,11 +283,14 @@ describe('§5.3 log replication', () => {
     [0, 0, [1], [1, 2]],
     [0, 0, [3], [3]],
   ])(
-    'appended after %i/%i, terms %j give the log %j (FollowerAppendEntries)',
+    'an append after index %i, term %i with the terms %j gives the log %j (FollowerAppendEntries)',
     (prevLogIndex, prevLogTerm, terms, log) => {
-      const world = one([1, 2])
-      tell(world, append(4, { prevLogIndex, prevLogTerm, entries: terms.map((term) => ({ term })) }), 'b')
+      const world = follower([1, 2])
+
+      sendToA(world, append(4, { prevLogIndex, prevLogTerm, entries: terms.map((term) => ({ term })) }), 'b')
+
       expect(world.state('a').log.map(({ term }) => term)).toEqual(log)
+
       // The acknowledged entries were durable before.
       expect(world.member('a').durable.log.map(({ term }) => term)).toEqual(log)
     },
@@ -273,21 +304,18 @@ describe('§5.3 log replication', () => {
     [[1, 1, 1, 4, 4, 4, 4]],
     [[1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3]],
   ])("Figure 7: the leader makes a follower's log %j equal to its own (LeaderSyncFollowerLog)", (terms) => {
-    const mine = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6]
+    const leaderLog = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6]
     const world = new World({ members: abc, raft: { preVote: false, checkQuorum: false } })
-    for (const [id, log] of [
-      ['a', mine],
-      ['b', terms],
-      ['c', []],
-    ] as const) {
+    for (const [id, log] of Object.entries({ a: leaderLog, b: terms, c: [] })) {
+      const member = world.member(id)
       const entries = log.map((term) => ({ term }))
-      world
-        .member(id)
-        .journal.push({ type: 'entries', currentTerm: 7, votedFor: undefined, prevIndex: 0, prevTerm: 0, entries })
-      world.member(id).synced = 2
+      member.journal.push({ type: 'entries', currentTerm: 7, votedFor: undefined, prevIndex: 0, prevTerm: 0, entries })
+      member.synced = 2
     }
+
     world.elect('a')
-    for (const id of abc) expect(world.state(id).log.map(({ term }) => term)).toEqual([...mine, 8])
+
+    for (const id of abc) expect(world.state(id).log.map(({ term }) => term)).toEqual([...leaderLog, 8])
   })
 })
 
@@ -297,9 +325,11 @@ describe('§5.4 safety', () => {
     [[1], 2],
     [[1, 2], 3],
   ])('a candidate with the log %j asks in term %i, and says how its log ends (VoteRequest)', (log, term) => {
-    const world = one(log)
+    const world = follower(log)
+
     world.fire('a', 'election')
     world.deliver()
+
     expect(world.sent('requestVote')).toMatchObject([
       { to: 'b', term, lastLogIndex: log.length, lastLogTerm: log.at(-1) ?? 0 },
       { to: 'c', term, lastLogIndex: log.length, lastLogTerm: log.at(-1) ?? 0 },
@@ -316,24 +346,31 @@ describe('§5.4 safety', () => {
     [[2], 1, 1, false],
     [[2], 2, 1, false],
     [[1, 2], 1, 1, false],
-  ])('whose log has the terms %j, asked by one that ends at %i/%i, grants: %s (Voter)', (log, index, term, granted) => {
-    expect(tell(one(log), ask(3, index, term), 'b')).toMatchObject([{ type: 'vote', term: 3, granted }])
-  })
+  ])(
+    'a voter with the terms %j votes for a log that ends at index %i, term %i: %s (Voter)',
+    (log, index, term, granted) => {
+      expect(sendToA(follower(log), voteRequest(3, index, term), 'b')).toMatchObject([
+        { type: 'vote', term: 3, granted },
+      ])
+    },
+  )
 
   test.each([
     [1, 0],
     [2, 0],
     [3, 3],
   ])(
-    'of the log 1 2 and its own entry a leader has committed, when %i are matched, %i (LeaderOnlyCommitsLogFromCurrentTerm)',
+    'a leader with two old entries and its no-op, matched up to %i, commits %i (LeaderOnlyCommitsLogFromCurrentTerm)',
     (matchIndex, commitIndex) => {
       const world = leader([1, 2])
-      tell(world, { type: 'appended', term: 3, matchIndex, rejection: undefined, round: 1 }, 'b')
+
+      sendToA(world, { type: 'appended', term: 3, matchIndex, rejection: undefined, round: 1 }, 'b')
+
       expect(world.state('a').commitIndex).toBe(commitIndex)
     },
   )
 
-  test('the first membership is on every disk, and repeated by the first entry of all', () => {
+  test('the first entry repeats the initial membership', () => {
     const world = leader()
     expect(world.state('a').log).toEqual([{ term: 1, membership: simpleMembership(abc) }])
   })

@@ -4,11 +4,12 @@ import { World } from '../../../test/fixtures/raft/world.ts'
 import { defaultRaftOptions } from './options.ts'
 import { Raft } from './raft.ts'
 
-describe('options with which no cluster can live are refused', () => {
+describe('the constructor rejects', () => {
   const { env } = new World({ members: ['a'] }).raft('a')
 
-  test('a heartbeat that comes too late for the election timeout', () => {
+  test('a heartbeat interval that is too long for the election timeout', () => {
     const options = { ...defaultRaftOptions, electionTimeoutMin: 100, heartbeatInterval: 100 }
+
     expect(() => new Raft(env, options)).toThrow(
       'heartbeatInterval (100 ms) must be at most half of electionTimeoutMin (100 ms)',
     )
@@ -21,13 +22,15 @@ describe('options with which no cluster can live are refused', () => {
   })
 })
 
-describe('a leader that hands over', () => {
-  test('takes no command while the transfer lasts, and takes them again when it came to nothing', () => {
+describe('a leader that transfers its leadership', () => {
+  test('rejects commands during the transfer, and accepts them again after it has timed out', () => {
     const world = new World({ members: ['a', 'b', 'c'] })
     world.elect('a')
     world.partition(['a', 'c'], ['b'])
+
     expect(world.raft('a').transfer('b')).toBe(true)
     expect(world.propose('a', 1)).toBe(false)
+
     world.run(1001)
     expect(world.propose('a', 1)).toBe(true)
   })
@@ -36,30 +39,37 @@ describe('a leader that hands over', () => {
     const world = new World({ members: ['a', 'b', 'c'] })
     world.elect('a')
     world.run(500)
+
+    // The quorum check at one second clears the leader's record of recent responses.
     world.cut.add('b>a').add('c>a')
     world.run(550)
+
     expect(world.raft('a').transfer()).toBe(true)
+
     world.heal()
     world.run(200)
     expect(world.leader()).toBe('b')
   })
 
-  test('does not call a target that lacks an entry', () => {
+  test('does not tell the target to campaign until it has every entry', () => {
     const world = new World({ members: ['a', 'b', 'c'] })
     world.elect('a')
     world.cut.add('a>b')
     world.propose('a', 1)
     world.deliver()
+
     world.raft('a').transfer('b')
     expect(world.sent('timeoutNow')).toEqual([])
+
     world.heal()
     world.run(900)
     expect(world.leader()).toBe('b')
   })
 
-  test('hands over only to a voter that is not itself, and only a leader does', () => {
+  test('refuses a target that is not another voter, and a follower refuses any target', () => {
     const world = new World({ members: ['a', 'b', 'c'] })
     world.elect('a')
+
     expect(world.raft('a').transfer('x')).toBe(false)
     expect(world.raft('a').transfer('a')).toBe(false)
     expect(world.raft('b').transfer('c')).toBe(false)
@@ -71,40 +81,49 @@ describe('a follower', () => {
   test("learns at once that its leader's command is decided", () => {
     const world = new World({ members: ['a', 'b', 'c'] })
     world.elect('a')
+
     world.propose('a', 1)
     world.run(5)
+
     for (const id of ['a', 'b', 'c']) expect(world.state(id).commitIndex).toBe(2)
   })
 
   test('refuses commands and reads', () => {
     const world = new World({ members: ['a', 'b', 'c'] })
     world.elect('a')
+
     expect(world.propose('b', 1)).toBe(false)
     expect(world.read('b', 1)).toBe(false)
   })
 })
 
-test('each change of term or leader is told, once', () => {
+test('each change of term or leader is reported once', () => {
   const world = new World({ members: ['a', 'b', 'c'] })
   world.elect('a')
   world.run(1000)
+
   world.raft('a').resign()
   world.raft('b').resign()
-  const told = world.happenings.filter((happening) => happening.type === 'led' && happening.node === 'a')
-  expect(told.map((happening) => (happening.type === 'led' ? [happening.by, happening.term] : []))).toEqual([
+
+  const reports = world.happenings.flatMap((event) =>
+    event.type === 'led' && event.node === 'a' ? [[event.by, event.term]] : [],
+  )
+  expect(reports).toEqual([
     [undefined, 1],
     ['a', 1],
     [undefined, 1],
   ])
 })
 
-test('compaction and a restart keep the log behind the snapshot, and decisions begin after it', () => {
+test('entries that a compaction keeps survive a restart, and decisions continue after the snapshot', () => {
   const world = new World({ members: ['a', 'b', 'c'] })
   world.elect('a')
   for (let i = 1; i <= 9; i++) world.propose('a', i)
   world.deliver()
+
   world.compact('a', 3)
   expect(world.raft('a').status).toMatchObject({ compacted: 7, snapshot: { index: 10, term: 1 } })
+
   world.deliver()
   world.crash('a')
   world.start('a')
@@ -112,13 +131,15 @@ test('compaction and a restart keep the log behind the snapshot, and decisions b
   expect(world.raft('a').checkpoint()).toMatchObject({ last: { index: 10, term: 1 }, snapshot: { index: 10 } })
 })
 
-test('a membership is in force when it is appended, and taken back with its entry', () => {
+test('a membership takes effect when it is appended, and is undone when its entry is truncated', () => {
   const world = new World({ members: ['a', 'b', 'c'] })
   world.startAll()
   const membership = simpleMembership(['a', 'b', 'c', 'd'])
   const head = { type: 'appendEntries', prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 0, round: 1 } as const
+
   world.raft('b').receive({ ...head, term: 1, entries: [{ term: 1 }, { term: 1, membership }] }, 'a')
   expect(world.raft('b').status.membership).toEqual(membership)
+
   world.raft('b').receive({ ...head, term: 2, entries: [{ term: 1 }, { term: 2 }] }, 'c')
   expect(world.raft('b').status.membership).toEqual(simpleMembership(['a', 'b', 'c']))
 })

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { simpleMembership } from '../../core/index.ts'
+import { present, simpleMembership } from '../../core/index.ts'
 import { append, compactThrough, truncateAfter } from './log.ts'
 import { newProgress } from './replication.ts'
 import { initialState, type RaftState } from './state.ts'
@@ -22,7 +22,7 @@ function leading(): RaftState {
 const snapshot = { index: 1, term: 1, membership: simpleMembership(['a']) }
 const repair = { through: 1, bounded: true, hardState: true, term: undefined, noted: false, committed: 0 }
 
-/** By its type it names everything that there is to be read. */
+/** Ways to change each field. The type forces an entry for every field of `WatchedState`. */
 const changes: { readonly [Part in keyof WatchedState]: readonly ((state: RaftState) => void)[] } = {
   role: [(state) => (state.role = 'follower')],
   currentTerm: [(state) => state.currentTerm++],
@@ -59,40 +59,45 @@ const changes: { readonly [Part in keyof WatchedState]: readonly ((state: RaftSt
       delete state.progress['c']
       if (c !== undefined) state.progress['d'] = c
     },
-    ({ progress: { b } }) => b !== undefined && (b.mode = 'snapshot'),
-    ({ progress: { c } }) => c !== undefined && (c.removedPeer = { removedAt: 1, timeoutsLeft: 1, round: undefined }),
+    (state) => (present(state.progress['b'], 'b is tracked').mode = 'snapshot'),
+    (state) =>
+      (present(state.progress['c'], 'c is tracked').removedPeer = { removedAt: 1, timeoutsLeft: 1, round: undefined }),
   ],
 }
 
 describe.each(Object.entries(changes))('%s', (_, ways) => {
-  test.each(['state', 'durable'] as const)('of the %s is seen when it changes, and once', (which) => {
+  test.each(['state', 'durable'] as const)('a change in `%s` is detected exactly once', (which) => {
     for (const change of ways) {
       const node = { id: 'a', incarnation: 1, state: leading(), durable: leading() }
-      const glance = new WatchedStateChanges()
-      expect(glance.changed(node)).toBe(true)
-      expect(glance.changed(node)).toBe(false)
+      const detector = new WatchedStateChanges()
+      expect(detector.changed(node)).toBe(true)
+      expect(detector.changed(node)).toBe(false)
+
       change(node[which])
-      expect(glance.changed(node), change.toString()).toBe(true)
-      expect(glance.changed(node)).toBe(false)
+      expect(detector.changed(node), change.toString()).toBe(true)
+      expect(detector.changed(node)).toBe(false)
     }
   })
 })
 
-test('another life is seen, though it begins where the last one ended', () => {
+test('a restart is detected even if the state is the same', () => {
   const node = { id: 'a', incarnation: 1, state: leading(), durable: leading() }
-  const glance = new WatchedStateChanges()
-  glance.changed(node)
-  expect(glance.changed({ ...node, incarnation: 2 })).toBe(true)
+  const detector = new WatchedStateChanges()
+  detector.changed(node)
+
+  expect(detector.changed({ ...node, incarnation: 2 })).toBe(true)
 })
 
-test('a heartbeat and its answer leave everything as it was', () => {
+test('a heartbeat and its response do not count as a change', () => {
   const node = { id: 'a', incarnation: 1, state: leading(), durable: leading() }
-  const glance = new WatchedStateChanges()
-  glance.changed(node)
+  const detector = new WatchedStateChanges()
+  detector.changed(node)
+
   const { state } = node
   state.round++
   state.heardFromLeader = true
   state.heartbeatRounds = { previous: 1, latest: 2, commitIndex: 0 }
   for (const progress of Object.values(state.progress)) progress.recentActive = true
-  expect(glance.changed(node)).toBe(false)
+
+  expect(detector.changed(node)).toBe(false)
 })

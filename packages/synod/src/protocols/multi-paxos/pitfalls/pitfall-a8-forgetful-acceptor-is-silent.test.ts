@@ -11,37 +11,50 @@ function forgetful(): OneMember {
   return member
 }
 
-function tell(member: OneMember, from: string, round: number): void {
+function reportPromise(member: OneMember, from: string, round: number): void {
   const memberships = [{ index: 0, members: ['a', 'b', 'c'] }]
   member.receive(from, { type: 'tellPromise', promised: ballotOf(round, 'b'), lastIndex: 1, memberships })
 }
 
-test('it promises nothing, and accepts nothing', () => {
+test('an acceptor that has lost records promises and accepts nothing', () => {
   const member = forgetful()
   expect(member.take('askPromise').map(({ to }) => to)).toEqual(['b', 'c'])
+
   member.prepare('c', 2)
   member.accept('c', 2, { 1: commandOf('y', 2) })
   member.timeout('election')
+
   expect(member.sent.filter(({ message }) => message.type !== 'learn')).toEqual([])
 })
 
-test('when all have told it accepts again, but promises only when what it may have accepted is decided', () => {
+test('it accepts again once all peers have reported, and promises once its lost slots are decided', () => {
   const member = forgetful()
-  tell(member, 'b', 3)
+
+  // One report is not enough.
+  reportPromise(member, 'b', 3)
   member.accept('b', 3, { 1: commandOf('x') })
   expect(member.take('accepted')).toEqual([])
-  tell(member, 'c', 1)
+
+  // With all reports, it adopts the highest promise and accepts values.
+  reportPromise(member, 'c', 1)
   expect(member.state.promised).toEqual(ballotOf(3, 'b'))
+
   member.accept('b', 3, { 1: commandOf('x') })
   expect(member.take('accepted')).toHaveLength(1)
+
+  // It makes no promise while slot 1 is undecided.
   member.timeout('lease')
   member.prepare('c', 4)
   expect(member.take('promise')).toEqual([])
+
+  // The decision ends the repair.
   member.accept('b', 3, {}, 1)
   expect(member.paxos.status.repairing).toBe(false)
+
   member.timeout('lease')
   member.prepare('c', 4)
   expect(member.take('promise')).toMatchObject([{ decided: 1 }])
+
   member.restart()
   expect(member.paxos.status.repairing).toBe(false)
 })

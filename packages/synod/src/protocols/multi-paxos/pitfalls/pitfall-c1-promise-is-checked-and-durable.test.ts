@@ -1,39 +1,48 @@
 import { expect, test } from 'vitest'
 import { ballotOf, commandOf, OneMember } from '../../../../test/fixtures/multi-paxos/one-member.ts'
 
-// Goal: an acceptor checks its promise again when it accepts, and both promise and accepted pair are durable before their
-// reply ("Paxos Made Simple", §2.2). Method: one acceptor; its disk syncs when the test says so.
+// Goal: an acceptor checks its promise again in phase 2, and both promises and accepted values are durable before it
+// responds ("Paxos Made Simple", §2.2). Method: one acceptor. With `quick` off, its disk syncs only when the test says
+// so.
 
-test('what is lower than the promise is refused, though it was proposed before', () => {
+test('a proposal below the promise is refused, even from the previous leader', () => {
   const member = new OneMember()
   member.accept('b', 1, { 1: commandOf('x') })
   member.prepare('c', 2)
   // The lease has to end before another candidate is considered.
   member.timeout('lease')
   member.prepare('c', 2)
+
   member.accept('b', 1, { 2: commandOf('y') })
+
   expect(member.take('refused')).toMatchObject([{ to: 'b', promised: ballotOf(2, 'c') }])
   expect(member.state.log).toHaveLength(1)
 })
 
-test('a promise leaves when it is durable', () => {
+test('a promise is sent only once it is durable, and survives a restart', () => {
   const member = new OneMember()
   member.quick = false
+
   member.prepare('b', 1)
   expect(member.take('promise')).toEqual([])
+
   member.sync()
   expect(member.take('promise')).toMatchObject([{ to: 'b', ballot: ballotOf(1, 'b') }])
+
   member.restart()
   expect(member.state.promised).toEqual(ballotOf(1, 'b'))
 })
 
-test('an acceptance leaves when the pair of ballot and value is durable, and is reported after a restart', () => {
+test('an acceptance is sent only once it is durable, and is reported after a restart', () => {
   const member = new OneMember()
   member.quick = false
+
   member.accept('b', 1, { 1: commandOf('x') })
   expect(member.take('accepted')).toEqual([])
+
   member.sync()
   expect(member.take('accepted')).toMatchObject([{ to: 'b', slots: [1] }])
+
   member.quick = true
   member.restart()
   member.prepare('c', 2)

@@ -1,26 +1,29 @@
 import { expect, test } from 'vitest'
 import { commandOf, OneMember } from '../../../../test/fixtures/multi-paxos/one-member.ts'
 
-// Goal: a new leader proposes what was accepted in the highest ballot, not what most report (P2c).
-// Method: five members; two report one value, one reports another of a higher ballot, in either order.
+// Goal: a new leader proposes the reported value with the highest ballot, not the most frequent one (P2c). Method: in a
+// cluster of five, a, b and c have accepted one value in round 1, and d another one in round 2. The candidate a needs
+// only two promises besides its own, so d's value wins exactly if d's promise is among the first two.
+
+const frequent = { round: 1, id: 'e', value: commandOf('frequent', 1) }
+const newest = { round: 2, id: 'd', value: commandOf('newest', 2) }
+
 test.each([
-  ['b', 'c', 'd'],
-  ['d', 'c', 'b'],
-])('the value of the highest ballot is proposed again: reported by %s, %s, %s', (...order) => {
+  { order: ['b', 'c', 'd'], proposed: 'frequent' },
+  { order: ['d', 'c', 'b'], proposed: 'newest' },
+])('with promises in the order $order, the leader proposes the $proposed value', ({ order, proposed }) => {
   const member = new OneMember(['a', 'b', 'c', 'd', 'e'])
-  const reports = {
-    b: { 1: { round: 1, id: 'e', value: commandOf('often', 1) } },
-    c: { 1: { round: 1, id: 'e', value: commandOf('often', 1) } },
-    d: { 1: { round: 2, id: 'd', value: commandOf('newest', 2) } },
-  }
-  member.accept('e', 1, { 1: commandOf('often', 1) })
+  member.accept('e', 1, { 1: frequent.value })
+
+  // a wins the canvass, and begins phase 1.
   member.timeout('lease')
   member.timeout('election')
   const round = member.take('canvass')[0]?.round ?? 0
-  for (const id of ['b', 'c'])
+  for (const id of ['b', 'c']) {
     member.receive(id, { type: 'support', round, granted: true, promised: { round: 2, id: 'd' }, decided: 0 })
-  for (const id of order) member.promise(id, reports[id as keyof typeof reports])
-  // Two and itself are a quorum: the third may be late.
-  const values = [member.proposed()[1]?.command?.origin]
-  expect(values).toEqual([order.indexOf('d') < 2 ? 'newest' : 'often'])
+  }
+
+  for (const id of order) member.promise(id, { 1: id === 'd' ? newest : frequent })
+
+  expect(member.proposed()[1]?.command?.origin).toBe(proposed)
 })

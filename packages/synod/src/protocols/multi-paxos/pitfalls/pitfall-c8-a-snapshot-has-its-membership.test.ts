@@ -2,18 +2,21 @@ import { expect, test } from 'vitest'
 import { simpleMembership } from '../../../core/index.ts'
 import { electorateAt, membershipAt } from '../configuration.ts'
 
-// Goal: a snapshot names the same electorates for later slots as the log would: between two memberships, both are
-// needed. Method: the same slots, counted with a log and with a snapshot that was taken in between.
+// Goal: a member that installs a snapshot needs at least the same voters for each later slot as one that has the log.
+// Method: slot 10 holds a change, which governs the slots from 14 on. Snapshots are taken before, during and after
+// that.
 const alpha = 4
-const [before, after] = [simpleMembership(['a', 'b', 'c']), simpleMembership(['c', 'd', 'e'])]
+const before = simpleMembership(['a', 'b', 'c'])
+const after = simpleMembership(['c', 'd', 'e'])
 const memberships = [
   { index: 0, membership: before },
   { index: 10, membership: after },
 ]
 
-test.each([10, 11, 12])('a snapshot of slot %i, while the change is not in force, names both', (index) => {
+test.each([10, 11, 12])('a snapshot at slot %i, before the change takes effect, has both sets of voters', (index) => {
   const membership = membershipAt({ memberships, decided: index }, index, alpha)
   expect(membership).toMatchObject({ voters: after.voters, outgoing: before.voters })
+
   const installed = { memberships: [{ index, membership }], decided: index }
   for (let slot = index + 1; slot < 20; slot++) {
     const { voters, outgoing } = electorateAt(installed, slot, alpha)
@@ -22,7 +25,7 @@ test.each([10, 11, 12])('a snapshot of slot %i, while the change is not in force
   }
 })
 
-test.each([9, 13, 20])('a snapshot of slot %i names one', (index) => {
+test.each([9, 13, 20])('a snapshot at slot %i has only one set of voters', (index) => {
   const membership = membershipAt({ memberships, decided: index }, index, alpha)
   expect(membership).toEqual(index < 10 ? before : after)
 })

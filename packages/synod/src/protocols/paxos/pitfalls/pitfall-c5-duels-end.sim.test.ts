@@ -9,6 +9,7 @@ import { paxosSubject } from '../../../lab/paxos/paxos-subject.ts'
 test('a refused proposer uses randomized exponential backoff', () => {
   const world = paxosWorld('abc', { backOff: 100 })
   world.ask('a', (proposer) => proposer.propose(value('x')))
+
   const waits: unknown[] = []
   for (let refusals = 1; refusals <= 5; refusals++) {
     const { attempt } = world.node('a').state
@@ -20,22 +21,27 @@ test('a refused proposer uses randomized exponential backoff', () => {
     world.fire('a', 'retry')
     expect(world.node('a').state.attempt?.ballot.round).toBe(10 * refusals + 1)
   }
+
   expect(waits).toEqual([200, 400, 800, 1600, 1600].map((max) => ({ min: 100, max })))
 })
 
 test.each([1, 2, 3, 4])('five dueling proposers reach a decision (seed %i)', (seed) => {
   const plan = drawPlan(paxosSubject, seed, { nodes: 5, without: 'all', duration: 400 })
   const operations = plan.nodes.map((node) => ({ at: 10, client: node, node, operation: { ask: `of ${node}` } }))
+
   const run = simulate(paxosSubject, { ...plan, settings: { paxos: {} }, operations, patience: 5000 })
+
   expect(run.violation).toBe(undefined)
   expect(run.reached).toContain('two ballots at once')
 })
 
 test('nodes forward values to the distinguished proposer, and take over if it crashes', () => {
   const world = paxosWorld('abc', { distinguished: 'a' })
+
   world.ask('b', (proposer) => proposer.propose(value('y')))
   world.ask('c', (proposer) => proposer.propose(value('z')))
   expect(world.underWay.map(({ to, message }) => `${message.type} ${to}`)).toEqual(['wish a', 'wish a'])
+
   world.crash('a')
   world.deliverAll()
   world.fire('c', 'retry')

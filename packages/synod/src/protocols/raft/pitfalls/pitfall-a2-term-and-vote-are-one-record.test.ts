@@ -2,11 +2,12 @@ import { expect, test } from 'vitest'
 import { chaos } from '../../../../test/fixtures/raft/chaos.ts'
 import type { Durable } from '../messages.ts'
 
-// Goal: term and vote are written together, and every record restores both (hashicorp/raft#661). Method: in a run with
-// elections, crashes and entries, each prefix of the journal restores the term and vote of its last record.
-test('whichever record is the last one readable, it holds term and vote', () => {
+// Goal: term and vote are written together, and every record restores both (hashicorp/raft#661). Method: after a random
+// run with elections and crashes, check that once a record has a vote, all later records of that term repeat it.
+test('every record repeats the vote of its term', () => {
   const { world } = chaos(5)
-  let given = 0
+
+  let votesCast = 0
   const kinds = new Set<Durable['type']>()
   for (const { journal } of world.members.values()) {
     const votes = new Map<number, string>()
@@ -16,8 +17,10 @@ test('whichever record is the last one readable, it holds term and vote', () => 
       if (before !== undefined) expect(votedFor).toBe(before)
       if (votedFor !== undefined) votes.set(currentTerm, votedFor)
     }
-    given += votes.size
+    votesCast += votes.size
   }
-  expect(given).toBeGreaterThan(3)
+
+  // The run was not trivial.
+  expect(votesCast).toBeGreaterThan(3)
   expect(kinds).toContain('entries')
 })

@@ -6,17 +6,20 @@ import { World } from '../../../../test/fixtures/raft/world.ts'
 test.each([
   { raft: { maxInflightMessages: 8 }, messages: 8 },
   { raft: { maxInflightBytes: 1000 }, messages: 7 },
-])('a follower that does not answer gets no more than its window: $raft', ({ raft, messages }) => {
+])('a follower that does not respond gets no more appends than its window allows: $raft', ({ raft, messages }) => {
   const world = new World({ members: ['a', 'b', 'c'], raft })
   world.elect('a')
   world.cut.add('c>a')
-  const { length } = world.sent('appendEntries').filter(({ to }) => to === 'c')
+  const appendsToC = (): number => world.sent('appendEntries').filter(({ to }) => to === 'c').length
+  const before = appendsToC()
+
   for (let i = 1; i <= 1000; i++) {
     world.propose('a', i, 100)
     world.deliver()
   }
+
   expect(world.state('b').commitIndex).toBe(1001)
-  expect(world.sent('appendEntries').filter(({ to }) => to === 'c').length - length).toBe(messages)
+  expect(appendsToC() - before).toBe(messages)
 })
 
 test('one append carries as many entries as fit, and at least one', () => {
@@ -26,14 +29,13 @@ test('one append carries as many entries as fit, and at least one', () => {
   for (let i = 1; i <= 9; i++) world.propose('a', i, 100)
   world.propose('a', 10, 2000)
   world.deliver()
+
   world.heal()
-  const { length } = world.sent('appendEntries')
+  const before = world.sent('appendEntries').length
   world.run(1000)
-  const sizes = world
-    .sent('appendEntries')
-    .slice(length)
-    .filter(({ to }) => to === 'c')
-    .map(({ entries }) => entries.length)
+
+  const appends = world.sent('appendEntries').slice(before)
+  const sizes = appends.filter(({ to }) => to === 'c').map(({ entries }) => entries.length)
   expect(sizes.filter((size) => size > 0)).toEqual([3, 3, 3, 1])
   expect(world.state('c').commitIndex).toBe(11)
 })

@@ -4,8 +4,9 @@ import { simpleMembership } from '../../../core/index.ts'
 import { quorumReached } from '../log.ts'
 import { initialState } from '../state.ts'
 
-// Goal: the index that a quorum has is the same however the members are ordered (openraft#1802).
-// Method: against the definition, for any members and any acknowledgements, nine sorting like text before ten included.
+// Goal: the index that a quorum has reached does not depend on the order of the members (openraft#1802). Method:
+// compare it with the definition, for random acknowledgements in random order. Their numbers of digits differ, which
+// exposes a sort by text.
 test('the index that a quorum has reached does not depend on the order of the members', () => {
   fc.assert(
     fc.property(
@@ -15,14 +16,16 @@ test('the index that a quorum has reached does not depend on the order of the me
         const keyed = indexes.map((index, i) => ({ id: `m${i}`, index, key: order.next().value ?? 0 }))
         const shuffled = keyed.toSorted((a, b) => a.key - b.key)
         const acknowledged = Object.fromEntries(shuffled.map(({ id, index }) => [id, index]))
+
         const state = initialState()
         state.memberships = [
           { index: 0, membership: { ...simpleMembership([]), voters: shuffled.map(({ id }) => id) } },
         ]
+
         const majority = Math.floor(indexes.length / 2) + 1
-        const expected = Math.max(
-          ...[0, ...indexes].filter((index) => indexes.filter((other) => other >= index).length >= majority),
-        )
+        const isOnMajority = (index: number): boolean => indexes.filter((other) => other >= index).length >= majority
+        const expected = Math.max(0, ...indexes.filter(isOnMajority))
+
         expect(quorumReached(state, (voter) => acknowledged[voter])).toBe(expected)
       },
     ),

@@ -2,10 +2,9 @@ import { describe, expect, test } from 'vitest'
 import { World } from '../../../../test/fixtures/raft/world.ts'
 import type { RaftOptions } from '../options.ts'
 
-// Goal: with either option, both or none, and with members that differ, the cluster makes progress, whatever terms it
-// begins with (etcd#8498, #8501, TestPreVoteMigration). Method: every combination on every member. One of them has a
-// term that ran ahead and a log that is too old to win. It is there from the start, or comes when the others have a
-// leader, or is needed for a majority.
+// Goal: the cluster makes progress with any setting of Pre-Vote and CheckQuorum, even if the members' settings differ
+// (etcd#8498, #8501, TestPreVoteMigration). Method: a and b share one setting, and c has any other. c is in a much
+// later term, but its log is too old to win.
 
 const seeds = 5
 
@@ -16,18 +15,18 @@ const settings = [
   { preVote: false, checkQuorum: false },
 ]
 
-function withTermAhead(seed: number, most: Partial<RaftOptions>, one: Partial<RaftOptions>): World {
-  const world = new World({ members: ['a', 'b', 'c'], seed, raft: most, delay: [1, 5], sync: [1, 5] })
+function withTermAhead(seed: number, common: Partial<RaftOptions>, ofC: Partial<RaftOptions>): World {
+  const world = new World({ members: ['a', 'b', 'c'], seed, raft: common, delay: [1, 5], sync: [1, 5] })
   for (const id of ['a', 'b']) {
     const entries = [{ term: 1 }, { term: 2 }]
-    world
-      .member(id)
-      .journal.push({ type: 'entries', currentTerm: 2, votedFor: undefined, prevIndex: 0, prevTerm: 0, entries })
-    world.member(id).synced = 2
+    const member = world.member(id)
+    member.journal.push({ type: 'entries', currentTerm: 2, votedFor: undefined, prevIndex: 0, prevTerm: 0, entries })
+    member.synced = 2
   }
+
   world.member('c').journal.push({ type: 'hardState', currentTerm: 20, votedFor: 'c' })
   world.member('c').synced = 2
-  world.raftOf.set('c', one)
+  world.raftOf.set('c', ofC)
   return world
 }
 
@@ -40,35 +39,41 @@ function expectFollowed(world: World, members: readonly string[]): void {
   for (const id of members) expect(world.state(id)).toMatchObject({ leader, commitIndex: length })
 }
 
-describe.each(settings)('members with preVote $preVote, checkQuorum $checkQuorum', (most) => {
-  describe.each(settings)('and one with preVote $preVote, checkQuorum $checkQuorum, whose term ran ahead,', (one) => {
+describe.each(settings)('members with preVote $preVote, checkQuorum $checkQuorum', (common) => {
+  describe.each(settings)('and one with preVote $preVote, checkQuorum $checkQuorum, whose term ran ahead,', (ofC) => {
     test('elect a leader that all follow', () => {
       for (let seed = 1; seed <= seeds; seed++) {
-        const world = withTermAhead(seed, most, one)
+        const world = withTermAhead(seed, common, ofC)
+
         world.startAll()
         world.run(20_000)
+
         expectFollowed(world, ['a', 'b', 'c'])
       }
     })
 
-    test('take it in when it comes later', () => {
+    test('catch that member up if it starts later', () => {
       for (let seed = 1; seed <= seeds; seed++) {
-        const world = withTermAhead(seed, most, one)
+        const world = withTermAhead(seed, common, ofC)
         world.start('a')
         world.start('b')
         world.run(5000)
+
         world.start('c')
         world.run(20_000)
+
         expectFollowed(world, ['a', 'b', 'c'])
       }
     })
 
     test('elect a leader when it is the only other one left', () => {
       for (let seed = 1; seed <= seeds; seed++) {
-        const world = withTermAhead(seed, most, one)
+        const world = withTermAhead(seed, common, ofC)
+
         world.start('a')
         world.start('c')
         world.run(20_000)
+
         expectFollowed(world, ['a', 'c'])
       }
     })

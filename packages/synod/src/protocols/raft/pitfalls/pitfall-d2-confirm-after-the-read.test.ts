@@ -1,23 +1,26 @@
 import { expect, test } from 'vitest'
 import { World } from '../../../../test/fixtures/raft/world.ts'
 
-// Goal: leadership is confirmed by answers to messages sent after the read arrived, and an id is used once
-// (etcd#20418). Method: answers that were on their way when the read came; a deposed leader that does not know it; an
-// id that is used again.
-const readable = (world: World): unknown[] => world.happenings.filter(({ type }) => type === 'readable')
+// Goal: only responses to messages that were sent after a read arrived can confirm it (etcd#20418). The leader numbers
+// its heartbeats in rounds for this. Method: the tests replay old responses, depose a leader unnoticed, and reuse a
+// read ID.
 
-test('answers to an older round confirm nothing', () => {
+const answeredReads = (world: World): unknown[] => world.happenings.filter(({ type }) => type === 'readable')
+
+test('responses to an earlier round do not confirm a read', () => {
   const world = new World({ members: ['a', 'b', 'c'] })
   world.elect('a')
   const { currentTerm: term, round } = world.state('a')
   world.partition(['a'])
   world.read('a', 1)
+
   for (const from of ['b', 'c']) {
     world.raft('a').receive({ type: 'appended', term, matchIndex: 1, rejection: undefined, round }, from)
   }
-  expect(readable(world)).toEqual([])
+  expect(answeredReads(world)).toEqual([])
+
   world.raft('a').receive({ type: 'appended', term, matchIndex: 1, rejection: undefined, round: round + 1 }, 'b')
-  expect(readable(world)).toHaveLength(1)
+  expect(answeredReads(world)).toHaveLength(1)
 })
 
 test('the rejection of a request from an earlier term confirms nothing, whichever round it names', () => {
@@ -31,7 +34,7 @@ test('the rejection of a request from an earlier term confirms nothing, whicheve
   world.raft('a').receive({ type: 'appended', term, matchIndex: 0, rejection, round: 700 }, 'b')
   world.read('a', 1)
 
-  expect(readable(world)).toEqual([])
+  expect(answeredReads(world)).toEqual([])
 })
 
 test('a follower does not repeat the round of a request from an earlier term', () => {
@@ -44,7 +47,7 @@ test('a follower does not repeat the round of a request from an earlier term', (
   expect(world.sent('appended').at(-1)).toMatchObject({ from: 'b', term: 1, round: 0 })
 })
 
-test('a deposed leader never answers a read, and says so', () => {
+test('a deposed leader never answers a read, and reports it as failed', () => {
   const world = new World({ members: ['a', 'b', 'c'] })
   world.elect('a')
   world.partition(['a'], ['b', 'c'])
@@ -53,36 +56,43 @@ test('a deposed leader never answers a read, and says so', () => {
   world.deliver()
   world.propose('b', 1)
   world.deliver()
-  const asked = world.read('a', 1)
+
+  const isAccepted = world.read('a', 1)
   world.run(5000)
-  expect(readable(world)).toEqual([])
-  if (asked) expect(world.happenings).toContainEqual({ type: 'unreadable', node: 'a', id: 1 })
+
+  expect(answeredReads(world)).toEqual([])
+  if (isAccepted) expect(world.happenings).toContainEqual({ type: 'unreadable', node: 'a', id: 1 })
 })
 
-test('reads that wait share one round, and one that comes meanwhile waits for the next', () => {
+test('reads that arrive during a round share the next one', () => {
   const world = new World({ members: ['a', 'b', 'c'] })
   world.elect('a')
   const { round } = world.state('a')
+
   for (const id of [1, 2, 3, 4]) world.read('a', id)
   world.deliver()
-  expect(readable(world)).toHaveLength(4)
+
+  expect(answeredReads(world)).toHaveLength(4)
   expect(world.state('a').round).toBe(round + 2)
 })
 
-test('a cluster of one answers, once an entry of its term is committed', () => {
+test('a single member answers a read once an entry of its term is committed', () => {
   const world = new World({ members: ['a'] })
   world.startAll()
   world.reach(() => world.state('a').role === 'leader')
+
   world.read('a', 1)
-  expect(readable(world)).toEqual([])
+  expect(answeredReads(world)).toEqual([])
+
   world.deliver()
-  expect(readable(world)).toEqual([{ type: 'readable', node: 'a', id: 1, index: 1 }])
+  expect(answeredReads(world)).toEqual([{ type: 'readable', node: 'a', id: 1, index: 1 }])
 })
 
-test('an id that is used again stops the member', () => {
+test('reusing a read ID fails an assertion', () => {
   const world = new World({ members: ['a', 'b', 'c'] })
   world.elect('a')
   world.partition(['a'])
   world.read('a', 1)
+
   expect(() => world.read('a', 1)).toThrow('the id of a read is never used twice')
 })

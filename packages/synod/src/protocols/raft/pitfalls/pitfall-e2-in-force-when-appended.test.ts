@@ -2,29 +2,33 @@ import { describe, expect, test } from 'vitest'
 import { simpleMembership } from '../../../core/index.ts'
 import { World } from '../../../../test/fixtures/raft/world.ts'
 
-// Goal: a membership is in force from the moment it is appended, by log and snapshot alone, so that no member campaigns
-// by one that is decided and "not applied yet" (etcd#7625, raft#456); and there is one change at a time. Method: check
-// the membership at each moment.
+// Goal: a membership takes effect as soon as it is appended, so no member campaigns with an outdated one while a change
+// is "not applied yet" (etcd#7625, raft#456). Only one change is in progress at a time. Method: check the members'
+// status after each step of a change.
 describe('a membership', () => {
-  test('counts from the moment at which it is in the log, is told with its index, and is taken back with its entry', () => {
+  test('takes effect when it is appended, and is undone if its entry is lost', () => {
     const world = new World({ members: ['a', 'b', 'c', 'd'] })
     world.elect('a')
     world.partition(['a', 'b'], ['c', 'd'])
+
     expect(world.change('a', { type: 'remove', id: 'd' })).toEqual({ index: 2 })
     expect(world.raft('a').status.membership.voters).toEqual(['a', 'b', 'c'])
+
     world.deliver()
     expect(world.raft('b').status).toMatchObject({ decided: 2, membership: { voters: ['a', 'b', 'c'] } })
 
-    // The next one is not decided: a and b go by it all the same, until it is truncated.
+    // The next change reaches no quorum. a uses it anyway, until it loses the entry in a power failure.
     world.partition(['a'], ['b', 'c', 'd'])
     expect(world.change('a', { type: 'remove', id: 'c' })).toEqual({ index: 3 })
     expect(world.raft('a').status).toMatchObject({
       membership: simpleMembership(['a', 'b']),
       committedMembership: simpleMembership(['a', 'b', 'c']),
     })
+
     world.crash('a')
     world.start('a')
     expect(world.raft('a').status.membership.voters).toEqual(['a', 'b', 'c'])
+
     world.run(5000)
     world.heal()
     world.run(5000)
@@ -37,17 +41,20 @@ describe('a membership', () => {
     world.partition(['a'], ['b', 'c'])
     world.change('a', { type: 'remove', id: 'c' })
     world.deliver()
+
     world.crash('a')
     world.start('a')
     expect(world.raft('a').status).toMatchObject({
       membership: simpleMembership(['a', 'b']),
       committedMembership: simpleMembership(['a', 'b', 'c']),
     })
-    // b leads, and takes it back everywhere, the disk included.
+
+    // b becomes the leader, and truncates the change on a, also on its disk.
     world.heal()
     world.fire('c', 'lease')
     world.elect('b')
     expect(world.raft('a').status.membership).toEqual(simpleMembership(['a', 'b', 'c']))
+
     world.crash('a')
     world.start('a')
     expect(world.raft('a').status.membership).toEqual(simpleMembership(['a', 'b', 'c']))
@@ -57,11 +64,13 @@ describe('a membership', () => {
 test('a second change waits until the first one is decided', () => {
   const world = new World({ members: ['a', 'b', 'c', 'd', 'e'] })
   world.elect('a')
+
   expect(world.change('a', { type: 'remove', id: 'e' })).toEqual({ index: 2 })
   expect(world.change('a', { type: 'remove', id: 'd' })).toMatchObject({
     code: 'pending',
     message: 'the membership change at index 2 is not committed yet',
   })
+
   world.deliver()
   expect(world.change('a', { type: 'remove', id: 'd' })).toEqual({ index: 3 })
 })

@@ -2,58 +2,68 @@ import { describe, expect, test } from 'vitest'
 import { World } from '../../../../test/fixtures/raft/world.ts'
 
 // Goal: a learner votes when asked, since it may not know yet that it is a voter (etcd's campaign_learner_must_vote);
-// and a learner never campaigns (redpanda#8495, NuRaft#553). Method: a learner whose promotion all members but itself
-// have in their logs.
+// and a learner never campaigns (redpanda#8495, NuRaft#553). Method: c is a learner, either because it has missed its
+// promotion or because it was demoted.
 describe('a learner', () => {
-  test('votes when it is asked, or no member could be elected', () => {
+  test('votes when it is asked, because otherwise no leader could be elected', () => {
     const world = new World({ members: ['a', 'b'] })
     world.elect('a')
     world.add('c')
     world.start('c')
     world.change('a', { type: 'addLearner', id: 'c', contact: '' })
     world.run(300)
+
     world.cut.add('a>c')
     expect(world.change('a', { type: 'promote', id: 'c' })).toEqual({ index: 3 })
+
     world.deliver()
     // b knows three voters; a is down, and c still uses a membership in which it is a learner.
     world.crash('a')
     expect(world.raft('c').status.membership).toMatchObject({ voters: ['a', 'b'], learners: ['c'] })
+
     world.run(10_000)
     expect(world.leader()).toBe('b')
   })
 
-  test('does not campaign, does not lead when it is asked to, and knows when there is no leader', () => {
+  test('never campaigns, cannot be handed the leadership, and notices when there is no leader', () => {
     const world = new World({ members: ['a', 'b', 'c'] })
     world.elect('a')
     world.change('a', { type: 'demote', id: 'c' })
     world.run(300)
+
     expect(world.raft('a').transfer('c')).toBe(false)
     expect(world.raft('a').transfer()).toBe(true)
+
     world.run(300)
     expect(world.leader()).toBe('b')
+
     world.crash('a')
     world.crash('b')
     world.run(60_000)
     expect(world.sent('requestVote').filter(({ from }) => from === 'c')).toEqual([])
     expect(world.raft('c').status).toMatchObject({ leader: undefined, term: 2 })
+
     // A message of its former leader arrives late.
     world.raft('c').receive({ type: 'timeoutNow', term: 2 }, 'b')
     expect(world.sent('requestVote').filter(({ from }) => from === 'c')).toEqual([])
   })
 
-  test('does not count: not for commitment, not for reads, not for the check of the quorum', () => {
+  test('does not count for commits, reads or CheckQuorum', () => {
     const world = new World({ members: ['a', 'b', 'c'] })
     world.elect('a')
     world.change('a', { type: 'demote', id: 'c' })
     world.run(300)
+
     world.partition(['a', 'c'], ['b'])
     const { decided } = world.raft('a').status
     world.propose('a', 1)
     world.read('a', 1)
     world.run(500)
+
     expect(world.raft('a').status.decided).toBe(decided)
     expect(world.happenings.some(({ type }) => type === 'readable')).toBe(false)
     expect(world.raft('c').status.lastIndex).toBe(decided + 1)
+
     world.run(2000)
     expect(world.raft('a').status.leading).toBe(false)
   })

@@ -1,32 +1,41 @@
 import { describe, expect, test } from 'vitest'
-import { simpleMembership } from '../../../core/index.ts'
+import { present, simpleMembership } from '../../../core/index.ts'
 import { World } from '../../../../test/fixtures/raft/world.ts'
 
-// Goal: a snapshot has the membership that was decided at its index, and that replaces whatever the log of the
-// receiving member said (openraft#1808, etcd#10864). Method: a member with a change of its own that was never decided.
+// Goal: a snapshot has the membership that was committed at its index, and that replaces any membership in the
+// receiver's log (openraft#1808, etcd#10864). Method: take snapshots while a change is uncommitted, or in its joint
+// phase.
 describe('a snapshot', () => {
   test('replaces an undecided membership', () => {
     const world = new World({ members: ['a', 'b', 'c', 'd', 'e'] })
     world.elect('a')
+
+    // The isolated leader appends a change that is never committed.
     world.partition(['a'], ['b', 'c', 'd', 'e'])
     for (let i = 1; i <= 5; i++) world.propose('a', i)
     expect(world.change('a', { type: 'remove', id: 'b' }, { type: 'remove', id: 'c' })).toEqual({ index: 7 })
     expect(world.raft('a').status.membership.outgoing).toEqual(['a', 'b', 'c', 'd', 'e'])
+
+    // The others elect a leader, demote a, and compact their log.
     world.run(5000)
-    const leader = world.leader() ?? ''
+    const leader = present(world.leader(), 'there is a leader')
     expect(world.change(leader, { type: 'demote', id: 'a' })).toHaveProperty('index')
+
     world.run(500)
     world.compact(leader)
+
     world.heal()
     world.run(5000)
-    expect(world.happenings.some((one) => one.type === 'installed' && one.node === 'a')).toBe(true)
+    expect(world.happenings.some((event) => event.type === 'installed' && event.node === 'a')).toBe(true)
     const { membership, committedMembership } = world.raft('a').status
     expect(membership).toEqual({ ...simpleMembership(['b', 'c', 'd', 'e']), learners: ['a'] })
     expect(committedMembership).toEqual(membership)
-    // On the disk too; and a, a learner since, does not campaign.
+
+    // The membership survives a restart. a is a learner now, so it does not campaign.
     world.crash('a')
     world.start('a')
     expect(world.raft('a').status.membership).toEqual(membership)
+
     world.run(20_000)
     expect(world.state('a').role).toBe('follower')
   })
@@ -37,9 +46,11 @@ describe('a snapshot', () => {
     world.partition(['a'], ['b', 'c'])
     world.change('a', { type: 'remove', id: 'c' })
     world.deliver()
+
     world.compact('a')
     expect(world.state('a').snapshot).toMatchObject({ index: 1, membership: simpleMembership(['a', 'b', 'c']) })
     expect(world.raft('a').status.membership).toEqual(simpleMembership(['a', 'b']))
+
     world.crash('a')
     world.start('a')
     expect(world.raft('a').status).toMatchObject({
@@ -48,7 +59,7 @@ describe('a snapshot', () => {
     })
   })
 
-  test('in a joint phase brings all of it, and the phase goes on from there', () => {
+  test('that is taken in a joint phase has the whole joint membership, and the receiver continues from there', () => {
     const world = new World({ members: ['a', 'b', 'c'], raft: { maxMessageBytes: 64 } })
     world.elect('a')
     for (const id of ['d', 'e']) {
@@ -58,7 +69,9 @@ describe('a snapshot', () => {
     }
     world.start('d')
     world.run(500)
+
     expect(world.change('a', { type: 'promote', id: 'd' }, { type: 'demote', id: 'b' })).toEqual({ index: 4 })
+
     world.reach(() => world.raft('a').status.decided === 4)
     world.compact('a')
     const joint = world.state('a').snapshot?.membership
@@ -68,9 +81,11 @@ describe('a snapshot', () => {
       autoLeave: true,
       contacts: { e: 'e' },
     })
+
     world.start('e')
     world.reach(() => world.state('e').snapshot !== undefined, true)
     expect(world.state('e').snapshot?.membership).toEqual(joint)
+
     world.run(2000)
     for (const id of world.members.keys()) {
       expect(world.raft(id).status.committedMembership).toMatchObject({

@@ -2,14 +2,15 @@ import { expect, test } from 'vitest'
 import { World } from '../../../../test/fixtures/raft/world.ts'
 
 // Goal: a voter that becomes a learner in a joint change counts as an outgoing voter until the phase is over (etcd's
-// learners_next). Method: a and b go down while c and d come up; the phase is stopped in the middle.
-test('a voter that is demoted in a joint phase votes to its end', () => {
+// learners_next). Method: promote d and demote b in one change, which can only be committed with b's acknowledgement.
+test('a voter that is demoted in a joint phase counts until the phase ends', () => {
   const world = new World({ members: ['a', 'b', 'c'] })
   world.elect('a')
   world.add('d')
   world.start('d')
   world.change('a', { type: 'addLearner', id: 'd', contact: '' })
   world.run(300)
+
   expect(world.change('a', { type: 'promote', id: 'd' }, { type: 'demote', id: 'b' })).toEqual({ index: 3 })
   expect(world.raft('a').status.membership).toMatchObject({
     voters: ['a', 'c', 'd'],
@@ -17,7 +18,8 @@ test('a voter that is demoted in a joint phase votes to its end', () => {
     learners: [],
     learnersNext: ['b'],
   })
-  // Of a, b and c only a and b have it: b counts on the old side, and d, with a, on the new one.
+
+  // Without c, the old voters' majority is a and b, and the new voters' majority is a and d.
   world.partition(['a', 'b', 'd'], ['c'])
   world.deliver()
   expect(world.raft('a').status.committedMembership).toMatchObject({
@@ -26,7 +28,8 @@ test('a voter that is demoted in a joint phase votes to its end', () => {
     learners: ['b'],
     learnersNext: [],
   })
-  // And no longer after it.
+
+  // After the joint phase, b no longer counts.
   world.partition(['a', 'b'], ['c', 'd'])
   const { decided } = world.raft('a').status
   world.propose('a', 1)
