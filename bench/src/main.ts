@@ -100,7 +100,7 @@ function usage(): string {
   const names = Object.keys(benches)
   const width = Math.max(...names.map(({ length }) => length)) + 2
   const lines = names.map((name) => `  ${name.padEnd(width)}${benches[name]?.about ?? ''}\n`)
-  return `Synod's benchmarks. docs/operate/performance.md has the results.\n\n  npm run bench -- NAME [options]    (NAME --help lists the options)\n\n${lines.join('')}`
+  return `Synod's benchmarks. docs/operate/performance.md has the main results.\n\n  npm run bench -- NAME [options]    (NAME --help lists the options)\n\n${lines.join('')}`
 }
 
 function usageError(reason: string): number {
