@@ -4,6 +4,7 @@ function refuse(): never {
   throw new TypeError('Cannot modify a Map or Set that is read-only: make a copy, and change that')
 }
 
+// `Object.freeze` does not protect the entries of a map or a set, so their writing methods are shadowed.
 const method = { value: refuse }
 const mapMethods = { set: method, delete: method, clear: method }
 const setMethods = { add: method, delete: method, clear: method }
@@ -13,12 +14,13 @@ const setMethods = { add: method, delete: method, clear: method }
  * of other classes, which may keep caches in their fields.
  */
 export function freeze<Value>(value: Value): Value {
-  const open: object[] = []
+  const pending: object[] = []
   const add = (part: unknown): void => {
-    if (typeof part === 'object' && part !== null && Object.isExtensible(part)) open.push(part)
+    if (typeof part === 'object' && part !== null && Object.isExtensible(part)) pending.push(part)
   }
+
   add(value)
-  for (let next = open.pop(); next !== undefined; next = open.pop()) {
+  for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
     if (isPlainObject(next) || isDirectInstance(next, Array)) {
       for (const part of Object.values(Object.freeze(next))) add(part)
     } else if (isDirectInstance(next, Map)) {
@@ -30,5 +32,6 @@ export function freeze<Value>(value: Value): Value {
       for (const part of next) add(part)
     }
   }
+
   return value
 }

@@ -7,7 +7,10 @@ export interface Place {
   readonly version: number
 }
 
-/** Has the last word on whether a command is applied or rejected, so that a change of `apply` cannot alter the past. */
+/**
+ * Decides whether a command is applied or rejected. `MachineState` asks it around each command. Without it, a member
+ * that replays the log with changed code could reject a command that was acknowledged, or apply one that was rejected.
+ */
 export interface Guard {
   /** Whether the guard has halted the member. The outcomes that it returns from then on are void. */
   readonly hasStopped: boolean

@@ -1,3 +1,10 @@
+/**
+ * The types of a machine with declared `commands` and `queries`. The first half describes what a user declares. The
+ * second half derives from such a declaration the typed API that `replicate` and `connect` return. handlers.ts has the
+ * behavior.
+ *
+ * @module
+ */
 import type { AnswerOf, EffectOf } from './machine.ts'
 import type { CommandContext } from './storage.ts'
 
@@ -21,6 +28,7 @@ export interface SchemaIssue {
 export type InputSchemas = Readonly<Record<string, InputSchema>>
 // oxlint-disable-next-line typescript/no-generated-empty-object-type -- a set of names that is empty
 export type None = Record<never, never>
+/** The input and output types that a schema declares. */
 type TypesOf<Schema> = Schema extends InputSchema ? NonNullable<Schema['~standard']['types']> : never
 
 /** The last argument of a query, and of the function that is passed to `read`. */
@@ -114,19 +122,23 @@ export interface Declares<Api extends MachineApi = MachineApi> {
   readonly handlers: { readonly types?: Api }
 }
 
+/** The type of a handler's second parameter, or undefined if it has none. */
 type InputOf<Handler> = Handler extends (state: never, ...rest: infer Rest) => unknown
   ? Rest extends []
     ? undefined
     : Rest[0]
   : never
 type ResultOf<Handler> = Handler extends (...parameters: never) => infer Result ? Result : never
+/** The type of a handler's third parameter, or never if it does not declare one. */
 type ContextOf<Handler> = Handler extends (state: never, input: never, context: infer Context) => unknown
   ? unknown extends Context
     ? never
     : Context
   : never
+/** The type that the context's function `Name` accepts, such as the events of `emit`. */
 type ArgumentOf<Context, Name extends string> =
   Context extends Record<Name, (value: infer Value) => void> ? Known<Value> : never
+/** Turns unknown into never, so that it does not absorb a union. `OrUnknown` turns it back. */
 type Known<Value> = unknown extends Value ? never : Value
 type OrUnknown<Value> = [Value] extends [never] ? unknown : Value
 
@@ -167,8 +179,10 @@ export type CommandIn<Commands> = {
     | (undefined extends InputOf<Commands[Name]> ? readonly [name: Name] : never)
 }[keyof Commands]
 
+/** The union of all the commands' responses. */
 export type AnswerIn<Commands> = AnswerOf<ResultOf<Commands[keyof Commands]>>
 
+/** The union of the effects that the commands request, through their context or with `reply`. */
 export type EffectIn<Commands> =
   | ArgumentOf<ContextOf<Commands[keyof Commands]>, 'effect'>
   | EffectOf<ResultOf<Commands[keyof Commands]>>

@@ -1,3 +1,10 @@
+/**
+ * A machine may declare named `commands` and `queries` instead of one `apply` function. `sqlite`, `collections` and
+ * `versioned` pass those declarations to `Handlers`, which validates them and finds the function for each call. A
+ * declared command appears in the log as `[name, input]`.
+ *
+ * @module
+ */
 import { isPlainObject, Rejected } from '../core/index.ts'
 import type { Declarations, InputSchema, MachineApi } from './handler-types.ts'
 import { checkedRollout, runsEarly, type AnyRollout } from './rollout.ts'
@@ -11,7 +18,7 @@ export interface Handler {
   readonly isInternal: boolean
 }
 
-/** JavaScript callers can pass anything. */
+/** The declarations before they are validated. JavaScript callers can pass anything. */
 export type GivenDeclarations = Partial<Declarations<unknown, unknown, unknown, unknown>> & {
   readonly apply?: unknown
   readonly previous?: object
@@ -32,6 +39,7 @@ const reservedNames = new Set(['then', 'toJSON'])
 
 /** The commands and queries that one version of a machine declares. */
 export class Handlers {
+  /** Carries the machine's types for the compiler. It is never set. */
   declare readonly types?: MachineApi
   readonly version: number
   readonly commands: ReadonlyMap<string, Handler>
@@ -50,14 +58,17 @@ export class Handlers {
     if (!Array.isArray(internal)) throw new TypeError('internal: expected an array of names')
     if (execution !== 'all' && execution !== 'leader')
       throw new TypeError(`execution: expected 'leader' or 'all', not ${JSON.stringify(execution)}`)
+
     const schemas = new Map(entriesOf(inputs, 'inputs').map(([name, schema]) => [name, checkedSchema(name, schema)]))
     this.version = version
     this.runsOnLeader = execution === 'leader'
     this.commands = handlersIn(commands, 'commands', schemas, internal)
     this.queries = handlersIn(queries, 'queries', schemas, internal)
+
     this.previous = given.previous && handlersOf(given.previous)
     this.rollout = given.rollout === undefined ? undefined : checkedRollout(given.rollout, version, this.commands)
     this.oldest = given.previous === undefined ? (this.rollout?.from ?? version) : version
+
     for (const name of this.queries.keys())
       if (this.commands.has(name)) throw new TypeError(`${name} is both a command and a query: rename one of them`)
     this.checkDeclared('inputs', schemas.keys())
@@ -72,13 +83,20 @@ export class Handlers {
   }
 
   /** Applies `[name, input]`. */
-  readonly apply = (state: unknown, command: unknown, context: CommandContext): unknown =>
-    this.handlerOf(command).run(state, (command as readonly unknown[])[1], context)
+  readonly apply = (state: unknown, command: unknown, context: CommandContext): unknown => {
+    const handler = this.handlerOf(command)
+    const input = (command as readonly unknown[])[1]
+    return handler.run(state, input, context)
+  }
 
-  /** Its errors become outcomes of commands, which are stored. Do not reword them. */
+  /**
+   * Returns the handler of `[name, input]`. Its errors become outcomes of commands, which are stored. Do not reword
+   * them.
+   */
   handlerOf(command: unknown): Handler {
     if (!Array.isArray(command) || typeof command[0] !== 'string' || command.length > 2)
       throw new TypeError('this machine declares `commands`, so a command must be [name, input]')
+
     const handler = this.commands.get(command[0])
     if (handler === undefined) throw new TypeError(`the machine has no command named ${command[0].slice(0, 100)}`)
     return handler
@@ -99,10 +117,12 @@ export class Handlers {
   /** Whether a command may be proposed at a version. An earlier one could ignore a part of its input. */
   allows(version: number, name: string, input: unknown): boolean {
     if (version >= this.version) return true
+
     const { rollout } = this
-    return (
-      rollout !== undefined && this.at(version)?.commands.has(name) === true && runsEarly(rollout, version, name, input)
-    )
+    if (rollout === undefined) return false
+
+    const isDeclared = this.at(version)?.commands.has(name) === true
+    return isDeclared && runsEarly(rollout, version, name, input)
   }
 }
 
@@ -119,6 +139,7 @@ export function declaredIn(
     if (unknown !== undefined) throw new TypeError(`unknown option ${unknown}: use one of ${fields.join(', ')}`)
     return new Handlers(given, version)
   }
+
   const stray = declarationFields.find((field) => given[field] !== undefined)
   if (stray !== undefined) throw new TypeError(`\`${stray}\` requires \`commands\` instead of \`apply\``)
   return undefined
@@ -138,6 +159,7 @@ export function declaredHandler(
     throw new Rejected(`the machine has no ${nouns[kind]} named ${name.slice(0, 100)}`, { code: 'undeclared' })
   if (handler.isInternal && caller === 'client')
     throw new Rejected(`the ${nouns[kind]} ${name} is internal, so clients cannot call it`, { code: 'undeclared' })
+
   return handler
 }
 
@@ -159,6 +181,7 @@ function handlersIn(
       throw new TypeError(`${field}.${name} must not be async: do asynchronous work in its caller, or in an effect`)
     if (reservedNames.has(name))
       throw new TypeError(`${field}.${name}: JavaScript calls a method with this name implicitly, so choose another`)
+
     const isInternal = internal.includes(name)
     handlers.set(name, { run: run.bind(functions), source: String(run), schema: schemas.get(name), isInternal })
   }

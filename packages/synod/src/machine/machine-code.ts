@@ -11,13 +11,18 @@ const migrationAdvice =
   "upgrade one member at a time, or if the others have already migrated, add `rollout` or pass that version's " +
   'definition as `previous`'
 
-/** Describes the running code, and checks whether it can continue from a log entry or a snapshot. */
+/**
+ * Describes the user's machine as this process runs it, and checks whether it can continue from a log entry or a
+ * snapshot. A machine has numbered _versions_, of which the cluster runs one at a time. A version's _kind_ names the
+ * format of its state, such as `sqlite` or `collections`.
+ */
 export class MachineCode {
   readonly machine: StorageMachine<unknown, unknown, unknown, unknown>
   /** The versions that this code supports, in ascending order. */
   readonly versions: readonly number[]
   /** The kind of each of those versions. */
   readonly kinds: Map<number, string> = new Map()
+  /** A checksum of the source of each version. */
   readonly sums: Record<number, number> = {}
   /** A checksum of the migration to each version that has one. */
   readonly migrations: Map<number, number> = new Map()
@@ -27,30 +32,43 @@ export class MachineCode {
     const machine = storageMachineOf(given)
     this.machine = machine
     this.versions = machine.versions
+
     for (const version of machine.versions) {
       const kind = machine.kindOf?.(version) ?? 'custom'
       if (!/^[a-z\d-]{1,64}$/.test(kind))
         throw new TypeError(`kindOf must return 1 to 64 lowercase letters, digits or hyphens, not "${kind}"`)
+
       this.kinds.set(version, kind)
       this.sums[version] = crc32(encodeUtf8(machine.sourceOf?.(version) ?? ''))
+
       const migration = machine.migrationOf?.(version)
       if (migration !== undefined) this.migrations.set(version, crc32(encodeUtf8(migration)))
     }
   }
 
+  /** Throws a `StorageFailure` unless this code can continue from the state with this head. */
   checkUsable({ version = 0, commands, kind }: Head): void {
-    this.checkKind('the snapshot', version, version === 0 && commands > 0 ? plainKind : kind)
+    // A state of version 0 does not name its kind, because only a plain machine has that version.
+    const isPlain = version === 0 && commands > 0
+    this.checkKind('the snapshot', version, isPlain ? plainKind : kind)
     if (this.canMigrate(version)) return
-    if (commands > 0 ? !this.versions.includes(version) : this.isOlderThan(version)) throw this.unsupported(version)
+
+    // Before the first command there is no data, so the code need not support an earlier version.
+    const isUnsupported = commands > 0 ? !this.versions.includes(version) : this.isOlderThan(version)
+    if (isUnsupported) throw this.unsupported(version)
   }
 
-  /** For a version that this code lacks, the version is the better explanation, unless no version has that kind. */
+  /**
+   * Throws a `StorageFailure` if `what` holds another kind of state than this code has. If the code lacks the version
+   * but has the kind, this passes, because the missing version is then the better explanation.
+   */
   checkKind(what: string, version: number, kind: string | undefined): void {
     const kinds = [...this.kinds.values()]
-    const own = this.kinds.get(version) ?? kinds.findLast((one) => one === kind) ?? kinds.at(-1)
-    if (kind === undefined || own === undefined || own === kind) return
+    const expected = this.kinds.get(version) ?? kinds.findLast((known) => known === kind) ?? kinds.at(-1)
+    if (kind === undefined || expected === undefined || expected === kind) return
+
     const also = this.kinds.has(version) ? '' : `. Also, ${this.unsupported(version).message}`
-    throw new StorageFailure(wrongKindMessage(what, kind, own) + also, { code: 'incompatible' })
+    throw new StorageFailure(wrongKindMessage(what, kind, expected) + also, { code: 'incompatible' })
   }
 
   /** Whether this code can load and migrate a state of this version, even if it cannot run that version's commands. */
@@ -99,7 +117,7 @@ export class MachineCode {
   }
 }
 
-/** Explains that `what` was written by another kind of machine than `own`. */
-export function wrongKindMessage(what: string, kind: string, own: string): string {
-  return `${what} holds the state of a ${kind} machine, but \`machine\` is a ${own} machine: pass the machine that wrote it`
+/** Explains that `what` was written by another kind of machine than `expected`. */
+export function wrongKindMessage(what: string, kind: string, expected: string): string {
+  return `${what} holds the state of a ${kind} machine, but \`machine\` is a ${expected} machine: pass the machine that wrote it`
 }

@@ -1,4 +1,15 @@
+/**
+ * The replicated state of `replicate()`, and what each operation in the log does to it. `ReplicatedMachine` calls
+ * `MachineState.perform` for every operation, in log order and on every member, so all of this is deterministic.
+ *
+ * A _command_ runs the user's code against the storage. The change is tentative until it is committed, and is rolled
+ * back if the code throws. The _guard_ has the last word on that, and may postpone the command until members have
+ * voted. A _run_ is a command that only the leader has executed, so members replay its writes. See runs/README.md.
+ *
+ * @module
+ */
 import { present, type Index } from '../core/index.ts'
+import { Deduplicator } from './deduplicator.ts'
 import { addReport, type DigestSchedule } from './digests/digests.ts'
 import { extraSumsKeeperOf } from './digests/extra-sums.ts'
 import type { Guard, Place } from './guard.ts'
@@ -16,9 +27,8 @@ import { admit } from './signed/admission.ts'
 import { readCommandBatch } from './signed/batch.ts'
 import { SignedBatches, type VerifyBatch } from './signed/signed-batches.ts'
 import { StorageFailure, type CommandContext, type Storage, type StorageOptions } from './storage.ts'
-import { callDigestOf } from './system/call-digest.ts'
 import { clockMax, systemLimits, type SystemLimits } from './system/limits.ts'
-import { parseOutcome, type Attempt } from './system/outcome-text.ts'
+import { parseOutcome } from './system/outcome-text.ts'
 import { commitRequests, Requests } from './system/requests.ts'
 import { SystemState } from './system/system-state.ts'
 import type { TimedRow } from './system/timed-table.ts'
@@ -39,25 +49,26 @@ export interface StateParts {
   readonly options: StorageOptions
   readonly guard?: Guard
   readonly observer?: MachineObserver
-  /** See `TimedTable`. */
+  /** Seeds the hash that indexes timers and keys in memory. It need not be the same on all members. */
   readonly indexSeed?: number
   readonly limits?: SystemLimits | undefined
   /** Needed with a Byzantine engine, if clients may sign their commands. */
   readonly verifyBatch?: VerifyBatch | undefined
-  /** Runs `apply` or a migration. */
+  /** Wraps each call of `apply` or a migration, so that the platform's clock and random functions return `inputs`. */
   readonly withInputs?: (inputs: CommandInputs, change: () => unknown) => unknown
 }
 
 /** The log entry to which an operation belongs. */
 export interface Entry {
   readonly index: Index
-  /** Number of its operations that are performed. */
+  /** How many of its operations have been performed. */
   done: number
   inputs: InputsOperation | undefined
 }
 
+/** After a restore, effect IDs jump to the time in milliseconds times this. See `enterLineage`. */
 const effectIdsPerMs = 1000
-/** Leaves 10¹⁵ safe integers, even if a clock is far ahead. */
+/** The highest ID to which they jump. It leaves 10¹⁵ safe integers, even if a clock is far ahead. */
 const effectJumpMax = 8e15
 
 const noRecorderMessage =
@@ -83,16 +94,18 @@ export class MachineState {
   sessions: Sessions = new Sessions()
   /** Effects that are not yet performed, by ID. */
   effects: Map<number, unknown> = new Map()
+  /** The ID of the newest effect. */
   lastEffect = 0
-  /** See `InputsOperation`. */
+  /** Names the cluster's history since its last restore or recovery. */
   lineage: string | undefined
   schedule: DigestSchedule = { next: 1, reports: [] }
   /** The entry with the newest migration that this process has run. It is not replicated. */
   lastMigrationIndex: Index | undefined
   system: SystemState
+  readonly deduplicator: Deduplicator
   readonly signedBatches: SignedBatches
   readonly storage: Storage<unknown, unknown, unknown, unknown>
-  /** The storage shares this object. */
+  /** The rules of the cluster level and of the current command. The storage reads them from this same object. */
   readonly inForce: { cluster: Rules; command: CommandRules } = { cluster: rulesAt(0), command: usualCommandRules }
   private readonly parts: StateParts
   /** The stamp of the last run, unless something else has changed the state since. */
@@ -102,6 +115,7 @@ export class MachineState {
 
   constructor(parts: StateParts) {
     this.parts = parts
+    this.deduplicator = new Deduplicator(this, parts.options.isByzantine)
     this.signedBatches = new SignedBatches(this, parts.verifyBatch)
     this.storage = parts.code.machine.open({ ...parts.options, rules: this.inForce, isFinalized: () => this.level > 0 })
 
@@ -162,7 +176,10 @@ export class MachineState {
     this.inForce.cluster = rulesAt(level)
   }
 
-  /** Throws `Postponed`, or a `StorageFailure` if the member must halt. */
+  /**
+   * Performs the next operation of an entry, and returns its outcome if it has one for its caller. Throws `Postponed`,
+   * or a `StorageFailure` if the member must halt.
+   */
   perform(operation: Operation, entry: Entry): Outcome | undefined {
     switch (operation.type) {
       case 'open':
@@ -173,12 +190,12 @@ export class MachineState {
         if (operation.lineage !== undefined) this.enterLineage(operation.lineage, operation.time)
         return undefined
       case 'command':
-        return this.once(entry, operation, operation.text, () => this.command(entry, operation))
+        return this.deduplicator.once(entry.index, operation, operation.text, () => this.applyCommand(entry, operation))
       case 'run':
         this.performRun(entry, operation)
         return undefined
       case 'repeat':
-        this.repeat(entry, operation.command)
+        this.repeatOutcome(entry, operation.command)
         return undefined
       case 'signedCommands':
         this.applyBatch(entry, operation.text, operation.time)
@@ -190,10 +207,10 @@ export class MachineState {
         for (const name of operation.names) this.system.timers.attempt(name, operation.executor)
         return undefined
       case 'fire':
-        this.fire(entry, operation.time, operation.isAmongDialects)
+        this.fireTimer(entry, operation.time, operation.isAmongDialects)
         return undefined
       case 'fireInVersion':
-        if (operation.version === this.version) this.fire(entry, operation.time, operation.isAmongDialects)
+        if (operation.version === this.version) this.fireTimer(entry, operation.time, operation.isAmongDialects)
         return undefined
       case 'suspendTimers':
       case 'resumeTimers':
@@ -213,7 +230,7 @@ export class MachineState {
         if (operation.version > this.version) this.upgrade(entry, operation.version, operation.time, operation.kind)
         return undefined
       case 'raise':
-        if (operation.level > this.level) this.raise(entry, operation.level)
+        if (operation.level > this.level) this.raiseLevel(entry, operation.level)
         return undefined
       case 'compare':
         if (operation.resetsSum) extraSumsKeeperOf(this.storage)?.resetRunningSum()
@@ -226,7 +243,7 @@ export class MachineState {
     }
   }
 
-  private raise({ index }: Entry, level: number): void {
+  private raiseLevel({ index }: Entry, level: number): void {
     if (level > newestLevel) throw new StorageFailure(unknownLevelMessage(level), { code: 'incompatible' })
 
     // It counts like a migration. If its number belonged to a rejected command, a build of 0.1.0 would skip it as failed.
@@ -254,51 +271,20 @@ export class MachineState {
   private inputsAt({ inputs }: Entry, { version, now }: Transaction): CommandInputs {
     // A Byzantine member must not make the others diverge by omitting the seed, which it could choose anyway.
     const seed = inputs?.seed ?? (this.parts.options.isByzantine ? '' : undefined)
-    return { command: this.commands, time: version > 0 && seed !== undefined ? now : inputs?.time, seed }
+    const usesCommandTime = version > 0 && seed !== undefined
+    return { command: this.commands, time: usesCommandTime ? now : inputs?.time, seed }
   }
 
   /** Whether the command of this call would have to run: it has no outcome yet, and is not refused. */
-  isNew({ session, sequence, lowest, key, client }: CallIdentity): boolean {
-    const { keys, clients } = this.system
-
-    if (!this.sessions.admits(session, sequence, lowest)) return false
-    if (client !== undefined && !clients.admits(client, this.commands)) return false
-    return key === undefined || keys.admits(key)
-  }
-
-  /** Calls `apply` if the call `isNew`. Returns undefined if its session has expired. `text` is its command. */
-  private once(entry: Entry, call: CallIdentity, text: string, apply: () => Outcome): Outcome | undefined {
-    const { session, sequence, lowest, key, client } = call
-    if (key === undefined && client === undefined) return this.sessions.once(session, sequence, lowest, apply)
-
-    return this.sessions.once(session, sequence, lowest, () => this.oncePerKeyAndClient(entry, call, text, apply))
-  }
-
-  private oncePerKeyAndClient(entry: Entry, call: CallIdentity, text: string, apply: () => Outcome): Outcome {
-    const { key, client } = call
-    const { keys, clients } = this.system
-
-    const conclude = (outcome: Outcome): Outcome => this.conclude(entry, outcome)
-    const plain: Attempt = { apply, conclude }
-    const keyed = key === undefined ? plain : { apply: () => keys.once(key, text, this, plain), conclude }
-    if (client === undefined) return keyed.apply()
-
-    const digest = this.parts.options.isByzantine ? callDigestOf(call, text) : undefined
-    return clients.once(client, this.commands, keyed, digest)
+  isNew(call: CallIdentity): boolean {
+    return this.deduplicator.isNew(call)
   }
 
   /**
-   * Whether the outcome that `perform` has returned may be reported to the operation's caller. A Byzantine member cannot
-   * use another member's session, but it can use any client's ID.
+   * Counts an outcome that needed no user code, such as the stored outcome of a repeated call, as a command. A majority
+   * then confirms a repeated rejection like the first one. Returns the outcome, unless the guard overrules it.
    */
-  mayReport(operation: Operation, outcome: Outcome | undefined): boolean {
-    if (!this.parts.options.isByzantine || outcome === undefined) return true
-    if (operation.type !== 'command' || operation.client === undefined) return true
-    return this.system.clients.isVerified(outcome)
-  }
-
-  /** A known outcome counts as a command too, so that a majority confirms a repeated rejection like the first one. */
-  private conclude({ index }: Entry, outcome: Outcome): Outcome {
+  conclude(index: Index, outcome: Outcome): Outcome {
     const { guard } = this.parts
 
     // A rejection from the log is the same under any code, so members with new code must not withhold their votes on it.
@@ -307,18 +293,22 @@ export class MachineState {
 
     const thrown = guard?.outcomeOf(this.commands + 1, attempt, { index, version: this.version })
     if (guard?.isWaiting === true) throw new Postponed()
+
     this.commands++
     return thrown ?? outcome
   }
 
-  private fire(entry: Entry, time: number, isAmongDialects: boolean): void {
+  /** Applies the command of the earliest timer, if that is due. */
+  private fireTimer(entry: Entry, time: number, isAmongDialects: boolean): void {
     const { timers } = this.system
     const timer = timers.pending.first()
     if (timer === undefined || timer.time > Math.max(this.clock, time)) return
+
     // The command may set a timer with the same name again.
     const requests = new Requests(this.system, this.rules)
     requests.cancel(timer.name)
-    const outcome = this.command(entry, { text: timer.value, time, isStrict: true, isAmongDialects }, requests)
+
+    const outcome = this.applyCommand(entry, { text: timer.value, time, isStrict: true, isAmongDialects }, requests)
     if (outcome.type === 'thrown') this.failTimer(timer, time, outcome)
   }
 
@@ -330,7 +320,10 @@ export class MachineState {
     if (this.rules.keptTimers) {
       const failedAt = Math.min(Math.max(this.clock, time), clockMax)
       for (const { name } of timers.fail(timer, failedAt, outcome)) observer?.timerDropped?.(name)
-    } else timers.pending.deleteFirst()
+    } else {
+      timers.pending.deleteFirst()
+    }
+
     observer?.timerRejected?.(timer.name, decodeValue(timer.value), rejectionOf(outcome, this.lastError))
   }
 
@@ -341,12 +334,12 @@ export class MachineState {
     if (affected.length === 0) return outcome
 
     // It changes the digest, so it counts as a command.
-    const concluded = this.conclude(entry, outcome)
+    const concluded = this.conclude(entry.index, outcome)
     if (concluded === outcome) timers.change(change, affected)
     return concluded
   }
 
-  private command(entry: Entry, given: GivenCommand, requests?: Requests): Outcome {
+  private applyCommand(entry: Entry, given: GivenCommand, requests?: Requests): Outcome {
     if (!this.isSupported) throw this.parts.code.unsupported(this.version)
 
     // Only a machine without a version has commands that are not strict.
@@ -354,13 +347,15 @@ export class MachineState {
     this.inForce.command = rules
 
     const command = decodeValue(given.text)
-    const transaction = this.begin(entry, this.version, given.time, rules.isStrict)
+    const transaction = this.beginTransaction(entry, this.version, given.time, rules.isStrict)
     transaction.requests = requests
-    return this.run(entry, transaction, (context) => this.storage.apply(command, context))
+    return this.runUserCode(entry, transaction, (context) => this.storage.apply(command, context))
   }
 
+  /** Applies the commands that a client has signed, unless the batch is forged or was applied before. */
   private applyBatch(entry: Entry, text: string, time: number): void {
-    const applyCommand = (command: string, signer: string): Outcome => this.signedCommand(entry, command, time, signer)
+    const applyCommand = (command: string, signer: string): Outcome =>
+      this.applySignedCommand(entry, command, time, signer)
 
     const outcomes = this.signedBatches.apply(readCommandBatch(text), applyCommand)
 
@@ -369,22 +364,22 @@ export class MachineState {
     this.parts.observer?.batchApplied?.(text, outcomes)
   }
 
-  private signedCommand(entry: Entry, text: string, time: number, signer: string): Outcome {
+  private applySignedCommand(entry: Entry, text: string, time: number, signer: string): Outcome {
     const { code } = this.parts
     if (!this.isSupported) throw code.unsupported(this.version)
 
     // A machine without a version has no time.
-    const transaction = this.begin(entry, this.version, this.version === 0 ? undefined : time, true)
+    const transaction = this.beginTransaction(entry, this.version, this.version === 0 ? undefined : time, true)
     transaction.signer = signer
     this.inForce.command = usualCommandRules
 
-    return this.run(entry, transaction, (context) => {
+    return this.runUserCode(entry, transaction, (context) => {
       const { name, input } = admit(handlersOf(code.machine)?.at(this.version), 'commands', decodeValue(text))
       return this.storage.apply(input === undefined ? [name] : [name, input], context)
     })
   }
 
-  /** Applies what a command did on the leader, unless the run is void. */
+  /** Applies what a command did on the leader, unless it ran on another state, or its call or timer has an outcome. */
   private performRun(entry: Entry, run: RunOperation): void {
     const { subject } = run
     if (run.basis !== this.stamp || run.version !== this.version) return
@@ -393,8 +388,9 @@ export class MachineState {
       if (!this.isNew(subject)) return
 
       // Only a call that is not new needs its command, to compare it with the first one.
-      const outcome = this.once(entry, subject, '', () => this.replay(entry, run))
-      return this.parts.observer?.concluded?.(subject, outcome)
+      const outcome = this.deduplicator.once(entry.index, subject, '', () => this.replay(entry, run))
+      this.parts.observer?.concluded?.(subject, outcome)
+      return
     }
 
     const timer = this.system.timers.pending.get(subject.name)
@@ -424,24 +420,35 @@ export class MachineState {
     return outcome
   }
 
-  private repeat(entry: Entry, command: CommandOperation): void {
+  /** Reports the outcome that a call already has, or its refusal. It never runs the command. */
+  private repeatOutcome(entry: Entry, command: CommandOperation): void {
     if (this.isNew(command)) return
 
     const apply = (): Outcome => present<Outcome>(undefined, 'a call that is not new has an outcome')
-    const outcome = this.once(entry, command, command.text, apply)
+    const outcome = this.deduplicator.once(entry.index, command, command.text, apply)
     this.parts.observer?.concluded?.(command, outcome)
   }
 
-  /** A migration is guarded like a command, so one that has failed is not revived by a replay with fixed code. */
+  /**
+   * Switches to a later version of the user's machine. A migration is guarded like a command, so one that has failed is
+   * not revived by a replay with fixed code.
+   */
   private upgrade(entry: Entry, version: number, time: number, kind: string): void {
     const { code, guard, observer } = this.parts
     const hasFailed = this.commands > 0 && guard?.isRejected(this.commands + 1) === true
     if (!hasFailed) code.checkKind('the log', version, kind)
-    if (this.commands === 0) return this.beginAt(version, time)
+    if (this.commands === 0) {
+      this.beginAt(version, time)
+      return
+    }
+
     const isKnown = code.kinds.get(version) === kind
     if (!isKnown && !hasFailed) throw code.unsupported(version)
-    const outcome = this.run(entry, this.begin(entry, version, time, true), (context) => {
+
+    const transaction = this.beginTransaction(entry, version, time, true)
+    const outcome = this.runUserCode(entry, transaction, (context) => {
       if (!isKnown) throw new Error(`the migration to version ${version} has failed`)
+
       try {
         return this.storage.migrate(version, context)
       } catch (error) {
@@ -450,6 +457,7 @@ export class MachineState {
       }
     })
     if (outcome.type === 'thrown') return
+
     this.setVersion(version)
     this.lastMigrationIndex = entry.index
     observer?.migrated(version)
@@ -459,9 +467,9 @@ export class MachineState {
   tryMigration(time: number): Thrown | undefined {
     const version = Math.max(...this.parts.code.versions)
     const entry = { index: 0, done: 0, inputs: undefined }
-    const outcome = this.run(entry, this.begin(entry, version, time, true), (context) =>
-      this.storage.migrate(version, context),
-    )
+    const transaction = this.beginTransaction(entry, version, time, true)
+
+    const outcome = this.runUserCode(entry, transaction, (context) => this.storage.migrate(version, context))
     return outcome.type === 'thrown' ? outcome : undefined
   }
 
@@ -469,20 +477,31 @@ export class MachineState {
   private beginAt(version: number, time: number): void {
     const { code, observer } = this.parts
     if (code.isOlderThan(version)) throw code.unsupported(version)
+
     this.setVersion(version)
     this.clock = Math.min(time, clockMax)
     if (!this.isSupported) return
+
     this.storage.reset(version)
     observer?.changed()
   }
 
-  private begin({ index }: Entry, version: number, time: number | undefined, isStrict: boolean): Transaction {
+  private beginTransaction(
+    { index }: Entry,
+    version: number,
+    time: number | undefined,
+    isStrict: boolean,
+  ): Transaction {
     const now = Math.max(this.clock, Math.min(time ?? 0, clockMax))
     return new Transaction(this, index, version, now, isStrict)
   }
 
   /** Runs the user's code as the next command, and commits its change unless that is rejected. */
-  private run(entry: Entry, transaction: Transaction, change: (context: CommandContext<unknown>) => unknown): Outcome {
+  private runUserCode(
+    entry: Entry,
+    transaction: Transaction,
+    change: (context: CommandContext<unknown>) => unknown,
+  ): Outcome {
     const { withInputs } = this.parts
 
     let answer: unknown
@@ -518,11 +537,13 @@ export class MachineState {
         return undefined
       } catch (error) {
         if (error instanceof StorageFailure) throw error
+
         this.lastError = error
         observer?.thrown(error)
         return this.rules.errorDetails ? thrownOf(error) : bareThrown(error)
       }
     }
+
     const thrown = guard === undefined ? attempt() : guard.outcomeOf(this.commands, attempt, place)
     if (thrown !== undefined && isAttempted) this.storage.rollback()
 
@@ -547,6 +568,7 @@ export class MachineState {
     if (isChanged) observer?.changed()
   }
 
+  /** Returns what a snapshot or a save stores beside the user's state, with the given sessions and effects. */
   headWith(sessions: Head['sessions'], effects: Head['effects']): Head {
     const { commands, lastEffect, schedule, version, clock, kind, level, lineage, lastRun } = this
     const keyRetention = this.system.keys.retention
@@ -566,6 +588,7 @@ export class MachineState {
     }
   }
 
+  /** Takes over the state of a snapshot, or of the storage's files. The caller replaces the storage's own content. */
   replace(head: Head, system: SystemState): void {
     this.system = system
     system.keys.retention = head.keyRetention

@@ -3,6 +3,7 @@ import { reply, type Machine } from './index.ts'
 
 // Goal: the compiler reports common mistakes in `apply`. `tsc` checks this file, and fails at an unused expectation.
 
+/** Infers a machine's types as `replicate` does. */
 function define<State, Command, Result>(machine: Machine<State, Command, Result>): Machine<State, Command, Result> {
   return machine
 }
@@ -24,6 +25,7 @@ test('mistakes in apply are type errors', () => {
   define({ initial, apply: (state, add: number) => reply({ ...state, hitz: add }, null) })
   // @ts-expect-error -- swapped arguments
   define({ initial, apply: (state, add: number) => reply('ok', { hits: state.hits + add }) })
+
   const counter = define({ initial, apply: (state, note: string) => reply({ ...state, note }, 1) })
   expectTypeOf(counter.apply(initial(), '').answer).toEqualTypeOf<number>()
 })

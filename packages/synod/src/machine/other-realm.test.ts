@@ -9,8 +9,8 @@ import { encodeValue } from './values.ts'
 // Goal: a value is treated the same whichever realm created it. Under Jest, parsed request bodies, clones and the errors
 // of Node.js come from another realm. Method: evaluate each expression here and in a new context.
 
-const own = (expression: string): unknown => runInThisContext(`(${expression})`)
-const foreign = (expression: string): unknown => runInNewContext(`(${expression})`)
+const fromThisRealm = (expression: string): unknown => runInThisContext(`(${expression})`)
+const fromOtherRealm = (expression: string): unknown => runInNewContext(`(${expression})`)
 
 test.each([
   ['{ b: [1, { c: null }], a: "x" }', '{"b":[1,{"c":null}],"a":"x"}'],
@@ -19,11 +19,11 @@ test.each([
   ['{ at: new Date(5) }', '~{"at":["d",5]}'],
   ['new Uint8Array([1, 2, 3])', '~["b","AQID"]'],
 ])('%s has the same encoding and content in every realm', (expression, text) => {
-  expect(encodeValue(own(expression), 'value')).toBe(text)
-  expect(encodeValue(foreign(expression), 'value')).toBe(text)
+  expect(encodeValue(fromThisRealm(expression), 'value')).toBe(text)
+  expect(encodeValue(fromOtherRealm(expression), 'value')).toBe(text)
 
-  const content = [...contentOf(foreign(expression))]
-  expect(content).toEqual([...contentOf(own(expression))])
+  const content = [...contentOf(fromOtherRealm(expression))]
+  expect(content).toEqual([...contentOf(fromThisRealm(expression))])
   expect(content).not.toEqual([])
 })
 
@@ -37,20 +37,20 @@ test.each([
   ['new Error()', 'an object of the class Error'],
   ['new Date(NaN)', 'an invalid Date'],
 ])('%s is refused in every realm', (expression, found) => {
-  expect(() => encodeValue(own(expression), 'value')).toThrow(`value is ${found},`)
-  expect(() => encodeValue(foreign(expression), 'value')).toThrow(`value is ${found},`)
+  expect(() => encodeValue(fromThisRealm(expression), 'value')).toThrow(`value is ${found},`)
+  expect(() => encodeValue(fromOtherRealm(expression), 'value')).toThrow(`value is ${found},`)
 })
 
 test('a state from another realm is plain, unless it contains a Map', () => {
-  const state = foreign('{ b: { c: 1 }, a: [] }')
+  const state = fromOtherRealm('{ b: { c: 1 }, a: [] }')
 
   expect(canonicalText(state, 'state')).toBe('{"a":[],"b":{"c":1}}')
   expect(isPlainAfter(state, {})).toBe(true)
-  expect(isPlainAfter(foreign('{ a: new Map() }'), {})).toBe(false)
+  expect(isPlainAfter(fromOtherRealm('{ a: new Map() }'), {})).toBe(false)
 })
 
 test('a value from another realm is made read-only', () => {
-  const value = freeze(foreign('{ list: [new Map([[1, new Set()]])] }')) as { list: [Map<number, Set<number>>] }
+  const value = freeze(fromOtherRealm('{ list: [new Map([[1, new Set()]])] }')) as { list: [Map<number, Set<number>>] }
   const [map] = value.list
 
   expect(Object.isFrozen(value.list)).toBe(true)
@@ -59,13 +59,13 @@ test('a value from another realm is made read-only', () => {
 })
 
 test('an error from another realm is stored as earlier releases store it', () => {
-  const thrown = thrownOf(foreign('new RangeError("too high")'))
+  const thrown = thrownOf(fromOtherRealm('new RangeError("too high")'))
 
   expect(thrown).toEqual({ type: 'thrown', name: 'Error', message: 'RangeError: too high' })
 })
 
 test("SQLite's error from another realm keeps its message", () => {
-  const error = foreign('Object.assign(new Error("no such table: t"), { code: "ERR_SQLITE_ERROR" })')
+  const error = fromOtherRealm('Object.assign(new Error("no such table: t"), { code: "ERR_SQLITE_ERROR" })')
 
   expect(thrownOf(error)).toMatchObject({ name: 'Error', message: 'no such table: t' })
 })

@@ -1,3 +1,10 @@
+/**
+ * Streams a sequence of texts, called _pieces_, as part of a snapshot. Each piece is framed by its length, and the
+ * frames are cut into chunks without regard to their boundaries. Pieces hold a plain machine's state, and the system's
+ * pages.
+ *
+ * @module
+ */
 import {
   decodeUtf8,
   encodeUtf8,
@@ -12,6 +19,9 @@ import { decodeValue } from './values.ts'
 /** Maximum size of a snapshot's chunk. */
 export const chunkBytesMax: number = 256 * 1024
 
+/** A frame begins with the length of its text in bytes, as a u32. */
+const lengthBytes = 4
+
 /** Writes a sequence of JSON texts, each behind its length in bytes (u32), and a length of 0 at the end. */
 export class PieceSource implements SnapshotSource {
   private readonly texts: Iterator<string>
@@ -25,13 +35,16 @@ export class PieceSource implements SnapshotSource {
 
   next(): Uint8Array | undefined {
     const parts = [this.pending]
-    for (let length = this.pending.length; !this.ended && length < chunkBytesMax;) {
+    let length = this.pending.length
+    while (!this.ended && length < chunkBytesMax) {
       const { done, value } = this.texts.next()
       this.ended = done === true
+
       const part = framed(this.ended ? '' : value)
       parts.push(part)
       length += part.length
     }
+
     const bytes = parts.length === 1 ? this.pending : joinBytes(parts)
     this.pending = bytes.subarray(chunkBytesMax)
     return bytes.length === 0 ? undefined : bytes.subarray(0, chunkBytesMax)
@@ -44,9 +57,9 @@ export class PieceSource implements SnapshotSource {
 
 export function framed(text: string): Uint8Array {
   const bytes = encodeUtf8(text)
-  const whole = new Uint8Array(4 + bytes.length)
+  const whole = new Uint8Array(lengthBytes + bytes.length)
   new DataView(whole.buffer).setUint32(0, bytes.length, true)
-  whole.set(bytes, 4)
+  whole.set(bytes, lengthBytes)
   return whole
 }
 
@@ -62,13 +75,15 @@ export class FrameReader {
 
   /** Returns the next text, once all of it has arrived. */
   next(): string | undefined {
-    if (this.length < 4) return undefined
-    const end = 4 + new Reader(this.peek(4)).u32()
+    if (this.length < lengthBytes) return undefined
+
+    const end = lengthBytes + new Reader(this.peek(lengthBytes)).u32()
     if (this.length < end) return undefined
+
     const bytes = this.peek(end)
     this.parts[0] = bytes.subarray(end)
     this.length -= end
-    return decodeUtf8(bytes.subarray(4, end))
+    return decodeUtf8(bytes.subarray(lengthBytes, end))
   }
 
   /** Returns at least this many of the unread bytes. A long text arrives in many parts, which are joined once. */
@@ -92,15 +107,17 @@ export class PieceSink implements SnapshotSink {
   write(bytes: Uint8Array): void {
     this.frames.add(bytes)
     explainDamage('the state machine', () => {
-      for (let text = this.frames.next(); text !== undefined; text = this.frames.next())
+      for (let text = this.frames.next(); text !== undefined; text = this.frames.next()) {
         if (text === '') this.ended = true
         else this.values.push(decodeValue(text))
+      }
     })
   }
 
   finish(): void {
     if (!this.ended || this.frames.peek().length > 0)
       throw new Malformed('the snapshot of the state machine has no end')
+
     this.done(this.values)
   }
 }

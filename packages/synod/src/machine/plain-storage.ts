@@ -1,3 +1,10 @@
+/**
+ * Adapts the simplest kind of machine, whose `apply` returns a new immutable state, to the `Storage` interface that
+ * `MachineState` drives. `PlainMachine` lists the versions of the user's code, and `PlainStorage` holds one member's
+ * state.
+ *
+ * @module
+ */
 import { Malformed, present, type Checksum, type SnapshotSink, type SnapshotSource } from '../core/index.ts'
 import { contentOf } from './digests/content.ts'
 import { DigestWork } from './digests/digests.ts'
@@ -19,7 +26,7 @@ export interface Definition extends Omit<Machine<unknown, unknown, unknown>, 'ap
   readonly version: number
   /** The text of the user's `apply` and `migrate`. */
   readonly source: string
-  /** See `migrationText`. */
+  /** The text of the user's `migrate`, which members compare before they switch. */
   readonly migration: string
   apply(state: unknown, command: unknown, context: CommandContext<unknown>): unknown
   /** Converts the state of the previous version. Without it, the state stays as it is. */
@@ -67,7 +74,7 @@ export function storageMachineOf(
   return 'initial' in machine ? new PlainMachine([definitionOf(machine, 0)]) : machine
 }
 
-/** The machine's methods are bound, since it may be an instance of a class. */
+/** Describes a machine as one version. Its methods are bound, since it may be an instance of a class. */
 export function definitionOf(
   machine: Omit<Definition, 'version' | 'source' | 'migration'>,
   version: number,
@@ -95,7 +102,13 @@ export function migrationText({ migrate }: { readonly migrate?: unknown }): stri
   return String(migrate).replaceAll(/\s+/g, ' ')
 }
 
-/** Keeps an immutable state in memory. A rollback only forgets the next state. */
+/**
+ * Keeps an immutable state in memory. A command computes `next`, a commit makes that the state, and a rollback forgets
+ * it.
+ *
+ * A _strict_ command, which is the usual kind, gets a frozen state and is checked for common mistakes. The
+ * commands of the earliest builds are replayed without those checks.
+ */
 export class PlainStorage implements Storage<unknown, unknown, unknown, unknown> {
   state: unknown
   /** The state after the tentative change. */
@@ -113,7 +126,8 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
     this.rules = rules
     this.definitions = definitions
     this.checksum = checksum
-    this.nextDefinition = this.definition = present(definitions[0], 'a machine has a version')
+    this.definition = present(definitions[0], 'a machine has a version')
+    this.nextDefinition = this.definition
     this.reset(this.definition.version)
   }
 
@@ -125,14 +139,18 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
   apply(command: unknown, context: CommandContext<unknown>): unknown {
     const { isStrict } = this.rules.command
     this.setSealed(isStrict)
+
     const result = this.definition.apply(this.state, command, context)
     if (isStrict) checkResult(result, this.state, this.shape)
+
     const isReply = result instanceof Reply
     if (isReply) for (const effect of result.effects) context.effect(effect)
     this.next = isReply ? result.state : result
+
     if (!isStrict) this.checkState(this.next)
     else if (this.hasSnapshotFormat) freeze(this.next)
     else seal(this.next, this.state)
+
     return isReply ? result.answer : result
   }
 
@@ -148,8 +166,10 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
    */
   private setSealed(isSealed: boolean): void {
     if (isSealed === this.isSealed) return
+
     this.isSealed = isSealed
     if (!this.hasSnapshotFormat) this.next = this.state = JSON.parse(JSON.stringify(this.state))
+
     if (isSealed && this.hasSnapshotFormat) freeze(this.state)
     else if (isSealed) seal(this.state, undefined)
   }
@@ -161,13 +181,16 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
 
   migrate(version: number, context: CommandContext<unknown>): void {
     this.setSealed(true)
+
     for (const definition of this.definitions) {
       if (definition.version <= this.definition.version || definition.version > version) continue
       if (definition.migrate !== undefined) this.next = definition.migrate(this.next, context)
       this.nextDefinition = definition
     }
+
     checkSynchronous(this.next, 'migrate')
     if (this.next === undefined) throw new TypeError('`migrate` must return the new state')
+
     // A state that the new version cannot store must fail now, while the old one can still continue.
     const texts = this.pieces(this.nextDefinition, this.next, plainText)
     while (texts.next().done !== true);
@@ -205,7 +228,8 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
 
   install(version: number): SnapshotSink {
     const definition = this.definitionOf(version)
-    return deferringErrors(new PieceSink((pieces) => this.replace(definition, restored(definition, pieces))))
+    const sink = new PieceSink((pieces) => this.replace(definition, restoreState(definition, pieces)))
+    return deferringErrors(sink)
   }
 
   close(): void {}
@@ -216,9 +240,11 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
   }
 
   private replace(definition: Definition, state: unknown): void {
-    this.next = this.state = state
+    this.state = state
+    this.next = state
     this.isSealed = false
-    this.nextDefinition = this.definition = definition
+    this.definition = definition
+    this.nextDefinition = definition
   }
 
   /**
@@ -227,17 +253,17 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
    */
   private pieces(definition: Definition, state: unknown, write: Write): Iterator<string> {
     if (definition.snapshot === undefined) return [write(state, 'state')].values()
-    return eachWritten(definition.snapshot(state), write)
+    return writePieces(definition.snapshot(state), write)
   }
 }
 
 type Write = (piece: unknown, what: string) => string
 
-function* eachWritten(pieces: Iterable<unknown>, write: Write): Generator<string, undefined> {
+function* writePieces(pieces: Iterable<unknown>, write: Write): Generator<string, undefined> {
   for (const piece of pieces) yield write(piece, 'a piece of the snapshot')
 }
 
-function restored(definition: Definition, pieces: readonly unknown[]): unknown {
+function restoreState(definition: Definition, pieces: readonly unknown[]): unknown {
   if (definition.restore !== undefined) return definition.restore(pieces)
   if (pieces.length !== 1)
     throw new Malformed(`the snapshot has ${pieces.length} parts, but the machine does not define \`restore\``)

@@ -1,3 +1,9 @@
+/**
+ * Checks and serializes _plain_ values, which are those that JSON carries without loss. The state of a machine without
+ * its own `snapshot` must be plain, or a member that restarts from a snapshot would differ from the others.
+ *
+ * @module
+ */
 import { isPlainObject } from '../core/index.ts'
 
 /**
@@ -52,6 +58,7 @@ function textOfObject(value: object, path: string, depth: number): string {
     const { name } = value.constructor
     throw new NotPlain(`${path} is an object of the class ${name}, which JSON cannot carry`)
   }
+
   let text = ''
   for (const name of Object.keys(value).toSorted()) {
     const field = value[name]
@@ -75,7 +82,10 @@ export function isShortPlain(value: unknown, lengthMax: number): boolean {
   return budgetAfter(value, lengthMax, 0) >= 0
 }
 
-/** Returns the budget that remains after the value. It is negative if the value is too long or not plain. */
+/**
+ * Returns the budget that remains after the value. It is negative if the value is too long or not plain. The costs are
+ * rough lengths in JSON, including quotes, brackets and commas.
+ */
 function budgetAfter(value: unknown, budget: number, depth: number): number {
   switch (typeof value) {
     case 'string':
@@ -96,11 +106,13 @@ function budgetAfter(value: unknown, budget: number, depth: number): number {
 
 function budgetInside(value: object, budget: number, depth: number): number {
   if (depth > depthMax) return -1
+
   let left = budget
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length && left >= 0; i++) left = budgetAfter(value[i], left - 1, depth)
     return left
   }
+
   if (!isPlainObject(value)) return -1
   for (const name of Object.keys(value)) {
     if (left < 0) return left
@@ -123,23 +135,33 @@ export function isPlainAfter(value: unknown, before: unknown, seal = false, dept
   if (value === before) return true
   if (typeof value !== 'object' || value === null) return isShortPlain(value, Infinity)
   if (depth > depthMax) return false
-  if (Array.isArray(value)) {
-    const old: readonly unknown[] = Array.isArray(before) ? before : []
-    const moved = old.length - value.length
-    for (let i = 0; i < value.length; i++) {
-      const item: unknown = value[i]
-      if (item === undefined) return false
-      if (!Object.is(item, old[i + moved]) && !isPlainAfter(item, old[i], seal, depth + 1)) return false
-    }
-    if (seal && value.length <= frozenLengthMax) Object.freeze(value)
-    return true
-  }
+
+  if (Array.isArray(value)) return isPlainArrayAfter(value, before, seal, depth)
   if (!isPlainObject(value)) return false
+
   const old = (typeof before === 'object' && before !== null ? before : {}) as Readonly<Record<string, unknown>>
   for (const name of Object.keys(value)) {
     const field = value[name]
-    if ((seal || field !== undefined) && !isPlainAfter(field, old[name], seal, depth + 1)) return false
+    if (field === undefined && !seal) continue
+    if (!isPlainAfter(field, old[name], seal, depth + 1)) return false
   }
+
   if (seal) Object.freeze(value)
+  return true
+}
+
+function isPlainArrayAfter(value: readonly unknown[], before: unknown, seal: boolean, depth: number): boolean {
+  const old: readonly unknown[] = Array.isArray(before) ? before : []
+
+  // An element before the removed or inserted range has its old index. One after the range has moved by this much.
+  const moved = old.length - value.length
+  for (let i = 0; i < value.length; i++) {
+    const item = value[i]
+    if (item === undefined) return false
+    if (Object.is(item, old[i + moved])) continue
+    if (!isPlainAfter(item, old[i], seal, depth + 1)) return false
+  }
+
+  if (seal && value.length <= frozenLengthMax) Object.freeze(value)
   return true
 }

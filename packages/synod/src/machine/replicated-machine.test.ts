@@ -7,6 +7,7 @@ import type { Machine, Operation, Outcome } from './index.ts'
 // Goal: sessions, effects and digests are replicated along with the user's state, including through snapshots. Method:
 // apply encoded operations to one machine.
 
+/** Applies each operation to one machine, as its own log entry. */
 class Log<State, Command, Result> {
   readonly machine: ReplicatedMachine
   private index = 0
@@ -26,18 +27,24 @@ class Log<State, Command, Result> {
       readable: () => undefined,
       failed: () => undefined,
     }
-    this.machine.apply(++this.index, entryOf(operation), [context])
+    this.index++
+    this.machine.apply(this.index, entryOf(operation), [context])
     return applied
   }
 
+  /** Opens a session for a member's start with the number `opening`, and returns the session's number. */
   open(member = 'a', opening = 1): number {
     return this.apply({ type: 'open', member, opening })?.session ?? 0
   }
 
+  /**
+   * Applies a command as the earliest builds propose it. `lowest` is the oldest command that its proposer waits for.
+   */
   command(session: number, sequence: number, command: unknown, lowest = 1): Outcome | undefined {
     return this.apply(commandWith({ session, sequence, lowest, text: JSON.stringify(command) }))?.outcome
   }
 
+  /** Applies a command as current releases propose it: it may have rich values, and `apply` is checked for mistakes. */
   strict(session: number, sequence: number, command: unknown): Outcome | undefined {
     const text = encodeValue(command, 'command')
     return this.apply(commandWith({ session, sequence, text, isStrict: true }))?.outcome
@@ -67,10 +74,16 @@ test('pitfall G1: a retried command gets its first response, and changes nothing
   const session = log.open()
   expect(log.command(session, 1, 5)).toEqual({ type: 'answer', answer: 5 })
   expect(log.command(session, 2, 1)).toEqual({ type: 'answer', answer: 6 })
+
+  // A retry gets the first result.
   expect(log.command(session, 1, 5)).toEqual({ type: 'answer', answer: 5 })
+
+  // A rejection is repeated too.
   const thrown = { type: 'thrown', name: 'RangeError', message: 'less than nothing' }
-  expect([log.command(session, 3, -1), log.command(session, 3, -1)]).toEqual([thrown, thrown])
-  // Its proposer waits for no command below 4: a late copy is not applied.
+  expect(log.command(session, 3, -1)).toEqual(thrown)
+  expect(log.command(session, 3, -1)).toEqual(thrown)
+
+  // Once the proposer waits for no command below 4, a late copy is not applied.
   log.command(session, 4, 0, 4)
   expect(log.command(session, 2, 1)).toBeUndefined()
   expect(log.state).toBe(6)
@@ -78,10 +91,14 @@ test('pitfall G1: a retried command gets its first response, and changes nothing
 
 test('pitfall G1: an expired session applies nothing, and the least recently used one expires first', () => {
   const log = new Log(adder)
-  const [first, second] = [log.open('a'), log.open('b')]
+  const first = log.open('a')
+  const second = log.open('b')
   for (let more = 2; more < sessionsMax; more++) log.open(`m${more}`)
+
+  // Using the first session makes the second one the least recently used.
   log.command(first, 1, 1)
   log.open('c')
+
   expect(log.command(second, 1, 10)).toBeUndefined()
   expect(log.command(first, 2, 1)).toEqual({ type: 'answer', answer: 2 })
   expect(log.machine.state.sessions.count).toBe(sessionsMax)
@@ -89,9 +106,12 @@ test('pitfall G1: an expired session applies nothing, and the least recently use
 
 test('a restart closes the previous session, and a delayed operation from before it opens none', () => {
   const log = new Log(adder)
-  const [before, other] = [log.open('a', 1), log.open('b', 1)]
+  const before = log.open('a', 1)
+  const other = log.open('b', 1)
+
   const now = log.open('a', 2)
   const late = log.open('a', 1)
+
   expect([before, late].map((session) => log.command(session, 1, 1))).toEqual([undefined, undefined])
   expect([now, other].map((session) => log.command(session, 1, 1)?.type)).toEqual(['answer', 'answer'])
   expect(log.machine.state.sessions.count).toBe(2)
@@ -105,16 +125,20 @@ test.each([1, 7, 100_000])('a snapshot in parts of %i bytes has sessions, effect
     snapshot: (map) => map,
     restore: (pieces) => new Map(pieces),
   }
-  const [log, copy] = [new Log(machine), new Log(machine)]
+  const log = new Log(machine)
+  const copy = new Log(machine)
   const session = log.open()
   for (const [at, name] of ['é', 'b', long].entries()) log.command(session, at + 1, name)
   log.apply({ type: 'performed', effect: 1 })
+
   log.copyTo(copy, partBytes)
+
   expect(copy.state).toEqual(log.state)
   expect([...copy.machine.state.effects]).toEqual([
     [2, { greet: 'b' }],
     [3, { greet: long }],
   ])
+
   expect(copy.command(session, 2, 'b')).toEqual({ type: 'answer', answer: 'b' })
   // Only short responses are kept in snapshots.
   expect(copy.command(session, 3, long)).toEqual({ type: 'forgotten' })
@@ -122,10 +146,13 @@ test.each([1, 7, 100_000])('a snapshot in parts of %i bytes has sessions, effect
   expect(copy.state.size).toBe(3)
 })
 
+// The snapshot lacks its last four bytes, which mark the end.
 test('a truncated snapshot is rejected, and leaves the state unchanged', () => {
   const log = new Log(adder)
   const sink = log.machine.install()
+
   sink.write(log.machine.snapshot().next()?.slice(0, -4) ?? new Uint8Array(0))
+
   expect(() => sink.finish()).toThrow(Malformed)
   expect(log.state).toBe(0)
 })
@@ -140,9 +167,11 @@ const head = {
   digests: { next: 1, reports: [] },
 }
 
-function install(log: { readonly machine: { install(): SnapshotSink } }, first: unknown): void {
+/** Installs a snapshot with this head, and with the state 7. */
+function install(log: { readonly machine: { install(): SnapshotSink } }, givenHead: unknown): void {
   const out = new Writer()
-  for (const text of [JSON.stringify(first), '7', '']) out.text(text)
+  for (const text of [JSON.stringify(givenHead), '7', '']) out.text(text)
+
   const sink = log.machine.install()
   sink.write(out.control.subarray(0, out.length))
   sink.finish()
@@ -157,8 +186,10 @@ test.each([
   { ...head, digests: { next: 1 } },
 ])('a snapshot with the head %j is rejected, and leaves the state as it was', (invalid) => {
   const log = new Log(adder)
+
   expect(() => install(log, invalid)).toThrow(Malformed)
   expect(log.state).toBe(0)
+
   install(log, head)
   expect(log.state).toBe(7)
 })
@@ -174,22 +205,29 @@ test.each<[string, unknown]>([
   const good = { jobs: [1, 2, 3] }
   const log = new Log({ initial: (): unknown => good, apply: (_: unknown, isGood: boolean) => (isGood ? good : state) })
   const session = log.open()
+
   const outcome = log.command(session, 1, false)
+
   expect(outcome).toMatchObject({ type: 'thrown', name: 'NotPlain', message: expect.stringContaining(why) })
   expect(log.state).toBe(good)
+
   expect(log.command(session, 2, true)).toMatchObject({ type: 'answer' })
 })
 
 test('a state built from parts of the previous one is plain', () => {
-  const [a, b, c] = [{ n: 1 }, { n: 2 }, { n: 3 }]
+  const a = { n: 1 }
+  const b = { n: 2 }
+  const c = { n: 3 }
   const states = [[a, b, c], [b, c], [c, b], [c, a, b], [{ n: 4, less: undefined }], [], null, 'text', [null]]
   const log = new Log({ initial: (): unknown => [a], apply: (_: unknown, i: number) => states[i] })
   const session = log.open()
+
   for (const i of states.keys()) expect(log.command(session, i + 1, i)).toMatchObject({ type: 'answer' })
 })
 
 test('an effect that a snapshot would change is refused like an error of `apply`', () => {
   const log = new Log({ initial: () => 0, apply: (sum: number) => reply(sum + 1, sum, [{ at: new Date(0) }]) })
+
   expect(log.command(log.open(), 1, 1)).toMatchObject({ type: 'thrown', name: 'NotPlain' })
   expect([log.state, log.machine.state.effects.size]).toEqual([0, 0])
 })
@@ -200,11 +238,15 @@ test('rich results and effects survive a snapshot, but only those of strict comm
     apply: (sum: number, { at, mail }: { at: Date | number; mail: boolean }) =>
       reply(sum + 1, new Set([at]), mail ? [{ at, cents: 5n }] : []),
   }
-  const [log, copy, at] = [new Log(machine), new Log(machine), new Date(7)]
+  const log = new Log(machine)
+  const copy = new Log(machine)
+  const at = new Date(7)
   const session = log.open()
   log.strict(session, 1, { at, mail: true })
   log.command(session, 2, { at: 7, mail: false })
+
   log.copyTo(copy, 5)
+
   expect([...copy.machine.state.effects.values()]).toEqual([{ at, cents: 5n }])
   expect(copy.command(session, 1, null)).toMatchObject({ type: 'answer', answer: new Set([at]) })
   expect(copy.command(session, 2, null)).toEqual({ type: 'forgotten' })
@@ -212,7 +254,7 @@ test('rich results and effects survive a snapshot, but only those of strict comm
 
 type Hits = { readonly hits: number; readonly list: number[] }
 const noHits = (): Hits => ({ hits: 0, list: [] })
-const pieces = { snapshot: (state: unknown) => [state], restore: ([state]: readonly unknown[]) => state }
+const ownSnapshotFormat = { snapshot: (state: unknown) => [state], restore: ([state]: readonly unknown[]) => state }
 
 const mistakes: [string, (state: Hits) => unknown][] = [
   ['must not be async', async (state) => state],
@@ -225,9 +267,10 @@ const mistakes: [string, (state: Hits) => unknown][] = [
 ]
 
 test.each(mistakes)('a strict command is rejected, and the state kept, with the error "%s"', (why, apply) => {
-  for (const format of [{}, pieces]) {
+  for (const format of [{}, ownSnapshotFormat]) {
     const log = new Log({ initial: noHits, apply, ...format })
     const outcome = log.strict(log.open(), 1, null)
+
     expect(outcome).toMatchObject({ type: 'thrown', message: expect.stringContaining(why) })
     expect(log.state).toStrictEqual(noHits())
   }
@@ -240,6 +283,7 @@ test.each<[string, unknown]>([
   ['state.hits is NaN', { hits: Number.NaN, list: [] }],
 ])('a strict command is rejected if afterwards %s', (why, next) => {
   const log = new Log({ initial: (): unknown => ({ hits: 0, list: [0] }), apply: () => next })
+
   expect(log.strict(log.open(), 1, null)).toMatchObject({ name: 'NotPlain', message: expect.stringContaining(why) })
 })
 
@@ -250,11 +294,10 @@ test('a Map in the state cannot be modified by a strict command', () => {
     snapshot: (map) => [[...map]],
   })
   const session = log.open()
-  expect([true, false, true].map((is, i) => log.strict(session, i + 1, is)?.type)).toEqual([
-    'answer',
-    'thrown',
-    'answer',
-  ])
+
+  const outcomes = [true, false, true].map((isCopied, i) => log.strict(session, i + 1, isCopied))
+
+  expect(outcomes.map((outcome) => outcome?.type)).toEqual(['answer', 'thrown', 'answer'])
   expect(log.state.size).toBe(2)
 })
 
@@ -264,13 +307,18 @@ test('commands of an earlier release keep their outcomes, and a restored member 
     apply: (state: { hits: number; note?: undefined }, isInPlace: boolean) =>
       isInPlace ? Object.assign(state, { hits: state.hits + 1, note: undefined }) : { ...state, hits: state.hits + 1 },
   }
-  const [log, copy] = [new Log(machine), new Log(machine)]
+  const log = new Log(machine)
+  const copy = new Log(machine)
   const session = log.open()
+
+  // An earlier release's command may change the state in place. It adds an undefined field, which the copy lacks.
   expect(log.command(session, 1, true)?.type).toBe('answer')
   log.copyTo(copy, 100)
-  for (const one of [log, copy]) {
-    const outcomes = [one.strict(session, 2, false), one.strict(session, 3, true), one.command(session, 4, true)]
-    expect(outcomes.map((outcome) => outcome?.type)).toEqual(['answer', 'thrown', 'answer'])
-    expect(one.state).toStrictEqual({ hits: 3, note: undefined })
+
+  for (const member of [log, copy]) {
+    expect(member.strict(session, 2, false)?.type).toBe('answer')
+    expect(member.strict(session, 3, true)?.type).toBe('thrown')
+    expect(member.command(session, 4, true)?.type).toBe('answer')
+    expect(member.state).toStrictEqual({ hits: 3, note: undefined })
   }
 })

@@ -1,3 +1,10 @@
+/**
+ * The state machine that a member of `replicate()` runs. The member passes it each committed log entry, and asks it for
+ * snapshots. An entry is a list of operations, which `MachineState` performs. A long entry is applied in several
+ * _steps_, so that the member can serve its peers in between, or wait for the storage or for the other members' votes.
+ *
+ * @module
+ */
 import { assert, Malformed, present, Rejected, Unknown, type Caller } from '../core/index.ts'
 import type {
   ApplyControl,
@@ -17,6 +24,7 @@ import type { Head } from './log/head.ts'
 import type { Operation } from './log/operations.ts'
 import { OwnDigests } from './digests/own-digests.ts'
 import { handlersOf } from './handlers.ts'
+import { OpenBackups } from './open-backups.ts'
 import { Speculation, type SpeculationParts } from './runs/speculation.ts'
 import { isRecording } from './runs/write-recorder.ts'
 import type { Outcome } from './sessions.ts'
@@ -80,6 +88,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   private readonly saved = { index: 0, records: new HeadRecords() }
   private readonly backups = new OpenBackups()
   private stage: Stage = { type: 'idle' }
+  /** Set while saved timers and keys are still being indexed. */
   private loading: Iterator<void> | undefined
   private appliedIndex: Index = 0
   private snapshotRequest: Index = 0
@@ -89,6 +98,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     this.parts = parts
     this.state = new MachineState(parts)
     this.digests = new OwnDigests(this.state)
+
     const { storage } = this.state
     try {
       checkStorage(parts, storage)
@@ -102,6 +112,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   /** Continues from the state in the storage's files. */
   private resume(files: StorageFiles): StoredState {
     const { saved, state, parts } = this
+
     const progress = files.saved()
     if (progress !== undefined) {
       const head = this.readSaved(progress)
@@ -113,6 +124,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
       // A new member must get a copy of this state instead of the log. A snapshot is due only after one more entry.
       if (databaseStorageOf(state.storage)?.hasOtherLineEnds === true) this.requestSnapshot(progress.index + 1)
     }
+
     return {
       get index() {
         return saved.index
@@ -135,16 +147,22 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
 
   /** Indexes some of the saved timers and keys. Returns true if more are left. */
   loadMore(): boolean {
-    if (unlessCorrupt(() => this.loading?.next().done) === true) this.loading = undefined
+    const isDone = unlessCorrupt(() => this.loading?.next().done) === true
+    if (isDone) this.loading = undefined
     return this.loading !== undefined
   }
 
-  /** The state may then lack commands that it has counted, so it must never be saved. */
+  /**
+   * Whether the machine has stopped. The state may then lack commands that it has counted, so it must never be saved.
+   */
   get hasHalted(): boolean {
     return this.stage.type === 'failed' || this.stage.type === 'closed' || this.parts.guard?.hasStopped === true
   }
 
-  /** The entries before a migration need `previous`. Byzantine members agree on their snapshots, so none asks for one. */
+  /**
+   * The index through which the member should replace its log with a snapshot, for example because the entries before a
+   * migration need the previous version's code. Byzantine members agree on their snapshots, so none asks for one.
+   */
   get obsoleteThrough(): Index {
     return this.parts.options.isByzantine ? 0 : this.snapshotRequest
   }
@@ -155,12 +173,15 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   }
 
   apply(index: Index, operations: Uint8Array, contexts: readonly MachineContext[] | undefined): void {
-    if (this.applyInSteps(index, operations, contexts)) while (this.proceed());
+    let isUnfinished = this.applyInSteps(index, operations, contexts)
+    while (isUnfinished) isUnfinished = this.proceed()
   }
 
+  /** Begins an entry, and performs its first step. Returns true if `proceed` must be called for more. */
   applyInSteps(index: Index, entry: Uint8Array, contexts: InEntry['contexts'], control?: ApplyControl): boolean {
     assert(this.stage.type !== 'inEntry', 'an entry begins only when the previous one is complete')
     if (this.hasHalted) return failAll(contexts, stopped)
+
     // The storage's files contain this entry already. A caller that still waits gets its outcome by retrying.
     if (index <= (this.stored?.index ?? 0)) {
       this.parts.guard?.applied(index, this.state.commands)
@@ -175,6 +196,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     return this.proceed(control)
   }
 
+  /** Performs the next step of the current entry. Returns true if it is still unfinished. */
   proceed(control?: ApplyControl): boolean {
     const entry = this.stage
     assert(entry.type === 'inEntry', 'an entry is being applied')
@@ -189,13 +211,17 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
       if (guard?.isWaiting === true && control !== undefined) guard.whenDecided(control.block('verdict'))
       return true
     }
+
     if (this.stage === entry) this.stage = { type: 'idle' }
-    return this.hasHalted && failAll(entry.contexts?.slice(entry.done), stopped)
+    if (this.hasHalted) failAll(entry.contexts?.slice(entry.done), stopped)
+    return false
   }
 
+  /** Returns whether the storage is busy, and if so asks it to wake the member. */
   private waitsForStorage(control: ApplyControl | undefined): boolean {
     const { files } = this.state.storage
     if (files?.isBusy?.() !== true) return false
+
     if (files.whenReady !== undefined && control !== undefined) {
       const wake = control.block('storage')
       files.whenReady(() => this.parts.enter(wake))
@@ -208,6 +234,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     const { state } = this
     const { index, operations } = entry
     const commandsBefore = state.commands
+
     try {
       while (entry.done < operations.length && !this.hasHalted) {
         this.performNext(entry)
@@ -238,7 +265,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     const outcome = state.perform(operation, entry)
 
     const context = entry.contexts?.[entry.done]
-    if (state.mayReport(operation, outcome)) context?.applied(outcome, state.sessions.newest)
+    if (state.deduplicator.mayReport(operation, outcome)) context?.applied(outcome, state.sessions.newest)
     else context?.failed(unverified())
     entry.done++
   }
@@ -248,7 +275,9 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     return !this.hasHalted && this.state.storage.files?.isBusy?.() !== true
   }
 
-  /** Lets `work` run commands, and undoes their writes before it returns. Nothing else ever sees those. */
+  /**
+   * Lets `work` run commands on the leader, and undoes their writes before it returns. Nothing else ever sees those.
+   */
   speculate(parts: Omit<SpeculationParts, 'state' | 'thrown'>, work: (speculation: Speculation) => void): void {
     const { state } = this
     const recorder = present(state.recorder, 'the storage can record its writes')
@@ -288,31 +317,35 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
    * directory for temporary files, a database leaves out its deleted data.
    */
   backup(scratch?: string): SnapshotSource {
-    return this.backups.add(
-      this.snapshotWith(
-        {
-          sessions: [],
-          digests: { next: this.state.commands + 1, reports: [] },
-          ...(this.state.version > 0 && { clock: 0 }),
-        },
-        scratch,
-      ),
-    )
+    const overrides = {
+      sessions: [],
+      digests: { next: this.state.commands + 1, reports: [] },
+      ...(this.state.version > 0 && { clock: 0 }),
+    }
+    return this.backups.add(this.snapshotWith(overrides, scratch))
   }
 
-  private snapshotWith(ofBackup?: Partial<Head>, scratch?: string): SnapshotSource {
+  /** `backupOverrides` is set for a backup, and replaces these fields of the head. */
+  private snapshotWith(backupOverrides?: Partial<Head>, scratch?: string): SnapshotSource {
     const { state } = this
     this.stored?.save(Math.max(this.appliedIndex, this.stored.index))
     assert(!this.hasHalted, 'a machine that has halted takes no snapshot')
+
     this.parts.guard?.snapshotAt(state.commands)
     this.hasSaved = true
-    const head = { ...state.headWith(state.sessions.write(), [...state.effects]), ...ofBackup }
-    return new MachineSnapshot(head, this.storageSnapshot(scratch), state.system.snapshot(ofBackup !== undefined))
+
+    const head = { ...state.headWith(state.sessions.write(), [...state.effects]), ...backupOverrides }
+    return new MachineSnapshot(
+      head,
+      this.storageSnapshot(scratch),
+      state.system.snapshot(backupOverrides !== undefined),
+    )
   }
 
   private storageSnapshot(scratch: string | undefined): SnapshotSource | undefined {
     const { storage, isSupported, commands } = this.state
     if (!isSupported && commands === 0) return undefined
+
     const database = databaseStorageOf(storage)
     return scratch === undefined || database === undefined ? storage.snapshot() : database.compactedSnapshot(scratch)
   }
@@ -330,24 +363,32 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     return deferringErrors(sink, (step) => this.guarded(step))
   }
 
-  /** An unsupported snapshot is not `Malformed`: the member would discard it as damaged. */
+  /**
+   * Returns the sink for the storage's part of a snapshot, once the head has arrived. An unsupported snapshot throws a
+   * `StorageFailure` and not `Malformed`, because the member would discard it as damaged.
+   */
   private sinkFor(head: Head, system: SystemState, index: Index, records: Map<string, string>): SnapshotSink {
     const { code, guard, observer } = this.parts
     const { version = 0 } = head
     code.checkUsable(head)
+
     const progress = { index, records: this.stored === undefined ? new Map() : recordsOf(head) }
     for (const [key, text] of progress.records) records.set(key, text)
+
     // A snapshot has no state if it precedes the first command and the first version.
     const hasState = head.commands > 0 || code.versions.includes(version)
     const sink = hasState ? this.state.storage.install(version, { index, records }) : undefined
+
     return {
       write: (bytes) => sink?.write(bytes),
       prepare: () => sink?.prepare?.() === true,
       finish: () => {
         this.backups.interrupt('this member had fallen behind, and received a snapshot during the backup: try again')
+
         sink?.finish()
         if (sink !== undefined && this.stored !== undefined) this.readSaved(progress)
         this.state.replace(head, system)
+
         this.digests.cancel()
         guard?.snapshotAt(head.commands)
         observer?.changed()
@@ -362,6 +403,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
       return this.hasHalted ? undefined : step()
     } catch (error) {
       if (!(error instanceof StorageFailure)) throw error
+
       this.stage = { type: 'failed' }
       this.parts.halt({ code: error.code, message: error.message, cause: error })
       return undefined
@@ -371,6 +413,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   /** Frees the storage, once the member has stopped. */
   close(): void {
     if (this.stage.type === 'closed') return
+
     this.stage = { type: 'closed' }
     this.digests.cancel()
     this.backups.interrupt('this member has stopped during the backup')
@@ -378,6 +421,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   }
 }
 
+/** Throws a `TypeError` if the storage, the engine and the `execution` option do not work together. */
 function checkStorage({ code, options }: MachineParts, storage: MachineState['storage']): void {
   if (options.isByzantine && storage.files !== undefined)
     throw new TypeError('a storage with `files` does not work with the pbft engine: use another engine')
@@ -413,7 +457,7 @@ function unlessCorrupt<Value>(read: () => Value): Value {
   }
 }
 
-/** Ends an entry without performing these operations. */
+/** Fails the callers of operations that will not be performed. Returns false, as a finished entry does. */
 function failAll(contexts: InEntry['contexts'], failure: () => Failure): false {
   for (const context of contexts ?? []) context.failed(failure())
   return false
@@ -426,37 +470,5 @@ function readTrustedEntry(entry: Uint8Array): Operation[] {
   } catch (error) {
     if (!(error instanceof Malformed)) throw error
     assert(false, `this release can read every operation in the log: ${error.message}`)
-  }
-}
-
-/**
- * The snapshots that are being read for backups. A member closes its own snapshot before it replaces or closes its
- * storage, but does not know of these.
- */
-class OpenBackups {
-  private readonly interrupts = new Set<(why: string) => void>()
-
-  /** Returns a source that throws once it was interrupted. */
-  add(source: SnapshotSource): SnapshotSource {
-    let failure: Error | undefined
-    const close = (): void => {
-      if (this.interrupts.delete(interrupt)) source.close()
-    }
-    const interrupt = (why: string): void => {
-      failure = new Error(why)
-      close()
-    }
-    this.interrupts.add(interrupt)
-    return {
-      next: (isBorrowed) => {
-        if (failure !== undefined) throw failure
-        return source.next(isBorrowed)
-      },
-      close,
-    }
-  }
-
-  interrupt(why: string): void {
-    for (const interrupt of this.interrupts) interrupt(why)
   }
 }

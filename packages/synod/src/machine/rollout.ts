@@ -1,8 +1,14 @@
+/**
+ * The `rollout` option of a machine. During a rolling deployment, new code runs while the cluster still has the old
+ * version. The option lists the commands that may be proposed in that time. All others wait for the switch.
+ *
+ * @module
+ */
 import type { Rollout } from './handler-types.ts'
 
 export type AnyRollout = Rollout<Record<string, (state: never, input: unknown) => unknown>>
 
-/** Throws a `TypeError` unless the option describes the rollout of this version. */
+/** Throws a `TypeError` unless the option describes the rollout of this version. `names` has the declared commands. */
 export function checkedRollout(given: unknown, version: number, names: ReadonlyMap<string, unknown>): AnyRollout {
   const { from = -1, to, commands } = (given ?? {}) as Partial<AnyRollout>
   if (to !== version)
@@ -13,6 +19,7 @@ export function checkedRollout(given: unknown, version: number, names: ReadonlyM
     throw new TypeError(
       `rollout.from must be the version that the cluster runs now, which is below ${to} and at least 1`,
     )
+
   if (typeof commands !== 'object' || commands === null || Array.isArray(commands))
     throw new TypeError('rollout.commands must be an object with the commands that may run before the switch')
   for (const [name, allows] of Object.entries(commands)) {
@@ -20,11 +27,14 @@ export function checkedRollout(given: unknown, version: number, names: ReadonlyM
     if (typeof allows !== 'boolean' && typeof allows !== 'function')
       throw new TypeError(`rollout.commands.${name} must be a boolean, or a function of the input that returns one`)
   }
+
   return { from, to, commands }
 }
 
 /** Whether a call may run while the cluster still has an earlier version. */
 export function runsEarly({ from, commands }: AnyRollout, version: number, name: string, input: unknown): boolean {
-  const allows = version >= from && Object.hasOwn(commands, name) && commands[name]
+  if (version < from || !Object.hasOwn(commands, name)) return false
+
+  const allows = commands[name]
   return (typeof allows === 'function' ? allows(input) : allows) === true
 }

@@ -1,3 +1,10 @@
+/**
+ * A member may propose a command again when it cannot know whether the first attempt was committed. To apply it only
+ * once, each member opens a _session_, and numbers its commands in sequence. The replicated state keeps their outcomes
+ * until the member reports, as `lowest`, that it no longer waits for them.
+ *
+ * @module
+ */
 import type { NodeId } from '../core/index.ts'
 import { isShortPlain } from './plain-value.ts'
 import { isShortValue } from './values.ts'
@@ -61,18 +68,23 @@ export const writtenAnswerMax: number = 16 * 1024
 export class Sessions {
   /** Ordered from least to most recently used. */
   private readonly sessions = new Map<number, Session>()
+  /** The number of the newest session. */
   private last = 0
   /** The session that is known to be last in `sessions`. */
   private lastUsed: Session | undefined
 
+  /** Opens a session for a member, closes those of its earlier starts, and returns the new session's number. */
   open(member: NodeId, opening: number): number {
     const others = [...this.sessions].filter(([, session]) => session.member === member)
     for (const [number, session] of others) if (session.opening < opening) this.sessions.delete(number)
+
     this.last++
     this.lastUsed = undefined
-    // Otherwise the operation was delayed for so long that the member has restarted since.
-    if (others.every(([, session]) => session.opening <= opening))
-      this.sessions.set(this.last, { member, opening, lowest: 1, outcomes: new Map(), unsaved: 0 })
+
+    // The operation may have been delayed for so long that the member has restarted since.
+    const isCurrent = others.every(([, session]) => session.opening <= opening)
+    if (isCurrent) this.sessions.set(this.last, { member, opening, lowest: 1, outcomes: new Map(), unsaved: 0 })
+
     const [oldest] = this.sessions.keys()
     if (this.sessions.size > sessionsMax && oldest !== undefined) this.sessions.delete(oldest)
     return this.last
@@ -92,15 +104,20 @@ export class Sessions {
   once(number: number, sequence: number, lowest: number, apply: () => Outcome): Outcome | undefined {
     const session = this.sessions.get(number)
     if (session === undefined) return undefined
+
+    // Inserting it again makes it the most recently used.
     if (session !== this.lastUsed) {
       this.sessions.delete(number)
       this.sessions.set(number, session)
       this.lastUsed = session
     }
+
     if (lowest > session.lowest) forgetBelow(session, lowest)
     if (sequence < session.lowest) return undefined
+
     const known = session.outcomes.get(sequence)
     if (known !== undefined) return known
+
     const outcome = apply()
     session.outcomes.set(sequence, outcome)
     session.unsaved++
@@ -116,6 +133,7 @@ export class Sessions {
     return this.sessions.size
   }
 
+  /** Returns the sessions as a snapshot stores them. */
   write(): WrittenSessions {
     return [...this.sessions].map(([number, session]) => writtenSession(number, session, session.outcomes.size))
   }
@@ -141,7 +159,7 @@ export class Sessions {
   }
 }
 
-/** Not for every command: an iterator first passes over all entries that were recently deleted. */
+/** Call it only when `lowest` has grown. It is slow, because an iterator first passes over recently deleted entries. */
 function forgetBelow(session: Session, lowest: number): void {
   session.lowest = lowest
   for (const old of session.outcomes.keys()) {
@@ -158,13 +176,17 @@ function writtenSession(number: number, { member, opening, lowest, outcomes }: S
     member,
     opening,
     lowest,
-    outcomes: newest.map(([sequence, outcome]) => [sequence, written(outcome)]),
+    outcomes: newest.map(([sequence, outcome]) => [sequence, storableOutcome(outcome)]),
   }
 }
 
-function written(outcome: Outcome): Outcome {
+/** Replaces an answer that a snapshot cannot keep with `forgotten`. */
+function storableOutcome(outcome: Outcome): Outcome {
   if (outcome.type !== 'answer') return outcome
+
   const { type, answer, strict = false } = outcome
   if (isShortPlain(answer, writtenAnswerMax)) return { type, answer }
-  return strict && (answer === undefined || isShortValue(answer, writtenAnswerMax)) ? outcome : { type: 'forgotten' }
+
+  const isKept = strict && (answer === undefined || isShortValue(answer, writtenAnswerMax))
+  return isKept ? outcome : { type: 'forgotten' }
 }

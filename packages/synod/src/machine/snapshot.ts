@@ -2,9 +2,19 @@ import { Malformed, type SnapshotSink, type SnapshotSource } from '../core/index
 import { barrierAt, headText, isBarrier, parseHead, type Head } from './log/head.ts'
 import { chunkBytesMax, framed, FrameReader, PieceSource } from './pieces.ts'
 
-/** A snapshot is the head, as JSON behind its length in bytes (u32), followed by any pages and the storage's own bytes. */
+/**
+ * Streams a snapshot of the replicated state in chunks. Its parts are, in order:
+ *
+ * 1. From cluster level 1 on, a _barrier_: a text at which earlier builds stop, instead of discarding the snapshot.
+ * 2. The _head_, with Synod's own counters, sessions and effects.
+ * 3. The _pages_ with timers, keys, events and clients, if there are any.
+ * 4. The storage's own bytes.
+ *
+ * Each text in the first three parts follows its length in bytes (u32).
+ */
 export class MachineSnapshot implements SnapshotSource {
   private barrier: Uint8Array | undefined
+  /** The part of the head that is not written yet. */
   private head: Uint8Array
   private readonly pages: SnapshotSource | undefined
   private readonly state: SnapshotSource | undefined
@@ -21,7 +31,9 @@ export class MachineSnapshot implements SnapshotSource {
     const { barrier, head } = this
     this.barrier = undefined
     if (barrier !== undefined) return barrier
+
     if (head.length === 0) return this.pages?.next() ?? this.state?.next(isBorrowed)
+
     this.head = head.subarray(chunkBytesMax)
     return head.subarray(0, chunkBytesMax)
   }
@@ -45,25 +57,35 @@ export class MachineSink implements SnapshotSink {
   }
 
   write(part: Uint8Array): void {
-    if (this.state !== undefined) return this.state.write(part)
+    if (this.state !== undefined) {
+      this.state.write(part)
+      return
+    }
+
     this.frames.add(part)
     for (let text = this.frames.next(); text !== undefined; text = this.frames.next()) {
       const head = this.read(text)
       if (head === undefined) continue
+
       this.state = this.begin(head)
-      return this.state.write(this.frames.peek())
+      this.state.write(this.frames.peek())
+      return
     }
   }
 
-  /** Returns the head if the storage's bytes follow this text. */
+  /** Takes the barrier, the head or a page. Returns the head if the storage's bytes follow this text. */
   private read(text: string): Head | undefined {
     if (this.head === undefined) {
       if (isBarrier(text)) return undefined
+
       const { hasPages, ...head } = parseHead(text)
       this.head = head
       return hasPages === true ? undefined : head
     }
+
+    // An empty text ends the pages. Each page is its name, a line break and its content.
     if (text === '') return this.head
+
     const end = text.indexOf('\n')
     this.page(text.slice(0, end), text.slice(end + 1))
     return undefined
@@ -90,9 +112,11 @@ export function deferringErrors(sink: SnapshotSink, run = (step: () => unknown):
       return failure ?? run(step)
     } catch (error) {
       if (!(error instanceof Malformed)) throw error
-      return (failure = error)
+      failure = error
+      return failure
     }
   }
+
   return {
     write: (bytes) => void attempt(() => sink.write(bytes)),
     prepare: () => attempt(() => sink.prepare?.()) === true,

@@ -9,6 +9,7 @@ import { versioned } from './versioned.ts'
 // Goal: a storage gets the calls that its interface promises, and its own failures never count as rejections. Method:
 // apply encoded operations to one machine.
 
+/** Applies each operation to one machine, as its own log entry. Session 1 is open. */
 class Log {
   readonly machine: ReplicatedMachine
   readonly halts: Halt[] = []
@@ -23,11 +24,15 @@ class Log {
 
   /** Returns the outcome, or the failure. */
   apply(operation: Operation): unknown {
-    let said: unknown
-    const say = (what?: unknown): unknown => (said = what)
-    const contexts = [{ applied: say, readable: say, failed: say }]
-    this.machine.apply(++this.index, entryOf(operation), contexts)
-    return said
+    let response: unknown
+    const respond = (value?: unknown): void => {
+      response = value
+    }
+    const contexts = [{ applied: respond, readable: respond, failed: respond }]
+
+    this.index++
+    this.machine.apply(this.index, entryOf(operation), contexts)
+    return response
   }
 
   command(command: unknown, time = 0): unknown {
@@ -41,13 +46,17 @@ class Log {
   }
 
   copyTo(other: Log): void {
-    const [source, sink] = [this.machine.snapshot(), other.machine.install()]
+    const source = this.machine.snapshot()
+    const sink = other.machine.install()
     for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) sink.write(chunk)
     sink.finish()
   }
 }
 
-/** Records its calls, and throws the errors in `failures`. */
+/**
+ * A machine of versions 1 and 2, whose storage records its calls. A method throws the error under its name in
+ * `failures`.
+ */
 function recording(calls: string[], failures: Record<string, Error> = {}): StorageMachine<null, never, unknown> {
   const call = (name: string): true => {
     calls.push(name)
@@ -73,19 +82,27 @@ test('each command and migration is followed by a commit or a rollback', () => {
   const calls: string[] = []
   const failures: Record<string, Error> = {}
   const log = new Log(recording(calls, failures)).upgrade(1)
+
+  // A command succeeds.
   log.command(1)
-  failures['apply'] = failures['migrate'] = new RangeError('no')
+
+  // A command and a migration fail.
+  failures['apply'] = new RangeError('no')
+  failures['migrate'] = new RangeError('no')
   expect(log.command(2)).toMatchObject({ type: 'thrown', message: 'no' })
   expect(log.upgrade(2).machine.state.version).toBe(1)
+
+  // The migration succeeds, and a second proposal of the same switch is ignored.
   delete failures['migrate']
-  // The second proposal of the same switch is ignored.
   expect(log.upgrade(2).upgrade(2).machine.state.version).toBe(2)
+
   expect(calls.join()).toBe('reset 1,apply,commit,apply,rollback,migrate,rollback,migrate,commit')
 })
 
 test.each(['apply', 'commit'])('a storage failure in %s halts the member, and the outcome is unknown', (name) => {
   const calls: string[] = []
   const log = new Log(recording(calls, { [name]: new StorageFailure('the disk is full') })).upgrade(1)
+
   expect([log.command(1), log.command(2)]).toMatchObject([{ name: 'Unknown' }, { name: 'Unknown' }])
   expect(log.halts).toMatchObject([{ code: 'disk', message: 'the disk is full' }])
   expect(calls.at(-1)).toBe(name)
@@ -101,21 +118,31 @@ test('a storage is not saved once the guard has halted the member', () => {
     { guard: guard as never },
   )
   log.upgrade(1).machine.stored?.save(2)
+
   guard.hasStopped = true
   expect(log.command(1)).toMatchObject({ name: 'Unknown' })
   log.machine.stored?.save(3)
+
   expect(saves).toEqual([2])
 })
 
 test('commands wait while the storage’s files are busy', () => {
   const calls: string[] = []
   const machine = recording(calls)
-  let polls = 0
-  const isBusy = (): boolean => polls-- > 0 && calls.push('busy') > 0
+  let busyPolls = 0
+  const isBusy = (): boolean => {
+    if (busyPolls === 0) return false
+
+    busyPolls--
+    calls.push('busy')
+    return true
+  }
   const files = { saved: () => undefined, save: () => undefined, sync: () => undefined, isBusy }
   const log = new Log({ ...machine, open: (options) => ({ ...machine.open(options), files }) }).upgrade(1)
-  polls = 2
+
+  busyPolls = 2
   log.command(1)
+
   expect(calls.join()).toBe('reset 1,busy,busy,apply,commit')
 })
 
@@ -130,16 +157,28 @@ test('a busy storage blocks the member and wakes it from inside, again after an 
     isBusy: () => wakes.length < 2,
     whenReady: (wake) => void wakes.push(wake),
   }
-  const enter = (call: () => void): void => (calls.push('enter'), call())
+  const enter = (call: () => void): void => {
+    calls.push('enter')
+    call()
+  }
   const machine = standaloneMachine({ ...given, open: (options) => ({ ...given.open(options), files }) }, { enter })
   const control = { isSliceOver: false, block: (on: string) => () => calls.push(`wake from ${on}`) }
   const entry = entryOf({ type: 'upgrade', version: 1, time: 0, kind: 'custom' })
-  for (let waits = machine.applyInSteps(1, entry, undefined, control); waits; waits = machine.proceed(control))
+
+  // The storage is still busy at the first wake-up, and ready at the second.
+  let isWaiting = machine.applyInSteps(1, entry, undefined, control)
+  while (isWaiting) {
     wakes.at(-1)?.()
+    isWaiting = machine.proceed(control)
+  }
+
   expect(calls.join()).toBe('enter,wake from storage,enter,wake from storage,reset 1')
 })
 
-/** A machine whose commands request themselves as effects, with files that keep only Synod's records. */
+/**
+ * A machine whose commands request themselves as effects, with files that keep only Synod's `records`. Each save
+ * appends its changes, other than the head, to `saves`.
+ */
 function withRecords(records: Map<string, string>, saves: Record<string, unknown>[] = []): Log {
   const machine = recording([])
   const files: StorageFiles = {
@@ -153,7 +192,10 @@ function withRecords(records: Map<string, string>, saves: Record<string, unknown
     },
     sync: () => undefined,
   }
-  const apply = (command: unknown, { effect }: CommandContext<unknown>): unknown => (effect(command), command)
+  const apply = (command: unknown, { effect }: CommandContext<unknown>): unknown => {
+    effect(command)
+    return command
+  }
   return new Log({ ...machine, open: (options) => ({ ...machine.open(options), files, apply }) })
 }
 
@@ -164,15 +206,23 @@ function propose(log: Log, sequence: number, lowest: number): void {
 test('a save writes each result and effect once, and deletes it once', () => {
   const saves: Record<string, unknown>[] = []
   const log = withRecords(new Map(), saves).upgrade(1)
+
   propose(log, 1, 1)
   log.machine.stored?.save(0)
+
+  // An effect that is performed before its first save is never written.
   propose(log, 2, 1)
   log.apply({ type: 'performed', effect: 2 })
   log.machine.stored?.save(0)
+
+  // Nothing has changed.
   log.machine.stored?.save(0)
+
+  // The saved effect is performed, and a restart closes the session.
   log.apply({ type: 'performed', effect: 1 })
   log.apply({ type: 'open', member: 'a', opening: 1 })
   log.machine.stored?.save(0)
+
   expect(saves).toStrictEqual([
     { 'results:1:1': '[[1,{"type":"answer","answer":"c1"}]]', 'effect:1': '"c1"' },
     { 'results:1:2': '[[2,{"type":"answer","answer":"c2"}]]' },
@@ -188,10 +238,15 @@ test('a restart finds the saved results and effects, and deletes them when they 
     propose(log, sequence, Math.max(1, sequence - 4))
     if (sequence % 3 === 0) log.machine.stored?.save(0)
   }
+
+  // A storage may return its records in any order.
   const reversed = new Map([...records].toReversed())
   const again = withRecords(reversed)
+
   expect(again.machine.state.sessions.write()[0]).toEqual(log.machine.state.sessions.write()[0])
   expect([...again.machine.state.effects]).toEqual([...log.machine.state.effects])
+
+  // Once all those effects are performed and no result is awaited, only the newest command's records remain.
   for (let effect = 1; effect <= 12; effect++) again.apply({ type: 'performed', effect })
   propose(again, 13, 13)
   again.machine.stored?.save(0)
@@ -208,6 +263,7 @@ test.each([
 ])('the start fails if the record %s is %s', (key, value) => {
   const records = new Map<string, string>()
   withRecords(records).upgrade(1).machine.stored?.save(0)
+
   expect(() => withRecords(records.set(key, value))).toThrow(expect.objectContaining({ code: 'corrupt' }))
 })
 
@@ -217,10 +273,12 @@ test('a storage with its own files is refused with PBFT, and closed again', () =
   const options = { directory: 'data', isByzantine: true, checksum: crc32 }
   const files = { saved: () => undefined, save: () => undefined, sync: () => undefined }
   const open = (): Storage<null, never, unknown> => ({ ...machine.open(options), files })
+
   expect(() => standaloneMachine({ ...machine, open }, { options })).toThrow('does not work with the pbft engine')
   expect(calls).toEqual(['close'])
 })
 
+/** A machine whose state is the time and a random number of its last command. */
 const stamps = {
   version: 1,
   initial: (): readonly number[] => [],
@@ -228,18 +286,25 @@ const stamps = {
 }
 
 test('the time never goes backward, also after a snapshot, and the random numbers never change', () => {
-  const [log, copy] = [new Log(versioned(stamps)).upgrade(1), new Log(versioned(stamps))]
+  const log = new Log(versioned(stamps)).upgrade(1)
+  const copy = new Log(versioned(stamps))
   log.command(null, 5000)
   log.copyTo(copy)
+
   for (const each of [log, copy]) each.command(null, 4000)
+
   expect(copy.machine.state.storage.state).toEqual(log.machine.state.storage.state)
   expect(log.machine.state.storage.state).toEqual([5000, 0.425253642257303])
+
+  // The time ends at the latest one that a `Date` can hold.
   expect(log.command(null, Number.MAX_SAFE_INTEGER)).toMatchObject({ answer: [8.64e15, expect.any(Number)] })
 })
 
 test('a log of another kind of machine halts the member before it has a state', () => {
   const log = new Log(versioned(stamps))
+
   log.apply({ type: 'upgrade', version: 1, time: 0, kind: 'sqlite' })
+
   expect(log.halts).toMatchObject([{ code: 'incompatible', message: expect.stringContaining('a sqlite machine') }])
   expect(log.machine.state.kind).toBeUndefined()
 })
@@ -247,6 +312,7 @@ test('a log of another kind of machine halts the member before it has a state', 
 test('a snapshot of an unsupported version halts the member, and is not reported as damaged', () => {
   const log = new Log(versioned(stamps)).upgrade(1)
   log.command(null)
+
   for (const machine of [{ initial: () => 0, apply: () => 0 }, versioned({ ...stamps, version: 2 })]) {
     const other = new Log(machine)
     log.copyTo(other)
@@ -264,7 +330,11 @@ test.each<[string, () => unknown]>([
   const log = new Log(versioned({ ...stamps, version: 2, previous, migrate: migrate as () => number[] })).upgrade(1)
   log.command(null)
   const { state } = log.machine.state.storage
-  expect([log.upgrade(2).machine.state.version, log.machine.state.storage.state]).toEqual([1, state])
+
+  log.upgrade(2)
+
+  expect(log.machine.state.version).toBe(1)
+  expect(log.machine.state.storage.state).toEqual(state)
   expect(log.command(null)).toMatchObject({ type: 'answer' })
 })
 

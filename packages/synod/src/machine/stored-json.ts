@@ -1,3 +1,8 @@
+/**
+ * Helpers for reading JSON from snapshots and files, which may be damaged.
+ *
+ * @module
+ */
 import { decodeUtf8, isInstance, Malformed } from '../core/index.ts'
 
 /** Parses the JSON of a snapshot or a file. Throws `Malformed`. */
@@ -15,13 +20,17 @@ export function hasFields(
   types: Readonly<Record<string, 'number' | 'string'>>,
 ): value is Readonly<Record<string, unknown>> {
   if (typeof value !== 'object' || value === null) return false
+
   return Object.entries(types).every(([name, type]) => {
     const field: unknown = Reflect.get(value, name)
     return type === 'number' ? isNumber(field) : typeof field === type
   })
 }
 
-/** JSON.parse reads a literal such as `1e999` as `Infinity`, which would be stored again as `null`. */
+/**
+ * Whether the value is a finite number. `JSON.parse` reads `1e999` as `Infinity`, which would be stored again as
+ * `null`.
+ */
 export function isNumber(value: unknown): value is number {
   return Number.isFinite(value)
 }

@@ -21,7 +21,10 @@ function errorOf(check: () => unknown): string {
 
 const cycle: unknown[] = []
 cycle.push(cycle)
+
+/** Values that at least one of the checks refuses. */
 const values = [undefined, -0, Number.NaN, 1n, Symbol('s'), /x/, [].values(), cycle]
+/** Mistaken results of `apply`: nothing, a promise, and a reply with swapped arguments. */
 const results = [undefined, (async () => [])(), reply(1, [])]
 
 test.each<[string, number, string[]]>([
@@ -32,6 +35,6 @@ test.each<[string, number, string[]]>([
   ['results and effects', 0x85cb0294, values.map((value) => errorOf(() => checkValue([value], 'result')))],
   ['mistakes in `apply`', 0xf7cfb4d2, results.map((result) => errorOf(() => checkResult(result, [], 'array')))],
   ['frozen maps', 0x4b525b52, [errorOf(() => freeze(new Map()).clear())]],
-])('the stored errors for %s are unchanged', (_, released, texts) => {
-  expect(crc32(encodeUtf8(texts.join('\n')))).toBe(released)
+])('the stored errors for %s are unchanged', (_, releasedChecksum, texts) => {
+  expect(crc32(encodeUtf8(texts.join('\n')))).toBe(releasedChecksum)
 })

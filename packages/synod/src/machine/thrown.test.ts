@@ -3,6 +3,9 @@ import { DrizzleQueryError } from 'drizzle-orm'
 import { expect, test } from 'vitest'
 import { rejectionOf, thrownOf } from './thrown.ts'
 
+// Goal: the caller of a rejected command gets the error's code and data. Method: convert an error to the outcome that
+// members store (`thrownOf`), and that to the caller's error (`rejectionOf`).
+
 const withFields = (fields: object, cause?: unknown): Error => Object.assign(new Error('no', { cause }), fields)
 const detailOf = (error: unknown): unknown => rejectionOf(thrownOf(error)).detail
 
@@ -17,8 +20,10 @@ test.each([
   using db = new DatabaseSync(':memory:')
   db.exec(`CREATE TABLE t (id INTEGER PRIMARY KEY, name INT NOT NULL UNIQUE, n INT CONSTRAINT positive CHECK (n > 0),
     parent INT REFERENCES t) STRICT; INSERT INTO t VALUES (1, 1, 1, NULL)`)
+
   const insert = async (): Promise<void> => db.exec(`INSERT INTO t VALUES ${row}`)
   const error = (await insert().catch((thrown: unknown) => thrown)) as Error
+
   const expected = {
     code: 'thrown',
     errorCode: `SQLITE_CONSTRAINT_${kind}`,
@@ -36,33 +41,46 @@ test.each([
   db.exec(`CREATE TABLE rooms (id INTEGER PRIMARY KEY); CREATE TABLE bookings (room REFERENCES rooms ON DELETE RESTRICT);
     CREATE TRIGGER keep BEFORE DELETE ON bookings BEGIN SELECT RAISE(ABORT, 'no'); END;
     INSERT INTO rooms VALUES (1); INSERT INTO bookings VALUES (1)`)
+
   const run = async (): Promise<void> => db.exec(sql)
   expect(await run().catch(detailOf)).toEqual({ code: 'thrown', errorCode: `SQLITE_CONSTRAINT_${kind}` })
 })
 
-test('the outermost code wins, and a circular cause ends', () => {
-  expect(detailOf(withFields({ code: 404 }, withFields({ code: 'inner', data: 1 })))).toEqual({
-    code: 'thrown',
-    errorCode: 404,
-  })
+test('the code of the outermost error wins over that of its cause', () => {
+  const cause = withFields({ code: 'inner', data: 1 })
+  const error = withFields({ code: 404 }, cause)
+
+  expect(detailOf(error)).toEqual({ code: 'thrown', errorCode: 404 })
+})
+
+test('the search for a code ends if the causes are circular', () => {
   const circular = new Error('no')
   circular.cause = circular
+
   expect(thrownOf(circular)).toStrictEqual({ type: 'thrown', name: 'Error', message: 'no' })
 })
 
-test('data that cannot be kept is omitted, and the message says so', () => {
-  const message = "no (the error's code or data is omitted, because it is too long or cannot be encoded)"
-  for (const data of ['x'.repeat(20_000), { at: /x/ }])
-    expect(rejectionOf(thrownOf(withFields({ code: 'full', data })))).toMatchObject({
-      message,
-      detail: { errorCode: 'full' },
-    })
+const omittedMessage = "no (the error's code or data is omitted, because it is too long or cannot be encoded)"
+
+test.each([
+  ['is too long', 'x'.repeat(20_000)],
+  ['cannot be encoded', { at: /x/ }],
+])('data that %s is omitted, and the message says so', (_, data) => {
+  const rejection = rejectionOf(thrownOf(withFields({ code: 'full', data })))
+
+  expect(rejection).toMatchObject({ message: omittedMessage, detail: { errorCode: 'full' } })
+})
+
+test('data whose getter throws is omitted, and the message says so', () => {
   const unreadable = Object.defineProperty(new Error('no'), 'data', { get: () => JSON.parse('') })
-  expect(rejectionOf(thrownOf(unreadable)).message).toBe(message)
+
+  expect(rejectionOf(thrownOf(unreadable)).message).toBe(omittedMessage)
 })
 
 test('the name and the message are text, whatever was thrown', () => {
   expect(thrownOf(withFields({ name: 1n, message: ['a'] }))).toEqual({ type: 'thrown', name: '1', message: 'a' })
-  for (const error of [withFields({ code: 7, message: { toString: 1 } }), { __proto__: null, code: 7 }])
+
+  const unprintable = [withFields({ code: 7, message: { toString: 1 } }), { __proto__: null, code: 7 }]
+  for (const error of unprintable)
     expect(thrownOf(error)).toMatchObject({ code: 7, message: 'the thrown value cannot be converted to a string' })
 })

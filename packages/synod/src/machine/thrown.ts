@@ -1,4 +1,11 @@
-// The results of `thrownOf` become outcomes of commands, which are stored in snapshots. Do not change them.
+/**
+ * When a command throws, its outcome is a `Thrown`: a description of the error that is the same on every member.
+ * `thrownOf` creates it, and `rejectionOf` turns it into the caller's error.
+ *
+ * Outcomes are stored in snapshots, so the results of `thrownOf` must never change.
+ *
+ * @module
+ */
 import { isError, Rejected } from '../core/index.ts'
 import type { Thrown } from './sessions.ts'
 import { decodeValue, encodeValue, isShortValue } from './values.ts'
@@ -9,6 +16,7 @@ const codeLengthMax = 256
 const dataLengthMax = 16 * 1024
 const droppedNote = " (the error's code or data is omitted, because it is too long or cannot be encoded)"
 
+/** The low byte of SQLite's result code for a violated constraint. The next byte says which kind. */
 const sqliteConstraint = 19
 /** SQLite's extended result codes for constraints, from 1. Node.js reports only their numbers. */
 const constraints =
@@ -34,17 +42,22 @@ function isSqliteError(error: unknown): error is Error {
   return isError(error) && 'code' in error && error.code === 'ERR_SQLITE_ERROR'
 }
 
-/** Also keeps the error's `code` and `data`. If it has neither, like an ORM's wrapper, they come from its causes. */
+/**
+ * Describes an error with its `code` and `data`. If it has neither, like an ORM's wrapper, they come from its causes.
+ */
 export function thrownOf(error: unknown): Thrown {
   const bare = textualThrown(error)
   const dropped = { isIncomplete: true } as const
+
   try {
     const { code, data } = detailsIn(error)
-    return {
-      ...bare,
-      ...(code !== undefined && (isCode(code) ? { code } : dropped)),
-      ...(data !== undefined && (isShortValue(data, dataLengthMax) ? { data: encodeValue(data, 'data') } : dropped)),
+    let thrown = bare
+    if (code !== undefined) thrown = { ...thrown, ...(isCode(code) ? { code } : dropped) }
+    if (data !== undefined) {
+      const isShort = isShortValue(data, dataLengthMax)
+      thrown = { ...thrown, ...(isShort ? { data: encodeValue(data, 'data') } : dropped) }
     }
+    return thrown
   } catch {
     // A getter has thrown. That must reject the command, and not stop every member.
     return { ...bare, ...dropped }
@@ -66,8 +79,10 @@ export function rejectionOf(thrown: Thrown, original?: unknown): Rejected {
   const { name, code, data } = thrown
   const message = thrown.message + (thrown.isIncomplete ? droppedNote : '')
   const withData = data === undefined ? {} : { data: decodeValue(data) }
+
   const cause = original ?? Object.assign(new Error(message), { name, ...(code !== undefined && { code }) }, withData)
-  return new Rejected(message, { code: 'thrown', ...(code !== undefined && { errorCode: code }), ...withData }, cause)
+  const withCode = code === undefined ? {} : { errorCode: code }
+  return new Rejected(message, { code: 'thrown', ...withCode, ...withData }, cause)
 }
 
 function isCode(code: unknown): code is string | number {
@@ -76,20 +91,18 @@ function isCode(code: unknown): code is string | number {
 
 function detailsIn(error: unknown, depth = 0): Details {
   if (typeof error !== 'object' || error === null || depth > causesMax) return {}
+
   const { code, data, cause }: Details & { readonly cause?: unknown } = error
   if (code === 'ERR_SQLITE_ERROR') return constraintIn(error) ?? { code }
   if ((code ?? data) === undefined) return detailsIn(cause, depth + 1)
   return { code: code ?? undefined, data }
 }
 
-function constraintIn({
-  errcode,
-  message,
-}: {
-  readonly errcode?: unknown
-  readonly message?: unknown
-}): Details | undefined {
+/** Returns the kind and the name of the constraint, if this error of SQLite is about one. */
+function constraintIn(error: { readonly errcode?: unknown; readonly message?: unknown }): Details | undefined {
+  const { errcode, message } = error
   if (typeof errcode !== 'number' || (errcode & 0xff) !== sqliteConstraint) return undefined
+
   // SQLite implements RESTRICT as a trigger, and reports it as one.
   const kind = message === 'FOREIGN KEY constraint failed' ? 'FOREIGNKEY' : constraints[(errcode >> 8) - 1]
   const constraint = /^[ A-Z]+ constraint failed: (.+)/s.exec(String(message))?.[1]

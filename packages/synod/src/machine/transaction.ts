@@ -17,7 +17,10 @@ export interface TransactionHost {
   readonly rules: Rules
 }
 
-/** One command or migration, and what it has requested through its context. None of that counts before the commit. */
+/**
+ * One command or migration while it runs. It creates the context that the user's code gets, and collects the effects,
+ * timers and events that the code requests. `MachineState` adds those to the state only if the command is committed.
+ */
 export class Transaction implements Place {
   readonly index: Index
   /** The version whose code runs. */
@@ -28,6 +31,7 @@ export class Transaction implements Place {
   effects: unknown[] | undefined = undefined
   requests: Requests | undefined = undefined
   signer: string | undefined = undefined
+  /** Set once the user's code has returned. */
   isClosed = false
   private readonly host: TransactionHost
 
@@ -94,6 +98,7 @@ export function randomOf(command: number, clock: number): () => number {
   let state: RandomState | undefined
 
   return () => {
+    // Most commands never ask, so the generator is seeded on first use.
     if (state === undefined) {
       const a = seeded(command)
       const b = seeded(clock % 2 ** 32)

@@ -2,6 +2,9 @@ import { expect, test } from 'vitest'
 import { Malformed } from '../core/index.ts'
 import { checkValue, decodeValue, encodeValue, isShortValue } from './values.ts'
 
+// A plain value is one that JSON can carry. A rich value also has a Map, Set, Date, BigInt or Uint8Array.
+
+/** Wraps `inner` in this many arrays. */
 const nested = (depth: number, inner: unknown): unknown => (depth === 0 ? inner : [nested(depth - 1, inner)])
 
 test('a plain value is written as JSON', () => {
@@ -12,6 +15,7 @@ test('a plain value is written as JSON', () => {
 test('rich values have fixed texts, which are not JSON', () => {
   const value = { m: new Map([[1n, new Set(['x'])]]), at: new Date(5), list: ['d', new Uint8Array([0, 255])] }
   const text = '~{"m":["m",["n","1"],["s","x"]],"at":["d",5],"list":["a","d",["b","AP8="]]}'
+
   expect(encodeValue(value, 'value')).toBe(text)
   expect(decodeValue(text)).toStrictEqual(value)
   expect(() => JSON.parse(text)).toThrow(SyntaxError)
@@ -46,6 +50,7 @@ test.each<[string, unknown]>([
 test('a value that passes the check can be encoded inside the head of a snapshot', () => {
   const value = nested(1000, 1n)
   checkValue(value, 'value')
+
   expect(() => decodeValue(encodeValue(nested(8, value), 'head'))).not.toThrow()
 })
 

@@ -1,3 +1,10 @@
+/**
+ * The text form of commands, results, effects and stored values. A _plain_ value is written as JSON. A _rich_ value
+ * also contains a `Map`, `Set`, `Date`, `BigInt` or `Uint8Array`. For example, `{ at: new Date(5), ids: [1, 2] }`
+ * becomes `~{"at":["d",5],"ids":["a",1,2]}`.
+ *
+ * @module
+ */
 // oxlint-disable no-restricted-globals -- dates are stored values here, and the clock is not read
 import { isDirectInstance, isInstance, isPlainObject, Malformed } from '../core/index.ts'
 import { isShortPlain, NotPlain } from './plain-value.ts'
@@ -22,6 +29,7 @@ const supported = 'use JSON values, Map, Set, Date, BigInt or Uint8Array'
  */
 export function encodeValue(value: unknown, what: string): string {
   if (isShortPlain(value, Infinity)) return JSON.stringify(value)
+
   const encoder = new Encoder(what, wrappedDepthMax, Infinity)
   const text = encoder.write(value)
   return encoder.isRich ? richMark + text : JSON.stringify(value)
@@ -60,13 +68,16 @@ export function isRichText(text: string): boolean {
 /** The inverse of `encodeValue`. Throws `Malformed`. */
 export function decodeValue(text: string): unknown {
   try {
-    return isRichText(text) ? revived(JSON.parse(text.slice(1)), 0) : JSON.parse(text)
+    return isRichText(text) ? revive(JSON.parse(text.slice(1)), 0) : JSON.parse(text)
   } catch (error) {
     throw isInstance(error, SyntaxError) ? new Malformed(`invalid JSON: ${error.message}`) : error
   }
 }
 
-/** Its errors can become a command's outcome, which is stored in snapshots. Do not reword them. */
+/**
+ * Writes a value in the tagged form, and notes whether it needed that form. Its errors can become a command's outcome,
+ * which is stored in snapshots. Do not reword them.
+ */
 class Encoder {
   isRich = false
   private readonly path: (string | number)[] = []
@@ -82,25 +93,29 @@ class Encoder {
 
   write(value: unknown): string {
     this.spend(typeof value === 'string' ? value.length + 3 : 8)
+
     if (value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value))
       return JSON.stringify(value)
-    if (typeof value === 'bigint') return this.tagged('n', [String(value)])
+    if (typeof value === 'bigint') return this.writeTagged('n', [String(value)])
     if (typeof value === 'object') return this.writeObject(value)
     return this.refuse(typeof value === 'number' || value === undefined ? String(value) : `a ${typeof value}`)
   }
 
   private writeObject(value: object): string {
     if (this.path.length > this.depthMax) throw new NotPlain(`${this.what} is nested too deep, or contains itself`)
-    if (Array.isArray(value)) return this.tagged('a', value)
+
+    if (Array.isArray(value)) return this.writeTagged('a', value)
     if (isInstance(value, Uint8Array)) {
       this.spend(value.length)
-      return this.tagged('b', [toBase64(value)])
+      return this.writeTagged('b', [toBase64(value)])
     }
     if (isPlainObject(value)) return this.writeFields(value)
-    if (isDirectInstance(value, Map)) return this.tagged('m', keysAndValues(value))
-    if (isDirectInstance(value, Set)) return this.tagged('s', value)
+
+    if (isDirectInstance(value, Map)) return this.writeTagged('m', keysAndValues(value))
+    if (isDirectInstance(value, Set)) return this.writeTagged('s', value)
     if (isDirectInstance(value, Date))
-      return Number.isNaN(value.getTime()) ? this.refuse('an invalid Date') : this.tagged('d', [value.getTime()])
+      return Number.isNaN(value.getTime()) ? this.refuse('an invalid Date') : this.writeTagged('d', [value.getTime()])
+
     if (Symbol.iterator in value && 'next' in value) return this.refuse('an iterator (copy it into an array)')
     return this.refuse(`an object of the class ${(value.constructor as { name: string } | undefined)?.name ?? '?'}`)
   }
@@ -115,10 +130,17 @@ class Encoder {
     return `{${text}}`
   }
 
-  private tagged(tag: string, items: Iterable<unknown>): string {
+  private writeTagged(tag: string, items: Iterable<unknown>): string {
     if (tag !== 'a') this.isRich = true
-    let [text, count] = [`["${tag}"`, 0]
-    for (const item of items) text += `,${this.writeAt(tag === 'm' ? count++ >> 1 : count++, item)}`
+
+    let text = `["${tag}"`
+    let count = 0
+    for (const item of items) {
+      // A map's keys and values alternate, and an error's path names the entry.
+      const step = tag === 'm' ? count >> 1 : count
+      text += `,${this.writeAt(step, item)}`
+      count++
+    }
     return `${text}]`
   }
 
@@ -145,22 +167,24 @@ function* keysAndValues(map: ReadonlyMap<unknown, unknown>): Generator {
 }
 
 /** Replaces the tagged arrays in freshly parsed JSON. */
-function revived(value: unknown, depth: number): unknown {
+function revive(value: unknown, depth: number): unknown {
   if (typeof value === 'number' && !Number.isFinite(value)) throw new Malformed('a number is out of range')
   if (typeof value !== 'object' || value === null) return value
   if (depth > wrappedDepthMax) throw new Malformed('a value is nested too deep')
-  if (Array.isArray(value))
-    return untagged(
-      value[0],
-      value.slice(1).map((item) => revived(item, depth + 1)),
-    )
+
+  if (Array.isArray(value)) {
+    const items = value.slice(1).map((item) => revive(item, depth + 1))
+    return fromTagged(value[0], items)
+  }
+
   const fields = value as Record<string, unknown>
+
   // The field exists, so even one named `__proto__` is assigned as data.
-  for (const name of Object.keys(fields)) fields[name] = revived(fields[name], depth + 1)
+  for (const name of Object.keys(fields)) fields[name] = revive(fields[name], depth + 1)
   return fields
 }
 
-function untagged(tag: unknown, items: readonly unknown[]): unknown {
+function fromTagged(tag: unknown, items: readonly unknown[]): unknown {
   if (tag === 'a') return items
   if (tag === 's') return new Set(items)
   if (tag === 'm' && items.length % 2 === 0) {
@@ -168,6 +192,7 @@ function untagged(tag: unknown, items: readonly unknown[]): unknown {
     for (let i = 0; i < items.length; i += 2) map.set(items[i], items[i + 1])
     return map
   }
+
   const only = items.length === 1 ? items[0] : undefined
   if (tag === 'd' && typeof only === 'number' && new Date(only).getTime() === only) return new Date(only)
   if (tag === 'n' && typeof only === 'string' && /^-?\d+$/.test(only)) return BigInt(only)
@@ -176,10 +201,13 @@ function untagged(tag: unknown, items: readonly unknown[]): unknown {
   throw new Malformed('a value has an unknown tag or invalid content')
 }
 
+/** A call can take only a limited number of arguments. */
+const bytesPerCall = 4096
+
 function toBase64(bytes: Uint8Array): string {
   let binary = ''
-  for (let at = 0; at < bytes.length; at += 4096)
-    binary += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + 4096)) as string
+  for (let at = 0; at < bytes.length; at += bytesPerCall)
+    binary += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + bytesPerCall)) as string
   return btoa(binary)
 }
 

@@ -91,22 +91,35 @@ export function versioned(
     throw new TypeError(
       "`execution: 'leader'` needs `collections` or `sqlite`, because an immutable state has no writes to replicate",
     )
+
   const definition = (
     handlers ? { ...given, version: handlers.version, apply: handlers.apply } : given
   ) as AnyDefinition
   const { version, previous } = definition
-  if (!Number.isSafeInteger(version) || version < 1)
-    throw new TypeError(`version must be a positive integer, not ${String(version)}`)
-  for (const name of ['initial', 'apply'] as const)
-    if (typeof definition[name] !== 'function') throw new TypeError(`${name} must be a function`)
-  if ((definition.snapshot === undefined) !== (definition.restore === undefined))
-    throw new TypeError('define both `snapshot` and `restore`, or neither')
+  checkDefinition(definition)
+
   const earlier = previous === undefined ? new PlainMachine([]) : storageMachineOf(previous)
   if (!(earlier instanceof PlainMachine)) throw new TypeError('previous must be a `Machine` or a result of `versioned`')
+
   const last = earlier.versions.at(-1) ?? version - 1
   if (last !== version - 1) throw new TypeError(`version must be ${last + 1}, because \`previous\` has version ${last}`)
+
   const source = sourceText(handlers ? { ...definition, apply: handlers.source } : definition)
-  return new PlainMachine([...earlier.definitions, { ...definitionOf(definition, version), source }], handlers)
+  const newest = { ...definitionOf(definition, version), source }
+  return new PlainMachine([...earlier.definitions, newest], handlers)
+}
+
+/** Checks the types at run time, because JavaScript callers can pass anything. */
+function checkDefinition(definition: AnyDefinition): void {
+  const { version } = definition
+  if (!Number.isSafeInteger(version) || version < 1)
+    throw new TypeError(`version must be a positive integer, not ${String(version)}`)
+
+  for (const name of ['initial', 'apply'] as const)
+    if (typeof definition[name] !== 'function') throw new TypeError(`${name} must be a function`)
+
+  if ((definition.snapshot === undefined) !== (definition.restore === undefined))
+    throw new TypeError('define both `snapshot` and `restore`, or neither')
 }
 
 type AnyDefinition = VersionedDefinition<unknown, unknown, unknown, unknown, unknown, unknown, unknown>

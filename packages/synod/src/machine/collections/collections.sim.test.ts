@@ -36,6 +36,7 @@ function open<State, Command, Result>(given: StorageMachine<State, Command, Resu
   return given.open({ directory: undefined, isByzantine: false, checksum: crc32 })
 }
 
+/** Applies a command, and commits it or rolls it back. */
 function run<Command, Result>(storage: Storage<unknown, Command, Result>, command: NoInfer<Command>): Result {
   try {
     const result = storage.apply(command, context)
@@ -54,6 +55,7 @@ function bytesOf(source: SnapshotSource): Uint8Array {
   return joinBytes(chunks)
 }
 
+/** Installs a snapshot of a version, in parts of `step` bytes. */
 function install(storage: Storage<unknown, never, unknown>, bytes: Uint8Array, step = 1000, version = 1): void {
   const sink = storage.install(version, { index: 1, records: new Map() })
   for (let at = 0; at < bytes.length; at += step) sink.write(bytes.subarray(at, at + step))
@@ -67,37 +69,61 @@ function filledWith(keys: readonly TableKey[]): ReturnType<typeof machine.open> 
 }
 
 test.each([1, 2])('random commands, rollbacks and restores match a model: seed %i', (seed) => {
-  const state = seeded(seed)
-  const below = (count: number): number => Math.floor(random(state) * count)
+  const dice = seeded(seed)
+  const below = (count: number): number => Math.floor(random(dice) * count)
+
+  // Keys of all three types: numbers, strings that need escapes, and arrays.
   const keys = Array.from({ length: 6000 }, (_, i) => [i / 2, `é\t"${i}`, [i % 7, `${i}`]][i % 3] ?? 0)
   keys.sort(compareKeys)
+
+  /** Makes many random writes to both the table and a map. With a `deletedShare` of 1, it deletes every key. */
+  function writeRandomly(rows: Rows, map: Map<TableKey, string>, deletedShare: number): void {
+    for (let i = 0; i < keys.length; i++) {
+      const key = keys[deletedShare === 1 ? i : below(keys.length)] ?? 0
+      // A few values are longer than a page.
+      const value = `${i}\n`.padEnd(below(50) === 0 ? 1500 : below(150), 'x')
+      if (rows.get(key) !== map.get(key)) throw new Error(`wrong value for ${JSON.stringify(key)}`)
+
+      if (random(dice) >= deletedShare) {
+        map.set(key, value)
+        rows.set(key, value)
+      } else if (rows.delete(key) !== map.delete(key)) {
+        throw new Error('wrong result of delete')
+      }
+    }
+  }
+
   const storage = open(machine)
   let model = new Map<TableKey, string>()
-  for (const deleted of [0, 0.3, 0, 0.9, 1, 0.1]) {
-    const [source, expected] = [storage.snapshot(), decodeUtf8(bytesOf(storage.snapshot()))]
-    for (const isKept of [false, true]) {
+
+  for (const deletedShare of [0, 0.3, 0, 0.9, 1, 0.1]) {
+    const unreadSnapshot = storage.snapshot()
+    const textBefore = decodeUtf8(bytesOf(storage.snapshot()))
+
+    // One command is rolled back, and one is committed.
+    for (const isCommitted of [false, true]) {
       const next = new Map(model)
-      const change = (rows: Rows): void => {
-        for (let i = 0; i < keys.length; i++) {
-          const key = keys[deleted === 1 ? i : below(keys.length)] ?? 0
-          const value = `${i}\n`.padEnd(below(50) === 0 ? 1500 : below(150), 'x')
-          if (rows.get(key) !== next.get(key)) throw new Error(`wrong value for ${JSON.stringify(key)}`)
-          if (random(state) >= deleted) rows.set(key, next.set(key, value).get(key))
-          else if (rows.delete(key) !== next.delete(key)) throw new Error('wrong result of delete')
-        }
+      storage.apply((rows) => writeRandomly(rows, next, deletedShare), context)
+      if (isCommitted) {
+        storage.commit()
+        model = next
+      } else {
+        storage.rollback()
       }
-      storage.apply(change, context)
-      if (isKept) [model] = [next, storage.commit()]
-      else storage.rollback()
+
       const sorted = JSON.stringify(keys.filter((key) => model.has(key)).map((key) => [key, model.get(key)]))
       expect(JSON.stringify([...storage.state.rows])).toBe(sorted)
       expect(JSON.stringify([...storage.state.rows.range({ reverse: true })].toReversed())).toBe(sorted)
       expect(storage.state.rows.size).toBe(model.size)
     }
-    // The snapshot was started before these commands.
-    expect(decodeUtf8(bytesOf(source))).toBe(expected)
-    const [bytes, digest] = [bytesOf(storage.snapshot()), storage.digest().step()]
-    if (deleted > 0) install(storage, bytes, 1 + below(5000))
+
+    // The commands have not affected the snapshot that was started before them.
+    expect(decodeUtf8(bytesOf(unreadSnapshot))).toBe(textBefore)
+
+    // Restoring a snapshot changes neither the next snapshot nor the digest.
+    const bytes = bytesOf(storage.snapshot())
+    const digest = storage.digest().step()
+    if (deletedShare > 0) install(storage, bytes, 1 + below(5000))
     expect(decodeUtf8(bytesOf(storage.snapshot()))).toBe(decodeUtf8(bytes))
     expect(storage.digest().step()).toEqual(digest)
   }
@@ -105,13 +131,18 @@ test.each([1, 2])('random commands, rollbacks and restores match a model: seed %
 
 test('snapshots and digests depend on the entries, and not on the order of writes', () => {
   const keys = Array.from({ length: 600 }, (_, i) => i)
-  const [a, b] = [filledWith(keys), filledWith(keys.toReversed())]
+  const a = filledWith(keys)
+  const b = filledWith(keys.toReversed())
+
+  const digestBefore = a.digest()
   expect(bytesOf(a.snapshot())).toEqual(bytesOf(b.snapshot()))
-  const digest = a.digest()
-  expect(digest.step()).toEqual(b.digest().step())
+  expect(digestBefore.step()).toEqual(b.digest().step())
+
   run(a, (rows) => rows.set(7, 1))
   run(b, (rows) => rows.set(8, 1))
-  expect(new Set([digest, a.digest(), b.digest()].map((one) => one.step()?.sum)).size).toBe(3)
+
+  const sums = [digestBefore, a.digest(), b.digest()].map((digest) => digest.step()?.sum)
+  expect(new Set(sums).size).toBe(3)
 })
 
 const mixed = [-1, 2, 10, '10', 'a', 'ab', 'b', ['a'], ['a', 2], ['a', 10], ['ab', 1]]
@@ -125,12 +156,14 @@ test.each<[TableRange<TableKey>, TableKey[]]>([
   [{ from: 'b', to: 'a' }, []],
 ])('the range %j has its keys in order, in both directions', (range, keys) => {
   const { rows } = filledWith(mixed.toReversed()).state
+
   expect([...rows.range(range)].map(([key]) => key)).toEqual(keys)
   expect([...rows.range({ ...range, reverse: true })].map(([key]) => key)).toEqual(keys.toReversed())
 })
 
 test('an iteration sees changes that are made meanwhile', () => {
   const seen: TableKey[] = []
+
   run(filledWith([1, 2, 3]), (rows) => {
     for (const [key] of rows) {
       seen.push(key)
@@ -138,6 +171,7 @@ test('an iteration sees changes that are made meanwhile', () => {
       if (key === 3) rows.set(4, 0)
     }
   })
+
   expect(seen).toEqual([1, 3, 4])
 })
 
@@ -146,15 +180,20 @@ test('a value cannot be changed except through set inside apply', () => {
   const make = () => ({ tags: new Set(['a']), byId: new Map([[1n, [0]]]), at: new Date(1), bytes: Uint8Array.of(1) })
   const given = make()
   run(storage, (rows) => rows.set('a', given))
+
+  // Neither the caller's original nor the value that is read can change the table.
   given.tags.clear()
   const value = storage.state.rows.get('a') as typeof given
   expect(() => (value.at = new Date(2))).toThrow(TypeError)
   expect(() => value.tags.add('b')).toThrow('read-only')
   expect(() => value.byId.clear()).toThrow('read-only')
   expect(() => value.byId.get(1n)?.push(1)).toThrow(TypeError)
+  expect(() => (storage.state.rows as Rows).delete('a')).toThrow('table rows can be changed only inside `apply`')
+
+  // These two cannot be frozen, but they are copies.
   value.at.setTime(2)
   value.bytes.fill(2)
-  expect(() => (storage.state.rows as Rows).delete('a')).toThrow('table rows can be changed only inside `apply`')
+
   expect(storage.state.rows.get('a')).toStrictEqual(make())
 })
 
@@ -175,6 +214,7 @@ test.each<[string, (rows: Rows) => unknown]>([
     rows.delete(1)
     return mistake(rows)
   }
+
   expect(() => run(storage, command)).toThrow(why)
   expect([...storage.state.rows]).toEqual([[1, 0]])
 })
@@ -182,20 +222,23 @@ test.each<[string, (rows: Rows) => unknown]>([
 test('a damaged snapshot, or one with an undeclared table, is refused and leaves the state unchanged', () => {
   const text = decodeUtf8(bytesOf(filledWith([1, 2]).snapshot()))
   const storage = filledWith([3])
-  const swapped = text.replace('1\t0\n2\t0', '2\t0\n1\t0')
-  for (const damaged of [
-    '',
-    text.slice(0, -1),
-    text.slice(0, -4),
-    `${text}3\t0\n`,
-    text.replace('\t0', '\t1'),
-    swapped,
-  ])
+  const damagedTexts = {
+    empty: '',
+    withoutLastLineBreak: text.slice(0, -1),
+    withoutLastRow: text.slice(0, -4),
+    withExtraRow: `${text}3\t0\n`,
+    withChangedValue: text.replace('\t0', '\t1'),
+    withSwappedRows: text.replace('1\t0\n2\t0', '2\t0\n1\t0'),
+  }
+
+  for (const damaged of Object.values(damagedTexts))
     expect(() => install(storage, encodeUtf8(damaged), 3)).toThrow(Malformed)
   expect(() => install(storage, encodeUtf8(text.replace('rows', 'other')))).toThrow(StorageFailure)
+
   expect([...storage.state.rows]).toEqual([[3, 0]])
 })
 
+// Versions 0 and 1 keep an immutable list of names. Version 2 moves them into a table, and version 3 rewrites its rows.
 const v0 = { initial: (): readonly string[] => [], apply: (names: readonly string[], name: string) => [...names, name] }
 const v1 = versioned({ ...v0, version: 1, previous: v0, migrate: (names) => names.map((name) => `${name}1`) })
 const v2 = collections(
@@ -225,21 +268,27 @@ const v3 = collections({ names: table<string, { at: number }>() }, (_, name: str
 const entriesOf = (state: object): unknown => Object.entries(state).map(([name, rows]) => [name, [...rows]])
 
 test('migrations lead from an immutable state to tables, and on to other tables', () => {
-  const [storage, copy] = [open(v3), open(v3)]
+  const storage = open(v3)
+  const copy = open(v3)
   for (const name of ['a', 'b']) run(storage, name)
-  const early = bytesOf(storage.snapshot())
+  const snapshotOfVersion0 = bytesOf(storage.snapshot())
+
   storage.migrate(3, context)
   storage.rollback()
   expect(storage.state).toEqual(['a', 'b'])
+
   storage.migrate(3, context)
   storage.commit()
   install(copy, bytesOf(storage.snapshot()), 7, 3)
+
   const entries = [
     ['a1!', { at: 5 }],
     ['b1!', { at: 6 }],
   ]
   for (const { state } of [storage, copy]) expect(entriesOf(state)).toEqual([['names', entries]])
-  install(copy, early, 7, 0)
+
+  // An early snapshot takes the storage back to the immutable state.
+  install(copy, snapshotOfVersion0, 7, 0)
   expect(copy.state).toEqual(['a', 'b'])
 })
 
@@ -248,14 +297,17 @@ test('a migration that throws leaves the previous version running', () => {
   storage.reset(2)
   for (const name of ['a', 'bad']) run(storage, name)
   const before = bytesOf(storage.snapshot())
+
   expect(() => storage.migrate(3, context)).toThrow('cannot convert')
   storage.rollback()
+
   expect(bytesOf(storage.snapshot())).toEqual(before)
   expect(run(storage, 'c')).toBeUndefined()
 })
 
 test('an invalid definition is refused', () => {
   const schema = { rows: table<string, number>() }
+
   expect(() => collections({ rows: table as never }, () => 0)).toThrow(
     'rows in the schema must be a result of `table()`',
   )
@@ -305,12 +357,19 @@ test('a command that keeps moving entries ahead of its iteration is rejected, on
       rows.set(Number(key) + 1, value)
     }
   }
+
   run(storage, (rows) => rows.set(0, value))
+
+  // Level 1 rejects the command.
   expect(() => run(storage, move)).toThrow('table rows keeps reaching entries that were added meanwhile')
   expect(storage.state.rows.has(0)).toBe(true)
+
+  // Level 0 has no limit.
   rules.cluster = rulesAt(0)
   run(storage, move)
   expect(storage.state.rows.has(30)).toBe(true)
+
+  // A long iteration that adds nothing is allowed.
   rules.cluster = rulesAt(1)
   for (let key = 0; key < 19; key++) run(storage, (rows) => rows.set(key, value))
   expect(run(storage, (rows) => [...rows].length)).toBe(20)

@@ -1,3 +1,9 @@
+/**
+ * `collections()`, with which a user defines a state machine whose state is a set of ordered in-memory tables. This
+ * file validates the definition and links it to its earlier versions. table-storage.ts holds the data.
+ *
+ * @module
+ */
 import type { AnswerIn, ApiOf, CommandIn, Declarations, Declares, EffectIn, ExecutionOption } from '../handler-types.ts'
 import type { HandlersFor, InputSchemas, MachineApi, None } from '../handler-types.ts'
 import { declarationFields, Handlers, type GivenDeclarations } from '../handlers.ts'
@@ -32,6 +38,7 @@ export interface CollectionsOptions<Schema extends TableSchema, OldState, OldRes
 type Version = TablesDefinition & { readonly source: string }
 type AnyOptions = CollectionsOptions<TableSchema, unknown, unknown, unknown>
 
+/** The result of `collections`: all versions of the machine, oldest first. */
 class TablesMachine implements StorageMachine<unknown, unknown, unknown, unknown> {
   readonly versions: readonly number[]
   /** The versions from before the machine had tables. */
@@ -52,7 +59,10 @@ class TablesMachine implements StorageMachine<unknown, unknown, unknown, unknown
   }
 
   migrationOf(version: number): string | undefined {
-    return this.definitions.find((one) => one.version === version)?.migration ?? this.plain.migrationOf(version)
+    return (
+      this.definitions.find((definition) => definition.version === version)?.migration ??
+      this.plain.migrationOf(version)
+    )
   }
 
   kindOf(version: number): string {
@@ -147,9 +157,11 @@ export function collections(
   options?: AnyOptions,
 ): StorageMachine<unknown, unknown, unknown, unknown> {
   if (typeof second === 'function') return tablesMachine(schema, second, options ?? {}, undefined)
+
   if ((second as GivenDeclarations | undefined)?.commands === undefined)
     throw new TypeError('the second argument of `collections` must be a function, or an object with `commands`')
   if (options !== undefined) throw new TypeError('pass the options beside `commands`, not as a third argument')
+
   const handlers = new Handlers(second, second.version ?? 1)
   return tablesMachine(schema, handlers.apply, second, handlers)
 }
@@ -162,9 +174,11 @@ function tablesMachine(
 ): TablesMachine {
   const { version = 1, previous } = options
   checkDefinition(schema, options, handlers === undefined ? [] : declarationFields)
+
   const earlier = previous === undefined ? new PlainMachine([]) : storageMachineOf(previous)
   const last = earlier.versions.at(-1) ?? version - 1
   if (last !== version - 1) throw new TypeError(`version must be ${last + 1}, because \`previous\` has version ${last}`)
+
   const migrate = options.migrate?.bind(options)
   const definition = {
     version,
@@ -174,12 +188,15 @@ function tablesMachine(
     source: sourceText(handlers ? { ...options, apply: handlers.source } : { apply, migrate }),
     migration: migrationText(options),
   }
+
   if (earlier instanceof TablesMachine)
     return new TablesMachine(earlier.plain, [...earlier.definitions, definition], handlers)
+
   if (!(earlier instanceof PlainMachine))
     throw new TypeError('previous must be a `Machine`, or a result of `collections` or `versioned`')
   if (previous !== undefined && definition.migrate === undefined)
     throw new TypeError('migrate is required, to copy the state of `previous` into the tables')
+
   return new TablesMachine(earlier, [definition], handlers)
 }
 
@@ -189,6 +206,7 @@ function checkDefinition(schema: TableSchema, options: AnyOptions, otherFields: 
   if (entries.length === 0) throw new TypeError('the schema must declare at least one table')
   for (const [name, declaration] of entries)
     if (declaration?.kind !== 'table') throw new TypeError(`${name} in the schema must be a result of \`table()\``)
+
   const fields = [...otherFields, 'version', 'previous', 'migrate']
   if ('execution' in options && !fields.includes('execution'))
     throw new TypeError('`execution` requires `commands` instead of `apply`')
@@ -196,6 +214,7 @@ function checkDefinition(schema: TableSchema, options: AnyOptions, otherFields: 
   const unknown = Object.keys(options).find((name) => !fields.includes(name))
   if (unknown !== undefined)
     throw new TypeError(`unknown option ${unknown}: use ${fields.slice(0, -1).join(', ')} or migrate`)
+
   const { version = 1 } = options
   if (!Number.isSafeInteger(version) || version < 1)
     throw new TypeError(`version must be a positive integer, not ${String(version)}`)

@@ -4,16 +4,22 @@ import type { RecordingStorage, WriteRecorder } from '../runs/write-recorder.ts'
 import type { CommandContext, DigestSource, Storage } from '../storage.ts'
 import type { TableStorage } from './table-storage.ts'
 
-/** The storage of a machine whose early versions have an immutable state, and whose later ones have tables. */
+/**
+ * The storage of a machine whose early versions have an immutable state, and whose later ones have tables. It forwards
+ * each call to whichever of the two storages is active, and switches when a migration or a snapshot crosses that
+ * border.
+ */
 export class ConvertingStorage implements Storage<unknown, unknown, unknown, unknown>, RecordingStorage {
   private readonly plain: PlainStorage
   private readonly tables: TableStorage
   private readonly lastPlainVersion: number
   private active: PlainStorage | TableStorage
+  /** Whether the tentative change is a migration from the immutable state to tables. */
   private isConverting = false
 
   constructor(plain: PlainStorage, tables: TableStorage, lastPlainVersion: number) {
-    this.active = this.plain = plain
+    this.plain = plain
+    this.active = plain
     this.tables = tables
     this.lastPlainVersion = lastPlainVersion
   }
@@ -31,7 +37,12 @@ export class ConvertingStorage implements Storage<unknown, unknown, unknown, unk
   }
 
   migrate(version: number, context: CommandContext<unknown>): void {
-    if (this.active === this.storageOf(version)) return this.active.migrate(version, context)
+    if (this.active === this.storageOf(version)) {
+      this.active.migrate(version, context)
+      return
+    }
+
+    // Migrate to the last plain version, from there to the first one with tables, and then to the target.
     this.isConverting = true
     this.plain.migrate(this.lastPlainVersion, context)
     this.tables.adopt(this.plain.next, context)
@@ -84,6 +95,7 @@ export class ConvertingStorage implements Storage<unknown, unknown, unknown, unk
 
   private activate(storage: PlainStorage | TableStorage): void {
     this.active = storage
+
     // Frees the immutable state.
     if (storage === this.tables) this.plain.reset(this.lastPlainVersion)
   }

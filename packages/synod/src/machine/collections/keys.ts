@@ -16,9 +16,10 @@ function isKey(value: unknown): value is TableKey {
   return Array.isArray(value) ? value.findIndex((part) => !isPart(part)) < 0 : isPart(value)
 }
 
-/** The error can become a command's outcome, which is stored in snapshots. Do not reword it. */
+/** Throws a `TypeError` for an invalid key. That can become a command's outcome, which is stored. Do not reword it. */
 export function checkKey(key: unknown, table: string): void {
   if (isKey(key)) return
+
   const found = key === undefined || key === null || typeof key === 'number' ? String(key) : `this ${typeof key}`
   throw new TypeError(`a key of table ${table} must be a string, a finite number or an array of those, not ${found}`)
 }
@@ -32,16 +33,23 @@ export function parseKey(text: string): TableKey {
 
 export function compareKeys(a: TableKey, b: TableKey): number {
   if (typeof a !== typeof b) return rankOf(a) - rankOf(b)
-  if (typeof a !== 'object' || typeof b !== 'object') return a === b ? 0 : a < b ? -1 : 1
+  if (typeof a !== 'object' || typeof b !== 'object') {
+    if (a === b) return 0
+    return a < b ? -1 : 1
+  }
+
   for (let i = 0; ; i++) {
-    const [left, right] = [a[i], b[i]]
+    const left = a[i]
+    const right = b[i]
     if (left === undefined || right === undefined) return a.length - b.length
     if (left !== right) return compareKeys(left, right)
   }
 }
 
+/** Orders the types of keys: numbers, strings, and then arrays. */
 function rankOf(key: TableKey): number {
-  return typeof key === 'number' ? 0 : typeof key === 'string' ? 1 : 2
+  if (typeof key === 'number') return 0
+  return typeof key === 'string' ? 1 : 2
 }
 
 export function hasPrefix(key: TableKey, prefix: TableKey): boolean {

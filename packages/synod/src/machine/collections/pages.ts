@@ -1,6 +1,8 @@
 import { parseKey, type TableKey } from './keys.ts'
 
 /**
+ * The leaves of the B+ tree that holds a table of `collections`.
+ *
  * A row is a line of text: the key as JSON, a tab, the encoded value, and a line break. A page is a string of rows in key
  * order. Strings are immutable, so a snapshot can keep pages while commands replace them. A million rows are only some
  * tens of thousands of objects for the garbage collector.
@@ -42,6 +44,8 @@ export function rowEnd(page: Page, position: number): number {
 export function findRow(page: Page, key: TableKey): number {
   const text = `${JSON.stringify(key)}\t`
   if (page.startsWith(text)) return 0
+
+  // A page beyond the limit has only one row, so there is no other to search for.
   const before = page.length > pageLengthMax ? -1 : page.indexOf(`\n${text}`)
   return before < 0 ? -1 : before + 1
 }
@@ -49,7 +53,9 @@ export function findRow(page: Page, key: TableKey): number {
 /** The position after the last row whose key `isBefore` accepts. */
 export function boundaryIn(page: Page, isBefore: IsBefore): number {
   if (page.length > pageLengthMax) return isBefore(keyAt(page, 0)) ? page.length : 0
-  let [low, high] = [0, page.length]
+
+  let low = 0
+  let high = page.length
   while (low < high) {
     const start = rowStart(page, (low + high) >>> 1)
     if (isBefore(keyAt(page, start))) low = rowEnd(page, start)
@@ -61,6 +67,8 @@ export function boundaryIn(page: Page, isBefore: IsBefore): number {
 /** Splits rows into pages that are short enough. */
 export function paginate(rows: string): Page[] {
   if (rows.length <= pageLengthMax) return [rows]
+
+  // Cut before the middle row, or after it if it is the first. A single row stays whole.
   const middle = rows.length >>> 1
   const at = rowStart(rows, middle) || rowEnd(rows, middle)
   return at === rows.length ? [rows] : [...paginate(rows.slice(0, at)), ...paginate(rows.slice(at))]
@@ -68,12 +76,14 @@ export function paginate(rows: string): Page[] {
 
 /** The sum of the rows' hashes, modulo 2³². Snapshots store it, so it must never change. */
 export function sumOf(rows: string): number {
-  let [sum, hash] = [0, 0]
+  let sum = 0
+  let hash = 0
   for (let at = 0; at < rows.length; at++) {
     const code = rows.charCodeAt(at)
     hash = Math.imul(hash + code, 0x9e37_79b1)
     hash ^= hash >>> 15
     if (code !== lineBreak) continue
+
     sum = (sum + hash) | 0
     hash = 0
   }

@@ -12,6 +12,7 @@ import { TableView, type TableAccess } from './table-view.ts'
 import { lineOfWrite, parseWrite } from './table-writes.ts'
 import { Tree } from './tree.ts'
 
+/** The tables by name, as the user's code sees them. */
 type Views = Readonly<Record<string, TableView>>
 
 /** One version of a machine with tables. */
@@ -38,7 +39,14 @@ interface Replaced {
   readonly row: string
 }
 
-/** Keeps tables in memory. A command writes to them directly, and a rollback restores the rows that it has replaced. */
+/**
+ * One member's storage for a machine of `collections`. It keeps each table in memory, as a tree of text rows.
+ *
+ * - A command writes to the trees directly. A rollback restores the rows that it has replaced, from an undo log.
+ * - A migration works on copies of the trees, and a rollback returns to the originals.
+ * - With `execution: 'leader'`, the leader runs commands in a _speculation_, which records their writes and then undoes
+ *   them all. Every member later replays the writes from the log.
+ */
 export class TableStorage implements Storage<Views, unknown, unknown, unknown>, RecordingStorage, TableAccess {
   readonly writeRecorder: WriteRecorder = {
     speculate: (work) => this.speculate(work),
@@ -51,6 +59,7 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
   private contents: Contents
   /** The contents before the tentative migration, which works on copies and needs no undo log. */
   private beforeMigration: Contents | undefined
+  /** What the current command has replaced. */
   private undo: Replaced[] = []
   /** During a speculation, what its commands have replaced so far. */
   private speculative: Replaced[] | undefined
@@ -97,7 +106,8 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
 
   apply(command: unknown, context: CommandContext<unknown>): unknown {
     const { definition, views } = this.contents
-    const result = this.writing('apply', () => definition.apply(views, command, context))
+    const result = this.withWrites('apply', () => definition.apply(views, command, context))
+
     // A table or an iterator would show the effects of later commands.
     if (result !== undefined) checkValue(result, 'result')
     return result
@@ -140,23 +150,31 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     for (const definition of this.definitions) {
       const { trees, definition: current } = this.contents
       if (definition.version <= current.version || definition.version > version) continue
+
       const copies = new Map([...trees].map(([name, tree]) => [name, tree.copy()]))
-      this.begin(definition, copies, viewsOf(current, readOnly(trees)), context)
+      this.migrateTo(definition, copies, viewsOf(current, readOnly(trees)), context)
     }
   }
 
   /** Tentatively fills the tables of the oldest version from the state of another kind of machine. */
   adopt(previous: unknown, context: CommandContext<unknown>): void {
     this.beforeMigration = this.contents
-    this.begin(present(this.definitions[0], 'a machine has a version'), new Map(), previous, context)
+    this.migrateTo(present(this.definitions[0], 'a machine has a version'), new Map(), previous, context)
   }
 
-  private begin(definition: TablesDefinition, trees: Trees, previous: unknown, context: CommandContext<unknown>): void {
+  /** Switches to the tables of `definition`, and runs the user's `migrate` for it. */
+  private migrateTo(
+    definition: TablesDefinition,
+    trees: Trees,
+    previous: unknown,
+    context: CommandContext<unknown>,
+  ): void {
     this.contents = this.contentsOf(definition, trees)
-    this.writing('migrate', () => definition.migrate?.(this.state, previous, context))
+    this.withWrites('migrate', () => definition.migrate?.(this.state, previous, context))
   }
 
-  private writing(name: string, write: () => unknown): unknown {
+  /** Runs the user's function `name`, and lets it write to the tables meanwhile. */
+  private withWrites(name: string, write: () => unknown): unknown {
     this.isWritable = true
     try {
       const result = write()

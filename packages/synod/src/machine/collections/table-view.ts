@@ -15,7 +15,10 @@ export interface TableAccess {
   limitsIteration?(): boolean
 }
 
-/** Implements `Table`: checks keys, and converts between values and rows. */
+/**
+ * The `Table` that a user's commands and queries get. It checks keys, and converts between values and the text rows of
+ * the table's tree. An empty row stands for a missing entry.
+ */
 export class TableView implements Table<TableKey, unknown> {
   // These fields are hidden at run time too, because users hold views.
   readonly #name: string
@@ -44,7 +47,8 @@ export class TableView implements Table<TableKey, unknown> {
 
   set(key: TableKey, value: unknown): void {
     checkKey(key, this.#name)
-    this.#access.put(this.#name, key, rowOf(key, encodeValue(value, `a value of table ${this.#name}`)))
+    const encoded = encodeValue(value, `a value of table ${this.#name}`)
+    this.#access.put(this.#name, key, rowOf(key, encoded))
   }
 
   delete(key: TableKey): boolean {
@@ -56,11 +60,13 @@ export class TableView implements Table<TableKey, unknown> {
     const [unknown] = Object.keys(others)
     if (unknown !== undefined) throw new TypeError(`range has no option ${unknown}: use from, to, prefix or reverse`)
     for (const bound of [from, to, prefix]) if (bound !== undefined) checkKey(bound, this.#name)
+
     const isBeforeStart: IsBefore = (key) =>
       (from !== undefined && compareKeys(key, from) < 0) || (prefix !== undefined && compareKeys(key, prefix) < 0)
     const isBeforeEnd: IsBefore = (key) =>
       (to === undefined || compareKeys(key, to) < 0) &&
       (prefix === undefined || compareKeys(key, prefix) < 0 || hasPrefix(key, prefix))
+
     return reverse
       ? this.entries(isBeforeEnd, 'before', isBeforeStart)
       : this.entries(isBeforeStart, 'after', (key) => !isBeforeEnd(key))
@@ -70,25 +76,36 @@ export class TableView implements Table<TableKey, unknown> {
     return this.range()
   }
 
+  /**
+   * Yields the entries on one side of the boundary `start`, until one `isOutside` the range. It takes a page of rows at
+   * a time. If the table is changed meanwhile, it drops the rest of that page, and searches again from the last key.
+   */
   private *entries(
     start: IsBefore,
     side: 'before' | 'after',
     isOutside: (key: TableKey) => boolean,
   ): Generator<[TableKey, unknown]> {
     const budget = this.#access.limitsIteration?.() === true ? new IterationBudget(this.#name) : undefined
-    for (let boundary = start; ;) {
+    let boundary = start
+
+    for (;;) {
       const tree = this.#access.tree(this.#name)
       const { writes } = tree
       let rows = tree.rowsAt(boundary, side)
       if (rows === '') return
+
       while (rows !== '' && tree.writes === writes && this.#access.tree(this.#name) === tree) {
+        // Take the first row when going forward, and the last one when going backward.
         const at = side === 'after' ? rowEnd(rows, 0) : rowStart(rows, rows.length - 1)
         const row = side === 'after' ? rows.slice(0, at) : rows.slice(at)
         rows = side === 'after' ? rows.slice(at) : rows.slice(0, at)
+
         const key = keyAt(row, 0)
         if (isOutside(key)) return
+
         budget?.spend(row, tree)
         boundary = (other) => (side === 'after' ? compareKeys(other, key) <= 0 : compareKeys(other, key) < 0)
+        // The boundary keeps `key`, so the caller gets a copy.
         yield [typeof key === 'object' ? [...key] : key, valueOf(row)]
       }
     }

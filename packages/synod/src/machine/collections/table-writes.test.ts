@@ -8,6 +8,7 @@ import type { TableKey } from './keys.ts'
 import { table, type Table } from './table.ts'
 
 // Goal: every member ends up with the rows that a command saw on the leader, and a speculation leaves nothing behind.
+// Method: record a command's writes in one storage, and replay them in another. A command is a function of the tables.
 
 type Views = Record<string, Table<TableKey, unknown>>
 type Work = (tables: Views) => void
@@ -60,12 +61,15 @@ test('random commands have the same effect on all members', () => {
       else rows.set(pick(keys), pick(values))
     }
   }
+
   const leader = open(...names)
   const follower = open(...names)
   const inFlight: { writes: string; seen: unknown }[] = []
 
   for (let round = 0; round < 100; round++) {
     const before = contentsOf(leader)
+
+    // The leader speculates: it replays the runs in flight, and records one more.
     recorderIn(leader).speculate(() => {
       for (const { writes } of inFlight) replay(leader, writes)
 
@@ -79,6 +83,7 @@ test('random commands have the same effect on all members', () => {
     })
     expect(contentsOf(leader)).toEqual(before)
 
+    // Some of the runs in flight are committed.
     for (const { writes, seen } of inFlight.splice(0, choose(dice, 3))) {
       for (const member of [leader, follower]) replay(member, writes)
       expect([contentsOf(leader), contentsOf(follower)]).toEqual([seen, seen])
@@ -110,6 +115,7 @@ test('a member keeps the rows of a table that its code lacks, and passes them on
   const sink = updated.install(1, { index: 0, records: new Map() })
   sink.write(present(follower.snapshot().next(), 'a snapshot has a header'))
   sink.finish()
+
   expect(sumOf(follower)).toBe(sumOf(leader))
   expect(contentsOf(updated)).toEqual(contentsOf(leader))
 })

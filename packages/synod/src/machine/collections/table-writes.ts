@@ -1,6 +1,6 @@
 /**
- * A recorded write is the table's name as JSON, a tab, and the key as JSON. Unless the row is deleted, a tab and the
- * encoded value follow.
+ * With `execution: 'leader'`, the log holds the rows that a command has written. Each write is one line: the table's
+ * name as JSON, a tab, and the key as JSON. Unless the row is deleted, a tab and the encoded value follow.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import { parseKey, type TableKey } from './keys.ts'
 export interface TableWrite {
   readonly table: string
   readonly key: TableKey
-  /** See `Page`. It is empty if the row is deleted. */
+  /** The key as JSON, a tab, the encoded value and a line break. It is empty if the row is deleted. */
   readonly row: string
 }
 

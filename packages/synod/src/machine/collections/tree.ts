@@ -12,7 +12,12 @@ type Node = Branch | Page
 
 const childrenMax = 64
 
-/** The rows of a table, as a B+ tree whose leaves are immutable pages. */
+/**
+ * The rows of one table of `collections`, as a B+ tree. A leaf is a _page_: an immutable string with a few rows in key
+ * order, one on each line. A write replaces one page, so a snapshot can keep the old pages while commands continue.
+ *
+ * A _boundary_ is a place between two keys. It is given as an `IsBefore` function, which accepts the keys before it.
+ */
 export class Tree {
   /** Number of rows. */
   size = 0
@@ -26,6 +31,7 @@ export class Tree {
   get(key: TableKey): string {
     let node: Node = this.root
     while (typeof node !== 'string') node = childAt(node, indexFor(node, key))
+
     const start = findRow(node, key)
     return start < 0 ? '' : node.slice(start, rowEnd(node, start))
   }
@@ -34,6 +40,7 @@ export class Tree {
   put(key: TableKey, row: string): string {
     const old = putIn(this.root, key, row)
     this.rebalanceRoot()
+
     this.size += Number(row !== '') - Number(old !== '')
     this.sum = (this.sum + sumOf(row) - sumOf(old)) | 0
     this.writes++
@@ -52,6 +59,7 @@ export class Tree {
       if (typeof node !== 'string') for (const child of node.children) visit(child)
       else if (node !== '') pages.push(node)
     }
+
     visit(this.root)
     return pages
   }
@@ -59,7 +67,7 @@ export class Tree {
   /** Returns an independent tree that shares the pages. */
   copy(): Tree {
     const copy = new Tree()
-    copy.root = copied(this.root)
+    copy.root = copyBranch(this.root)
     copy.size = this.size
     copy.sum = this.sum
     return copy
@@ -76,6 +84,8 @@ export class Tree {
   private rebalanceRoot(): void {
     if (this.root.children.length === 0) this.root.children.push('')
     if (this.root.children.length <= childrenMax) return
+
+    // The tree grows by one level: the old root becomes the only child of a new one, and is split.
     this.root = { keys: [], children: [this.root] }
     rebalance(this.root, 0)
   }
@@ -87,7 +97,8 @@ function childAt(branch: Branch, index: number): Node {
 
 /** The index of the child that contains the boundary. */
 function indexAt({ keys }: Branch, isBefore: IsBefore): number {
-  let [low, high] = [0, keys.length]
+  let low = 0
+  let high = keys.length
   while (low < high) {
     const middle = (low + high) >>> 1
     if (isBefore(present(keys[middle], 'the index is in range'))) low = middle + 1
@@ -96,22 +107,29 @@ function indexAt({ keys }: Branch, isBefore: IsBefore): number {
   return low
 }
 
+/** The index of the child that has this key, or would get it. */
 function indexFor(branch: Branch, key: TableKey): number {
   return indexAt(branch, (other) => compareKeys(other, key) <= 0)
 }
 
+/** Replaces a row below this branch, and returns the previous one. */
 function putIn(branch: Branch, key: TableKey, row: string): string {
   const index = indexFor(branch, key)
   const child = childAt(branch, index)
+
   let old: string
   if (typeof child === 'string') {
     const found = findRow(child, key)
     const start = found < 0 ? boundaryIn(child, (other) => compareKeys(other, key) < 0) : found
     const end = found < 0 ? start : rowEnd(child, start)
     old = child.slice(start, end)
+
     // Unlike `+`, `join` copies, so the new page does not keep the old one in memory.
     branch.children[index] = [child.slice(0, start), row, child.slice(end)].join('')
-  } else old = putIn(child, key, row)
+  } else {
+    old = putIn(child, key, row)
+  }
+
   rebalance(branch, index)
   return old
 }
@@ -120,11 +138,14 @@ function putIn(branch: Branch, key: TableKey, row: string): string {
 function rebalance({ keys, children }: Branch, index: number): void {
   const child = present(children[index], 'the child exists')
   const length = typeof child === 'string' ? child.length : child.children.length
+
   if (length === 0) {
     children.splice(index, 1)
     keys.splice(Math.max(0, index - 1), 1)
   } else if (typeof child !== 'string') {
     if (length <= childrenMax) return
+
+    // Split the branch in half. The key between the halves moves up.
     const right = { keys: child.keys.splice(length >>> 1), children: child.children.splice(length >>> 1) }
     children.splice(index + 1, 0, right)
     keys.splice(index, 0, ...child.keys.splice(-1))
@@ -133,8 +154,10 @@ function rebalance({ keys, children }: Branch, index: number): void {
     children.splice(index, 1, ...pages)
     keys.splice(index, 0, ...pages.slice(1).map((page) => keyAt(page, 0)))
   } else if (length < pageLengthMax / 4) {
+    // Merge a short page into its left neighbor, if they fit together.
     const left = children[index - 1]
     if (typeof left !== 'string' || left.length + length > pageLengthMax) return
+
     children.splice(index - 1, 2, [left, child].join(''))
     keys.splice(index - 1, 1)
   }
@@ -143,6 +166,7 @@ function rebalance({ keys, children }: Branch, index: number): void {
 function appendTo(branch: Branch, page: Page): void {
   const last = branch.children.length - 1
   const child = childAt(branch, last)
+
   if (child === '') branch.children[last] = page
   else if (typeof child === 'string') {
     branch.keys.push(keyAt(page, 0))
@@ -158,13 +182,16 @@ function rowsIn(node: Node, isBefore: IsBefore, side: 'before' | 'after'): strin
     const boundary = boundaryIn(node, isBefore)
     return side === 'after' ? node.slice(boundary) : node.slice(0, boundary)
   }
-  for (let i = indexAt(node, isBefore); i >= 0 && i < node.children.length; i += side === 'after' ? 1 : -1) {
+
+  // The child with the boundary may have no rows on that side, so continue with its neighbors.
+  const step = side === 'after' ? 1 : -1
+  for (let i = indexAt(node, isBefore); i >= 0 && i < node.children.length; i += step) {
     const rows = rowsIn(childAt(node, i), isBefore, side)
     if (rows !== '') return rows
   }
   return ''
 }
 
-function copied({ keys, children }: Branch): Branch {
-  return { keys: [...keys], children: children.map((child) => (typeof child === 'string' ? child : copied(child))) }
+function copyBranch({ keys, children }: Branch): Branch {
+  return { keys: [...keys], children: children.map((child) => (typeof child === 'string' ? child : copyBranch(child))) }
 }

@@ -1,31 +1,34 @@
 import { expect, test } from 'vitest'
 import { contentOf } from './content.ts'
 
+// `contentOf` turns a state into the text whose checksum members compare.
+
 /** Returns undefined for a state that cannot be inspected. */
 function textOf(state: unknown): string | undefined {
   const chunks = contentOf(state)
-  for (let text = ''; ;) {
+  let text = ''
+  for (;;) {
     const next = chunks.next()
     if (next.done === true) return next.value ? text : undefined
     text += next.value
   }
 }
 
-class Open {
+class WithPublicFields {
   readonly items = new Map<string, unknown>()
   constructor(value: unknown) {
     this.items.set('key', value)
   }
 }
 
-class Private extends Open {
+class WithPrivateField extends WithPublicFields {
   #count = 0
   next(): number {
     return this.#count++
   }
 }
 
-test('different states have different contents, and the order of fields does not count', () => {
+test('different states have different contents', () => {
   const values = [
     1,
     '1',
@@ -40,14 +43,21 @@ test('different states have different contents, and the order of fields does not
     { a: 1 },
     2n ** 70n,
   ]
-  const texts = values.map((value) => textOf(new Open(value)))
+
+  const texts = values.map((value) => textOf(new WithPublicFields(value)))
+
   expect(texts).not.toContain(undefined)
   expect(new Set(texts).size).toBe(values.length)
+})
+
+test('the order of fields does not count, and neither does an undefined field', () => {
   expect(textOf({ a: 1, b: 2, c: undefined })).toBe(textOf({ b: 2, a: 1 }))
 })
 
 test('a state that may hide a difference has no content', () => {
   const cycle: unknown[] = []
   cycle.push(cycle, cycle)
-  for (const hidden of [new Private(1), () => 1, new WeakMap(), cycle]) expect(textOf({ hidden })).toBeUndefined()
+
+  for (const hidden of [new WithPrivateField(1), () => 1, new WeakMap(), cycle])
+    expect(textOf({ hidden })).toBeUndefined()
 })

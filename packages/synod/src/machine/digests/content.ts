@@ -4,38 +4,52 @@ const depthMax = 1000
 const chunkLength = 16 * 1024
 
 /**
- * Yields the in-memory state as chunks of text. It does not use the machine's `snapshot`, so members with different
- * snapshot formats can compare it. The order of a `Map` or `Set` matters, because `apply` can observe it.
+ * Yields the in-memory state as chunks of text, for the checksum with which members detect divergence. It does not use
+ * the machine's `snapshot`, so members with different snapshot formats can compare it. The order of a `Map` or `Set`
+ * matters, because `apply` can observe it. The contents of each object are written in parentheses.
  *
  * Returns false as soon as it finds something that could hide a difference: a function, a symbol, an object with
  * private fields, or a cycle.
  */
 export function* contentOf(state: unknown): Generator<string, boolean> {
+  // One iterator for each object that is being visited, the innermost last.
   const open: Iterator<unknown>[] = [[state].values()]
   const privateFields = new Map<object, boolean>()
   let text = ''
+
   for (let items = open.at(-1); items !== undefined; items = open.at(-1)) {
     const item = items.next()
     const value: unknown = item.value
+
     if (item.done === true) {
       open.pop()
       text += ')'
-    } else if (typeof value === 'function' || typeof value === 'symbol') return false
-    else if (typeof value === 'object' && value !== null) {
+    } else if (typeof value === 'function' || typeof value === 'symbol') {
+      return false
+    } else if (typeof value === 'object' && value !== null) {
       const parts = partsOf(value, privateFields)
       if (parts === undefined || open.length > depthMax) return false
+
       open.push(parts[Symbol.iterator]())
       text += '('
-    } else text += typeof value === 'string' ? JSON.stringify(value) : `${String(value)},`
-    if (text.length < chunkLength) continue
-    yield text
-    text = ''
+    } else {
+      text += typeof value === 'string' ? JSON.stringify(value) : `${String(value)},`
+    }
+
+    if (text.length >= chunkLength) {
+      yield text
+      text = ''
+    }
   }
+
   yield text
   return true
 }
 
-/** Returns undefined if the object may hold more than it shows. */
+/**
+ * Returns the values inside an object, or undefined if it may hold more than it shows. `privateFields` caches
+ * `hasPrivateFields` by prototype.
+ */
 function partsOf(value: object, privateFields: Map<object, boolean>): Iterable<unknown> | undefined {
   if (isPlainObject(value)) return namesAndValues(value)
   if (isDirectInstance(value, Array) || isDirectInstance(value, Map) || isDirectInstance(value, Set)) return value
@@ -60,6 +74,7 @@ function namesAndValues(value: object): unknown[] {
 /** Private fields cannot be listed, so this looks for their use in the class's source. Built-in classes have them too. */
 function hasPrivateFields(prototype: object | null): boolean {
   if (prototype === null || isPrototypeOf(prototype, Object)) return false
+
   const source = String(prototype.constructor)
   return /\.#|\[native code\]/.test(source) || hasPrivateFields(Object.getPrototypeOf(prototype) as object | null)
 }

@@ -1,3 +1,10 @@
+/**
+ * Members detect divergence by comparing _digests_, which are checksums of their states after the same log entry. Each
+ * member computes its own and reports it through the log. This file has the schedule, the computation for an immutable
+ * state, and the comparison.
+ *
+ * @module
+ */
 import { encodeUtf8, type Checksum } from '../../core/index.ts'
 import { extraSumsDiffer, type ExtraSums } from './extra-sums.ts'
 import type { Digest } from '../log/operations.ts'
@@ -21,6 +28,7 @@ const lengthPerStep = 64 * 1024
 /** Whether a digest is due after this command. The first ones come early, since most bugs show up quickly. */
 export function isDue(schedule: DigestSchedule, commands: number): boolean {
   if (commands < schedule.next) return false
+
   schedule.next = commands + Math.min(commands, commandsBetween)
   return true
 }
@@ -31,17 +39,26 @@ export function isDue(schedule: DigestSchedule, commands: number): boolean {
 export function addReport(schedule: DigestSchedule, report: Digest, commands: number): void {
   const { reports } = schedule
   if (reports.some(({ member, index }) => member === report.member && index === report.index)) return
-  const known = [...new Set(reports.map(({ index }) => index))].toSorted((a, b) => b - a)
-  if (known.length >= 2 && report.index < (known[1] ?? 0)) return
-  if (!known.includes(report.index))
-    schedule.next = Math.max(schedule.next, commands + Math.ceil(report.length / lengthPerCommand))
-  const kept = known.includes(report.index) ? known : [report.index, ...known].slice(0, 2)
+
+  // Only the reports for the two newest indexes are kept.
+  const indexes = [...new Set(reports.map(({ index }) => index))].toSorted((a, b) => b - a)
+  const secondNewest = indexes[1]
+  if (secondNewest !== undefined && report.index < secondNewest) return
+
+  // The larger the state, the later the next digest is due.
+  const isNewIndex = !indexes.includes(report.index)
+  if (isNewIndex) schedule.next = Math.max(schedule.next, commands + Math.ceil(report.length / lengthPerCommand))
+
+  const kept = isNewIndex ? [report.index, ...indexes].slice(0, 2) : indexes
   schedule.reports = [...reports.filter(({ index }) => kept.includes(index)), report]
 }
 
 /** A digest that this member has computed. */
 export interface OwnDigest extends Omit<Digest, 'member' | 'details'> {
-  /** See `contentOf`. Only where equal states can have different sums: with an own `snapshot`, or with SQLite. */
+  /**
+   * A second checksum, which does not depend on the snapshot's format. It exists only where equal states can have
+   * different sums: with a machine's own `snapshot`, or with SQLite. It is null if it could not be computed.
+   */
   readonly content?: number | null
   readonly extra?: ExtraSums | undefined
 }
@@ -71,7 +88,7 @@ export class DigestWork implements DigestSource {
     return undefined
   }
 
-  /** Yields the length of each text that it has read. */
+  /** Hashes the snapshot's texts, and then the state's content. Yields the length of each text that it has read. */
   private *compute(
     texts: Iterator<string>,
     content: Iterator<string, boolean> | undefined,
@@ -82,11 +99,14 @@ export class DigestWork implements DigestSource {
       digest.length += next.value.length
       yield next.value.length
     }
+
     if (content === undefined) return digest
+
     let sum = 0
     for (let left = contentPerSnapshotMax * (digest.length + lengthPerStep); left > 0;) {
       const next = content.next()
       if (next.done === true) return { ...digest, content: next.value ? sum : null }
+
       sum = this.checksum(encodeUtf8(next.value), sum)
       left -= next.value.length
       yield next.value.length

@@ -7,9 +7,12 @@ import type { DigestSource } from '../storage.ts'
 /** A digest of the state after this number of commands. */
 export type CountedDigest = OwnDigest & { readonly commands: number }
 
+/** A digest that is being computed. */
 interface Work {
-  readonly of: Omit<CountedDigest, 'sum' | 'length'>
+  /** What was already known of it at the start. */
+  readonly known: Omit<CountedDigest, 'sum' | 'length'>
   readonly source: DigestSource
+  /** The checksum of the timers, keys, events and clients at the start. */
   readonly systemSum: number
   readonly isUrgent: boolean
   hasBegun: boolean
@@ -18,7 +21,11 @@ interface Work {
 /** Under the rule `comparisonOnRequest`, only this many first commands cause digests. Most bugs show up that early. */
 const earlyCommands = 1000
 
-/** Decides after which entries this member computes a digest, and computes it in steps while commands continue. */
+/**
+ * A digest is a checksum of the state after a log entry, which members compare to detect divergence. This class decides
+ * after which entries this member computes one, and computes it in steps while commands continue. A digest is due on a
+ * replicated schedule, after a migration, and when a member asks for one through the log.
+ */
 export class OwnDigests {
   private readonly state: MachineState
   /** The newest decided entry that asks for a digest. A replay skips the earlier ones. */
@@ -40,11 +47,13 @@ export class OwnDigests {
     return this.work?.isUrgent === true
   }
 
+  /** Asks for a digest after the entry at `index`, which is decided but may not be applied yet. */
   request(index: Index, isUrgent: boolean): void {
     this.requested = index
     this.isRequestUrgent ||= isUrgent
   }
 
+  /** Called after each entry. Begins a digest if one is due. */
   applied(index: Index): void {
     const { state } = this
     const isRequested = index === state.lastMigrationIndex || (index === this.requested && state.isSupported)
@@ -55,13 +64,14 @@ export class OwnDigests {
     this.begin(index, isUrgent)
   }
 
-  /** It advances the replicated schedule, so it must be called after every entry. */
+  /** Whether the schedule calls for a digest. It advances that replicated schedule, so call it after every entry. */
   private isScheduled(): boolean {
     const { schedule, commands, rules } = this.state
     if (!isDue(schedule, commands)) return false
 
     // Under load, members would report different ones of these digests, which displace those that they all report.
     if (rules.comparisonOnRequest && commands > earlyCommands) return false
+
     // During a replay the newest digest replaces the earlier ones: only the newest reports are kept for comparison.
     return this.work?.hasBegun !== true
   }
@@ -69,19 +79,23 @@ export class OwnDigests {
   begin(index: Index, isUrgent = false): void {
     const { storage, commands, system } = this.state
     this.cancel()
+
     const extra = extraSumsKeeperOf(storage)?.extraSums()
-    const of = { index, commands, ...(extra && { extra }) }
-    this.work = { of, systemSum: system.sum, source: storage.digest(), isUrgent, hasBegun: false }
+    const known = { index, commands, ...(extra && { extra }) }
+    this.work = { known, systemSum: system.sum, source: storage.digest(), isUrgent, hasBegun: false }
   }
 
   /** Returns the digest once it is complete. */
   step(): CountedDigest | undefined {
     const { work } = this
     if (work === undefined) return undefined
+
     work.hasBegun = true
     const sums = work.source.step()
-    if (sums !== undefined) this.cancel()
-    return sums && including(work.systemSum, { ...sums, ...work.of })
+    if (sums === undefined) return undefined
+
+    this.cancel()
+    return withSystemSum(work.systemSum, { ...sums, ...work.known })
   }
 
   cancel(): void {
@@ -91,8 +105,9 @@ export class OwnDigests {
 }
 
 /** Two states count as equal if either of their checksums is, so both must cover the system state. */
-function including(systemSum: number, digest: CountedDigest): CountedDigest {
+function withSystemSum(systemSum: number, digest: CountedDigest): CountedDigest {
   if (systemSum === 0) return digest
+
   const { sum, content } = digest
   return {
     ...digest,

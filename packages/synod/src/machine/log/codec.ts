@@ -1,6 +1,9 @@
 /**
- * Turns operations into bytes and back. The writer uses the encoding of the cluster's level. The reader accepts the
- * encodings of all levels, because the log may be old, and operations are in flight while the level is raised.
+ * Turns the operations of `replicate()` into bytes and back. A log entry is a list of operations, each as its length
+ * (u32), one byte for its kind, and its fields.
+ *
+ * The writer uses the encoding of the cluster's level (see levels.ts). The reader accepts the encodings of all levels,
+ * because the log may be old, and operations are in flight while the level is raised.
  *
  * @module
  */
@@ -25,6 +28,7 @@ export function writeOperation(operation: Operation, rules: Rules, out: Writer):
 export function readEntry(entry: Uint8Array): Operation[] {
   const operations: Operation[] = []
   const input = new Reader(entry)
+
   while (nextOperation(input)) operations.push(revealed(readWritten(input)))
   return operations
 }
@@ -43,7 +47,10 @@ export function nextOperation(input: Reader): boolean {
   return true
 }
 
-/** Reads an operation as it is written, before `revealed`. Throws `Malformed`. */
+/**
+ * Reads an operation as it is written. An earlier encoding may hide another operation in it, which `revealed` returns.
+ * Throws `Malformed`.
+ */
 export function readWritten(input: Reader): Operation {
   const kind = input.u8()
   const operation = encodingOfKind(kind)?.read(input) ?? readEarlier(kind, input)
@@ -53,7 +60,10 @@ export function readWritten(input: Reader): Operation {
   return operation
 }
 
-/** The notes in a log entry. Skips anything malformed or unknown, which a Byzantine member or a later release may write. */
+/**
+ * Returns the notes in a log entry, which are messages to the other members. Skips anything malformed or unknown, which
+ * a Byzantine member or a later release may write.
+ */
 export function notesIn(entry: Uint8Array): Note[] {
   const notes: Note[] = []
   const view = new DataView(entry.buffer, entry.byteOffset, entry.byteLength)
@@ -77,6 +87,7 @@ function mayBeNote(view: DataView, start: number): boolean {
   const kind = view.getUint8(start)
   if (!isEarlierCommand(kind)) return kind !== commandKind && kind !== runKind && kind !== inputsKind
 
+  // The earlier encodings carry a note in a command of session 0.
   const sessionAt = start + 1
   return sessionAt + 4 <= view.byteLength && view.getUint32(sessionAt, true) === 0
 }

@@ -1,6 +1,7 @@
 /**
- * The encoding of operations at levels 0 and 1. Each addition had to be invisible to the release before it, or make that
- * release stop, so several meanings are hidden in other fields. No other module knows these forms.
+ * How log operations are encoded at cluster levels 0 and 1, while members of earlier builds may have to read them.
+ * codec.ts chooses between this and plain-encoding.ts. Each addition had to be invisible to the release before it, or
+ * make that release stop, so several meanings are hidden in other fields. No other module knows these forms.
  *
  * | Meaning | Encoding |
  * |---|---|
@@ -18,6 +19,7 @@ import { commandParts, partsOf, readClient, readDigest, readKey, readTime, write
 import type { CommandOperation, Operation } from './operations.ts'
 import { encodingOf } from './plain-encoding.ts'
 
+/** The first byte of an operation. An identified command has an idempotency key or a client. */
 const kinds = { command: 2, digest: 4, timedCommand: 5, identifiedCommand: 7 } as const
 
 /**
@@ -26,7 +28,10 @@ const kinds = { command: 2, digest: 4, timedCommand: 5, identifiedCommand: 7 } a
  */
 export const reservedVersion: number = Number.MAX_SAFE_INTEGER
 
-/** By level. No machine can have these kinds. Those builds print them: "the log holds the state of a … machine". */
+/**
+ * The kind of machine that stands for each level. No real machine can have these kinds. Builds of 0.1.0 print them, as
+ * in "the log holds the state of a … machine".
+ */
 export const reservedKinds: ReadonlyMap<number, string> = new Map([
   [1, "newer Synod release's"],
   [2, "newer Synod release's level-2"],
@@ -67,6 +72,7 @@ export function writeEarlier(operation: Operation, out: Writer): boolean {
   }
 }
 
+/** The empty command of session 0 whose text carries a note. */
 const noteCarrier: CommandOperation = {
   type: 'command',
   session: 0,
@@ -88,6 +94,7 @@ function markedText({ text, isStrict, isAmongDialects }: CommandOperation): stri
 
 function writeCommand(command: CommandOperation, text: string, out: Writer): void {
   const parts = partsOf(command)
+  // The bits of a key and a client are both higher than that of the time.
   const isIdentified = parts > commandParts.time
 
   if (isIdentified) out.u8(kinds.identifiedCommand)
@@ -138,6 +145,7 @@ function readCommand(kind: number, input: Reader): CommandOperation {
   return { type: 'command', session, sequence, lowest, text, time, key, client, isStrict, isAmongDialects }
 }
 
+/** Returns the bits of `commandParts` that say which optional parts follow. */
 function readParts(kind: number, input: Reader): number {
   if (kind === kinds.command) return 0
   if (kind === kinds.timedCommand) return commandParts.time

@@ -1,5 +1,7 @@
 /**
- * At levels 0 and 1, notes and the inputs of an entry are JSON texts. See earlier-encoding.ts.
+ * Notes are messages that members send each other through the log, such as votes. At cluster levels 0 and 1, they and
+ * the inputs of an entry are JSON texts inside a dummy command. This file writes and parses those texts for
+ * earlier-encoding.ts.
  *
  * @module
  */
@@ -13,13 +15,16 @@ const nothing: JsonOperation = { type: 'nothing' }
 
 export function noteText(operation: JsonOperation): string {
   if (operation.type !== 'compare') return JSON.stringify(operation)
+
   return JSON.stringify(operation.resetsSum ? { type: 'compare', reset: true } : { type: 'compare' })
 }
 
 /** Every entry begins with its inputs, and matching them costs less than `JSON.parse`. */
 const usualInputs = /^\{"type":"inputs","time":([1-9]\d{0,14}),"seed":"([\w-]*)"\}$/
 
-/** A text that is malformed or has an unknown type, as a Byzantine member may write, means nothing. */
+/**
+ * Returns the operation `nothing` for a text that is malformed or has an unknown type, as a Byzantine member may write.
+ */
 export function parseNote(text: string): JsonOperation {
   const inputs = usualInputs.exec(text)
   if (inputs !== null) return { type: 'inputs', time: Number(inputs[1]), seed: inputs[2] ?? '' }

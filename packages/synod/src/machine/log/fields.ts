@@ -1,5 +1,6 @@
 /**
- * Fields that several encodings of operations share.
+ * Reads and writes the fields that several encodings of log operations share. A command has up to three optional
+ * _parts_: a time, an idempotency key and a client. A byte of flags says which of them follow, in that order.
  *
  * @module
  */
@@ -15,6 +16,7 @@ interface Parts extends Pick<CallIdentity, 'key' | 'client'> {
   readonly time?: number | undefined
 }
 
+/** Returns the flags of the parts that are present. */
 export function partsOf({ time, key, client }: Parts): number {
   let parts = 0
   if (time !== undefined) parts |= commandParts.time

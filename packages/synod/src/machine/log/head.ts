@@ -1,5 +1,7 @@
 /**
- * The head of a snapshot, and its encodings. Each level writes the oldest format that can hold the head.
+ * The _head_ is the JSON at the start of a snapshot, with Synod's own counters, sessions and effects. This file writes
+ * and validates it. Each cluster level writes the oldest format that can hold the head, so that earlier releases can
+ * read it.
  *
  * | `v` | Cluster | Further fields |
  * |---|---|---|
@@ -71,6 +73,7 @@ export function parseHead(text: string): Head {
 
   const { v, finalized, level: plainLevel, ...fields } = stored
   const level = plainLevel ?? (finalized === true ? 1 : 0)
+
   // A member discards a snapshot that is malformed, so a later level must be recognized first.
   if (isNumber(level) && level > newestLevel)
     throw new StorageFailure(unknownLevelMessage(level), { code: 'incompatible' })
@@ -94,7 +97,10 @@ function invalidHead(): Malformed {
   return new Malformed('the snapshot of the state machine has an invalid head')
 }
 
-/** A valid head for builds of 0.1.0, at which those that lack the level stop. See `reservedVersion`. */
+/**
+ * A _barrier_ precedes the real head from level 1 on. Builds of 0.1.0 read it as a valid head with a machine version
+ * that they lack, so they stop and keep their files. They would discard an unknown format as damaged.
+ */
 function barrierWith(kind: string): string {
   const empty = { commands: 1, lastSession: 0, sessions: [], lastEffect: 0, effects: [] }
   return JSON.stringify({ v: 2, ...empty, digests: { next: 1, reports: [] }, clock: 0, version: reservedVersion, kind })
@@ -113,6 +119,7 @@ export function isBarrier(text: string): boolean {
 
 function isHead(head: unknown): head is Head {
   if (!hasFields(head, { commands: 'number', lastSession: 'number', lastEffect: 'number' })) return false
+
   const { sessions, effects, digests, version, clock, kind, level } = head
   if (!Number.isSafeInteger(level) || Number(level) < 0) return false
 

@@ -80,7 +80,8 @@ test('a member stops at the snapshot of a level that it does not know, and does 
   expect(halts).toMatchObject([incompatible])
 })
 
-const meanings: Operation[] = [
+/** Operations whose encoding differs between levels 1 and 2. */
+const operations: Operation[] = [
   commandWith({ text: '1', isStrict: true }),
   commandWith({ text: '~["n","1"]', isStrict: true, isAmongDialects: true, time: 5 }),
   { type: 'inputs', time: 5, seed: 'e1' },
@@ -90,12 +91,12 @@ const meanings: Operation[] = [
   { type: 'raise', level: 2 },
 ]
 
-test.each(meanings)('$type is read back alike from the encodings of levels 1 and 2', (operation) => {
+test.each(operations)('$type is read back alike from the encodings of levels 1 and 2', (operation) => {
   expect(readEntry(entryAt(1, operation))).toEqual([operation])
   expect(readEntry(entryAt(2, operation))).toEqual([operation])
 })
 
-test.each(meanings)(
+test.each(operations)(
   'under PBFT, the plain encoding of $type is skipped before level 2, as earlier builds do',
   (operation) => {
     const readAt = (level: number): Operation[] =>

@@ -1,5 +1,6 @@
 /**
- * The current encoding of each operation: one byte for its kind, and then its fields.
+ * How log operations are encoded from cluster level 2 on: one byte for the operation's kind, and then its fields.
+ * codec.ts looks up each operation in the table below. Lower levels write some operations as in earlier-encoding.ts.
  *
  * @module
  */
@@ -10,7 +11,7 @@ import type { Rule } from './levels.ts'
 import type { CommandOperation, Digest, Operation } from './operations.ts'
 import { readRun, writeRun } from './run-encoding.ts'
 
-/** The others exist only in earlier encodings. */
+/** The operations that have a plain encoding. The two others exist only in earlier encodings. */
 export type PlainOperation = Exclude<Operation, { type: 'content' | 'nothing' }>
 
 export interface Encoding<Op> {
@@ -213,7 +214,7 @@ export function encodingOfKind(kind: number): Encoding<Operation> | undefined {
   return encodingsByKind.get(kind)
 }
 
-/** Follows the bits of `commandParts`. */
+/** A command's flag for `isAmongDialects`. It is the next bit above those of `commandParts`. */
 const amongDialectsBit = 8
 
 /** A command in this encoding is always strict. */

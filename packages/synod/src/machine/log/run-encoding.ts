@@ -1,5 +1,6 @@
 /**
- * The encoding of a `RunOperation`, after its kind.
+ * Encodes a run, which is what a command did when the leader alone ran it. plain-encoding.ts writes the operation's
+ * kind, and calls these functions for its fields. A run's _subject_ is the call or the timer whose command ran.
  *
  * @module
  */
@@ -58,8 +59,9 @@ function writeSubject(out: Writer, subject: RunOperation['subject']): void {
 function readSubject(input: Reader): RunOperation['subject'] {
   const parts = input.u8()
   if (parts === timerMark) return { type: 'timer', name: input.text(), time: input.u53(), sum: input.u32() }
-  if ((parts & ~(commandParts.key | commandParts.client)) !== 0)
-    throw new Malformed(`a run has the invalid flags ${parts}`)
+
+  const unknownFlags = parts & ~(commandParts.key | commandParts.client)
+  if (unknownFlags !== 0) throw new Malformed(`a run has the invalid flags ${parts}`)
 
   return {
     type: 'call',

@@ -15,7 +15,7 @@ import type { Rules } from './levels.ts'
 import type { CommandOperation, Operation } from './operations.ts'
 import { encodingOfKind } from './plain-encoding.ts'
 
-/** The cluster as it is before the entry. */
+/** What the members can read, given the state of the cluster before the entry. */
 export interface Readers {
   readonly rules: Rules
   /** The version of the machine. */
@@ -33,6 +33,7 @@ export function readUntrustedEntry(entry: Uint8Array, readers: Readers): Operati
     const needs = encodingOfKind(entry[input.at] ?? 0)?.needs
     if (needs !== undefined && !readers.rules[needs]) throw new Malformed('an operation needs a higher cluster level')
 
+    // Batches are parsed here only to see whether they are malformed.
     const written = readWritten(input)
     if (written.type === 'signedCommands') readCommandBatch(written.text)
     if (written.type === 'orderedQueries') readQueryBatch(written.text)
@@ -43,10 +44,13 @@ export function readUntrustedEntry(entry: Uint8Array, readers: Readers): Operati
   return operations
 }
 
+/** Throws `Malformed` if the command is invalid, or needs more than the members support. */
 function checkedCommand(command: CommandOperation, { rules, version, allKnowStrict }: Readers): CommandOperation {
   const { text, time, key, client } = command
 
+  // This throws if the text is not a valid value.
   decodeValue(text)
+
   if (time !== undefined && version === 0) throw new Malformed('a command has a time before the first version')
   if ((key ?? client) !== undefined && !rules.keysAndClients) throw new Malformed('a command needs level 1')
   if (key !== undefined && !isName(key.name)) throw new Malformed('a command has an invalid key')
@@ -55,6 +59,7 @@ function checkedCommand(command: CommandOperation, { rules, version, allKnowStri
   // A build without strict commands skips an entry with a rich value, and ignores the mark of a strict command.
   const isLenient = !allKnowStrict && version === 0 && !rules.plainEncoding
   if (!isLenient) return command
+
   if (isRichText(text)) throw new Malformed('a member cannot read a rich value')
   return { ...command, isStrict: false }
 }

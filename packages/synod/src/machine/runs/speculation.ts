@@ -1,3 +1,11 @@
+/**
+ * With `execution: 'leader'`, only the leader runs a command. The log gets a _run_: what the command wrote, requested
+ * and returned. The leader does not wait for one run to be committed before it makes the next, so it runs commands on a
+ * speculative state. Each state has a unique number, its _stamp_, and a run's _basis_ is the stamp of the state that
+ * its command saw. Members apply a run only to that state. See README.md.
+ *
+ * @module
+ */
 import { present } from '../../core/index.ts'
 import { usualCommandRules, type CommandRules } from '../log/levels.ts'
 import type { CommandOperation, Requested, RunOperation } from '../log/operations.ts'
@@ -96,6 +104,7 @@ export class Speculation {
     return this.now
   }
 
+  /** Runs an encoded command, and keeps its writes for the rest of the speculation unless it throws. */
   private record(stamp: number, text: string, requests: Requests | undefined): Changes {
     const { state, rules, thrown } = this.parts
     const command = decodeValue(text)
@@ -121,6 +130,7 @@ export class Speculation {
     }
   }
 
+  /** Describes the changes as the run that follows all earlier ones. */
   private append(subject: RunOperation['subject'], stamp: number, changes: Changes): RunOperation {
     const { outcome, writes, effects, requested } = changes
     const { version } = this.parts.state
@@ -131,7 +141,7 @@ export class Speculation {
   }
 }
 
-/** Throws if they cannot be put into the log. */
+/** Collects what a command has done. Throws if that cannot be encoded, or does not fit into a log entry. */
 function changesOf(transaction: Transaction, answer: unknown, writes: Writes): Changes {
   const outcome = answerText(answer)
   const effects = transaction.effects?.map((effect) => encodeValue(effect, 'effect')) ?? []

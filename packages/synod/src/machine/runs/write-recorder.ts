@@ -1,7 +1,10 @@
 import type { CommandContext } from '../storage.ts'
 import type { Writes } from './writes.ts'
 
-/** What a storage offers beyond the public `Storage`, so that a command can run on the leader alone. */
+/**
+ * What a storage offers beyond the public `Storage`, so that a command can run on the leader alone. The leader records
+ * the command's writes and undoes them. Every member then replays them from the log.
+ */
 export interface WriteRecorder {
   /** Calls `work`, and then undoes everything that it has changed, even with `Storage.commit`. */
   speculate(work: () => void): void

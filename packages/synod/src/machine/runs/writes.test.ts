@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
 import { Writes } from './writes.ts'
 
+// A command's writes, result and requests may have 19 MiB together. A euro sign has three bytes in UTF-8.
+
 const mebibyte = 2 ** 20
 
 test('the limit applies to the bytes of the writes and the other texts together', () => {

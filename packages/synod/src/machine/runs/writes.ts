@@ -3,7 +3,10 @@ import { encodeUtf8 } from '../../core/index.ts'
 /** How much a command may write, return and request. A log entry has one more mebibyte for the other fields. */
 const runBytesMax = 19 * 2 ** 20
 
-/** The writes of one command, as lines in the format of its storage. */
+/**
+ * Collects the writes of one command while the leader runs it. They go into the log, and the members replay them. Each
+ * write is one line, in a format that the storage chooses.
+ */
 export class Writes {
   private lines = ''
   private length = 0

@@ -11,8 +11,10 @@ export interface AdmittedCall {
 }
 
 /**
- * Checks a call of a batch, as a member checks that of a client which trusts it. No single member may decide that here,
- * so all of them do, with the handlers of the cluster's version. Throws a result of `asThrowable`.
+ * Finds the handler for `[name, input]` in a client's batch under PBFT, and validates the input. For other clients, the
+ * member that accepts the call does this. Here no single member is trusted, so all of them do it at the same place in
+ * the log, with the handlers of the cluster's version. A refusal is thrown like an error of the command: see
+ * `asThrowable`.
  */
 export function admit(handlers: Handlers | undefined, kind: 'commands' | 'queries', call: unknown): AdmittedCall {
   const [given, input] = call as readonly unknown[]
@@ -23,7 +25,7 @@ export function admit(handlers: Handlers | undefined, kind: 'commands' | 'querie
     const checked = beginValidation(name, handler.schema, input)
     if (!isThenable(checked)) return { name, handler, input: checked.value }
 
-    // The call is refused whatever the schema finds.
+    // The call is refused whatever the schema finds, but its promise must not become an unhandled rejection.
     checked.then(undefined, () => undefined)
     throw new Rejected(
       `the schema of ${name} is asynchronous, but every member must validate the call of a client with \`signing\` at ` +

@@ -20,7 +20,10 @@ export const batchCallsMax = 128
 /** A client's newest batch is less than this far ahead of its oldest unfinished one. */
 export const batchWindow = 16
 
-/** A client numbers its batches as another numbers its commands. `id` tells the signer's processes apart. */
+/**
+ * Identifies a batch of commands. Batches have sequence numbers, like the commands of a client that does not sign. `id`
+ * tells apart the processes that share a key.
+ */
 export interface BatchHead extends ClientCall {
   /** Keeps a faulty member from repeating the batch in another cluster. */
   readonly cluster: string
@@ -36,12 +39,12 @@ export interface CommandBatch {
   readonly signedText: string
 }
 
-/** The last character before the padding has two unused bits, so this admits only one text for each key. */
+/** An Ed25519 public key in base64. The last character before the padding has two unused bits, which must be zero. */
 const signerForm = /^MCowBQYDK2VwAyEA[\d+/A-Za-z]{42}[048AEIMQUYcgkosw]=$/
 
 /**
- * This too admits only one text. Members know a batch by its digest, so if another spelling of it were applied, they would
- * not find the outcomes for its client.
+ * An Ed25519 signature in base64, whose unused bits must be zero too. Members know a batch by its digest, so if another
+ * spelling of it were applied, they would not find the outcomes for its client.
  */
 const signatureForm = /^[\d+/A-Za-z]{85}[AQgw]==$/
 
@@ -56,6 +59,7 @@ export function writeCommandBatch(
 
 /** Throws `Malformed`. It does not verify the signature. */
 export function readCommandBatch(text: string): CommandBatch {
+  // The limit lets through one call too many, which `checkCalls` then refuses.
   const [signature = '', headText = '', ...commands] = text.split('\t', batchCallsMax + 3)
   if (!signatureForm.test(signature)) throw new Malformed('a batch of commands has no signature')
   checkCalls(commands)
@@ -76,7 +80,10 @@ export function readQueryBatch(text: string): readonly string[] {
   return queries
 }
 
-/** The errors of a JSON parser differ between runtimes, so none may become an outcome. */
+/**
+ * Parses the calls before any is applied. A JSON parser's errors differ between runtimes, so none may become an
+ * outcome.
+ */
 function checkCalls(calls: readonly string[]): void {
   if (calls.length === 0 || calls.length > batchCallsMax)
     throw new Malformed(`a batch must have 1 to ${batchCallsMax} calls`)
@@ -89,7 +96,8 @@ function isHead(head: unknown): head is BatchHead {
 
   const { signer, id, sequence, lowest, since } = head
   if (!signerForm.test(String(signer)) || !/^[\w-]{1,32}$/.test(String(id))) return false
-  return isCount(sequence) && isCount(lowest) && isCount(since) && lowest <= sequence && sequence < lowest + batchWindow
+  if (!isCount(sequence) || !isCount(lowest) || !isCount(since)) return false
+  return lowest <= sequence && sequence < lowest + batchWindow
 }
 
 /** Returns the key as Node.js and OpenSSL write it. */

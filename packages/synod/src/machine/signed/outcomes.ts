@@ -1,5 +1,6 @@
 /**
- * The outcomes of a batch's calls, as texts that are equal on all correct members. See `parseOutcome`.
+ * Encodes the outcomes of the calls in a client's batch under PBFT. The client compares the responses of several
+ * members, so the texts must be equal on all correct ones. `parseOutcome` reads them.
  *
  * @module
  */
@@ -11,16 +12,17 @@ import { rejectionOf } from '../thrown.ts'
 /** Stands for an outcome that the member does not know, or cannot send. */
 export const missingOutcome: string = outcomeText({ type: 'forgotten' })
 
-/** A response to a client holds a little more. */
+/** The total length of a batch's outcomes. A response to a client can hold a little more. */
 export const outcomesLengthMax: number = 19 * 2 ** 20
 
+/** Encodes outcomes until they exceed `outcomesLengthMax`. The remaining ones become `missingOutcome`. */
 export function outcomeTexts(outcomes: readonly Outcome[]): string[] {
-  let room = outcomesLengthMax
+  let lengthLeft = outcomesLengthMax
 
   return outcomes.map((outcome) => {
-    const text = room > 0 ? wholeText(outcome) : missingOutcome
-    room -= text.length
-    return room >= 0 ? text : missingOutcome
+    const text = lengthLeft > 0 ? wholeText(outcome) : missingOutcome
+    lengthLeft -= text.length
+    return lengthLeft >= 0 ? text : missingOutcome
   })
 }
 
@@ -38,13 +40,13 @@ function wholeText(outcome: Outcome): string {
 /** A name that no error of a user's code is likely to have. */
 const refusalName = 'SynodRefusal'
 
-/** Lets a call that Synod refuses take the path of one that throws, without losing the detail. */
+/** Wraps Synod's refusal of a call, so that it is stored like an error of the command. `rejectionOfCall` unwraps it. */
 export function asThrowable({ message, detail }: Rejected): Error {
   const { code, ...data } = detail
   return Object.assign(new Error(message), { name: refusalName, code, data })
 }
 
-/** Creates the caller's error. */
+/** Creates the caller's error for a call that has thrown, or that Synod has refused. */
 export function rejectionOfCall(thrown: Thrown): Rejected {
   const rejection = rejectionOf(thrown)
   const { detail } = rejection

@@ -21,8 +21,12 @@ interface Progress {
 }
 
 /**
- * Applies each signed batch at most once. The table of signers is apart from that of other clients, so nobody can write to
- * a client's record without its private key.
+ * Under PBFT, a client that trusts no single member signs its commands in batches. `MachineState` passes each such
+ * batch in the log to this class, which verifies it, applies it at most once, and stores its outcomes for the client to
+ * fetch.
+ *
+ * The table of signers is apart from that of other clients, so nobody can write to a client's record without its
+ * private key.
  */
 export class SignedBatches {
   private readonly host: BatchHost
@@ -44,6 +48,7 @@ export class SignedBatches {
 
     this.progress ??= { commandsBefore: host.commands, outcomes: [] }
     const { commandsBefore, outcomes } = this.progress
+
     const signer = pemOf(batch.head.signer)
     for (const text of batch.commands.slice(outcomes.length)) outcomes.push(applyCommand(text, signer))
     this.progress = undefined
@@ -64,8 +69,8 @@ export class SignedBatches {
   /** A full table keeps no further outcomes. If it evicted records instead, a few large batches could remove them all. */
   private remember(head: BatchHead, commandsBefore: number, texts: readonly string[]): void {
     const { signers, options } = this.host.system
-    const hasRoom = signers.length < options.limits.clientsLength
-    const outcome: Outcome = hasRoom ? { type: 'answer', answer: texts } : { type: 'forgotten' }
+    const hasSpace = signers.length < options.limits.clientsLength
+    const outcome: Outcome = hasSpace ? { type: 'answer', answer: texts } : { type: 'forgotten' }
 
     signers.once(callOf(head), commandsBefore, { apply: () => outcome, conclude: (known) => known })
   }

@@ -7,13 +7,14 @@ import type { ReplicatedMachine } from '../replicated-machine.ts'
 import type { ClientCall } from './clients.ts'
 import { systemLimits } from './limits.ts'
 
-// Goal: in Byzantine mode, a client's call gets only its own outcome, and the replicated state is the same as without
-// that rule. Method: operations on a machine without a member.
+// Goal: under PBFT, a faulty member may propose a forged command under a client's ID and sequence number. The client's
+// real call must then get `Unknown`, and never the forged outcome. That check must not affect the replicated state.
+// Method: apply operations to a machine without a member. Its table holds only one client.
 
 const appender = { initial: () => '', apply: (text: string, add: string) => text + add }
 const call: ClientCall = { id: 'client', sequence: 1, lowest: 1, since: 0 }
 
-class Subject {
+class TestMachine {
   readonly machine: ReplicatedMachine
   private index = 0
 
@@ -51,49 +52,50 @@ class Subject {
   }
 }
 
-test('a repeated call gets its result, whatever its marks and its `lowest`', () => {
-  const subject = new Subject()
-  expect(subject.run('real', call)).toBe('real')
+test('a repeated call gets its result, even with another `lowest` or white space around its command', () => {
+  const machine = new TestMachine()
+  expect(machine.run('real', call)).toBe('real')
 
-  expect(subject.run('real', { ...call, lowest: 0 }, { text: ' "real"\t' })).toBe('real')
+  expect(machine.run('real', { ...call, lowest: 0 }, { text: ' "real"\t' })).toBe('real')
 })
 
 test('a call is unknown if another command has used its number, also when its member retries', () => {
-  const subject = new Subject()
-  subject.run('forged', call)
+  const machine = new TestMachine()
+  machine.run('forged', call)
 
-  const responses = [1, 2].map(() => subject.run('real', call, { sequence: 50 }))
+  const responses = [1, 2].map(() => machine.run('real', call, { sequence: 50 }))
 
   expect(responses).toEqual(['Unknown', 'Unknown'])
 })
 
 test('a call is unknown if its number was used with the same command and another key', () => {
-  const subject = new Subject()
+  const machine = new TestMachine()
   const key = { name: 'old', fingerprint: 1, time: 0, retention: 1000 }
-  subject.run('real', call, { key })
+  machine.run('real', call, { key })
 
-  expect(subject.run('real', call, { key: { ...key, name: 'new' } })).toBe('Unknown')
+  expect(machine.run('real', call, { key: { ...key, name: 'new' } })).toBe('Unknown')
 })
 
 test('a call is unknown, not rejected, if it was applied and a forged `lowest` has removed its outcome', () => {
-  const subject = new Subject()
-  subject.run('real', call)
-  subject.run('forged', { ...call, sequence: 2, lowest: 2 })
+  const machine = new TestMachine()
+  machine.run('real', call)
+  machine.run('forged', { ...call, sequence: 2, lowest: 2 })
 
-  expect(subject.run('real', call)).toBe('Unknown')
+  expect(machine.run('real', call)).toBe('Unknown')
 })
 
 test('a call does not get the outcome of a copy that was made after its record was evicted', () => {
-  const subject = new Subject()
-  subject.run('real', call)
-  subject.run('forged', { ...call, id: 'other' })
-  expect(subject.run('real', { ...call, since: 2 })).toBe('realforgedreal')
+  const machine = new TestMachine()
+  machine.run('real', call)
+  machine.run('forged', { ...call, id: 'other' })
+  expect(machine.run('real', { ...call, since: 2 })).toBe('realforgedreal')
 
-  expect(subject.run('real', call)).toBe('Unknown')
+  expect(machine.run('real', call)).toBe('Unknown')
 })
 
 test('an outcome that came in a snapshot is unknown, from the client’s record or from the member’s session', () => {
-  const [sender, receiver] = [new Subject(), new Subject()]
+  const sender = new TestMachine()
+  const receiver = new TestMachine()
   sender.run('forged', call)
   sender.run('real', call, { sequence: 50 })
   const sink = receiver.machine.install()
@@ -106,12 +108,13 @@ test('an outcome that came in a snapshot is unknown, from the client’s record 
 })
 
 test('the digests leave no trace in the replicated state', () => {
-  const [withDigests, without] = [new Subject(true), new Subject(false)]
+  const withDigests = new TestMachine(true)
+  const without = new TestMachine(false)
 
-  for (const subject of [withDigests, without]) {
-    subject.run('forged', call)
-    subject.run('real', call)
-    subject.run('late', { ...call, sequence: 0 })
+  for (const machine of [withDigests, without]) {
+    machine.run('forged', call)
+    machine.run('real', call)
+    machine.run('late', { ...call, sequence: 0 })
   }
 
   expect(withDigests.snapshot()).toEqual(without.snapshot())

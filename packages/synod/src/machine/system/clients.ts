@@ -1,3 +1,13 @@
+/**
+ * A client of `connect()` may retry a call through another member, so a member's session cannot recognize the retry.
+ * This part of the replicated state does: it keeps a record for each client, with the outcomes that the client still
+ * waits for.
+ *
+ * Records are evicted at a limit. The _horizon_ is the number of the latest command in any evicted record. A call that
+ * was first sent before that may have been in one, so it is refused as `expired`, and is never applied twice.
+ *
+ * @module
+ */
 import { Malformed } from '../../core/index.ts'
 import type { Outcome } from '../sessions.ts'
 import type { SystemLimits } from './limits.ts'
@@ -22,11 +32,13 @@ interface Client {
   readonly floor: number
   /** The number of its latest command in the cluster. */
   latest: number
+  /** The client no longer waits for any call with a lower sequence number. */
   lowest: number
+  /** Results of `outcomeText`, by sequence number. */
   readonly outcomes: Map<number, string>
   /** In Byzantine mode, the digest of the call behind each outcome that this process has computed. Not replicated. */
   digests?: Map<number, string>
-  /** The record as a page, unless it has changed since that was needed. */
+  /** Caches the record's page. It is cleared when the record changes. */
   text: string | undefined
 }
 
@@ -43,16 +55,16 @@ export function isCount(value: unknown): value is number {
 }
 
 /**
- * Remembers the outcomes that clients still wait for. The least recently used client is evicted at a limit. A call that
- * is old enough to have been in an evicted record is refused, so it is never applied twice.
+ * The records of all clients. The least recently used one is evicted first.
  *
- * A client's page has its latest command as the ID. Page 0 has the horizon.
+ * Each record is stored as one page, whose ID is the number of the client's latest command. Page 0 has the horizon.
  */
 export class Clients implements Paged {
   /** The space that the outcomes take. */
   length = 0
   /** The latest command of any evicted client. */
   private horizon = 0
+  /** The XOR of all records' `latest`, for the checksum. */
   private latestSum = 0
   /** Ordered from least to most recently used. */
   private readonly clients = new Map<string, Client>()
@@ -84,8 +96,9 @@ export class Clients implements Paged {
   }
 
   /**
-   * `commands` is the count before this call. Nothing changes if `attempt` throws. In Byzantine mode, pass the result of
-   * `callDigestOf`. It affects neither the replicated state nor the outcome, only `isVerified`.
+   * Returns the stored outcome of the call, or else applies it and stores the outcome. `commands` is the count before
+   * this call. Nothing changes if `attempt` throws. In Byzantine mode, pass the result of `callDigestOf`. It affects
+   * neither the replicated state nor the outcome, only `isVerified`.
    */
   once(call: ClientCall, commands: number, attempt: Attempt, digest?: string): Outcome {
     const { id, sequence, lowest } = call
@@ -100,8 +113,8 @@ export class Clients implements Paged {
     if (hasExpired(call, client, commands)) return expired
 
     const outcome = attempt.apply()
-    this.changed(client)
-    this.use(client, commands + 1)
+    this.markChanged(client)
+    this.markUsed(client, commands + 1)
     if (lowest > client.lowest) this.forgetBelow(client, lowest)
     this.remember(client, sequence, outcomeText(outcome))
 
@@ -128,15 +141,16 @@ export class Clients implements Paged {
     return this.clients.size > this.limits.clients || this.length > this.limits.clientsLength
   }
 
-  private changed(client: Client): void {
+  private markChanged(client: Client): void {
     client.text = undefined
     if (this.unsaved?.has(client) === false) this.unsaved.set(client, client.latest)
   }
 
-  private use(client: Client, command: number): void {
+  private markUsed(client: Client, command: number): void {
     this.latestSum ^= client.latest ^ command
     client.latest = command
     if (client === this.newest) return
+
     this.clients.delete(client.id)
     this.clients.set(client.id, client)
     this.newest = client
@@ -161,7 +175,8 @@ export class Clients implements Paged {
   private evict(): void {
     for (const client of this.clients.values()) {
       if (!this.isOverLimit) return
-      this.changed(client)
+
+      this.markChanged(client)
       this.forgetBelow(client, Infinity)
       this.clients.delete(client.id)
       this.latestSum ^= client.latest
@@ -171,16 +186,23 @@ export class Clients implements Paged {
 
   /** Pages must be loaded in ascending order. Throws `Malformed`. */
   load(page: string, text: string): void {
-    if (page === '0') return void (this.horizon = countIn(text))
+    if (page === '0') {
+      this.horizon = countIn(text)
+      return
+    }
+
     const [id = '', floor, lowest, ...outcomes] = text.split('\t')
     const client = { id, floor: countIn(floor), latest: 0, lowest: countIn(lowest), outcomes: new Map(), text }
-    this.use(client, countIn(page))
+    this.markUsed(client, countIn(page))
+
+    // Sequence numbers and outcomes alternate.
     for (let at = 0; at < outcomes.length; at += 2) this.remember(client, countIn(outcomes[at]), outcomes[at + 1] ?? '')
   }
 
   all(): ReturnType<Paged['all']> {
     const clients = [...this.clients.values()]
-    const [ids, texts] = [clients.map(({ latest }) => latest), clients.map(textOf)]
+    const ids = clients.map(({ latest }) => latest)
+    const texts = clients.map(textOf)
     return this.horizon === 0 ? { ids, texts } : { ids: [0, ...ids], texts: [String(this.horizon), ...texts] }
   }
 
@@ -192,10 +214,13 @@ export class Clients implements Paged {
 
   takeUnsaved(): ReturnType<Paged['takeUnsaved']> {
     const changes: [number, string | undefined][] = []
-    for (const [client, saved] of this.unsaved ?? []) {
-      if (saved > 0) changes.push([saved, undefined])
-      changes.push(this.clients.get(client.id) === client ? [client.latest, textOf(client)] : [0, String(this.horizon)])
+    for (const [client, savedId] of this.unsaved ?? []) {
+      if (savedId > 0) changes.push([savedId, undefined])
+
+      const isEvicted = this.clients.get(client.id) !== client
+      changes.push(isEvicted ? [0, String(this.horizon)] : [client.latest, textOf(client)])
     }
+
     this.unsaved?.clear()
     return changes
   }
@@ -210,7 +235,8 @@ function newClient(id: string, floor: number): Client {
 }
 
 function textOf(client: Client): string {
-  return (client.text ??= [client.id, client.floor, client.lowest, ...[...client.outcomes].flat()].join('\t'))
+  client.text ??= [client.id, client.floor, client.lowest, ...[...client.outcomes].flat()].join('\t')
+  return client.text
 }
 
 function countIn(text: string | undefined): number {

@@ -11,6 +11,7 @@ export interface LoggedEvent {
 export type Unreadable = 'expired' | 'ahead' | 'foreign'
 
 const countDigits = 16
+/** A position is the count, a hyphen and eight hexadecimal digits, such as `0000000000000042-9e3779b1`. */
 const positionLength = countDigits + 9
 const validPage = /^\d{16}-[\da-f]{8}\n(?:\d{16}-[\da-f]{8}\t[^\n]+\n)+$/
 
@@ -19,8 +20,9 @@ export function isPosition(value: unknown): value is string {
 }
 
 /**
- * The newest events. A position is the count of all events so far and a hash of them and their times. After a restore,
- * a position therefore stays valid exactly if the backup contains its event.
+ * The newest events that commands have emitted, which `subscribe` reads. An event's _position_ is the count of all
+ * events so far and a hash of them and their times. After a restore, a position therefore stays valid exactly if the
+ * backup contains its event.
  *
  * A page begins with a line that has the position before it. Each further line is a position, a tab and an event.
  */
@@ -41,26 +43,38 @@ export class EventLog {
   add(text: string, time: number): void {
     const { pages, position: previous } = this
     this.sum = hashOf(this.sum ^ time, text)
-    this.position = positionOf(++this.count, this.sum)
+    this.count++
+    this.position = positionOf(this.count, this.sum)
     pages.append(`${this.position}\t${text}\n`, `${previous}\n`)
-    while (pages.length - pages.get(this.firstPage).length >= this.lengthMax) pages.set(this.firstPage++, '')
+
+    // Drop the oldest page while the others alone reach the limit.
+    while (pages.length - pages.get(this.firstPage).length >= this.lengthMax) {
+      pages.set(this.firstPage, '')
+      this.firstPage++
+    }
   }
 
   /** Returns the next few events, or none if this is the newest position. */
   after(position: string): LoggedEvent[] | Unreadable {
     if (position === this.position) return []
+
     const count = countOf(position)
     if (count >= this.count) return count === this.count ? 'foreign' : 'ahead'
+
     const page = this.pageAfter(count)
     if (count < countOf(page)) return 'expired'
-    const [own, ...lines] = page.split('\n').slice(count - countOf(page), -1)
-    if (own?.startsWith(position) !== true) return 'foreign'
+
+    // The first of these lines has the caller's count. Its hash shows whether the history up to there is the same.
+    const [lineAtCount, ...lines] = page.split('\n').slice(count - countOf(page), -1)
+    if (lineAtCount?.startsWith(position) !== true) return 'foreign'
+
     return lines.map((line) => ({ position: line.slice(0, positionLength), text: line.slice(positionLength + 1) }))
   }
 
   /** Returns the page with the event that follows this many, or else the oldest page. */
   private pageAfter(count: number): string {
-    let [low, high] = [this.firstPage, this.pages.last]
+    let low = this.firstPage
+    let high = this.pages.last
     while (low < high) {
       const middle = Math.ceil((low + high) / 2)
       if (countOf(this.pages.get(middle)) <= count) low = middle
@@ -69,12 +83,15 @@ export class EventLog {
     return this.pages.get(low)
   }
 
-  /** Throws `Malformed`. */
+  /** Adds the next stored page. Throws `Malformed`. */
   load(id: string, text: string): void {
     const page = this.pages.load(id, text)
     if (!validPage.test(text)) throw new Malformed('it has an invalid row')
+
     if (this.count === 0) this.firstPage = page
     else if (!text.startsWith(this.position)) throw new Malformed('the events before it are missing')
+
+    // The page's last line has the newest position.
     const start = text.lastIndexOf('\n', text.length - 2) + 1
     this.position = text.slice(start, start + positionLength)
     this.count = countOf(this.position)

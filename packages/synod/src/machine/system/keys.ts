@@ -1,3 +1,9 @@
+/**
+ * Idempotency keys, as part of the replicated state. A caller may give a command a key. If the key was used within its
+ * retention, the command does not run, and the caller gets the first outcome.
+ *
+ * @module
+ */
 import { encodeUtf8, sha256 } from '../../core/index.ts'
 import type { Rules } from '../log/levels.ts'
 import { canonicalText } from '../plain-value.ts'
@@ -35,14 +41,15 @@ interface Cluster {
 
 /** How many expired keys a new key removes. More than one, so that the table shrinks after a burst. */
 const expiredPerCommand = 2
-/** The same under `sharedKeyRetention`, where a lower retention lets most keys expire at once. */
+/** How many it removes under the rule `sharedKeyRetention`, where a lower retention lets most keys expire at once. */
 const expiredPerCommandIfShared = 32
 
 /**
  * Remembers the first outcome for each idempotency key. That includes a rejection, since an earlier attempt may still be
  * in flight when its caller is told that the command will never be applied.
  *
- * Members do not compare the results, because a deployment may change them without a new version.
+ * A row's `value` identifies the command, and `unchecked` has its outcome. Members do not compare the outcomes, because
+ * a deployment may change them without a new version.
  */
 export class Keys {
   /** A row has the time of the key's first use, so its expiry follows the retention. */
@@ -80,18 +87,23 @@ export class Keys {
 
   /** Whether `once` would call `attempt.apply`. */
   admits(key: CommandKey): boolean {
-    return this.rowOf(key) === undefined && this.hasRoomAt(key.time)
+    return this.rowOf(key) === undefined && this.hasSpaceAt(key.time)
   }
 
-  /** Nothing changes if `attempt` throws. */
+  /**
+   * Returns the key's first outcome, or else applies the command and stores its outcome. Nothing changes if that
+   * throws.
+   */
   once(key: CommandKey, command: string, { clock, rules }: Cluster, attempt: Attempt): Outcome {
     const { name, fingerprint, time } = key
     const known = this.rowOf(key)
     if (known !== undefined) {
-      const isSame = known.value === identityOf(fingerprint, command, known.value.startsWith('#'))
+      const isVerified = known.value.startsWith('#')
+      const isSame = known.value === identityOf(fingerprint, command, isVerified)
       return attempt.conclude(isSame ? parseOutcome(known.unchecked) : { type: 'refused', code: 'key-reused' })
     }
-    if (!this.hasRoomAt(time)) return attempt.conclude({ type: 'refused', code: 'too-many-keys' })
+
+    if (!this.hasSpaceAt(time)) return attempt.conclude({ type: 'refused', code: 'too-many-keys' })
 
     const outcome = attempt.apply()
     this.removeExpired(time, rules.sharedKeyRetention ? expiredPerCommandIfShared : expiredPerCommand)
@@ -102,7 +114,9 @@ export class Keys {
     if (rules.sharedKeyRetention) {
       this.byExpiry.delete(name)
       this.byUse.put({ name, time: Math.min(usedAt, clockMax), value, unchecked })
-    } else this.byExpiry.put({ name, time: Math.min(usedAt + key.retention, clockMax), value, unchecked })
+    } else {
+      this.byExpiry.put({ name, time: Math.min(usedAt + key.retention, clockMax), value, unchecked })
+    }
     return outcome
   }
 
@@ -110,8 +124,8 @@ export class Keys {
     return this.unexpired(this.byUse, name, time) ?? this.unexpired(this.byExpiry, name, time)
   }
 
-  private hasRoomAt(time: number): boolean {
-    return !this.isFull || this.tableWithExpired(time) !== undefined
+  private hasSpaceAt(time: number): boolean {
+    return !this.isFull || this.firstTableWithExpiredKey(time) !== undefined
   }
 
   private get isFull(): boolean {
@@ -136,14 +150,15 @@ export class Keys {
     return table.size > 0 && this.expiryIn(table, table.firstTime) <= time
   }
 
-  private tableWithExpired(time: number): TimedTable | undefined {
+  private firstTableWithExpiredKey(time: number): TimedTable | undefined {
     if (this.hasExpired(this.byExpiry, time)) return this.byExpiry
     return this.hasExpired(this.byUse, time) ? this.byUse : undefined
   }
 
+  /** Removes up to `usualMax` expired keys, and more while the tables are full. */
   private removeExpired(time: number, usualMax: number): void {
     for (let count = 0; count < usualMax || this.isFull; count++) {
-      const table = this.tableWithExpired(time)
+      const table = this.firstTableWithExpiredKey(time)
       if (table === undefined) return
       table.deleteFirst()
     }
@@ -153,10 +168,17 @@ export class Keys {
 /** Hashes an encoded request, whatever the order of its fields. Keys store the result, so it must never change. */
 export function fingerprintOf(text: string): number {
   const sorted = canonicalText(JSON.parse(isRichText(text) ? text.slice(1) : text), 'command')
-  return (hashOf(1, sorted) >>> 6) * 2 ** 26 + (hashOf(~sorted.length, sorted) >>> 6)
+
+  // The top 26 bits of two hashes make an integer of 52 bits.
+  const high = hashOf(1, sorted) >>> 6
+  const low = hashOf(~sorted.length, sorted) >>> 6
+  return high * 2 ** 26 + low
 }
 
-/** A Byzantine member could send another command with a caller's fingerprint, so members hash the command themselves. */
+/**
+ * Returns the text by which a key recognizes its command. A Byzantine member could send another command with a caller's
+ * fingerprint, so with `isVerified`, members hash the command themselves.
+ */
 function identityOf(fingerprint: number, command: string, isVerified: boolean): string {
   // The hash is stored, and every release ignores white space around the command.
   return isVerified ? `#${sha256(encodeUtf8(command.trim())).slice(0, 32)}` : fingerprint.toString(32)

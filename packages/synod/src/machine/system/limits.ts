@@ -1,6 +1,9 @@
 const mebi = 2 ** 20
 
-/** Lengths count the characters of the encoded values. */
+/**
+ * Limits on what the replicated state keeps beside the user's data: idempotency keys, timers, events and the outcomes
+ * of clients' calls. Lengths count the characters of the encoded values.
+ */
 export interface SystemLimits {
   readonly keysLength: number
   /** The pending and the waiting timers. */
@@ -15,7 +18,7 @@ export interface SystemLimits {
   readonly clientsLength: number
 }
 
-/** They decide the outcomes of commands, so all members must have the same. */
+/** The limits decide the outcomes of commands, so all members must have the same. */
 export const systemLimits: SystemLimits = {
   keysLength: 256 * mebi,
   timersLength: 256 * mebi,

@@ -1,21 +1,35 @@
+/**
+ * Turns a command's outcome into one line of text and back. The tables of idempotency keys and clients store it so.
+ *
+ * | Outcome | Text |
+ * |---|---|
+ * | The result undefined | Empty |
+ * | Any other result | The encoded value |
+ * | A rejection, a refusal or a forgotten result | `!` and the encoded outcome |
+ *
+ * @module
+ */
 import { isShortPlain } from '../plain-value.ts'
 import { writtenAnswerMax, type Outcome } from '../sessions.ts'
 import { decodeValue, encodeValue, isShortValue } from '../values.ts'
 
-/** Decides the outcome of a call that has none yet, and counts one that has. Both may throw `Postponed`. */
+/** How a table of outcomes gets a call's outcome from `MachineState`. Both methods may throw `Postponed`. */
 export interface Attempt {
+  /** Runs the command of a call that has no outcome yet. */
   apply(): Outcome
-  /** Returns an outcome that does not come from `apply`. */
+  /** Counts a stored outcome or a refusal as a command, and returns the outcome to report. */
   conclude(outcome: Outcome): Outcome
 }
 
 const forgotten = '!{"type":"forgotten"}'
 
-/** A result is its encoded value, or empty if it is undefined. Any other outcome follows an exclamation mark. */
+/** A result that is too long to be stored is written as forgotten. */
 export function outcomeText(outcome: Outcome): string {
   if (outcome.type !== 'answer') return `!${encodeValue(shortened(outcome), 'outcome')}`
+
   const { answer } = outcome
   if (answer === undefined) return ''
+
   try {
     if (isShortPlain(answer, writtenAnswerMax)) return JSON.stringify(answer)
     return isShortValue(answer, writtenAnswerMax) ? encodeValue(answer, 'result') : forgotten

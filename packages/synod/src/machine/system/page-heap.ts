@@ -5,9 +5,13 @@ interface Node {
   at: number
 }
 
-/** Orders pages by the earliest time in each, and then by their numbers. */
+/**
+ * A binary min-heap of the pages of a `TimedTable`, which finds the page with the earliest row. It orders pages by the
+ * earliest time in each, and then by their numbers. The children of index `i` are at `2i + 1` and `2i + 2`.
+ */
 export class PageHeap {
   private readonly heap: Node[] = []
+  /** The same nodes, by page number. */
   private readonly nodes = new Map<number, Node>()
 
   get first(): Readonly<Node> | undefined {
@@ -19,14 +23,16 @@ export class PageHeap {
     return this.nodes.get(page)?.time ?? Infinity
   }
 
-  /** A time of Infinity removes the page. */
+  /** Adds a page, or changes its time. A time of Infinity removes the page. */
   set(page: number, time: number): void {
     const node = this.nodes.get(page) ?? { page, time, at: this.heap.length }
+
     if (time !== Infinity) {
       this.nodes.set(page, node)
       node.time = time
       this.settle(node, node.at)
     } else if (this.nodes.delete(page)) {
+      // The last node fills the gap.
       const last = this.heap.pop()
       if (last !== undefined && last !== node) this.settle(last, node.at)
     }
@@ -36,6 +42,7 @@ export class PageHeap {
   *through(time: number, at = 0): Generator<number> {
     const node = this.heap[at]
     if (node === undefined || node.time > time) return
+
     yield node.page
     yield* this.through(time, 2 * at + 1)
     yield* this.through(time, 2 * at + 2)
@@ -43,6 +50,7 @@ export class PageHeap {
 
   /** Returns the first pages whose time is at most `time`, in order. */
   earliest(time: number, limit: number): number[] {
+    // Pop them one by one, and then put them back.
     const taken: Readonly<Node>[] = []
     for (let node = this.first; node !== undefined && node.time <= time && taken.length < limit; node = this.first) {
       taken.push(node)
@@ -58,11 +66,18 @@ export class PageHeap {
     const { heap } = this
     heap[at] = node
     node.at = at
+
     const parent = at === 0 ? undefined : heap[(at - 1) >> 1]
-    const [left, right] = [heap[2 * at + 1], heap[2 * at + 2]]
+    const left = heap[2 * at + 1]
+    const right = heap[2 * at + 2]
     const child = isBefore(right, left) ? right : left
-    const other = isBefore(node, parent) ? parent : isBefore(child, node) ? child : undefined
+
+    let other: Node | undefined
+    if (isBefore(node, parent)) other = parent
+    else if (isBefore(child, node)) other = child
     if (other === undefined) return
+
+    // Swap the two, and continue from the node's new index.
     const next = other.at
     heap[at] = other
     other.at = at
@@ -71,5 +86,6 @@ export class PageHeap {
 }
 
 function isBefore(a: Node | undefined, b: Node | undefined): boolean {
-  return a !== undefined && b !== undefined && (a.time < b.time || (a.time === b.time && a.page < b.page))
+  if (a === undefined || b === undefined) return false
+  return a.time < b.time || (a.time === b.time && a.page < b.page)
 }

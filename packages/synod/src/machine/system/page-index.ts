@@ -7,36 +7,48 @@ interface Shard {
   count: number
 }
 
-/** Maps the hash of a row's name to its page, outside the JavaScript heap. Several rows may have the same hash. */
+/**
+ * Tells a `TimedTable` on which page a row is, given the hash of its name. Several rows may have the same hash.
+ *
+ * It is a hash table with open addressing, kept in typed arrays outside the JavaScript heap. The top bits of a hash
+ * select a shard, and the low bits select the slot where probing starts. A slot is two numbers, so indexes move in
+ * steps of two.
+ */
 export class PageIndex {
   private readonly shards: (Shard | undefined)[] = []
 
   add(hash: number, page: number): void {
     const shard = this.shardOf(hash)
-    if (++shard.count * 8 > shard.slots.length * 3) shard.slots = doubled(shard.slots)
+
+    // A shard grows once more than three quarters of its slots are taken.
+    shard.count++
+    if (shard.count * 8 > shard.slots.length * 3) shard.slots = doubled(shard.slots)
+
     insert(shard.slots, hash, page + 1)
   }
 
   /** Returns the first result of `search` for a page that has a row with this hash. */
   find<Found>(hash: number, search: (page: number) => Found | undefined): Found | undefined {
     const { slots } = this.shardOf(hash)
-    for (let at = homeOf(slots, hash); slots[at + 1] !== 0; at = after(slots, at)) {
+    for (let at = firstSlot(slots, hash); slots[at + 1] !== 0; at = nextSlot(slots, at)) {
       const found = slots[at] === hash ? search((slots[at + 1] ?? 0) - 1) : undefined
       if (found !== undefined) return found
     }
     return undefined
   }
 
-  /** The entry must exist. */
+  /** Removes an entry, which must exist. */
   delete(hash: number, page: number): void {
     const shard = this.shardOf(hash)
     const { slots } = shard
-    let at = homeOf(slots, hash)
-    while (slots[at] !== hash || slots[at + 1] !== page + 1) at = after(slots, at)
+
+    let at = firstSlot(slots, hash)
+    while (slots[at] !== hash || slots[at + 1] !== page + 1) at = nextSlot(slots, at)
     slots[at + 1] = 0
     shard.count--
-    // The gap would hide the entries that had to probe past this one.
-    for (at = after(slots, at); slots[at + 1] !== 0; at = after(slots, at)) {
+
+    // The gap would hide the entries that had to probe past this one, so they are inserted again.
+    for (at = nextSlot(slots, at); slots[at + 1] !== 0; at = nextSlot(slots, at)) {
       const value = slots[at + 1] ?? 0
       slots[at + 1] = 0
       insert(slots, slots[at] ?? 0, value)
@@ -44,21 +56,22 @@ export class PageIndex {
   }
 
   private shardOf(hash: number): Shard {
-    return (this.shards[hash >>> (32 - shardBits)] ??= { slots: new Float64Array(8), count: 0 })
+    const number = hash >>> (32 - shardBits)
+    return (this.shards[number] ??= { slots: new Float64Array(8), count: 0 })
   }
 }
 
-function homeOf(slots: Float64Array, hash: number): number {
+function firstSlot(slots: Float64Array, hash: number): number {
   return (hash << 1) & (slots.length - 1)
 }
 
-function after(slots: Float64Array, at: number): number {
+function nextSlot(slots: Float64Array, at: number): number {
   return (at + 2) & (slots.length - 1)
 }
 
 function insert(slots: Float64Array, hash: number, value: number): void {
-  let at = homeOf(slots, hash)
-  while (slots[at + 1] !== 0) at = after(slots, at)
+  let at = firstSlot(slots, hash)
+  while (slots[at + 1] !== 0) at = nextSlot(slots, at)
   slots[at] = hash
   slots[at + 1] = value
 }

@@ -1,9 +1,12 @@
 import { Malformed } from '../../core/index.ts'
 
-/** Maximum length of a page with more than one row. Two pages fit into one of SQLite's. */
+/** Maximum length of a page with more than one row. It lets two of these pages fit into one database page of SQLite. */
 const pageLengthMax = 1950
 
-/** A part of the system state, as texts by ID. Snapshots and saved records contain these texts as they are. */
+/**
+ * A part of the system state (timers, idempotency keys, events or clients), divided into _pages_: texts with numeric
+ * IDs. Snapshots and saved records contain these texts as they are.
+ */
 export interface Paged {
   /** Returns the current IDs and texts, in the same order on every member. */
   all(): { readonly ids: readonly number[]; readonly texts: readonly string[] }
@@ -21,6 +24,7 @@ export class Pages implements Paged {
   /** The page that receives new rows. It is kept even if it is empty, so that no number is used twice. */
   last = 0
   private readonly texts = new Map<number, string>()
+  /** The pages that have changed since the last save. Only a storage with its own files tracks them. */
   private readonly unsaved: Set<number> | undefined
 
   constructor(isSaved: boolean) {
@@ -43,8 +47,10 @@ export class Pages implements Paged {
     const text = this.get(this.last)
     const isFull = text !== '' && text.length + row.length > pageLengthMax
     if (isFull) this.last++
+
     // Unlike `+`, `join` returns a flat string, which does not keep its parts in memory.
-    this.set(this.last, [isFull || text === '' ? header : text, row].join(''))
+    const isNewPage = isFull || text === ''
+    this.set(this.last, [isNewPage ? header : text, row].join(''))
     return this.last
   }
 
@@ -52,10 +58,13 @@ export class Pages implements Paged {
   load(id: string, text: string): number {
     const page = Number(id)
     const isNext = Number.isSafeInteger(page) && page >= this.last && !this.texts.has(page)
-    if (!isNext || (text !== '' && !text.endsWith('\n'))) throw new Malformed('it is misplaced or truncated')
+    const isComplete = text === '' || text.endsWith('\n')
+    if (!isNext || !isComplete) throw new Malformed('it is misplaced or truncated')
+
     this.texts.set(page, text)
     this.length += text.length
-    return (this.last = page)
+    this.last = page
+    return page
   }
 
   all(): ReturnType<Paged['all']> {

@@ -7,8 +7,13 @@ import { clockMax, isName } from './limits.ts'
 import type { SystemState } from './system-state.ts'
 import type { TimedRow } from './timed-table.ts'
 
-/** Checks and collects a command's requests. The errors can become its outcome, which is stored. Do not reword them. */
+/**
+ * Checks and collects the timers and events that one command requests through its context. `commitRequests` adds them
+ * to the state if the command is applied. The errors can become the command's outcome, which is stored. Do not reword
+ * them.
+ */
 export class Requests implements Requested {
+  /** The timers to set, in order. A name alone cancels its timer. */
   readonly timers: (TimedRow | string)[] = []
   readonly events: string[] = []
   private readonly system: SystemState
@@ -19,6 +24,7 @@ export class Requests implements Requested {
       throw new Error(
         'timers and events need a finalized upgrade: run this Synod release on all members, and finalize it',
       )
+
     this.system = system
   }
 
@@ -28,17 +34,21 @@ export class Requests implements Requested {
       throw new TypeError(
         'timers do not work with pbft, because a faulty member could advance the time: use another engine',
       )
+
     checkName(name)
     const time = isInstance(at, Date) ? at.getTime() : at
     if (!Number.isFinite(time) || time > clockMax)
       throw new TypeError(`the time of timer ${name} must be a valid Date or milliseconds since 1970`)
-    const value = this.encoded(command, 'command', name.length)
+
+    const value = this.encodeWithinLimit(command, 'command', name.length)
     // A recurring timer must not end because others have filled the table.
     if (timers.length >= options.limits.timersLength && value.length > this.replaceableLength(name))
       throw new RangeError('too many timers are pending: cancel some, or give them smaller commands')
+
     this.timers.push({ name, time: Math.max(0, Math.ceil(time)), value, unchecked: '' })
   }
 
+  /** The length of the command that a new timer with this name would replace. */
   private replaceableLength(name: string): number {
     const { pending, waiting } = this.system.timers
     return (pending.get(name) ?? waiting.get(name))?.value.length ?? 0
@@ -50,12 +60,13 @@ export class Requests implements Requested {
   }
 
   emit(event: unknown): void {
-    this.events.push(this.encoded(event, 'event', 0))
+    this.events.push(this.encodeWithinLimit(event, 'event', 0))
   }
 
-  private encoded(value: unknown, what: string, nameLength: number): string {
+  private encodeWithinLimit(value: unknown, what: string, nameLength: number): string {
     checkValue(value, what)
     const text = encodeValue(value, what)
+
     this.length += text.length + nameLength + rowOverhead
     if (this.length > this.system.options.limits.commandLength)
       throw new RangeError('the timers and events of one command exceed 8 MiB: split the command')

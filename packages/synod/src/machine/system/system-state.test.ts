@@ -15,6 +15,7 @@ import { SystemState } from './system-state.ts'
 
 // Goal: the rules for keys, clients, timers and events at their boundaries. Method: operations on a machine without a member.
 
+/** Tells the test's machine what to do. Its state is a text, to which `add` is appended, and is also the result. */
 interface Command {
   readonly add?: string
   readonly schedule?: readonly [string, number, Command]
@@ -39,7 +40,8 @@ const definition = versioned({
   },
 })
 
-class Subject {
+/** A machine at version 1 with an open session. Idempotency keys are retained for 100 ms. */
+class TestMachine {
   readonly machine: ReplicatedMachine
   private index = 0
 
@@ -64,9 +66,14 @@ class Subject {
 
   perform(operation: Operation): Outcome | undefined {
     let outcome: Outcome | undefined
-    this.machine.apply(++this.index, entryAt(this.levelFor(operation), operation), [
-      { applied: (one) => void (outcome = one), readable() {}, failed() {} },
-    ])
+    const context = {
+      applied: (result: Outcome | undefined) => void (outcome = result),
+      readable() {},
+      failed() {},
+    }
+
+    this.index++
+    this.machine.apply(this.index, entryAt(this.levelFor(operation), operation), [context])
     return outcome
   }
 
@@ -79,10 +86,14 @@ class Subject {
   run(command: Command, fields: Partial<CommandOperation> = {}): unknown {
     const numbers = { session: 1, sequence: this.index, lowest: this.index, time: 0 }
     const outcome = this.perform(commandWith({ text: JSON.stringify(command), ...numbers, ...fields }))
+
     if (outcome?.type === 'answer') return outcome.answer
-    return outcome?.type === 'thrown' ? outcome.message : outcome?.type === 'refused' ? outcome.code : outcome?.type
+    if (outcome?.type === 'thrown') return outcome.message
+    if (outcome?.type === 'refused') return outcome.code
+    return outcome?.type
   }
 
+  /** Fires the earliest timer if it is due, and returns the state. */
   fire(time: number): unknown {
     this.perform({ type: 'fire', time, isAmongDialects: false })
     return this.machine.state.storage.state
@@ -94,22 +105,29 @@ class Subject {
   }
 }
 
+/** The field of a command with an idempotency key, which is proposed at `time`. */
 const key = (name: string, time = 0, fingerprint = 0) => ({ key: { name, fingerprint, time, retention: 100 } })
+/** The field of a client's call. `since` is the count of commands that the client saw before it first sent the call. */
 const call = (id: string, sequence: number, since: number, lowest = 1) => ({ client: { id, sequence, lowest, since } })
-const limited = (limits: object) => new Subject({ limits: { ...systemLimits, ...limits } })
+const limited = (limits: object) => new TestMachine({ limits: { ...systemLimits, ...limits } })
 const byzantine = { options: { directory: undefined, isByzantine: true, checksum: crc32 } }
 
 test.each([{}, byzantine])(
   'a key keeps its first outcome for its retention, and refuses another command: %#',
   (parts) => {
-    const subject = new Subject(parts)
+    const subject = new TestMachine(parts)
+
     expect(subject.run({ fails: true }, key('bad'))).toBe('failed after ""')
     expect(subject.run({ add: 'a' }, key('k'))).toBe('a')
     expect(subject.run({ add: 'b' }, key('other', 99))).toBe('ab')
+
+    // Just before the retention ends, each key has its first outcome.
     expect(subject.run({}, { ...key('k', 99), text: ' {"add":"a"}\t' })).toBe('a')
     // A Byzantine member copies the fingerprint.
     expect(subject.run({ add: 'b' }, key('k', 99, parts === byzantine ? 0 : 1))).toBe('key-reused')
     expect(subject.run({ fails: true }, key('bad', 99))).toBe('failed after ""')
+
+    // After the retention, the command runs again, and the expired key "bad" is removed.
     expect(subject.run({ add: 'a' }, key('k', 100))).toBe('aba')
     expect(subject.machine.state.system.keys.size).toBe(2)
   },
@@ -118,6 +136,7 @@ test.each([{}, byzantine])(
 test('a full table of keys refuses new ones, and a large result is not applied twice', () => {
   const subject = limited({ keysLength: 1 })
   const large = { add: 'x'.repeat(20_000) }
+
   expect(subject.run(large, key('k'))).toHaveLength(20_000)
   expect(subject.run({ add: 'b' }, key('new', 99))).toBe('too-many-keys')
   expect(subject.run(large, key('k', 99))).toBe('forgotten')
@@ -138,7 +157,7 @@ test('a lower retention frees a full table at once, and keeps the keys that are 
 })
 
 test('a key from level 1 expires as it was stored, or one retention after the cluster has set that', () => {
-  const subject = new Subject({}, 1)
+  const subject = new TestMachine({}, 1)
   subject.run({ add: 'a' }, key('early', 0))
   subject.run({ add: 'b' }, key('late', 80))
 
@@ -153,29 +172,49 @@ test('a key from level 1 expires as it was stored, or one retention after the cl
 
 test('a call of a client is applied once, even after its outcome was dropped or its client evicted', () => {
   const subject = limited({ clients: 1 })
-  const add = (...given: Parameters<typeof call>) => subject.run({ add: given[0] }, call(...given))
-  expect([add('a', 1, 0), add('a', 1, 0), add('a', 2, 2, 2), add('a', 1, 0)]).toEqual(['a', 'a', 'aa', 'expired'])
-  expect([add('b', 1, 0), add('a', 2, 2)]).toEqual(['aab', 'expired'])
-  expect([add('a', 3, 3), add('a', 2, 2), add('a', 4, 99)]).toEqual(['aaba', 'expired', 'expired'])
+  // Each call appends its client's ID to the state.
+  const add = (id: string, { sequence = 1, since = 0, lowest = 1 }) =>
+    subject.run({ add: id }, call(id, sequence, since, lowest))
+
+  // A retry gets the stored result.
+  expect(add('a', { sequence: 1 })).toBe('a')
+  expect(add('a', { sequence: 1 })).toBe('a')
+
+  // The client no longer waits for call 1, so its outcome is dropped.
+  expect(add('a', { sequence: 2, since: 2, lowest: 2 })).toBe('aa')
+  expect(add('a', { sequence: 1 })).toBe('expired')
+
+  // Client b evicts client a.
+  expect(add('b', { sequence: 1 })).toBe('aab')
+  expect(add('a', { sequence: 2, since: 2 })).toBe('expired')
+
+  // A call that was first sent after the evicted ones is applied. The old call stays refused, as is one from the
+  // future.
+  expect(add('a', { sequence: 3, since: 3 })).toBe('aaba')
+  expect(add('a', { sequence: 2, since: 2 })).toBe('expired')
+  expect(add('a', { sequence: 4, since: 99 })).toBe('expired')
 })
 
 test('timers fire once, in order and never early, unless they are replaced or cancelled', () => {
-  const subject = new Subject()
-  for (const [name, at] of [
-    ['c', 1],
-    ['a', 9.5],
-    ['x', 2],
-    ['b', 10],
-    ['c', 20],
-  ] as const)
-    subject.run({ schedule: [name, at, { add: name }] })
+  const subject = new TestMachine()
+  const appendAt = (name: string, time: number) => subject.run({ schedule: [name, time, { add: name }] })
+  appendAt('c', 1)
+  appendAt('a', 9.5)
+  appendAt('x', 2)
+  appendAt('b', 10)
+
+  // Timer c is replaced, x is cancelled, one timer sets itself again, and one fails.
+  appendAt('c', 20)
   subject.run({ cancel: 'x', schedule: ['again', 30, { schedule: ['again', 40, { add: 'd' }] }] })
   subject.run({ schedule: ['bad', 15, { fails: true }] })
+
   const states = [9, 10, 10, 10, 20, 20, 30, 39, 99, 99].map((time) => subject.fire(time))
+
   expect(states).toEqual(['', 'a', 'ab', 'ab', 'ab', 'abc', 'abc', 'abc', 'abcd', 'abcd'])
 })
 
-function failTimers(subject: Subject, names: string): Subject {
+/** Sets and fires one failing timer for each letter of `names`. */
+function failTimers(subject: TestMachine, names: string): TestMachine {
   for (const name of names) {
     subject.run({ schedule: [name, 1, { fails: true }] })
     subject.fire(1)
@@ -184,7 +223,7 @@ function failTimers(subject: Subject, names: string): Subject {
 }
 
 test('a failed timer is kept until it is retried, dropped, replaced or cancelled', () => {
-  const subject = failTimers(new Subject(), 'abcde')
+  const subject = failTimers(new TestMachine(), 'abcde')
 
   const retried = subject.perform({ type: 'retryTimers', names: ['a', 'unknown'] })
   subject.run({ schedule: ['b', 9, {}], cancel: 'c' })
@@ -195,7 +234,7 @@ test('a failed timer is kept until it is retried, dropped, replaced or cancelled
 })
 
 test('at level 1, a failed timer is deleted', () => {
-  expect(failTimers(new Subject({}, 1), 'a').timers).toEqual({ pending: [], waiting: [], failed: [] })
+  expect(failTimers(new TestMachine({}, 1), 'a').timers).toEqual({ pending: [], waiting: [], failed: [] })
 })
 
 test.each([{ failedTimers: 2 }, { failedTimersLength: 30 }])(
@@ -206,7 +245,7 @@ test.each([{ failedTimers: 2 }, { failedTimersLength: 30 }])(
 )
 
 test('a timer does not fire in another version than the leader has checked', () => {
-  const subject = new Subject()
+  const subject = new TestMachine()
   subject.run({ schedule: ['t', 1, {}] })
 
   subject.perform({ type: 'fireInVersion', version: 0, time: 1, isAmongDialects: false })
@@ -215,7 +254,7 @@ test('a timer does not fire in another version than the leader has checked', () 
 })
 
 test('failed and waiting timers are in digests, snapshots and backups', () => {
-  const subject = failTimers(new Subject(), 'f')
+  const subject = failTimers(new TestMachine(), 'f')
   const { timers } = subject.machine.state.system
   timers.schedule({ name: 'w', time: 1, value: encodeValue(['gone', 5n], 'command'), unchecked: '' })
   timers.schedule({ name: 'p', time: 1, value: '["kept","gone"]', unchecked: '' })
@@ -223,7 +262,7 @@ test('failed and waiting timers are in digests, snapshots and backups', () => {
 
   subject.perform({ type: 'suspendTimers', command: 'gone' })
   sums.push(subject.sum)
-  const copy = new Subject()
+  const copy = new TestMachine()
   install(copy, bytesOf(subject, subject.machine.backup()))
   subject.perform({ type: 'dropTimers', names: ['f'] })
   sums.push(subject.sum)
@@ -234,7 +273,7 @@ test('failed and waiting timers are in digests, snapshots and backups', () => {
 })
 
 test('effect IDs jump once in each lineage, and the records have the effects on both sides', () => {
-  const subject = new Subject()
+  const subject = new TestMachine()
   const enter = (lineage: string, time: number) => subject.perform({ type: 'inputs', time, seed: '', lineage })
   subject.run({ effect: 'pending' })
 
@@ -251,44 +290,72 @@ test('effect IDs jump once in each lineage, and the records have the effects on 
 })
 
 test('a rejected command changes no timer and emits nothing', () => {
-  const subject = new Subject()
+  const subject = new TestMachine()
   subject.run({ schedule: ['kept', 1, {}] })
+
   const { sum } = subject
+
   subject.run({ schedule: ['new', 1, {}], cancel: 'kept', emit: 'e', fails: true })
+
   expect(subject.sum).toBe(sum)
 })
 
-test('requests that cannot be honored reject their command', () => {
-  const timer = { schedule: ['t', 1, {}] } as const
-  expect(new Subject(byzantine).run(timer)).toContain('timers do not work with pbft')
-  expect(new Subject({}, 0).run({ emit: 'e' })).toContain('need a finalized upgrade')
+const setTimer = { schedule: ['t', 1, {}] } as const
+
+test('a timer is rejected under PBFT', () => {
+  expect(new TestMachine(byzantine).run(setTimer)).toContain('timers do not work with pbft')
+})
+
+test('an event is rejected at level 0', () => {
+  expect(new TestMachine({}, 0).run({ emit: 'e' })).toContain('need a finalized upgrade')
+})
+
+test('a full table of timers refuses a new one, but lets a timer be replaced', () => {
   const subject = limited({ timersLength: 1, commandLength: 100 })
-  expect([subject.run(timer), subject.run(timer)]).toEqual(['', ''])
+
+  expect(subject.run(setTimer)).toBe('')
+  expect(subject.run(setTimer)).toBe('')
   expect(subject.run({ schedule: ['u', 1, {}] })).toContain('too many timers')
+})
+
+test('an invalid time, an invalid name or too much data rejects the command', () => {
+  const subject = limited({ timersLength: 1, commandLength: 100 })
+
   expect(subject.run({ schedule: ['t', NaN, {}] })).toContain('must be a valid Date')
   expect(subject.run({ cancel: '' })).toContain('1 to 256 characters')
   expect(subject.run({ emit: 'e'.repeat(100) })).toContain('split the command')
+})
+
+test('a context cannot be used after its command has returned', () => {
+  new TestMachine().run({})
+
   expect(() => lastContext?.emit('late')).toThrow('only while its command runs')
 })
 
 test('a position is refused once its events are dropped, and in another history', () => {
-  const [one, other] = [limited({ eventsLength: 3000 }), new Subject()]
+  // The first machine keeps only its newest events. The other shares the first eight events, has three more at other
+  // times, and lacks the twelfth.
+  const small = limited({ eventsLength: 3000 })
+  const diverged = new TestMachine()
   const positions = Array.from({ length: 12 }, (_, i) => {
-    one.run({ emit: 'e'.repeat(500) }, { time: i })
-    if (i < 11) other.run({ emit: 'e'.repeat(500) }, { time: i < 8 ? i : i + 1 })
-    return one.machine.state.position
+    small.run({ emit: 'e'.repeat(500) }, { time: i })
+    if (i < 11) diverged.run({ emit: 'e'.repeat(500) }, { time: i < 8 ? i : i + 1 })
+    return small.machine.state.position
   })
-  const next = ({ machine }: Subject) =>
+
+  /** For each position, returns that of the next event, or why there is none. */
+  const nextPositions = ({ machine }: TestMachine) =>
     positions
       .map((position) => machine.state.system.events.after(position))
       .map((events) => (typeof events === 'string' ? events : events[0]?.position))
-  expect(next(one)).toEqual([...positions.slice(0, 5).fill('expired'), ...positions.slice(6), undefined])
-  expect(next(other).slice(0, 7)).toEqual(positions.slice(1, 8))
-  expect(next(other).slice(8)).toEqual(['foreign', 'foreign', 'foreign', 'ahead'])
+
+  expect(nextPositions(small)).toEqual([...positions.slice(0, 5).fill('expired'), ...positions.slice(6), undefined])
+  expect(nextPositions(diverged).slice(0, 7)).toEqual(positions.slice(1, 8))
+  expect(nextPositions(diverged).slice(8)).toEqual(['foreign', 'foreign', 'foreign', 'ahead'])
 })
 
 test('the digest covers keys, clients, timers and events', () => {
-  const runs: Parameters<Subject['run']>[] = [
+  const runs: Parameters<TestMachine['run']>[] = [
     [{}],
     [{}, key('k')],
     [{}, call('c', 1, 0)],
@@ -298,21 +365,23 @@ test('the digest covers keys, clients, timers and events', () => {
     [{ schedule: ['t', 2, {}] }],
     [{ schedule: ['t', 1, { add: '' }] }],
   ]
+
   const sums = runs.map((run) => {
-    const subject = new Subject()
+    const subject = new TestMachine()
     subject.run(...run)
     return subject.sum
   })
+
   expect(new Set(sums).size).toBe(runs.length)
 })
 
-function bytesOf({ machine }: Subject, source = machine.snapshot()): Uint8Array {
+function bytesOf({ machine }: TestMachine, source = machine.snapshot()): Uint8Array {
   const chunks: Uint8Array[] = []
   for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) chunks.push(chunk)
   return joinBytes(chunks)
 }
 
-function install({ machine }: Subject, bytes: Uint8Array): void {
+function install({ machine }: TestMachine, bytes: Uint8Array): void {
   const sink = machine.install()
   for (let at = 0; at < bytes.length; at += 97) sink.write(bytes.subarray(at, at + 97))
   sink.finish()
@@ -320,15 +389,13 @@ function install({ machine }: Subject, bytes: Uint8Array): void {
 
 test('a state that is reloaded from snapshots or records stays identical to one that is not', () => {
   const limits = { clients: 3, eventsLength: 2000 }
-  const subjects = [limited(limits), limited(limits), limited(limits)] as const
-  const [
-    steady,
-    installed,
-    {
-      machine: { state },
-    },
-  ] = subjects
-  const records = new Map<string, string | undefined>()
+  const steady = limited(limits)
+  const fromSnapshots = limited(limits)
+  const fromRecords = limited(limits)
+  const subjects = [steady, fromSnapshots, fromRecords]
+
+  // The third machine tracks its unsaved pages, as with a storage that has its own files.
+  const { state } = fromRecords.machine
   const options = { ...state.system.options, isSaved: true }
   // The head has the retention, and the records here are only the pages.
   const { retention } = state.system.keys
@@ -337,6 +404,19 @@ test('a state that is reloaded from snapshots or records stays identical to one 
     state.system.keys.retention = retention
   }
   clearSystem()
+
+  const records = new Map<string, string | undefined>()
+  const reloadFromRecords = (): void => {
+    state.system.takeUnsaved(records)
+    clearSystem()
+
+    const saved = new Map<string, string>()
+    for (const [name, text] of [...records].toReversed()) if (text !== undefined) saved.set(name, text)
+    const steps = state.system.loadRecords(saved)
+    while (steps.next().done !== true);
+  }
+
+  // Each round uses a key, a client and a timer, and timers emit events.
   for (let i = 1; i <= 100; i++) {
     const command = { schedule: [`t${i % 13}`, i + 5, { emit: 'é'.repeat(400) }] } as const
     for (const subject of subjects) {
@@ -346,24 +426,27 @@ test('a state that is reloaded from snapshots or records stays identical to one 
       })
       subject.fire(i)
     }
-    if (i % 9 !== 0) continue
-    install(installed, bytesOf(installed))
-    state.system.takeUnsaved(records)
-    clearSystem()
-    const steps = state.system.loadRecords(
-      new Map([...records].toReversed().flatMap(([name, text]) => (text === undefined ? [] : [[name, text]]))),
-    )
-    while (steps.next().done !== true);
+
+    if (i % 9 === 0) {
+      install(fromSnapshots, bytesOf(fromSnapshots))
+      reloadFromRecords()
+    }
   }
-  expect(() => install(installed, bytesOf(steady).subarray(0, 3000))).toThrow(Malformed)
-  expect(new Set(subjects.map((subject) => `${subject.sum} ${crc32(bytesOf(subject))}`)).size).toBe(1)
+
+  // A truncated snapshot changes nothing.
+  expect(() => install(fromSnapshots, bytesOf(steady).subarray(0, 3000))).toThrow(Malformed)
+
+  const checksums = subjects.map((subject) => `${subject.sum} ${crc32(bytesOf(subject))}`)
+  expect(new Set(checksums).size).toBe(1)
 })
 
 test('a backup omits the results of clients, and refuses their retries', () => {
-  const subject = new Subject()
+  const subject = new TestMachine()
   subject.run({ add: 'a' }, call('c', 1, 0))
+
   install(subject, bytesOf(subject, subject.machine.backup()))
   subject.perform({ type: 'open', member: 'a', opening: 1 })
+
   expect(subject.run({ add: 'a' }, { ...call('c', 1, 0), session: 2 })).toBe('expired')
 })
 
@@ -373,9 +456,10 @@ test('an outcome that cannot be encoded is stored without an error', () => {
     { type: 'answer', answer },
     { type: 'thrown', name: 'Error' },
   ] as Outcome[]
+
   expect(outcomes.map((outcome) => parseOutcome(outcomeText(outcome)).type)).toEqual(['forgotten', 'thrown'])
 })
 
 test.each(['keys:0', 'timers:0', 'events:0', 'clients:1', 'other:0'])('a damaged page %s is refused', (name) => {
-  expect(() => new Subject().machine.state.system.load(name, 'x\n')).toThrow(`cannot read the page ${name}`)
+  expect(() => new TestMachine().machine.state.system.load(name, 'x\n')).toThrow(`cannot read the page ${name}`)
 })

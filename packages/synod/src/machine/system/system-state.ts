@@ -12,7 +12,7 @@ export interface SystemOptions {
   readonly isSaved: boolean
   readonly isByzantine: boolean
   readonly limits: SystemLimits
-  /** See `TimedTable`. */
+  /** Seeds the hash that indexes timers and keys in memory. */
   readonly seed: number
 }
 
@@ -26,8 +26,9 @@ export function isPageName(name: string): boolean {
 }
 
 /**
- * Idempotency keys, timers, events and the calls of clients. They can be large, so they are not in the head, but in
- * pages with names such as `timers:17`.
+ * The part of the replicated state that Synod keeps for the user's commands: idempotency keys, timers, events and the
+ * calls of clients. These can be large, so they are not in the JSON head of a snapshot. They are stored in _pages_,
+ * which are short texts with names such as `timers:17`.
  */
 export class SystemState {
   readonly options: SystemOptions
@@ -37,8 +38,9 @@ export class SystemState {
   readonly clients: Clients
   /** The clients that sign their batches. See `SignedBatches`. */
   readonly signers: Clients
-  /** By the kind of their pages. */
+  /** The tables of keys and timers, by the kind of their pages, which is the first part of a page's name. */
   private readonly tables: ReadonlyMap<string, TimedTable>
+  /** All parts with their kinds, in the order of a snapshot. */
   private readonly paged: readonly (readonly [string, Paged])[]
 
   constructor(options: SystemOptions) {
@@ -73,10 +75,12 @@ export class SystemState {
     const pagesOf = (part: Paged): ReturnType<Paged['all']> =>
       isBackup && part instanceof Clients ? part.allEvicted() : part.all()
     const parts = this.paged.map(([kind, part]) => ({ kind, ...pagesOf(part) }))
+
     function* pages(): Generator<string> {
       for (const { kind, ids, texts } of parts)
         for (const [at, id] of ids.entries()) yield `${kind}:${id}\n${texts[at]}`
     }
+
     return parts.some(({ ids }) => ids.length > 0) ? pages() : undefined
   }
 
@@ -95,16 +99,18 @@ export class SystemState {
       else if (kind === 'events' || kind === 'clients' || kind === 'signers') this[kind].load(id, text)
       else throw new Malformed('this release does not know its kind')
     } catch (error) {
-      throw error instanceof Malformed
-        ? new Malformed(`cannot read the page ${name.slice(0, 40)}: ${error.message}`)
-        : error
+      if (!(error instanceof Malformed)) throw error
+      throw new Malformed(`cannot read the page ${name.slice(0, 40)}: ${error.message}`)
     }
   }
 
   /** Adds the pages among a storage's records, which may be in any order, in short steps. Throws `Malformed`. */
   *loadRecords(records: ReadonlyMap<string, string>): Generator<void> {
     const pages = [...records].filter(([name]) => isPageName(name))
+
+    // Within a kind, a shorter name has a lower number, so this puts each kind's pages in ascending order.
     pages.sort(([a], [b]) => a.length - b.length || (a < b ? -1 : 1))
+
     for (const [at, [name, text]] of pages.entries()) {
       if (at % pagesPerStep === 0) yield
       this.load(name, text)

@@ -12,7 +12,7 @@ export interface TimedRow {
   readonly unchecked: string
 }
 
-/** Is told the value of each row that is added, loaded or removed. */
+/** Called with the value of each row that is added or loaded (1), or removed (-1). */
 type CountValue = (value: string, sign: 1 | -1) => void
 
 /** Where a row begins. */
@@ -21,12 +21,16 @@ interface Place {
   readonly start: number
 }
 
-const [tab, zero] = [0x09, 0x30]
+const tab = 0x09
+const zero = 0x30
 const validRows = /^(?:\d{1,16}\t"[^\t\n]+"\t[^\t\n]*\t[^\t\n]*\n)*$/
 
 /**
- * Rows with unique names, ordered by their time and then by insertion. A row is a line with the time, the name as JSON
- * and the two values, separated by tabs. New rows share the last page, so a save writes little more than those rows.
+ * The table behind timers and idempotency keys. Its rows have unique names, and are ordered by their time and then by
+ * insertion. A `PageIndex` finds a row by name, and a `PageHeap` finds the earliest one.
+ *
+ * Rows are not objects, but lines in short texts called pages. A line has the time, the name as JSON and the two
+ * values, separated by tabs. New rows share the last page, so a save writes little more than those rows.
  */
 export class TimedTable {
   readonly pages: Pages
@@ -85,9 +89,9 @@ export class TimedTable {
     return count
   }
 
-  /** Returns the first rows whose time is at most `time`, in order. */
+  /** Returns up to `limit` of the earliest rows whose time is at most `time`, in order. */
   earliest(time: number, limit: number): TimedRow[] {
-    // Each of these pages has such a row, so later pages cannot have one of the first.
+    // Each of these pages has a row that is due, so the first `limit` rows cannot be on any later page.
     const places: (Place & { readonly time: number })[] = []
     for (const page of this.heap.earliest(time, limit)) {
       const text = this.pages.get(page)
@@ -115,8 +119,10 @@ export class TimedTable {
   put({ name, time, value, unchecked }: TimedRow): void {
     const quoted = JSON.stringify(name)
     this.remove(this.placeOf(quoted))
+
     const row = `${time}\t${quoted}\t${value}\t${unchecked}\n`
     const page = this.pages.append(row)
+
     const text = this.pages.get(page)
     this.account(page, text, text.length - row.length, 1)
     if (time < this.heap.timeOf(page)) this.heap.set(page, time)
@@ -130,10 +136,11 @@ export class TimedTable {
     this.remove(this.firstPlace())
   }
 
-  /** Throws `Malformed`. */
+  /** Adds the next stored page. Throws `Malformed`. */
   load(id: string, text: string): void {
     const page = this.pages.load(id, text)
     if (!validRows.test(text)) throw new Malformed('it has an invalid row')
+
     for (let at = 0; at < text.length; at = endOf(text, at)) this.account(page, text, at, 1)
     this.heap.set(page, earliestIn(text))
   }
@@ -141,6 +148,7 @@ export class TimedTable {
   private firstPlace(): Place | undefined {
     const { first } = this.heap
     if (first === undefined) return undefined
+
     const text = this.pages.get(first.page)
     let start = 0
     while (timeAt(text, start) !== first.time) start = endOf(text, start)
@@ -150,8 +158,10 @@ export class TimedTable {
   private placeOf(quoted: string): Place | undefined {
     return this.index.find(hashOf(this.seed, quoted), (page) => {
       const text = this.pages.get(page)
-      for (let start = 0; start < text.length; start = endOf(text, start))
-        if (text.startsWith(quoted, text.indexOf('\t', start) + 1)) return { page, start }
+      for (let start = 0; start < text.length; start = endOf(text, start)) {
+        const nameStart = text.indexOf('\t', start) + 1
+        if (text.startsWith(quoted, nameStart)) return { page, start }
+      }
       return undefined
     })
   }
@@ -162,9 +172,11 @@ export class TimedTable {
 
   private remove(place: Place | undefined): void {
     if (place === undefined) return
+
     const { page, start } = place
     const text = this.pages.get(page)
     const rest = [text.slice(0, start), text.slice(endOf(text, start))].join('')
+
     this.account(page, text, start, -1)
     this.pages.set(page, rest)
     if (timeAt(text, start) === this.heap.timeOf(page)) this.heap.set(page, earliestIn(rest))
@@ -190,10 +202,12 @@ function rowIn(text: string, start: number): TimedRow {
   return { name: JSON.parse(name) as string, time: Number(time), value, unchecked }
 }
 
+/** Where the row that begins at `start` ends, which is where the next one begins. */
 function endOf(text: string, start: number): number {
   return text.indexOf('\n', start) + 1
 }
 
+/** Parses the time of a row without creating a string. */
 function timeAt(text: string, start: number): number {
   let time = 0
   for (let at = start; text.charCodeAt(at) !== tab; at++) time = 10 * time + (text.charCodeAt(at) - zero)

@@ -13,7 +13,8 @@ const movedMax = 1000
 const errorLengthMax = 1000
 
 /**
- * The timers. Each name is in at most one table, and a row's value is the encoded command.
+ * The timers that commands have set, as part of the replicated state. When a timer is due, its command is applied. Each
+ * name is in at most one table, and a row's value is the encoded command.
  *
  * ```text
  * waiting ◀── its command is missing ─── pending ─── its command throws ──▶ failed
@@ -21,7 +22,10 @@ const errorLengthMax = 1000
  * ```
  */
 export class TimerTables {
-  /** A row's second value lists the executors that have attempted it, with spaces between them. See `attempt`. */
+  /**
+   * With `execution: 'leader'`, an _executor_ is a leader that runs commands. A row's `unchecked` lists the executors
+   * that have attempted it, with spaces between them. See `attempt`.
+   */
   readonly pending: TimedTable
   readonly waiting: TimedTable
   /** A row has the time of the failure. Its error is unchecked, because members may word it differently. */
@@ -29,7 +33,7 @@ export class TimerTables {
   /** The number of timers for each name of a declared command. */
   readonly pendingCommands: Map<string, number> = new Map()
   readonly waitingCommands: Map<string, number> = new Map()
-  /** It omits the errors, so that all members reach the limit together. */
+  /** The length of the failed timers' commands. It omits the errors, so that all members reach the limit together. */
   private failedLength = 0
   private readonly limits: SystemLimits
 
@@ -85,6 +89,7 @@ export class TimerTables {
     const dropped: TimedRow[] = []
     for (let oldest = failed.first(); oldest !== undefined; oldest = failed.first()) {
       if (failed.size <= limits.failedTimers && this.failedLength <= limits.failedTimersLength) break
+
       failed.deleteFirst()
       dropped.push(oldest)
     }
@@ -105,7 +110,7 @@ export class TimerTables {
     }
   }
 
-  /** `timers` is the result of `affectedBy`. */
+  /** Moves or deletes `timers`, which is the result of `affectedBy`. */
   change({ type }: TimerChange, timers: readonly TimedRow[]): void {
     for (const timer of timers) {
       this.cancel(timer.name)
@@ -120,7 +125,7 @@ export function sumOfTimer({ value }: TimedRow): number {
   return hashOf(0, value) >>> 0
 }
 
-/** Takes a row of `pending`. */
+/** Returns the executors that have attempted a pending timer. */
 function executorsOf({ unchecked }: TimedRow): number[] {
   return unchecked === '' ? [] : unchecked.split(' ').map(Number)
 }
@@ -139,6 +144,7 @@ export function errorOfFailed({ unchecked }: TimedRow): string {
   return JSON.parse(unchecked) as string
 }
 
+/** Matches the JSON string at the start of an array. */
 const leadingName = /^\[("(?:[^"\\]|\\.){0,1000}")[,\]]/
 
 /** Returns the name in an encoded `[name, input]`, or undefined for any other command. */
