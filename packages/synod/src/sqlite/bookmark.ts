@@ -1,3 +1,10 @@
+/**
+ * Synod's own two tables in a member's SQLite database. `synod_state` has the _bookmark_: how much of the log the
+ * database contains, and its checksums. `synod_records` has sessions, effects, timers and the like, as texts by key.
+ * `SqliteStorage` writes both with each save, and reads them when it opens a database.
+ *
+ * @module
+ */
 import type { DatabaseSync } from 'node:sqlite'
 import { StorageFailure } from '../machine/index.ts'
 
@@ -19,25 +26,32 @@ export interface Bookmark {
 
 export const emptyBookmark: Bookmark = { index: 0, sum: 0, migrations: [], migrationSum: 0, extraSum: 0, correction: 0 }
 
+/** The format's version, which is also the key of the first row. */
 const format = 1
-/** The keys of further rows. Earlier releases use only the first row, and leave these out of date. */
-const [migrationSumKey, extraSumKey, correctionKey] = [101, 102, 103]
+
+// The keys of further rows. Earlier releases use only the first row, and leave these out of date.
+const migrationSumKey = 101
+const extraSumKey = 102
+const correctionKey = 103
 
 /** Returns undefined if the database is empty. */
 export function readBookmark(db: DatabaseSync): Bookmark | undefined {
   const tables = db.prepare('SELECT name FROM sqlite_master').all()
   if (tables.length === 0) return undefined
-  const row = tables.some(({ name }) => name === 'synod_state')
-    ? db.prepare('SELECT * FROM synod_state').get()
-    : undefined
+
+  const hasStateTable = tables.some(({ name }) => name === 'synod_state')
+  const row = hasStateTable ? db.prepare('SELECT * FROM synod_state').get() : undefined
   if (row === undefined) throw incompatible('was not created by Synod; import it with `backupFromDatabase` instead')
+
   const { applied, sum, migrations } = row
   if (row['format'] !== format)
     throw incompatible(`has format version ${String(row['format'])}, but this release supports version ${format}`)
+
   const sumAt = (key: number): number | null => {
     const found = db.prepare('SELECT sum FROM synod_state WHERE format = ?').get(key)?.['sum']
     return typeof found === 'number' && lastWriterOf(db) === 'keeps-checksum' ? found : null
   }
+
   return {
     migrationSum: sumAt(migrationSumKey),
     extraSum: sumAt(extraSumKey),
@@ -54,6 +68,7 @@ export function readBookmark(db: DatabaseSync): Bookmark | undefined {
  */
 export function lastWriterOf(db: DatabaseSync): 'keeps-checksum' | 'earlier-release' | 'unknown' {
   if (db.prepare(`SELECT 1 FROM sqlite_master WHERE name = 'synod_state'`).get() === undefined) return 'unknown'
+
   const migrations = String(db.prepare('SELECT * FROM synod_state').get()?.['migrations'])
   if (migrations.endsWith(' ')) return 'keeps-checksum'
   return /^[\d ]*$/.test(migrations) ? 'earlier-release' : 'unknown'
@@ -69,6 +84,7 @@ export function writeBookmark(db: DatabaseSync, bookmark: Bookmark): void {
     `CREATE TABLE IF NOT EXISTS synod_state (format INTEGER PRIMARY KEY, applied INTEGER, sum INTEGER, migrations TEXT);
      CREATE TABLE IF NOT EXISTS synod_records (key TEXT PRIMARY KEY, value TEXT)`,
   )
+
   const put = db.prepare('REPLACE INTO synod_state VALUES (?, ?, ?, ?)')
   put.run(format, index, sum, `${migrations.join(' ')} `)
   put.run(migrationSumKey, null, migrationSum, null)
@@ -87,6 +103,7 @@ export function writeRecords(db: DatabaseSync, changes: ReadonlyMap<string, stri
   // REPLACE would move the row, and change the index too.
   const put = db.prepare('INSERT INTO synod_records VALUES (?, ?) ON CONFLICT DO UPDATE SET value = excluded.value')
   const remove = db.prepare('DELETE FROM synod_records WHERE key = ?')
+
   for (const [key, value] of changes) {
     if (value === undefined) remove.run(key)
     else put.run(key, value)
@@ -95,20 +112,26 @@ export function writeRecords(db: DatabaseSync, changes: ReadonlyMap<string, stri
 
 const recordsPerStep = 500
 
-/** Works in steps, because there may be many records. A peer's copy has nearly all of them already. */
+/**
+ * Makes the stored records equal to `records`. It works in steps, because there may be many. A peer's copy has nearly
+ * all of them already.
+ */
 export function* replaceRecords(db: DatabaseSync, records: ReadonlyMap<string, string>): Generator<void> {
   const page = db.prepare(`SELECT rowid, key FROM synod_records WHERE rowid > ? ORDER BY rowid LIMIT ${recordsPerStep}`)
   const remove = db.prepare('DELETE FROM synod_records WHERE key = ?')
+
   for (let rows = page.all(0); rows.length > 0; rows = page.all(Number(rows.at(-1)?.['rowid']))) {
     for (const { key } of rows) if (!records.has(String(key))) remove.run(String(key))
     if (rows.length === recordsPerStep) yield
   }
+
   const put = db.prepare(
     'INSERT INTO synod_records VALUES (?, ?) ON CONFLICT DO UPDATE SET value = excluded.value WHERE value <> excluded.value',
   )
   let count = 0
   for (const [key, value] of records) {
     put.run(key, value)
-    if (++count % recordsPerStep === 0) yield
+    count++
+    if (count % recordsPerStep === 0) yield
   }
 }

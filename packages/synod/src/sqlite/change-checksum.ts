@@ -2,6 +2,7 @@ import type { DatabaseSync } from 'node:sqlite'
 import { groupsOf, hashed, hashedWhole, hasNul, isEmptyBlob, wholeValue } from './row-hash.ts'
 import { columnsOf, identifier, tablesOf } from './tables.ts'
 
+/** The checksums at one moment, to which a rollback returns. */
 export interface RowSums {
   readonly sum: number
   readonly wholeSum: number
@@ -9,12 +10,16 @@ export interface RowSums {
 }
 
 /**
- * A running checksum of the data, kept by temporary triggers: each inserted row adds its hash, and each deleted row
- * subtracts it. It depends neither on the text of the SQL nor on the layout of the file, and costs nothing to read.
+ * A running checksum of the data, which members compare to detect divergence. Temporary triggers keep it: each inserted
+ * row adds its hash, and each deleted row subtracts it. It depends neither on the text of the SQL nor on the layout of
+ * the file, and costs nothing to read.
+ *
+ * The hash behind `sum` cannot change, because earlier releases compare it. It omits text after a NUL, and mishandles
+ * an empty blob on some Node.js versions. `wholeSum` and `correction` make up for that.
  */
 export class ChangeChecksum {
   sum = 0
-  /** Covers the rows of which `sum` omits a part, since the database was opened. */
+  /** A complete checksum of the rows that `sum` covers only in part, since the database was opened. */
   wholeSum = 0
   /** Adding this to `sum` makes it independent of how this Node.js version hashes an empty blob. */
   correction = 0
@@ -23,17 +28,23 @@ export class ChangeChecksum {
   constructor(db: DatabaseSync) {
     this.db = db
     const seesNul = passesWholeText(db)
-    // Returns whether a text may contain a NUL. Searching every row in SQL would be much slower.
+
+    // The triggers call this for each row, with 1 for a new row and -1 for an old one. It returns whether a text may
+    // contain a NUL, because searching every row in SQL would be much slower.
     db.function('synod_row', { varargs: true, useBigIntArguments: true }, (sign, ...values) => {
       const hash = Number(sign) * values.reduce(hashed, 0)
       this.add(hash)
+
       const mayHaveNul = !seesNul || values.some(isTextWithNul) ? 1 : null
       if (!values.some(isEmptyBlob)) return mayHaveNul
+
       const whole = Number(sign) * values.reduce(hashedWhole, 0)
       this.wholeSum = (this.wholeSum + whole) >>> 0
       this.correction = (this.correction + whole - hash) >>> 0
       return mayHaveNul
     })
+
+    // The triggers also call this for a row with a NUL, and pass such texts as blobs.
     db.function('synod_whole_row', { varargs: true, useBigIntArguments: true }, (sign, ...values) => {
       this.wholeSum = (this.wholeSum + Number(sign) * values.reduce(hashedWhole, 0)) >>> 0
       return null
@@ -50,12 +61,17 @@ export class ChangeChecksum {
     this.correction = correction
   }
 
-  /** Like `rewind`, after a statement has failed. `wholeSum` still counts the rows that it keeps, as with OR FAIL. */
+  /**
+   * Like `rewind`, after a statement has failed. If the statement keeps some rows, as with OR FAIL, `wholeSum` still
+   * counts them.
+   */
   rewindStatement(before: RowSums): void {
     const added = totalOf(this) - totalOf(before)
     this.rewind(before)
-    if (added !== 0 && this.db.prepare('SELECT changes() AS kept').get()?.['kept'] !== 0)
-      this.wholeSum = (this.wholeSum + added) >>> 0
+    if (added === 0) return
+
+    const keptRows = this.db.prepare('SELECT changes() AS kept').get()?.['kept']
+    if (keptRows !== 0) this.wholeSum = (this.wholeSum + added) >>> 0
   }
 
   add(hash: number): void {
@@ -69,9 +85,11 @@ export class ChangeChecksum {
 
   private watchTable(table: string, hasRowid: boolean): void {
     const columns = [...(hasRowid ? ['_rowid_'] : []), ...columnsOf(this.db, table)]
-    const calls = (row: 'new' | 'old'): string => {
+
+    const hashingSql = (row: 'new' | 'old'): string => {
       const sign = row === 'new' ? 1 : -1
       const fields = columns.map((column) => `${row}.${column}`)
+
       let sql = ''
       for (const { seed, values } of groupsOf(table, fields))
         sql += `SELECT CASE WHEN synod_row(${sign}, ${seed}, ${values.join()}) IS NULL THEN NULL
@@ -79,11 +97,14 @@ export class ChangeChecksum {
                 THEN synod_whole_row(${sign}, ${seed}, ${values.map(wholeValue).join()}) END;`
       return sql
     }
+
     // After the largest rowid, SQLite picks rowids at random.
     const limit = `SELECT RAISE(ABORT, 'the largest 64-bit integer is not allowed as a rowid')
                    WHERE new._rowid_ = 9223372036854775807;`
-    const added = calls('new') + (hasRowid ? limit : '')
-    for (const [event, body] of Object.entries({ INSERT: added, UPDATE: calls('old') + added, DELETE: calls('old') })) {
+    const added = hashingSql('new') + (hasRowid ? limit : '')
+
+    const bodies = { INSERT: added, UPDATE: hashingSql('old') + added, DELETE: hashingSql('old') }
+    for (const [event, body] of Object.entries(bodies)) {
       const name = identifier(`synod_${event}_${table}`)
       this.db.exec(`CREATE TEMP TRIGGER ${name} AFTER ${event} ON main.${identifier(table)} BEGIN ${body} END`)
     }
@@ -100,7 +121,10 @@ function isTextWithNul(value: unknown): boolean {
   return typeof value === 'string' && value.includes('\0')
 }
 
-/** Some versions of Node.js cut a function's argument at the first NUL. The caller replaces the function afterwards. */
+/**
+ * Whether a function gets a text beyond its first NUL, which some versions of Node.js cut off. The caller replaces the
+ * probing function afterwards.
+ */
 function passesWholeText(db: DatabaseSync): boolean {
   db.function('synod_row', { varargs: true }, (text) => Number(isTextWithNul(text)))
   return db.prepare('SELECT synod_row(char(97, 0, 98)) AS found').get()?.['found'] === 1

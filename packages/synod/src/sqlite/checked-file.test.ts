@@ -11,9 +11,11 @@ import { CheckedFile } from './checked-file.ts'
 const corrupt: unknown = expect.objectContaining({ name: 'StorageFailure', code: 'corrupt' })
 /** Windows refuses to delete a file that SQLite has open. */
 const canDeleteOpenFiles = process.platform !== 'win32'
+/** A frame of the WAL is a header and a page. */
 const frameBytes = 24 + 4096
 const fileIn = (directory: string, suffix = ''): string => join(directory, `state.sqlite${suffix}`)
 
+/** Flips one bit in the first occurrence of `text`. */
 function flip<Bytes extends Buffer>(bytes: Bytes, text: string): Bytes {
   const at = bytes.indexOf(text)
   bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at)
@@ -28,7 +30,7 @@ function insert(store: Store, value: number): void {
 }
 
 /** Returns the directory of a closed database. */
-function filled(blobBytes = 10_000): string {
+function createDatabase(blobBytes = 10_000): string {
   const directory = folder()
   const store = open(directory)
   run(store, `INSERT INTO loose VALUES ('coins'), (printf('%.${blobBytes}c', 'x'))`)
@@ -37,12 +39,14 @@ function filled(blobBytes = 10_000): string {
   return directory
 }
 
+/** Returns a copy of the files as they are now, which is what a crash would leave. */
 function afterCrash(directory: string): string {
   const crashed = folder()
   cpSync(directory, crashed, { recursive: true })
   return crashed
 }
 
+/** Runs the background scan for long enough to finish. */
 function scan(store: Store): void {
   for (let step = 0; step < 200; step++) store.files?.verify?.()
 }
@@ -57,6 +61,9 @@ test('a changed byte in any part of the database fails every start', () => {
   save(store, 1)
   store.close()
   const intact = readFileSync(fileIn(directory))
+
+  // The texts are in a row, an index, behind a NUL, in a full-text table and its index, the schema, and Synod's own
+  // tables.
   for (const text of ['coins', 'COINS', 'hidden', 'Virtual', 'virtual', 'schema', 'migrations', '461960418', 'head']) {
     writeFileSync(fileIn(directory), flip(Buffer.from(intact), text))
     for (let start = 0; start < 2; start++) expect(() => open(directory, machine), text).toThrow(corrupt)
@@ -64,52 +71,63 @@ test('a changed byte in any part of the database fails every start', () => {
 })
 
 test.each([3000, 4096])('a database that lacks its last %i bytes fails the start', (bytes) => {
-  const directory = filled()
+  const directory = createDatabase()
   truncateSync(fileIn(directory), statSync(fileIn(directory)).size - bytes)
+
   expect(() => open(directory)).toThrow(corrupt)
 })
 
 test('an older WAL is refused, and is not copied into the database', () => {
-  const directory = filled()
+  const directory = createDatabase()
   const store = open(directory)
   insert(store, 2)
-  const wal = readFileSync(fileIn(directory, '-wal'))
+  const olderWal = readFileSync(fileIn(directory, '-wal'))
   run(store, 'INSERT INTO loose VALUES (3)')
   insert(store, 3)
   store.close()
-  writeFileSync(fileIn(directory, '-wal'), wal)
+
+  writeFileSync(fileIn(directory, '-wal'), olderWal)
+
   expect(() => open(directory)).toThrow(corrupt)
+
+  // The failed start has left the database intact.
   rmSync(fileIn(directory, '-wal'))
   expect(values(open(directory))).toEqual([1, 2, 3])
 })
 
 test('a crash after any frame of the WAL leaves a valid checksum, which still detects damage', () => {
-  const directory = filled()
+  const directory = createDatabase()
   const store = open(directory)
   for (const value of [2, 3]) insert(store, value)
+
   for (let size = statSync(fileIn(directory, '-wal')).size; size > 0; size -= frameBytes) {
     const crashed = afterCrash(directory)
     truncateSync(fileIn(crashed, '-wal'), size)
     const damaged = afterCrash(crashed)
+
     const again = open(crashed)
     expect(values(again).at(-1)).toBe(again.files?.saved()?.index)
+
     damage(fileIn(damaged))
     expect(() => open(damaged)).toThrow(corrupt)
   }
 })
 
 test('the background scan finds damage, even after a command has rewritten the page', () => {
-  const directory = filled()
+  const directory = createDatabase()
   const store = open(directory)
   scan(store)
+
   damage(fileIn(directory))
   run(store, 'INSERT INTO loose VALUES (2)')
   save(store, 2)
+
   expect(() => scan(store)).toThrow(corrupt)
 })
 
 test('commits during the background scan are not taken for damage', () => {
-  const store = open(filled(3_000_000))
+  const store = open(createDatabase(3_000_000))
+
   for (let value = 2; value < 110; value++) {
     expect(() => store.files?.verify?.()).not.toThrow()
     insert(store, value)
@@ -117,8 +135,9 @@ test('commits during the background scan are not taken for damage', () => {
 })
 
 test('the pages of a rolled-back command that exceeded the cache are not taken for damage', () => {
-  const file = new CheckedFile(fileIn(filled(200_000)), 'PRAGMA cache_size = 20')
+  const file = new CheckedFile(fileIn(createDatabase(200_000)), 'PRAGMA cache_size = 20')
   onTestFinished(() => file.close())
+
   const grow = 'INSERT INTO loose VALUES (randomblob(400000))'
   for (const sql of [`SAVEPOINT s; ${grow}; ROLLBACK TO s; UPDATE loose SET v = upper(v)`, grow]) {
     file.db.exec(`BEGIN; ${sql}`)
@@ -128,31 +147,38 @@ test('the pages of a rolled-back command that exceeded the cache are not taken f
 })
 
 test('a snapshot of a damaged database does not end', () => {
-  const directory = filled()
+  const directory = createDatabase()
   const store = open(directory)
   damage(fileIn(directory))
+
   expect(() => copy(store.snapshot(), open(folder()), 1)).toThrow(corrupt)
   expect(() => store.files?.verify?.()).toThrow(corrupt)
 })
 
 test('a damaged copy is refused, and the receiver keeps its database', () => {
-  const chunks = [flip(readFileSync(fileIn(filled())), 'coins')]
+  const chunks = [flip(readFileSync(fileIn(createDatabase())), 'coins')]
   const store = open(folder())
   insert(store, 7)
+
   expect(() => copy({ next: () => chunks.pop(), close: () => undefined }, store, 8)).toThrow(Malformed)
   scan(store)
   expect(values(store)).toEqual([7])
 })
 
 test('a database that an earlier release has changed gets a new checksum', () => {
-  const directory = filled()
+  const directory = createDatabase()
+
   const earlier = new DatabaseSync(fileIn(directory))
+  // An earlier release does not update the checksum, and removes the space with which this release marks it as valid.
   earlier.exec('INSERT INTO t (v) VALUES (2); UPDATE synod_state SET migrations = trim(migrations)')
   earlier.close()
+
   const store = open(directory)
   insert(store, 3)
   store.close()
+
   expect(values(open(afterCrash(directory)))).toEqual([1, 2, 3])
+
   damage(fileIn(directory))
   expect(() => open(directory)).toThrow(corrupt)
 })
@@ -160,21 +186,26 @@ test('a database that an earlier release has changed gets a new checksum', () =>
 test.runIf(canDeleteOpenFiles)(
   'a deleted WAL does not count as synced, and the next commit saves its contents',
   async () => {
-    const directory = filled()
+    const directory = createDatabase()
     const store = open(directory)
     const sync = async (): Promise<Error | undefined> => new Promise((done) => store.files?.sync(done))
     insert(store, 2)
+
     for (const suffix of ['-wal', '-shm']) rmSync(fileIn(directory, suffix))
     expect((await sync())?.message).toContain('another program has deleted')
+
     for (const value of [3, 4]) insert(store, value)
-    expect([await sync(), existsSync(fileIn(directory, '-wal'))]).toEqual([undefined, true])
+    expect(await sync()).toBeUndefined()
+    expect(existsSync(fileIn(directory, '-wal'))).toBe(true)
     expect(values(open(afterCrash(directory)))).toEqual([1, 2, 3, 4])
   },
 )
 
 test.runIf(canDeleteOpenFiles)('a database that is deleted while it is open is a failure', () => {
-  const directory = filled()
+  const directory = createDatabase()
   const store = open(directory)
+
   rmSync(fileIn(directory))
+
   expect(() => insert(store, 2)).toThrow('deleted or replaced')
 })

@@ -9,12 +9,19 @@ import { PageSource } from './page-source.ts'
 import { PageSum } from './page-sum.ts'
 import { Pages } from './pages.ts'
 
-/** The values of `application_id`, "Synd" and "sYND": `user_version` has the sum of this commit, or of the previous one. */
-const [current, previous] = [0x53796e64, 0x73594e44]
-const [pageCountOffset, userVersionOffset, applicationIdOffset] = [28, 60, 68]
+/** The header's `application_id` ("Synd") if `user_version` has the sum of the last commit. */
+const sumIsCurrent = 0x53796e64
+/** The header's `application_id` ("sYND") if `user_version` still has the sum of the commit before. */
+const sumIsPrevious = 0x73594e44
+
+// Offsets in the header of a database file.
+const pageCountOffset = 28
+const userVersionOffset = 60
+const applicationIdOffset = 68
 
 /**
  * A database file with a checksum of all its pages in its header. SQLite has none, and would serve a changed byte.
+ * `FileMedium` commits through this class, and calls `verify` in the background to scan the file for damage.
  *
  * A commit adds the hashes of the pages that it has written, and subtracts those of the pages that they replace, as
  * read from the disk. Damage thus remains visible after SQLite has rewritten the page. The pages are known only after
@@ -29,21 +36,30 @@ export class CheckedFile {
   private readonly buffer = new Uint8Array(chunkBytes)
   /** Undefined until the first scan, if the file has no checksum. */
   private sum: number | undefined
+  /** The scan in progress: the sum of the pages that it has read so far. */
   private scan: PageSum
   private failure: StorageFailure | undefined
 
   constructor(path: string, settings: string) {
     const opened: { close(): void }[] = []
     try {
-      opened.push((this.db = openDatabase(path)))
+      this.db = openDatabase(path)
+      opened.push(this.db)
       if (statSync(path).size === 0) this.db.exec('PRAGMA auto_vacuum = INCREMENTAL')
       this.db.exec(`PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = 0; ${settings}`)
-      opened.push((this.reader = openDatabase(path, { readOnly: true })))
-      const [state, writer] = [this.pragma('application_id'), lastWriterOf(this.db)]
-      opened.push((this.files = new OpenFiles(path, this.pragma('page_size'))))
+
+      this.reader = openDatabase(path, { readOnly: true })
+      opened.push(this.reader)
+      const applicationId = this.pragma('application_id')
+      const writer = lastWriterOf(this.db)
+
+      this.files = new OpenFiles(path, this.pragma('page_size'))
+      opened.push(this.files)
       this.pages = new Pages(this.files)
       this.scan = new PageSum(this.files.pageBytes)
-      if (writer === 'keeps-checksum' || (writer === 'unknown' && state === current)) this.resume(state)
+
+      const hasStoredSum = writer === 'keeps-checksum' || (writer === 'unknown' && applicationId === sumIsCurrent)
+      if (hasStoredSum) this.resume(applicationId)
     } catch (error) {
       for (const each of opened) each.close()
       throw error
@@ -51,12 +67,14 @@ export class CheckedFile {
   }
 
   /** Reads the stored sum, and completes it after a crash between the two commits. */
-  private resume(state: number): void {
+  private resume(applicationId: number): void {
     const { frames, copied } = this.files.walState()
     // Another program has run a checkpoint since that crash, so the replaced pages are gone.
-    if (state === previous && copied === frames) return
+    if (applicationId === sumIsPrevious && copied === frames) return
+
     this.sum = this.pragma('user_version')
-    if (state !== previous) return
+    if (applicationId !== sumIsPrevious) return
+
     this.pages.advance(this.pages.framesBeforeLastCommit())
     this.storeSum(this.sum)
   }
@@ -70,7 +88,7 @@ export class CheckedFile {
   commit(): void {
     const sum = this.knownSum()
     this.whileReading(() => {
-      this.db.exec(`${headerWith(previous, sum)}; COMMIT`)
+      this.db.exec(`${headerWith(sumIsPrevious, sum)}; COMMIT`)
       this.storeSum(sum)
     })
   }
@@ -80,35 +98,44 @@ export class CheckedFile {
     return this.sum
   }
 
+  /** Updates the sum with the pages of the last commit, and stores it in a second commit. */
   private storeSum(before: number): void {
     const { pages, scan } = this
     const buffer = this.buffer.subarray(0, this.files.pageBytes)
-    let sum = before
     const frames = pages.laterFrames()
     const countBefore = new DataView(pages.read(0, buffer).buffer).getUint32(pageCountOffset)
     const count = Number(this.db.prepare('PRAGMA page_count').get()?.['page_count'])
+
+    // The commit has changed the pages that it wrote to the WAL, and those that it cut from the end of the file.
     const changed = new Set(frames.keys())
     for (let removed = count; removed < countBefore; removed++) changed.add(removed)
+
+    let sum = before
     for (const page of changed) {
       const frame = frames.get(page)
       // A command that was rolled back may leave frames for pages beyond the end of the database.
       const added = frame !== undefined && page < count ? scan.hash(page, pages.readFrame(frame, buffer)) : 0
-      const change = added - (page < countBefore ? scan.hash(page, pages.read(page, buffer)) : 0)
+      const replaced = page < countBefore ? scan.hash(page, pages.read(page, buffer)) : 0
+      const change = added - replaced
       scan.adjust(page, change)
       sum = (sum + change) | 0
     }
+
     scan.pages = Math.min(scan.pages, count)
     this.sum = sum
-    this.db.exec(`BEGIN; ${headerWith(current, sum)}; COMMIT`)
+    this.db.exec(`BEGIN; ${headerWith(sumIsCurrent, sum)}; COMMIT`)
   }
 
   /** Scans about this many more bytes. Returns true if that completes a scan of the file, and throws if it is damaged. */
   verify(bytes: number): boolean {
     return this.whileReading((count) => {
       const { scan, files } = this
-      for (let read = 0; read < bytes && scan.pages < count; read += chunkBytes)
-        scan.append(this.pages.read(scan.pages, this.buffer.subarray(0, (count - scan.pages) * files.pageBytes)))
+      for (let read = 0; read < bytes && scan.pages < count; read += chunkBytes) {
+        const chunk = this.buffer.subarray(0, (count - scan.pages) * files.pageBytes)
+        scan.append(this.pages.read(scan.pages, chunk))
+      }
       if (scan.pages < count) return false
+
       this.sum ??= scan.sum
       this.compare(scan.sum, this.sum)
       this.scan = new PageSum(files.pageBytes)
@@ -128,7 +155,10 @@ export class CheckedFile {
   }
 
   private compare(found: number, expected: number): void {
-    if (found !== expected) throw (this.failure = damaged('its pages do not match their checksum'))
+    if (found === expected) return
+
+    this.failure = damaged('its pages do not match their checksum')
+    throw this.failure
   }
 
   /** Throws if damage was found, or a commit has failed. */
@@ -136,9 +166,13 @@ export class CheckedFile {
     if (this.failure !== undefined) throw this.failure
   }
 
-  /** After a failure the read transaction stays open, so that no checkpoint copies a commit that lacks its sum. */
+  /**
+   * Calls `work` in a read transaction, with `pages` at the last commit. After a failure the transaction stays open, so
+   * that no checkpoint copies a commit that lacks its sum.
+   */
   private whileReading<Result>(work: (pageCount: number) => Result): Result {
     this.check()
+
     try {
       this.reader.exec('BEGIN')
       const count = this.pragma('page_count')
@@ -147,7 +181,8 @@ export class CheckedFile {
       this.reader.exec('COMMIT')
       return result
     } catch (error) {
-      throw (this.failure = failureOf(error))
+      this.failure = failureOf(error)
+      throw this.failure
     }
   }
 
@@ -161,11 +196,16 @@ export class CheckedFile {
       throw new Error('a read by another program blocks the checkpoint')
   }
 
-  /** The last connection runs a checkpoint unless it is read-only. Damaged files are left as they were found. */
+  /**
+   * The connection that is closed last runs a checkpoint, unless it is read-only. After a failure that is the reader,
+   * so damaged files are left as they were found.
+   */
   close(): void {
     const { db, reader } = this
     if (!db.isOpen) return
-    for (const connection of this.failure === undefined ? [reader, db] : [db, reader]) connection.close()
+
+    const closingOrder = this.failure === undefined ? [reader, db] : [db, reader]
+    for (const connection of closingOrder) connection.close()
     this.files.close()
   }
 }
@@ -179,10 +219,10 @@ export function headerStamp(sum: number): { readonly offset: number; readonly by
   }
   return [
     { offset: userVersionOffset, bytes: field(sum) },
-    { offset: applicationIdOffset, bytes: field(current) },
+    { offset: applicationIdOffset, bytes: field(sumIsCurrent) },
   ]
 }
 
-function headerWith(state: number, sum: number): string {
-  return `PRAGMA application_id = ${state}; PRAGMA user_version = ${sum}`
+function headerWith(applicationId: number, sum: number): string {
+  return `PRAGMA application_id = ${applicationId}; PRAGMA user_version = ${sum}`
 }

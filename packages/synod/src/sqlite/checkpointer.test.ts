@@ -6,10 +6,12 @@ import type { OpenFiles } from './open-files.ts'
 
 // Goal: however a checkpoint ends, the commands that wait for it are woken.
 
-function started(name: string) {
+/** Starts a checkpoint of this file, and waits for it. `wake` returns whether the checkpointer is still busy. */
+function startCheckpoint(name: string) {
   const files = { path: join(folder(), name), walState: () => ({ frames: 1, copied: 0 }) }
   const checkpointer = new Checkpointer(files as OpenFiles)
   onTestFinished(() => checkpointer.close())
+
   checkpointer.request()
   const wake = vi.fn<() => boolean>(() => checkpointer.isBusy)
   checkpointer.whenIdle(wake)
@@ -20,14 +22,19 @@ test.each([
   ['completes', 'state.sqlite'],
   ['fails', 'missing/state.sqlite'],
 ])('a checkpoint that %s wakes the member', async (_, name) => {
-  const { checkpointer, wake } = started(name)
+  const { checkpointer, wake } = startCheckpoint(name)
+
   await expect.poll(() => wake, { timeout: 20_000 }).toHaveReturnedWith(false)
+
+  // Once it is idle, a new waiter is woken at once.
   checkpointer.whenIdle(wake)
   expect(wake).toHaveBeenCalledTimes(2)
 })
 
 test('a checkpoint that is cancelled wakes the member', () => {
-  const { checkpointer, wake } = started('state.sqlite')
+  const { checkpointer, wake } = startCheckpoint('state.sqlite')
+
   checkpointer.close()
+
   expect(wake).toHaveReturnedWith(false)
 })

@@ -5,11 +5,15 @@ import type { OpenFiles } from './open-files.ts'
 const checkpointFrames = 1000
 /** The WAL should start over when it has this many frames. */
 const restartFrames = 8000
+
 export const durability = 'PRAGMA synchronous = NORMAL; PRAGMA checkpoint_fullfsync = ON'
 
-const [idle, requested, running] = [0, 1, 2]
+// The states of the worker, which both threads access atomically.
+const idle = 0
+const requested = 1
+const running = 2
 
-/** It is a string so that it needs no file of its own, which a bundler might leave out. */
+/** The worker's code. It is a string so that it needs no file of its own, which a bundler might leave out. */
 const program = `
   const { parentPort, workerData: { path, state } } = process.getBuiltinModule('node:worker_threads')
   const { DatabaseSync } = process.getBuiltinModule('node:sqlite')
@@ -27,7 +31,11 @@ const program = `
     }
   })`
 
-/** Copies the WAL into the database on another thread, because the writes and syncs would block the event loop. */
+/**
+ * SQLite appends each commit to its write-ahead log (WAL), one _frame_ per page. A _checkpoint_ copies the frames into
+ * the database file. This class runs checkpoints on another thread, because their writes and syncs would block the
+ * event loop. `FileMedium` calls `advance` after each commit.
+ */
 export class Checkpointer {
   private readonly files: OpenFiles
   private readonly state = new Int32Array(new SharedArrayBuffer(4))
@@ -35,8 +43,9 @@ export class Checkpointer {
   private failure: Error | undefined
   /** How many frames the previous checkpoint had to copy. */
   private lastBacklog = Infinity
+  /** Whether the latest checkpoint is a _final_ one, for which commands wait so that the WAL can start over. */
   private isFinal = false
-  /** How many final checkpoints have not made the WAL with this salt start over. */
+  /** How many final checkpoints have failed to make the WAL start over. Its salt changes when it does. */
   private attempts = { salt: 0, count: 0 }
   private readonly waiting: (() => void)[] = []
 
@@ -72,13 +81,16 @@ export class Checkpointer {
   advance(): void {
     if (this.failure !== undefined) throw this.failure
     if (this.isBusy) return
+
     const { frames, copied, salt } = this.files.walState()
     if (salt !== this.attempts.salt) this.attempts = { salt, count: 0 }
+
     const backlog = frames - copied
     // The WAL starts over only if a transaction begins while it is completely copied, which never happens under load.
     // Commands therefore wait while the worker copies the last few frames, or all of them if it cannot keep up.
     this.isFinal = frames >= restartFrames && (backlog < checkpointFrames || backlog >= this.lastBacklog)
     if (!this.isFinal && backlog < checkpointFrames) return
+
     if (this.isFinal) this.attempts.count++
     this.lastBacklog = this.isFinal ? Infinity : backlog
     this.request()
@@ -88,6 +100,7 @@ export class Checkpointer {
   request(): void {
     const { frames, copied } = this.files.walState()
     if (this.isBusy || copied === frames) return
+
     Atomics.store(this.state, 0, requested)
     this.worker ??= this.startWorker()
     this.worker.postMessage(undefined, [])

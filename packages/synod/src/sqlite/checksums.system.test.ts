@@ -16,6 +16,7 @@ const digestOf = (store: Store) => ({
   extra: keeperOf(store).extraSums(),
 })
 
+/** Returns a store with one row in table `t`, which has then run this migration at the time `now`. */
 function migrated(migration: string, directory?: string, now = 0): Store {
   const store = open(directory, followedBy(migration))
   run(store, 'INSERT INTO t (v) VALUES (1)')
@@ -24,7 +25,7 @@ function migrated(migration: string, directory?: string, now = 0): Store {
 }
 
 const virtual = (module: string): string => `CREATE VIRTUAL TABLE x USING ${module}`
-/** `$n` stands for a number that differs between members. */
+/** Pairs of a migration and a command. `$n` stands for a number that differs between members. */
 const writes = [
   ['', `UPDATE t SET v = 'a' || char(0) || $n`],
   [virtual('fts5 (v)'), `INSERT INTO x VALUES ('word' || $n)`],
@@ -36,12 +37,14 @@ const writes = [
 ]
 
 test.each(writes)('a difference is found after the migration "%s" and the command %s', (migration, sql) => {
-  const after = (n: number) => {
+  const digestWith = (n: number) => {
     const store = migrated(migration)
     run(store, sql.replace('$n', `${n}`))
     return digestOf(store)
   }
-  expect([isSame(after(1), after(1)), isSame(after(1), after(2))]).toEqual([true, false])
+
+  expect(isSame(digestWith(1), digestWith(1))).toBe(true)
+  expect(isSame(digestWith(1), digestWith(2))).toBe(false)
 })
 
 test.each([
@@ -51,15 +54,17 @@ test.each([
   'CREATE TABLE u AS SELECT $n AS v; ALTER TABLE loose RENAME TO old; ALTER TABLE u RENAME TO loose',
   'CREATE TRIGGER g AFTER DELETE ON t BEGIN INSERT INTO loose VALUES ($n); END; DELETE FROM t',
 ])('a difference is found after the migration %s', (sql) => {
-  const after = (n: number) => digestOf(migrated(sql.replace('$n', 'unixepoch()'), undefined, 1000 * n))
-  expect([isSame(after(1), after(1)), isSame(after(1), after(2))]).toEqual([true, false])
+  const digestWith = (n: number) => digestOf(migrated(sql.replace('$n', 'unixepoch()'), undefined, 1000 * n))
+
+  expect(isSame(digestWith(1), digestWith(1))).toBe(true)
+  expect(isSame(digestWith(1), digestWith(2))).toBe(false)
 })
 
 test.each([
   ['FAIL', false],
   ['ABORT', true],
 ])('only the rows that INSERT OR %s keeps after an error are compared', (resolution, expected) => {
-  const after = (n: number) => {
+  const digestWith = (n: number) => {
     const store = open()
     const sql = `INSERT OR ${resolution} INTO t (v) VALUES (${n}), (${n})`
     perform(store, (db) => {
@@ -67,10 +72,14 @@ test.each([
     })
     return digestOf(store)
   }
-  expect(isSame(after(1), after(2))).toBe(expected)
+
+  expect(isSame(digestWith(1), digestWith(2))).toBe(expected)
 })
 
 const indexes = `${virtual('rtree (id, a, b, +v)')}; CREATE VIRTUAL TABLE f USING fts5 (v)`
+/**
+ * Statements that fill, change and mostly empty both virtual tables. The order of insertion affects only their layout.
+ */
 const fill = (order: string): string[] => [
   `WITH RECURSIVE n (i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < 400)
    INSERT INTO x SELECT i, i * 37 % 101, 200 + i, 'row ' || i FROM n ORDER BY i ${order}`,
@@ -84,20 +93,27 @@ const fill = (order: string): string[] => [
 ]
 
 test('the checksums depend neither on the layout of indexes, nor on commits, restarts and lost transactions', () => {
-  const [steady, directory] = [migrated(indexes), folder()]
+  const steady = migrated(indexes)
   for (const sql of fill('ASC')) run(steady, sql)
+
+  // The other member inserts in reverse, loses a transaction and rolls back a command after each statement, and
+  // restarts once.
+  const directory = folder()
   let store = migrated(indexes, directory)
   for (const [at, sql] of fill('DESC').entries()) {
     run(store, sql)
+
     // SQLite ignores the byte order mark, and ends the transaction.
     expect(() => run(store, 'INSERT OR \ufeffROLLBACK INTO t (v) VALUES (char(0)), (1)')).toThrow('UNIQUE')
     store.apply((db) => db.prepare('DELETE FROM x').run(), context)
     store.rollback()
+
     save(store, at + 1)
     if (at !== 3) continue
     store.close()
     store = open(directory, followedBy(indexes))
   }
+
   expect(digestOf(store)).toEqual(digestOf(steady))
 })
 
@@ -105,8 +121,10 @@ test('a migration that is rolled back leaves the checksums unchanged', () => {
   const store = open(undefined, followedBy(`${indexes}; INSERT INTO f VALUES ('a')`))
   run(store, 'INSERT INTO t (v) VALUES (char(0))')
   const before = digestOf(store)
+
   store.migrate(2, context)
   store.rollback()
+
   expect(digestOf(store)).toEqual(before)
 })
 
@@ -117,31 +135,43 @@ test('an empty blob neither causes nor hides a difference on Node.js 24', () => 
     syncBuiltinESMExports()
   }
   onTestFinished(() => use(crc32))
-  const after = (id: number, isNode24: boolean) => {
+
+  // The `crc32` of Node.js 24 returns 0 for an empty blob.
+  const digestWith = (id: number, isNode24: boolean) => {
     use((data, sum) => (isNode24 && typeof data !== 'string' && data.byteLength === 0 ? 0 : crc32(data, sum)))
     const store = open()
     run(store, `INSERT INTO t (id, v) VALUES (${id}, x'')`)
     return digestOf(store)
   }
-  expect(after(1, true).sum).not.toBe(after(1, false).sum)
-  expect([isSame(after(1, true), after(1, false)), isSame(after(1, true), after(2, true))]).toEqual([true, false])
+
+  expect(digestWith(1, true).sum).not.toBe(digestWith(1, false).sum)
+  expect(isSame(digestWith(1, true), digestWith(1, false))).toBe(true)
+  expect(isSame(digestWith(1, true), digestWith(2, true))).toBe(false)
 })
 
 test('after an earlier release has written the database, the running checksum is compared from its reset on', () => {
   const directory = folder()
-  const [steady, before] = [migrated(indexes), migrated(indexes, directory)]
+  const steady = migrated(indexes)
+  const before = migrated(indexes, directory)
   run(steady, `INSERT INTO f VALUES ('a')`)
   save(before, 1)
   before.close()
+
+  // An earlier release applies the same command, and removes the space that marks the checksums as up to date.
   const earlier = new DatabaseSync(join(directory, 'state.sqlite'))
   earlier.exec(`INSERT INTO f VALUES ('a'); UPDATE synod_state SET migrations = trim(migrations)`)
   earlier.close()
+
   const upgraded = open(directory, followedBy(indexes))
   expect(isSame(digestOf(upgraded), digestOf(steady))).toBe(true)
+
   for (const store of [steady, upgraded]) keeperOf(store).resetRunningSum()
   expect(isSame(digestOf(upgraded), digestOf(steady))).toBe(true)
+
+  // Only the running checksum covers a change of the virtual table.
   run(upgraded, `UPDATE f SET v = 'b'`)
-  expect([sumOf(upgraded), isSame(digestOf(upgraded), digestOf(steady))]).toEqual([sumOf(steady), false])
+  expect(sumOf(upgraded)).toBe(sumOf(steady))
+  expect(isSame(digestOf(upgraded), digestOf(steady))).toBe(false)
 })
 
 test('a change that is too large for a session makes the checksum unknown, and stops nothing', () => {
@@ -151,8 +181,10 @@ test('a change that is too large for a session makes the checksum unknown, and s
   vi.spyOn(sessions.mock.results.at(-1)?.value, 'changeset').mockImplementation(() => {
     throw new Error('out of memory')
   })
+
   save(store, 1)
   expect(keeperOf(store).lacksRunningSum).toBe(true)
+
   keeperOf(store).resetRunningSum()
   expect(keeperOf(store).extraSums()[1]).toBe(0)
 })

@@ -1,3 +1,12 @@
+/**
+ * Makes the compacted copy of a database that goes into a backup, so that deleted data does not. It writes the pages to
+ * a scratch file, lets a worker thread run VACUUM INTO on that, adds the checksum, and streams the result.
+ *
+ * A snapshot is read synchronously, so each step is a generator that yields `nothingYet`, an empty chunk, while it
+ * waits.
+ *
+ * @module
+ */
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import type { SnapshotSource } from '../core/index.ts'
@@ -52,7 +61,7 @@ export function compactedSnapshot(pages: SnapshotSource, scratch: string): Snaps
     }
 
     pages.close()
-    yield* compacted(path)
+    yield* compact(path)
   }
   return sourceOf(chunks(), pages)
 }
@@ -74,7 +83,7 @@ function nextBatch(pages: SnapshotSource): Uint8Array | undefined {
 
 /** Like `compactedSnapshot`, for a file in a scratch directory, which it deletes. */
 export function compactedFile(path: string): SnapshotSource {
-  return sourceOf(compacted(path))
+  return sourceOf(compact(path))
 }
 
 function sourceOf(chunks: Generator<Uint8Array, undefined>, input?: SnapshotSource): SnapshotSource {
@@ -90,7 +99,8 @@ function sourceOf(chunks: Generator<Uint8Array, undefined>, input?: SnapshotSour
   }
 }
 
-function* compacted(from: string): Generator<Uint8Array, undefined> {
+/** Yields the pages of a compacted copy of the file `from`, as a member stores them: in WAL mode, with a checksum. */
+function* compact(from: string): Generator<Uint8Array, undefined> {
   const to = `${from}-compacted`
   const file = new ScratchFile(to)
   try {
@@ -116,11 +126,13 @@ function* vacuum(from: string, to: string): Generator<Uint8Array> {
   const end: { code?: number; error?: Error } = {}
   worker.on('error', (error: Error) => (end.error = error))
   worker.on('exit', (code) => (end.code = code))
+
   try {
     while (end.code === undefined) yield nothingYet
   } finally {
     void worker.terminate()
   }
+
   if (end.code !== 0)
     throw new Error(`cannot compact the database into ${to}: ${end.error?.message ?? 'the thread has ended'}`, {
       cause: end.error,

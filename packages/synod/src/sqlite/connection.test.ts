@@ -11,6 +11,7 @@ const largest = 2n ** 63n - 1n
 const counter = 'CREATE TABLE a (id INTEGER PRIMARY KEY AUTOINCREMENT, v UNIQUE); INSERT INTO a (v) VALUES (0)'
 const brokenIndex = `CREATE VIRTUAL TABLE f USING fts5 (v, content = ''); INSERT INTO f (rowid, v) VALUES (1, 'a');
   INSERT INTO f (f, rowid, v) VALUES ('delete', 7, 'z')`
+/** On `brokenIndex`, SQLite answers this query with an error of corruption, and rolls back the whole transaction. */
 const ranked = `SELECT * FROM f ('a') ORDER BY rank`
 /** SQLite ignores the byte order mark, and ends the transaction. */
 const rollingBack = 'INSERT OR \ufeffROLLBACK INTO t (v) VALUES (1)'
@@ -24,7 +25,9 @@ test.each([
   const store = open(folder(), followedBy(migration))
   store.reset(2)
   run(store, 'INSERT INTO t (v) VALUES (1)')
+
   expect(() => run(store, sql)).toThrow(reason)
+
   run(store, 'INSERT INTO t (v) VALUES (2)')
   save(store, 1)
   expect(values(store)).toEqual([1, 2])
@@ -34,7 +37,9 @@ test('a migration that exhausts a sequence fails alone', () => {
   const migration = `${counter}; UPDATE sqlite_sequence SET seq = ${largest}; INSERT OR IGNORE INTO a (v) SELECT v FROM t`
   const store = open(folder(), followedBy(migration))
   run(store, 'INSERT INTO t (v) VALUES (1)')
+
   expect(() => tentatively(store, () => store.migrate(2, context))).toThrow('migration 2 failed: an AUTOINCREMENT')
+
   save(store, 1)
   expect(values(store)).toEqual([1])
 })
@@ -42,6 +47,7 @@ test('a migration that exhausts a sequence fails alone', () => {
 test('a new cluster runs ANALYZE, even if the empty database was saved before', () => {
   const store = open(folder(), followedBy('INSERT INTO t (v) VALUES (1); ANALYZE'))
   save(store, 1)
+
   store.reset(2)
   expect(run(store, 'SELECT tbl FROM sqlite_stat1')).toEqual([{ tbl: 't' }])
 })
@@ -51,18 +57,27 @@ test('a read that ruins the transaction fails alone, and the unsaved commands ar
   store.reset(2)
   run(store, 'INSERT INTO t (v) VALUES (1)')
   save(store, 1)
+
+  // These unsaved commands are hard to repeat. One reuses a buffer, and keeps the rows of a statement that fails.
   perform(store, (db) => {
     const named = { v: new Uint8Array(1) }
-    for (const byte of [1, 2]) db.prepare('INSERT INTO t (v) VALUES (:v)').run((named.v.fill(byte), named))
+    for (const byte of [1, 2]) {
+      named.v.fill(byte)
+      db.prepare('INSERT INTO t (v) VALUES (:v)').run(named)
+    }
     expect(() => db.prepare('INSERT OR FAIL INTO t (v) VALUES (2), (1)').run()).toThrow('UNIQUE')
   })
+
+  // One is rejected, and one draws random numbers.
   expect(() => run(store, 'INSERT OR FAIL INTO t (v) VALUES (3), (1)')).toThrow('UNIQUE')
   let draws = 0
   const drawing = { ...context, random: () => ++draws / 10 }
   tentatively(store, () => store.apply((db) => db.prepare('INSERT INTO t (v) VALUES (randomblob(2))').run(), drawing))
   const before = [values(store), sumOf(store)]
+
   expect(() => store.state.prepare(ranked).all()).toThrow('rebuild the index')
   save(store, 2)
+
   expect([values(store), sumOf(store)]).toEqual(before)
 })
 
@@ -74,15 +89,20 @@ test('a full disk fails a read alone, but is a failure of the storage in a comma
     throw Object.assign(new Error('database or disk is full'), { errcode: 13 })
   }
   connection.begin()
+
   expect(() => connection.query('read', context, 'SELECT 1', runOutOfSpace)).toThrow(/^database or disk is full/)
   connection.check()
+
   expect(() => connection.write(context, 'SELECT 1', runOutOfSpace, 0)).toThrow(StorageFailure)
 })
 
 test('temporary files go to the directory of a database that is open', () => {
   using db = new DatabaseSync(':memory:')
   const setting = (): unknown => db.prepare('PRAGMA temp_store_directory').get()?.['temp_store_directory']
-  for (const { directory, store } of [folder(), folder()].map((path) => ({ directory: path, store: open(path) }))) {
+  const members = [folder(), folder()].map((directory) => ({ directory, store: open(directory) }))
+
+  // The oldest database that is still open decides.
+  for (const { directory, store } of members) {
     expect(setting()).toBe(directory)
     store.close()
   }

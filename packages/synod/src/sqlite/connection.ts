@@ -17,11 +17,21 @@ import { tablesOf } from './tables.ts'
 import { VirtualChecksum } from './virtual-checksum.ts'
 import { VirtualRowids } from './virtual-rowids.ts'
 
+/** The number of prepared statements that are kept for each role. */
 const cachedMax = 500
+/** The memory that the redo log needs for one random number. */
+const drawBytes = 8
 
 /**
- * Runs the user's SQL under the rules that keep members identical. Commands are savepoints in one long transaction.
- * Reads use the same connection, so they see every applied command, whether or not it is committed to the file yet.
+ * Runs the user's SQL for `SqliteStorage`, under the rules that keep members identical.
+ *
+ * - Commands are savepoints in one long transaction, which each save commits. Reads use the same connection, so they
+ *   see every applied command, whether or not it is committed to the file yet.
+ * - Each statement runs in a _role_: a read, a command or a migration. SQLite calls the authorizer for each part of a
+ *   statement, and that refuses what the role may not do.
+ * - Some errors make SQLite roll back the whole transaction, with the earlier commands in it. The _redo log_ has every
+ *   step of the transaction, and repeating it brings them back.
+ * - Checksums follow each change, so that members can compare their data.
  */
 export class Connection {
   readonly db: DatabaseSync
@@ -31,16 +41,16 @@ export class Connection {
   /** The migrations that have run here, and that earlier releases refuse. */
   readonly newScripts: Set<string> = new Set()
   private readonly virtual: VirtualChecksum
-  private readonly rowids = new VirtualRowids((sql) => this.own(sql, (query) => query.get() !== undefined))
+  private readonly rowids = new VirtualRowids((sql) => this.runInternal(sql, (query) => query.get() !== undefined))
   private readonly migrated: MigrationChecksum
   private readonly disk: Disk
   private readonly rules: RulesInForce
   private readonly redo = new RedoLog()
-  private readonly cached: Record<Role | 'own', Map<string, StatementSync>> = {
+  private readonly cached: Record<Role | 'internal', Map<string, StatementSync>> = {
     read: new Map(),
     apply: new Map(),
     migration: new Map(),
-    own: new Map(),
+    internal: new Map(),
   }
   /** Undefined while Synod runs its own statements. */
   private role: Role | undefined
@@ -52,12 +62,15 @@ export class Connection {
   private failure: StorageFailure | undefined
   /** SQLite has rolled back the transaction, or refuses to commit it. */
   private isTransactionLost = false
+  /** The checksums and the redo log at the beginning of the current change. */
   private sumsBefore: RowSums = { sum: 0, wholeSum: 0, correction: 0 }
+  private redoBefore: RedoMark = this.redo.mark()
   /** The checksums at the beginning of each open nested transaction. */
   private readonly nestedSums: RowSums[] = []
-  private redoBefore: RedoMark = this.redo.mark()
   private hasMigrated = false
-  /** Whether the current change may have made the settings in SQLite's memory differ from those in the database. */
+  /**
+   * Whether the current change may have left stale settings, such as statistics, in SQLite's memory. See settings.ts.
+   */
   private hasChangedSettings = false
   /** How often the settings were reloaded. */
   private reloads = 0
@@ -66,36 +79,50 @@ export class Connection {
   private foreignKeys: MigrationForeignKeys | undefined
 
   constructor(db: DatabaseSync, disk: Disk = {}, rules: RulesInForce = standaloneRules) {
-    const { SQLITE_OK, SQLITE_DENY, SQLITE_IGNORE, SQLITE_ANALYZE } = nodeSqlite().constants
-    const { SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE } = nodeSqlite().constants
-    const writes = new Set([SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE])
     this.db = db
     this.disk = disk
     this.rules = rules
+
     this.checksum = new ChangeChecksum(db)
     this.virtual = new VirtualChecksum(db)
     this.migrated = new MigrationChecksum(db)
+
     replaceRandomFunctions(db, () => this.inputs)
     this.hoistDates(true)
-    db.setAuthorizer((action, ...names) => {
-      if (this.role === undefined) return SQLITE_OK
-      const [first = '', second = '', database = '', inside = ''] = names.map((name) => name?.toLowerCase())
-      if (this.role === 'migration' && writes.has(action)) this.migrated.written(first)
-      if (action === SQLITE_INSERT || action === SQLITE_UPDATE) this.rowids.noteWrite(first)
-      if (writes.has(action) && holdsSettings(first, this.tables)) this.hasChangedSettings = true
-      const access = { action, first, second, database, inside }
-      if (this.foreignKeys?.hides(access, this.tables.cascading) === true) return SQLITE_IGNORE
-      const refusal = refusalOfAccess(access, this.role, this.tables)
-      // ANALYZE skips Synod's tables, since a new cluster's migration cannot be rejected. In a later migration it is
-      // refused, as earlier releases refuse it.
-      if (refusal !== undefined && action === SQLITE_ANALYZE && this.inputs.isInitial === true) return SQLITE_IGNORE
-      this.refusal ??= refusal
-      return refusal === undefined ? SQLITE_OK : SQLITE_DENY
-    })
+    this.installAuthorizer()
+
     db.exec('CREATE TEMP TABLE synod_reset (unused)')
     this.checksum.watch()
     this.virtual.watch()
     this.readSchema()
+  }
+
+  /** SQLite calls the authorizer for each part of a statement while it prepares that. */
+  private installAuthorizer(): void {
+    const { SQLITE_OK, SQLITE_DENY, SQLITE_IGNORE, SQLITE_ANALYZE } = nodeSqlite().constants
+    const { SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE } = nodeSqlite().constants
+    const writes = new Set([SQLITE_INSERT, SQLITE_UPDATE, SQLITE_DELETE])
+
+    this.db.setAuthorizer((action, ...names) => {
+      if (this.role === undefined) return SQLITE_OK
+
+      // For a write, the first name is that of the table.
+      const [first = '', second = '', database = '', inside = ''] = names.map((name) => name?.toLowerCase())
+      if (this.role === 'migration' && writes.has(action)) this.migrated.noteWrite(first)
+      if (action === SQLITE_INSERT || action === SQLITE_UPDATE) this.rowids.noteWrite(first)
+      if (writes.has(action) && holdsSettings(first, this.tables)) this.hasChangedSettings = true
+
+      const access = { action, first, second, database, inside }
+      if (this.foreignKeys?.hides(access, this.tables.cascading) === true) return SQLITE_IGNORE
+
+      const refusal = refusalOfAccess(access, this.role, this.tables)
+      // ANALYZE skips Synod's tables, since a new cluster's migration cannot be rejected. In a later migration it is
+      // refused, as earlier releases refuse it.
+      if (refusal !== undefined && action === SQLITE_ANALYZE && this.inputs.isInitial === true) return SQLITE_IGNORE
+
+      this.refusal ??= refusal
+      return refusal === undefined ? SQLITE_OK : SQLITE_DENY
+    })
   }
 
   /** A running checksum of the changes through this connection that `checksum.sum` omits. Null if it has missed some. */
@@ -110,23 +137,33 @@ export class Connection {
     this.hoistsDates = isAllowed
   }
 
+  /** Calls `work`, for which any error is a failure of the storage. */
   private orFail<Result>(work: () => Result): Result {
     this.check()
     try {
       return work()
     } catch (error) {
-      throw (this.failure = failureOf(error))
+      throw this.fail(error)
     }
   }
 
+  /** Marks the storage as failed, and returns the error to throw. */
+  private fail(error: unknown): StorageFailure {
+    this.failure = failureOf(error)
+    return this.failure
+  }
+
   /** Runs Synod's own SQL. */
-  private own<Result>(sql: string, use: (statement: StatementSync) => Result): Result {
-    return this.orFail(() => use(this.cached.own.get(sql) ?? this.remember('own', sql, this.db.prepare(sql))))
+  private runInternal<Result>(sql: string, use: (statement: StatementSync) => Result): Result {
+    return this.orFail(() => {
+      const statement = this.cached.internal.get(sql) ?? this.remember('internal', sql, this.db.prepare(sql))
+      return use(statement)
+    })
   }
 
   private exec(sql: string): void {
     // `run` would throw if the last inserted rowid is beyond 2^53.
-    this.own(sql, (statement) => statement.get())
+    this.runInternal(sql, (statement) => statement.get())
   }
 
   private readonly openSavepoint = (): void => {
@@ -143,14 +180,17 @@ export class Connection {
     this.hasChangedSettings = false
   }
 
-  /** Statements are prepared again afterward, so the authorizer notices the next one that writes a setting. */
+  /**
+   * Reloads the schema and the settings. Statements are prepared again afterward, so the authorizer notices the next
+   * one that writes a setting.
+   */
   private reload(): void {
     this.orFail(() => reloadSettings(this.db))
     this.reloads++
     this.readSchema()
   }
 
-  /** Starts a change, which `keep` or `undo` ends. */
+  /** Starts a command or a migration, which `keep` or `undo` ends. */
   begin(): void {
     this.openSavepoint()
     this.redoBefore = this.redo.mark()
@@ -166,17 +206,21 @@ export class Connection {
 
   undo(): void {
     if (this.hasMigrated) this.orFail(() => this.virtual.unwatch())
+
     this.nestedSums.length = 0
     this.exec('ROLLBACK TO change')
     this.releaseSavepoint()
     this.redo.rewind(this.redoBefore)
     this.checksum.rewind(this.sumsBefore)
     if (!this.hasMigrated) return
+
     this.readSchema()
     this.orFail(() => this.virtual.watch())
   }
 
-  /** Calls `work`, and then undoes all changes that it has kept. */
+  /**
+   * Calls `work`, and then undoes all changes that it has kept. The leader runs commands so, to record their writes.
+   */
   speculate(work: () => void): void {
     const wasInTransaction = this.db.isTransaction
     const sums = this.checksum.mark()
@@ -208,7 +252,8 @@ export class Connection {
   nested(boundary: Boundary): void {
     if (boundary === 'begin') {
       this.nestedSums.push(this.checksum.mark())
-      return this.execRepeatably('SAVEPOINT nested')
+      this.execRepeatably('SAVEPOINT nested')
+      return
     }
 
     const sums = present(this.nestedSums.pop(), 'a nested transaction has begun')
@@ -232,12 +277,13 @@ export class Connection {
   commit(finish: (db: DatabaseSync) => void): void {
     this.check()
     if (!this.db.isTransaction) this.exec('BEGIN')
+
     try {
       this.virtual.commit()
       finish(this.db)
       this.redo.clear()
     } catch (error) {
-      throw (this.failure = failureOf(error))
+      throw this.fail(error)
     }
   }
 
@@ -283,9 +329,11 @@ export class Connection {
     const draws: number[] = []
     const draw = (): number => {
       const drawn = random()
-      if (draws.length * 8 <= redoBytesMax) draws.push(drawn)
+      if (draws.length * drawBytes <= redoBytesMax) draws.push(drawn)
       return drawn
     }
+
+    // A repetition must end as the first attempt did: with the same error, or with none.
     let thrown: string | undefined
     const repeat = (): void => {
       let at = 0
@@ -301,40 +349,47 @@ export class Connection {
       }
       assert(thrown === undefined, 'a repeated statement fails again')
     }
+
     try {
       const result = work({ now, isInitial, random: draw })
-      this.redo.add(repeat, bytes + 8 * draws.length)
+      this.redo.add(repeat, bytes + drawBytes * draws.length)
       return result
     } catch (error) {
       thrown = String(error)
       if (this.isTransactionLost) this.restoreTransaction(error)
-      else this.redo.add(repeat, bytes + 8 * draws.length)
+      else this.redo.add(repeat, bytes + drawBytes * draws.length)
       throw error
     }
   }
 
+  /** Brings back the steps of a transaction that SQLite has rolled back. */
   private restoreTransaction(cause: unknown): void {
     const sums = this.checksum.mark()
     this.isTransactionLost = false
-    if (!this.redo.isComplete) throw (this.failure = failureOf(cause))
+    if (!this.redo.isComplete) throw this.fail(cause)
+
     try {
       if (this.db.isTransaction) this.exec('ROLLBACK')
       this.reload()
       this.virtual.rollback()
       this.redo.repeat()
     } catch (error) {
-      throw (this.failure = failureOf(error))
+      throw this.fail(error)
     }
+
     this.checksum.rewind(sums)
   }
 
   private run<Result>(role: Role, inputs: Inputs, sql: string, use: (statement: StatementSync) => Result): Result {
-    return this.as(role, inputs, () => {
+    return this.runAs(role, inputs, () => {
       const known = this.cached[role].get(sql)
       if (known !== undefined) return use(known)
+
       const statement = this.prepareFirst(sql, role)
-      if (firstWordOf(sql.slice(statement.sourceSQL.length)) !== undefined)
+      const rest = sql.slice(statement.sourceSQL.length)
+      if (firstWordOf(rest) !== undefined)
         throw new Error('`prepare` takes one statement, but the SQL contains several')
+
       return use(this.remember(role, sql, statement))
     })
   }
@@ -350,34 +405,45 @@ export class Connection {
     // Renaming a table or dropping an index also changes which statistics apply.
     this.hasChangedSettings = true
 
-    this.as(undefined, inputs, () => this.checksum.unwatch())
+    // Neither triggers nor sessions may watch the tables while the schema changes.
+    this.runAs(undefined, inputs, () => this.checksum.unwatch())
     this.orFail(() => {
       this.virtual.unwatch()
       this.migrated.begin()
     })
+
     this.hoistDates(false)
-    const keys = (this.foreignKeys = new MigrationForeignKeys(this.db))
+    const keys = new MigrationForeignKeys(this.db)
+    this.foreignKeys = keys
     try {
-      for (let rest = withoutByteOrderMark(sql); firstWordOf(rest) !== undefined;)
-        rest = rest.slice(this.orFail(() => keys.runPragma(rest)) || this.runFirst(rest, inputs, keys))
+      let rest = withoutByteOrderMark(sql)
+      while (firstWordOf(rest) !== undefined) {
+        const pragmaLength = this.orFail(() => keys.runPragma(rest))
+        const length = pragmaLength > 0 ? pragmaLength : this.runFirst(rest, inputs, keys)
+        rest = rest.slice(length)
+      }
+
       if (keys.isSuspended || sql !== withoutByteOrderMark(sql)) this.newScripts.add(sql)
-      if (keys.isSuspended) this.as(undefined, inputs, () => checkForeignKeys(this.db))
+      if (keys.isSuspended) this.runAs(undefined, inputs, () => checkForeignKeys(this.db))
     } finally {
       this.foreignKeys = undefined
       this.orFail(() => keys.resume())
     }
-    this.as(undefined, inputs, () => this.checksum.watch())
+
+    this.runAs(undefined, inputs, () => this.checksum.watch())
     this.orFail(() => this.virtual.watch())
   }
 
   /** Runs the next statement of a migration, and returns its length. */
   private runFirst(sql: string, inputs: Inputs, keys: MigrationForeignKeys): number {
-    const statement = this.as('migration', inputs, () => this.prepareFirst(sql, 'migration'))
-    this.as(undefined, inputs, () => keys.beforeStatement(statement.sourceSQL))
-    this.as('migration', inputs, () => statement.all())
+    const statement = this.runAs('migration', inputs, () => this.prepareFirst(sql, 'migration'))
+    this.runAs(undefined, inputs, () => keys.beforeStatement(statement.sourceSQL))
+    this.runAs('migration', inputs, () => statement.all())
+
     // A new cluster's migration cannot be rejected.
     if (this.rules.cluster.virtualRowidLimit && inputs.isInitial !== true) refuse(this.rowids.refusalAfter(statement))
-    this.as(undefined, inputs, () => keys.afterStatement())
+
+    this.runAs(undefined, inputs, () => keys.afterStatement())
     this.readSchema()
     this.orFail(() => this.migrated.afterStatement())
     return statement.sourceSQL.length
@@ -385,7 +451,8 @@ export class Connection {
 
   private readSchema(): void {
     const names = (sql: string): Set<string> =>
-      new Set(this.own(sql, (query) => query.all().map(({ name }) => String(name).toLowerCase())))
+      new Set(this.runInternal(sql, (query) => query.all().map(({ name }) => String(name).toLowerCase())))
+
     this.floatColumns = names(
       `SELECT field.name FROM sqlite_master AS owner, pragma_table_xinfo(owner.name) AS field
        WHERE owner.type = 'table' AND owner.rootpage > 0
@@ -405,6 +472,7 @@ export class Connection {
     this.cached.apply.clear()
   }
 
+  /** Prepares the first statement in `sql`, unless the role may not run it. */
   private prepareFirst(sql: string, role: Role): StatementSync {
     // This check comes first, because some pragmas take effect when they are prepared.
     refuse(refusalOfKind(sql, role))
@@ -413,40 +481,47 @@ export class Connection {
     return statement
   }
 
-  private as<Result>(role: Role | undefined, inputs: Inputs, work: () => Result): Result {
+  /**
+   * Calls `work` with the authorizer set to this role, and with this time and these random numbers for SQL's functions.
+   */
+  private runAs<Result>(role: Role | undefined, inputs: Inputs, work: () => Result): Result {
     this.check()
     const sums = this.checksum.mark()
     const wasInTransaction = this.db.isTransaction
+
     this.role = role
     this.inputs = inputs
     this.refusal = undefined
+
     try {
       return work()
     } catch (error) {
       this.role = undefined
-      const own = this.statementError(error, role)
+      const statementError = this.statementError(error, role)
+
       this.isTransactionLost = wasInTransaction && (!this.db.isTransaction || isCorruption(error))
       if (this.isTransactionLost) this.checksum.rewind(sums)
       else this.orFail(() => this.checksum.rewindStatement(sums))
+
       refuse(this.refusal)
-      throw own
+      throw statementError
     } finally {
       this.role = undefined
     }
   }
 
-  /** Throws if the error is a failure of the storage. */
+  /** Returns the error with which only the statement fails. Throws if the error is a failure of the storage. */
   private statementError(error: unknown, role: Role | undefined): unknown {
     try {
-      const own = statementErrorOf(error, role, this.db, this.disk)
-      if (own !== undefined) return own
+      const statementError = statementErrorOf(error, role, this.db, this.disk)
+      if (statementError !== undefined) return statementError
     } catch (failure) {
-      throw (this.failure = failureOf(failure))
+      throw this.fail(failure)
     }
-    throw (this.failure = failureOf(error))
+    throw this.fail(error)
   }
 
-  private remember(role: Role | 'own', sql: string, statement: StatementSync): StatementSync {
+  private remember(role: Role | 'internal', sql: string, statement: StatementSync): StatementSync {
     const cache = this.cached[role]
     const [oldest] = cache.keys()
     if (cache.size >= cachedMax && oldest !== undefined) cache.delete(oldest)

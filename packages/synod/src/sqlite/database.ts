@@ -1,3 +1,9 @@
+/**
+ * The database that a user's commands and queries get. The first half of this file is its public interface. The second
+ * half wraps Node.js's statements, and checks and copies their parameters.
+ *
+ * @module
+ */
 import { isError, isInstance, isPlainObject } from '../core/index.ts'
 import { placeholdersOf, type Placeholders } from './sql-rules.ts'
 
@@ -52,12 +58,15 @@ export interface Database extends ReadonlyDatabase {
   transaction<Result>(work: () => Result): Result
 }
 
-/** Runs a statement on whichever connection is current, so that it outlives a restored snapshot. */
+/**
+ * Prepares `sql` on whichever connection is current, and passes the statement to `use`. A user's statement thus
+ * outlives a restored snapshot. `bound` is absent if the statement is only prepared.
+ */
 export type Runner = <Result>(sql: string, use: (statement: NativeStatement) => Result, bound?: Bound) => Result
 
 export type Method = keyof Statement<unknown>
 
-/** How a statement is called, if it is not only prepared. */
+/** One call of a statement, with copies of its parameters. */
 export interface Bound {
   readonly method: Method
   readonly readBigInts: boolean
@@ -76,10 +85,13 @@ interface NativeStatement {
   run(...parameters: never[]): { changes: number | bigint; lastInsertRowid: number | bigint }
 }
 
+/** Returns the `prepare` method of a database whose statements go through `runner`. */
 export function databaseOn(runner: Runner): Pick<Database, 'prepare'> {
   return {
     prepare<Row>(sql: string, { readBigInts = false, returnArrays = false }: PrepareOptions = {}): Statement<Row> {
+      // Invalid SQL throws now, and not at the first call.
       runner(sql, () => undefined)
+
       const call = <Result>(
         method: Method,
         given: readonly unknown[],
@@ -91,15 +103,17 @@ export function databaseOn(runner: Runner): Pick<Database, 'prepare'> {
           statement.setReadBigInts(bound.readBigInts)
           statement.setReturnArrays(returnArrays)
           try {
-            return use(statement, checked(bound.parameters, statement))
+            return use(statement, checkParameters(bound.parameters, statement))
           } catch (error) {
-            throw explained(error)
+            throw explainRangeError(error)
           }
         }
         return runner(sql, run, bound)
       }
+
       // Node.js returns rows without a prototype.
       const plain = (row: object): Row => (returnArrays ? row : { ...row }) as Row
+
       return {
         get(...parameters) {
           const row = call('get', parameters, (statement, values) => statement.get(...values))
@@ -117,13 +131,17 @@ export function databaseOn(runner: Runner): Pick<Database, 'prepare'> {
   }
 }
 
-/** The statement may have to be repeated after the caller has reused its buffers and objects. */
+/**
+ * Copies the parameters, because the statement may have to be repeated after the caller has reused its buffers and
+ * objects.
+ */
 function boundOf(method: Method, readBigInts: boolean, given: readonly unknown[]): Bound {
   let bytes = 0
   const copy = (value: unknown): unknown => {
     if (typeof value === 'string' || isInstance(value, Uint8Array)) bytes += value.length
     return isInstance(value, Uint8Array) && value.length > 0 ? Buffer.from(value) : value
   }
+
   const parameters = given.map((value) => {
     if (!isPlainObject(value)) return copy(value)
     const named: Record<string, unknown> = { ...value }
@@ -134,11 +152,12 @@ function boundOf(method: Method, readBigInts: boolean, given: readonly unknown[]
 }
 
 /** Node.js would bind NULL for a `Date` or an array, and its versions treat booleans and `undefined` differently. */
-function checked(parameters: readonly unknown[], statement: NativeStatement): never[] {
+function checkParameters(parameters: readonly unknown[], statement: NativeStatement): never[] {
   for (const [at, value] of parameters.entries()) {
     if (at > 0 || !isPlainObject(value)) checkValue(value, at + 1)
     else for (const [name, named] of Object.entries(value)) checkValue(named, name)
   }
+
   checkComplete(parameters, statement)
   return parameters as never[]
 }
@@ -148,16 +167,23 @@ const placeholders = new WeakMap<NativeStatement, Placeholders>()
 /** Node.js would bind NULL for a missing parameter. */
 function checkComplete(parameters: readonly unknown[], statement: NativeStatement): void {
   let needed = placeholders.get(statement)
-  if (needed === undefined) placeholders.set(statement, (needed = placeholdersOf(statement.sourceSQL)))
+  if (needed === undefined) {
+    needed = placeholdersOf(statement.sourceSQL)
+    placeholders.set(statement, needed)
+  }
+
   const named = isPlainObject(parameters[0]) ? parameters[0] : undefined
   const given = parameters.length - (named === undefined ? 0 : 1)
   const isGiven = (name: string): boolean => named !== undefined && Object.hasOwn(named, name)
+
+  // A named parameter may be given with or without its prefix.
   const missing =
     given < needed.positional ? given + 1 : needed.names.find((name) => !isGiven(name) && !isGiven(name.slice(1)))
   if (missing !== undefined) throw new TypeError(`SQL parameter ${missing} is missing: pass null to store NULL`)
 }
 
-function explained(error: unknown): unknown {
+/** Adds the remedy to Node.js's error for an integer beyond 2^53. */
+function explainRangeError(error: unknown): unknown {
   if (!(isError(error) && 'code' in error && error.code === 'ERR_OUT_OF_RANGE')) return error
   return new RangeError(`${error.message}. Pass \`{ readBigInts: true }\` to \`prepare\``, { cause: error })
 }

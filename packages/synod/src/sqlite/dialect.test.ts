@@ -6,6 +6,7 @@ import type { Database, SqlParameters } from './index.ts'
 
 const machine = followedBy('CREATE TABLE prices (name TEXT, price REAL)')
 
+/** Runs a command as usual, which must succeed, and then again as if the members had different SQLite versions. */
 function amongDialects(command: (db: Database) => unknown): unknown {
   const rules = { ...rulesOf(1) }
   const store = open(undefined, machine, { rules })
@@ -44,5 +45,6 @@ test('a refusal rejects the command even if apply catches it', () => {
       return 'ignored'
     }
   }
+
   expect(() => amongDialects(careless)).toThrow('NUL')
 })

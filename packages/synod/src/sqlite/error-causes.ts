@@ -3,35 +3,56 @@ import type { Medium } from './medium.ts'
 import { codeOf, isCorruption, isLocalError } from './node-sqlite.ts'
 import type { Role } from './sql-rules.ts'
 
-const [full, corruptIndex] = [13, 779]
+// SQLite's result codes SQLITE_FULL and SQLITE_CORRUPT_INDEX.
+const fullCode = 13
+const corruptIndexCode = 779
 
 /** The checks that distinguish a disk fault from a statement's own error. */
 export type Disk = Pick<Medium, 'mayLackSpace' | 'verifyAll'>
 
 /**
- * Returns the error with which only the statement fails, or undefined if the storage has failed. SQLite uses the codes
- * of disk faults also for some errors that SQL causes. Those would stop every member, and again on every replay.
+ * Decides whether an error of the user's SQL is the statement's own, or a failure of this member's storage, which stops
+ * the member. Returns the error with which only the statement fails, or undefined if the storage has failed.
+ *
+ * SQLite uses the codes of disk faults also for some errors that SQL causes. Taken for faults, those would stop every
+ * member, and again on every replay.
  */
 export function statementErrorOf(error: unknown, role: Role | undefined, db: DatabaseSync, disk: Disk): unknown {
   if (!isLocalError(error)) return error
-  const has = (rows: string): boolean => db.prepare(`SELECT 1 FROM ${rows}`).get() !== undefined
-  if (isCorruption(error)) {
-    // Commands can make a full-text index inconsistent. So can a new SQLite version, for an index on an expression.
-    if (codeOf(error) !== corruptIndex && !has(`sqlite_master WHERE type = 'table' AND rootpage = 0`)) return undefined
-    // A read changes nothing, so it can leave the question to the background scan.
-    if (role !== 'read') disk.verifyAll?.()
-    return new Error('a full-text index or an index on an expression does not match its table: rebuild the index', {
-      cause: error,
-    })
-  }
+  if (isCorruption(error)) return indexErrorOf(error, role, db, disk)
   if (role === 'read') return error
-  if (codeOf(error) !== full) return undefined
-  const hasSequences = has(`sqlite_master WHERE name = 'sqlite_sequence'`)
-  const isExhausted = hasSequences && has('sqlite_sequence WHERE CAST(seq AS INTEGER) = 9223372036854775807')
+  return codeOf(error) === fullCode ? sequenceErrorOf(error, role, db, disk) : undefined
+}
+
+/**
+ * SQLite reports corruption if an index does not match its table. Commands can do that to a full-text index, and a new
+ * SQLite version to an index on an expression.
+ */
+function indexErrorOf(cause: unknown, role: Role | undefined, db: DatabaseSync, disk: Disk): Error | undefined {
+  const virtualTables = `sqlite_master WHERE type = 'table' AND rootpage = 0`
+  if (codeOf(cause) !== corruptIndexCode && !hasRow(db, virtualTables)) return undefined
+
+  // This throws if the file is really damaged. A read changes nothing, so it can leave that to the background scan.
+  if (role !== 'read') disk.verifyAll?.()
+
+  return new Error('a full-text index or an index on an expression does not match its table: rebuild the index', {
+    cause,
+  })
+}
+
+/** SQLite reports a full disk if an AUTOINCREMENT column has run out of numbers. */
+function sequenceErrorOf(cause: unknown, role: Role | undefined, db: DatabaseSync, disk: Disk): Error | undefined {
+  const hasSequences = hasRow(db, `sqlite_master WHERE name = 'sqlite_sequence'`)
+  const isExhausted = hasSequences && hasRow(db, 'sqlite_sequence WHERE CAST(seq AS INTEGER) = 9223372036854775807')
   // A statement or a migration may also exhaust a sequence by itself, which leaves no trace once it is rolled back.
   const wasExhausted = (hasSequences || role === 'migration') && disk.mayLackSpace?.() !== true
   if (!isExhausted && !wasExhausted) return undefined
+
   return new RangeError('an AUTOINCREMENT column has reached the largest 64-bit integer: lower it in sqlite_sequence', {
-    cause: error,
+    cause,
   })
+}
+
+function hasRow(db: DatabaseSync, from: string): boolean {
+  return db.prepare(`SELECT 1 FROM ${from}`).get() !== undefined
 }

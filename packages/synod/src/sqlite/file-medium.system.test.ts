@@ -6,22 +6,38 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { copy, first, folder, open, run, save, type Store } from '../../test/fixtures/sqlite-store.ts'
 import { silent } from '../replicate/options.ts'
 
+// Goal: a database's file is looked after: it shrinks, its WAL is watched, and snapshots replace it. Method: real
+// files.
+
 const mebibyte = 2 ** 20
 const patiently = { timeout: 60_000, interval: 1 }
+/** Inserts a row of `size` MiB. */
 const fill = (store: Store, size: number): unknown =>
   run(store, `INSERT INTO t (at) VALUES (printf('%.${size * mebibyte}c', 'x'))`)
 
 test('the file shrinks after a deletion, and its checksum stays right as it shrinks and grows', async () => {
   const directory = folder()
   const store = open(directory)
-  const size = (): number => (store.files?.verify?.(), statSync(join(directory, 'state.sqlite')).size / mebibyte)
+  const sizeAfterMaintenance = (): number => {
+    store.files?.verify?.()
+    return statSync(join(directory, 'state.sqlite')).size / mebibyte
+  }
+
   for (const round of [1, 2]) {
+    // The file grows, with a row near its end that must move when it shrinks.
     fill(store, 10)
     run(store, `INSERT INTO loose (rowid, v) VALUES (${10 * round}, printf('%.9000c', 'y'))`)
-    await expect.poll(() => (save(store, round), size()), patiently).toBeGreaterThan(10)
+    const sizeAfterSave = (): number => {
+      save(store, round)
+      return sizeAfterMaintenance()
+    }
+    await expect.poll(sizeAfterSave, patiently).toBeGreaterThan(10)
+
     run(store, 'DELETE FROM t')
     save(store, round)
-    await expect.poll(size, patiently).toBeLessThan(5)
+    await expect.poll(sizeAfterMaintenance, patiently).toBeLessThan(5)
+
+    // Copying the database verifies its checksum.
     const other = open(folder())
     copy(store.snapshot(), other, 1)
     expect(run(other, 'SELECT max(rowid) AS last FROM loose')).toEqual([{ last: 10 * round }])
@@ -29,15 +45,18 @@ test('the file shrinks after a deletion, and its checksum stays right as it shri
 })
 
 test('a crash while the file shrinks leaves a valid checksum', () => {
-  const [directory, crashed] = [folder(), folder()]
+  const directory = folder()
+  const crashed = folder()
   const store = open(directory)
   fill(store, 5)
   save(store, 1)
   store.close()
+
   const again = open(directory)
   run(again, 'DELETE FROM t')
   save(again, 2)
   cpSync(directory, crashed, { recursive: true })
+
   expect(open(crashed).files?.saved()?.index).toBe(2)
 })
 
@@ -52,28 +71,42 @@ test('a warning tells of an outside reader that makes the WAL grow, but not of a
       await new Promise<void>((resolve) => store.files?.whenReady?.(resolve))
     }
   }
+
   await write(1)
+
+  // While a snapshot is being read, it may be the cause.
   using reader = new DatabaseSync(join(directory, 'state.sqlite'), { readOnly: true })
   reader.exec('BEGIN; SELECT count(*) FROM t')
   const snapshot = store.snapshot()
   await write(64)
   expect(warnings).toEqual([])
+
   snapshot.close()
-  await expect.poll(() => (save(store, 1), warnings), patiently).toEqual([expect.stringContaining('outside reader')])
+  const warningsAfterSave = (): string[] => {
+    save(store, 1)
+    return warnings
+  }
+  await expect.poll(warningsAfterSave, patiently).toEqual([expect.stringContaining('outside reader')])
+
+  // The warning is not repeated while the WAL grows only a little.
   await write(1)
   expect(warnings).toHaveLength(1)
 })
 
 test('an installation replaces more records than fit in one step', () => {
-  const [store, other] = [open(folder()), open(folder())]
+  const store = open(folder())
+  const other = open(folder())
   const records = (from: number): Map<string, string> =>
     new Map(Array.from({ length: 1200 }, (_, i) => [`${from + i}`, i % 2 === 0 ? 'same' : `${from}`]))
   store.reset(1)
   store.files?.save(1, records(0))
+
   const progress = { index: 5, records: records(600) }
-  const [source, sink] = [store.snapshot(), other.install(1, progress)]
+  const source = store.snapshot()
+  const sink = other.install(1, progress)
   for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) sink.write(chunk)
   sink.finish()
+
   expect(other.files?.saved()).toEqual(progress)
 })
 

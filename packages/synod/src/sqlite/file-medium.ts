@@ -25,6 +25,7 @@ const verifiedAtStart = 256 * 2 ** 20
 const verifiedPerStep = 2 ** 20
 /** The pause after a background scan, in calls of `verify`: five seconds, and nine times as long as the scan took. */
 const pause = { base: 100, perStep: 9 }
+/** A disk with less free space than this, beyond twice the database, counts as possibly full. */
 const spareBytes = 256 * 2 ** 20
 
 interface Opened {
@@ -32,15 +33,21 @@ interface Opened {
   readonly checkpointer: Checkpointer
 }
 
-/** Keeps the database in the member's data directory. */
+/**
+ * Keeps the database of `SqliteStorage` as `state.sqlite` in the member's data directory, and looks after that file. It
+ * runs checkpoints of the write-ahead log (WAL), returns free pages, scans for damage, and replaces the file with a
+ * snapshot.
+ */
 export class FileMedium implements Medium {
   private readonly path: string
   private readonly releaseTemporaryFiles: () => void
   private opened: Opened
+  /** The snapshots that may still be being read. */
   private sources: PageSource[] = []
   private incoming: IncomingFile | undefined
   /** This start has created the file, and has saved nothing in it. */
   private isUnused: boolean
+  /** How many steps the background scan has taken, and how many calls of `verify` it still skips. */
   private scanSteps = 0
   private pauseLeft = 0
   private readonly log: Logger | undefined
@@ -50,15 +57,19 @@ export class FileMedium implements Medium {
     this.log = log
     this.path = resolve(directory, databaseName)
     this.isUnused = !existsSync(this.path)
+
     // SQLite would delete the WAL, which has the newest commits.
     if (sizeOf(this.path) === 0 && sizeOf(`${this.path}-wal`) > 0)
       throw damaged('it is missing, but its -wal file is there: put the database back')
+
     // SQLite would let every user read the file.
     closeSync(openSync(this.path, 'a', 0o600))
+
     this.opened = open(this.path)
     try {
       const { file } = this.opened
-      if (file.verify(file.hasChecksum ? verifiedAtStart : Infinity)) this.pauseLeft = pause.base
+      const isScanComplete = file.verify(file.hasChecksum ? verifiedAtStart : Infinity)
+      if (isScanComplete) this.pauseLeft = pause.base
       this.releaseTemporaryFiles = keepTemporaryFilesIn(dirname(this.path))
     } catch (error) {
       this.closeDatabase()
@@ -83,7 +94,8 @@ export class FileMedium implements Medium {
     if (this.mayShrink) releaseExcessPages(this.db)
     this.opened.file.commit()
     this.isUnused = false
-    this.checkNames()
+
+    this.checkFilesExist()
     this.sources = this.sources.filter((source) => source.isOpen)
     if (this.sources.length === 0) this.opened.checkpointer.advance()
     else this.opened.checkpointer.pause()
@@ -96,6 +108,7 @@ export class FileMedium implements Medium {
     const walBytes = checkpointer.isObstructed ? file.files.walState().frames * file.files.pageBytes : 0
     if (walBytes === 0) this.warnAtBytes = walBytesMax
     if (walBytes < this.warnAtBytes) return
+
     this.warnAtBytes = 2 * walBytes
     this.log?.warn(
       `${this.path}-wal has grown to ${Math.round(walBytes / 2 ** 20)} MiB, because an outside reader keeps a transaction ` +
@@ -112,11 +125,14 @@ export class FileMedium implements Medium {
   /** Continues to return free pages when no commands arrive. No transaction may be open. */
   private shrink(): void {
     if (!this.mayShrink) return
+
     const { db } = this
     if (hasExcessPages(db)) {
       db.exec('BEGIN')
-      return this.commit()
+      this.commit()
+      return
     }
+
     const { file, checkpointer } = this.opened
     const pages = Number(db.prepare('PRAGMA page_count').get()?.['page_count'])
     // Only a complete checkpoint cuts the file.
@@ -127,12 +143,16 @@ export class FileMedium implements Medium {
   verify(): void {
     this.opened.file.check()
     if (!this.db.isTransaction) {
-      this.checkNames()
+      this.checkFilesExist()
       this.shrink()
     }
+
     if (this.pauseLeft-- > 0) return
+
     this.scanSteps++
-    if (!this.opened.file.verify(verifiedPerStep)) return
+    const isScanComplete = this.opened.file.verify(verifiedPerStep)
+    if (!isScanComplete) return
+
     this.pauseLeft = pause.base + pause.perStep * this.scanSteps
     this.scanSteps = 0
   }
@@ -146,11 +166,15 @@ export class FileMedium implements Medium {
     return bavail * bsize < spareBytes + 2 * (sizeOf(this.path) + sizeOf(`${this.path}-wal`))
   }
 
-  /** A crash would lose the commits in a deleted WAL, so they are moved to the database, which then gets a new WAL. */
-  private checkNames(): void {
+  /**
+   * Notices if another program has deleted the files. A crash would lose the commits in a deleted WAL, so they are
+   * moved to the database, which then gets a new WAL.
+   */
+  private checkFilesExist(): void {
     const { file, checkpointer } = this.opened
     if (file.files.hasLostDatabase) throw damaged('it was deleted or replaced while the member was running')
     if (!file.files.hasLostWal) return
+
     for (const source of this.sources) source.close()
     checkpointer.close()
     file.checkpoint()
@@ -169,15 +193,19 @@ export class FileMedium implements Medium {
     return source
   }
 
+  /** Receives a snapshot in a second file, verifies and adjusts that, and then replaces the database with it. */
   install(adjust: Edit): SnapshotSink {
     this.incoming?.close()
     // A member deletes files with this suffix when it starts.
     const incoming = new IncomingFile(`${this.path}-aside`)
     this.incoming = incoming
+
     let state: 'verifying' | 'adjusted' | Malformed = 'verifying'
+
     /** Returns true if there is more to verify. */
     const verify = (): boolean => {
       if (state !== 'verifying') return false
+
       try {
         if (!incoming.verifyAndEdit(adjust)) return true
         state = 'adjusted'
@@ -192,6 +220,7 @@ export class FileMedium implements Medium {
       }
       return false
     }
+
     return {
       write: (bytes) => orFail(() => incoming.write(bytes)),
       prepare: () => verify() || incoming.sync() || this.opened.checkpointer.isBusy,
@@ -210,13 +239,16 @@ export class FileMedium implements Medium {
   private replaceWith(path: string): void {
     // Holding the old file keeps the rename from freeing its blocks on this thread. Windows would refuse the rename.
     const old = process.platform === 'win32' ? undefined : openSync(this.path, 'r')
+
     this.isUnused = false
     this.closeDatabase()
     for (const suffix of ['-wal', '-shm']) rmSync(this.path + suffix, { force: true })
+
     syncDirectory(dirname(this.path))
     renameSync(path, this.path)
     syncDirectory(dirname(this.path))
     if (old !== undefined) release(old)
+
     this.opened = open(this.path)
   }
 

@@ -5,15 +5,21 @@ import { sqlite } from './index.ts'
 // Goal: a migration can rebuild a table that others refer to, and neither loses rows nor leaves a violation.
 
 const off = 'PRAGMA foreign_keys=OFF;'
+/** Rebuilds the table `parent` as migration tools do, with the rows that match `where`. */
 const rebuild = (where = 'true'): string =>
   `CREATE TABLE copy (id INTEGER PRIMARY KEY, name NOT NULL, boss REFERENCES parent ON DELETE CASCADE);
    INSERT INTO copy SELECT * FROM parent WHERE ${where}; DROP TABLE parent; ALTER TABLE copy RENAME TO parent;`
 
-function before(migration: string, action = 'CASCADE'): Store {
+/**
+ * Returns a store with two parents and a child, which has not run this migration yet. `action` is that of the child's
+ * key.
+ */
+function openBefore(migration: string, action = 'CASCADE'): Store {
   const schema = `CREATE TABLE parent (id INTEGER PRIMARY KEY, name, boss REFERENCES parent ON DELETE CASCADE);
     CREATE TABLE child (parent DEFAULT 1 REFERENCES parent ON DELETE ${action} ON UPDATE ${action})`
   const previous = sqlite({ migrations: [schema], apply })
   const store = open(undefined, sqlite({ previous, migrations: [schema, migration], apply }))
+
   run(store, `INSERT INTO parent VALUES (1, 'a', NULL), (2, 'b', 1)`)
   run(store, 'INSERT INTO child VALUES (2)')
   return store
@@ -31,8 +37,10 @@ function expectIntact(store: Store): void {
 test.each(['CASCADE', 'SET NULL', 'SET DEFAULT', 'RESTRICT', 'NO ACTION'])(
   'a rebuild keeps the rows with %s',
   (action) => {
-    const store = before(`${off} ${rebuild()} PRAGMA foreign_keys=ON; ${rebuild()}`, action)
+    const store = openBefore(`${off} ${rebuild()} PRAGMA foreign_keys=ON; ${rebuild()}`, action)
+
     migrate(store)
+
     expectIntact(store)
   },
 )
@@ -44,9 +52,12 @@ test.each([
   ['a temporary violation', `${off} INSERT INTO child VALUES (9);; DELETE FROM child WHERE parent = 9`],
   ['a trigger', `${off} CREATE TRIGGER t AFTER UPDATE ON parent BEGIN SELECT 1; END; UPDATE parent SET name = name`],
 ])('a migration with %s runs, and the actions work afterwards', (_, migration) => {
-  const store = before(migration)
+  const store = openBefore(migration)
+
   migrate(store)
+
   expectIntact(store)
+
   run(store, 'DELETE FROM parent WHERE id = 1')
   expect(run(store, 'SELECT * FROM child')).toEqual([])
 })
@@ -54,7 +65,8 @@ test.each([
 test.each([off + rebuild('id = 1'), 'DROP TABLE parent', `${off} UPDATE child SET parent = 9`])(
   'a migration that leaves a violation changes nothing (%#)',
   (migration) => {
-    const store = before(migration)
+    const store = openBefore(migration)
+
     expect(() => migrate(store)).toThrow('a row of child refers to a missing row of parent')
     expectIntact(store)
   },
@@ -63,7 +75,7 @@ test.each([off + rebuild('id = 1'), 'DROP TABLE parent', `${off} UPDATE child SE
 test.each(['DELETE FROM parent', 'UPDATE parent SET id = id + 5', 'REPLACE INTO parent SELECT * FROM parent'])(
   'an action that is switched off does not run unnoticed: %s',
   (sql) => {
-    expect(() => before(off + sql)).toThrow('can be switched off only for DROP TABLE')
-    expect(() => before(`${off} PRAGMA foreign_keys = ON; ${sql}`)).not.toThrow()
+    expect(() => openBefore(off + sql)).toThrow('can be switched off only for DROP TABLE')
+    expect(() => openBefore(`${off} PRAGMA foreign_keys = ON; ${sql}`)).not.toThrow()
   },
 )

@@ -1,11 +1,20 @@
+/**
+ * SQLite keeps the pages of deleted rows in its file. `FileMedium` returns them to the file system in small steps, once
+ * there are too many.
+ *
+ * @module
+ */
 import type { DatabaseSync } from 'node:sqlite'
 
 /** This many pages, or this share of a larger file, may stay free for later inserts. */
 const spare = { pages: 1024, share: 0.25 }
+/** The value of `PRAGMA auto_vacuum` for INCREMENTAL. */
 const incremental = 2
 const stepMs = 5
 
-/** Whether the file should shrink. That of an earlier release cannot, because it lacks the map of its pages. */
+/**
+ * Whether the file should shrink. A file from an earlier release cannot, because it was created without auto-vacuum.
+ */
 export function hasExcessPages(db: DatabaseSync): boolean {
   const pragma = (name: string): number => Number(db.prepare(`PRAGMA ${name}`).get()?.[name])
   const free = pragma('freelist_count')

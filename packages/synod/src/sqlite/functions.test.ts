@@ -3,6 +3,8 @@ import { context, first, open, rulesOf, run, tentatively } from '../../test/fixt
 import { Connection } from './connection.ts'
 import { openDatabase } from './node-sqlite.ts'
 
+// Goal: the replaced date functions use the time of the command, and are evaluated as often as the cluster level says.
+
 test.each([`datetime('now', '-1 day')`, 'CURRENT_TIMESTAMP'])(
   'a scan evaluates %s once, also after a migration',
   (time) => {
@@ -10,6 +12,7 @@ test.each([`datetime('now', '-1 day')`, 'CURRENT_TIMESTAMP'])(
     const connection = new Connection(db, {}, rulesOf(1))
     connection.begin()
     connection.migrate('CREATE TABLE t (at); INSERT INTO t VALUES (1), (2), (3)', context)
+
     let readings = 0
     const inputs = {
       random: context.random,
@@ -17,7 +20,9 @@ test.each([`datetime('now', '-1 day')`, 'CURRENT_TIMESTAMP'])(
         return readings++
       },
     }
+
     connection.query('read', inputs, `SELECT * FROM t WHERE at < ${time}`, (query) => query.all())
+
     expect(readings).toBe(1)
   },
 )
@@ -26,11 +31,14 @@ test('a cached statement gets the time of each command', () => {
   const store = open()
   const at = (now: number): unknown =>
     tentatively(store, () => store.apply((db) => db.prepare('SELECT unixepoch() AS at').get(), { ...context, now }))
+
   expect([at(1000), at(2000)]).toEqual([{ at: 1 }, { at: 2 }])
 })
 
 test('until the upgrade is finalized, a command calls date functions only where earlier releases do', () => {
+  // The time zone makes this call throw. At level 0 it is evaluated for each row, and the table has none.
   const sql = `SELECT * FROM t WHERE date('now', 'localtime') > '2000'`
+
   expect(run(open(undefined, first, { rules: rulesOf(0) }), sql)).toEqual([])
   expect(() => run(open(), sql)).toThrow('time zones')
 })

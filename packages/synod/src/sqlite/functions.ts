@@ -1,3 +1,10 @@
+/**
+ * Replaces SQLite's date and random functions, so that they return the same on every member. They take the time and the
+ * random numbers from the running command. A date function substitutes that time for 'now', and then calls SQLite's
+ * original.
+ *
+ * @module
+ */
 import type { DatabaseSync, SQLInputValue, SQLOutputValue, StatementSync } from 'node:sqlite'
 import { isInstance } from '../core/index.ts'
 import type { CommandContext } from '../machine/index.ts'
@@ -21,6 +28,7 @@ const timeArguments = {
   strftime: [1],
   timediff: [0, 1],
 }
+/** The keywords that read the clock, and the function that gives the same result. */
 const keywords = { current_date: 'date', current_time: 'time', current_timestamp: 'datetime' }
 const randomBytesMax = 2 ** 20
 
@@ -32,9 +40,9 @@ const randomBytesMax = 2 ** 20
 export function replaceDateFunctions(db: DatabaseSync, inputs: () => Inputs, deterministic: boolean): void {
   const options = { varargs: true, useBigIntArguments: true, deterministic }
   for (const [name, positions] of Object.entries(timeArguments))
-    db.function(name, options, (...values) => builtIn(name, withoutClock(values, positions, inputs())))
+    db.function(name, options, (...values) => callBuiltIn(name, withoutClock(values, positions, inputs())))
   for (const [keyword, name] of Object.entries(keywords))
-    db.function(keyword, { deterministic }, () => builtIn(name, [new Date(inputs().now).toISOString()]))
+    db.function(keyword, { deterministic }, () => callBuiltIn(name, [new Date(inputs().now).toISOString()]))
 }
 
 export function replaceRandomFunctions(db: DatabaseSync, inputs: () => Inputs): void {
@@ -49,23 +57,32 @@ export function replaceRandomFunctions(db: DatabaseSync, inputs: () => Inputs): 
   })
 }
 
+/** Returns a date function's arguments with the command's time in place of 'now'. Throws if they use the time zone. */
 function withoutClock(given: SQLOutputValue[], positions: readonly number[], inputs: Inputs): SQLInputValue[] {
+  // A missing time value means 'now'.
   const values = given.length === positions[0] ? [...given, 'now'] : given
   const now = (): string => new Date(inputs.now).toISOString()
+
   return values.flatMap((value, at): SQLInputValue[] => {
     const word = wordOf(value)
+
     if (positions.includes(at)) {
       if (word === 'now') return [now()]
+      // As a time value, this means 'now' with the modifier 'subsec'. `timediff` takes no modifiers.
       if (word === 'subsec' || word === 'subsecond') return positions.length === 1 ? [now(), word] : [now()]
-    } else if ((word === 'localtime' || word === 'utc') && inputs.isLocal !== true)
+    } else if ((word === 'localtime' || word === 'utc') && inputs.isLocal !== true) {
       throw new Error(
         `the modifier '${word}' is allowed only in a read, because members can be in different time zones`,
       )
+    }
     return [value]
   })
 }
 
-/** The date functions read a blob as text, ignore case, and stop at a NUL character. */
+/**
+ * Returns enough of an argument to recognize a keyword. The date functions read a blob as text, ignore case, and stop
+ * at a NUL character.
+ */
 function wordOf(value: SQLOutputValue): string | undefined {
   const text = isInstance(value, Uint8Array) ? String.fromCharCode(...value.subarray(0, 10)) : value
   return typeof text === 'string' ? text.slice(0, 10).split('\0')[0]?.toLowerCase() : undefined
@@ -75,7 +92,7 @@ function wordOf(value: SQLOutputValue): string | undefined {
 let calculator: DatabaseSync | undefined
 const calls = new Map<string, StatementSync>()
 
-function builtIn(name: string, values: readonly SQLInputValue[]): SQLOutputValue {
+function callBuiltIn(name: string, values: readonly SQLInputValue[]): SQLOutputValue {
   const sql = `SELECT ${name}(${values.map(() => '?').join()}) AS result`
   let call = calls.get(sql)
   if (call === undefined) {
@@ -84,5 +101,6 @@ function builtIn(name: string, values: readonly SQLInputValue[]): SQLOutputValue
     call.setReadBigInts(true)
     calls.set(sql, call)
   }
+
   return call.get(...values)?.['result'] ?? null
 }

@@ -6,12 +6,17 @@ import type { Edit } from './medium.ts'
 const syncBytes = 16 * 2 ** 20
 const verifiedPerStep = 2 ** 20
 
-/** The file that receives a snapshot's pages. */
+/**
+ * The file that receives a snapshot's pages, beside the member's database. `FileMedium` writes it, calls
+ * `verifyAndEdit` and `sync` until they are done, and renames it after `finish`. Each call is short, so that the member
+ * keeps serving.
+ */
 export class IncomingFile {
   readonly path: string
   private readonly file: number
   private database: CheckedFile | undefined
   private editing: Iterator<void> | undefined
+  /** About how many bytes were written since the last sync began. */
   private unsynced = 0
   private isSyncing = false
   private isClosed = false
@@ -31,20 +36,24 @@ export class IncomingFile {
   }
 
   /**
-   * Verifies a part of the complete database, or after that makes a part of the change, which is as durable as a
-   * `write`. Returns true when both are done.
+   * Does one step of verifying the complete database or, after that, of making the change. The change still needs a
+   * `sync`. Returns true when both are done.
    */
   verifyAndEdit(change: Edit): boolean {
     this.checkOpen()
-    const database = (this.database ??= new CheckedFile(this.path, 'PRAGMA synchronous = OFF'))
+    this.database ??= new CheckedFile(this.path, 'PRAGMA synchronous = OFF')
+    const { database } = this
     if (this.editing === undefined && !database.verify(verifiedPerStep)) return false
+
     this.editing ??= change(database.db)
     database.db.exec('BEGIN')
     const isDone = this.editing.next().done === true
     database.commit()
     database.checkpoint()
     if (!isDone) return false
+
     database.close()
+    // The change has written an unknown number of bytes. Any count above 0 makes `sync` run.
     this.unsynced++
     return true
   }
@@ -56,6 +65,7 @@ export class IncomingFile {
   /** Syncs in the background. Returns true until everything is durable. */
   sync(): boolean {
     if (this.isSyncing || this.isClosed || this.unsynced === 0) return this.isSyncing
+
     this.isSyncing = true
     this.unsynced = 0
     fdatasync(this.file, (error) => {

@@ -4,7 +4,9 @@ import type { SnapshotSink, SnapshotSource } from '../core/index.ts'
 /** Changes a database in short steps. */
 export type Edit = (db: DatabaseSync) => Iterator<void>
 
-/** Where a database is kept: in a file, or in memory for a simulation. */
+/**
+ * Where `SqliteStorage` keeps its database: in a file (`FileMedium`), or in memory for a simulation (`MemoryMedium`).
+ */
 export interface Medium {
   /** The connection. Installing a snapshot replaces it, and so may `commit`. */
   readonly db: DatabaseSync
@@ -21,4 +23,5 @@ export interface Medium {
   close(): void
 }
 
+/** The size of a snapshot's chunks. */
 export const chunkBytes: number = 256 * 1024

@@ -3,7 +3,10 @@ import type { SnapshotSink, SnapshotSource } from '../core/index.ts'
 import { chunkBytes, type Edit, type Medium } from './medium.ts'
 import { openDatabase } from './node-sqlite.ts'
 
-/** Keeps the database in memory. A simulated member restores it from its snapshot and log, like any other state. */
+/**
+ * Keeps the database of a simulated member in memory. After a restart, the member restores it from its snapshot and
+ * log, like any other state.
+ */
 export class MemoryMedium implements Medium {
   db: DatabaseSync = openDatabase(':memory:')
 
@@ -35,9 +38,12 @@ export class MemoryMedium implements Medium {
       finish: () => {
         const db = openDatabase(':memory:')
         db.deserialize(Buffer.concat(chunks))
+
         db.exec('BEGIN')
-        for (const steps = adjust(db); steps.next().done !== true;);
+        const steps = adjust(db)
+        while (steps.next().done !== true);
         db.exec('COMMIT')
+
         this.db.close()
         this.db = db
       },

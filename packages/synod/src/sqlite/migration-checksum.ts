@@ -3,8 +3,11 @@ import { groupsOf, hashedWhole, wholeValue } from './row-hash.ts'
 import { columnsOf, identifier, shadowsAmong, tablesOf } from './tables.ts'
 
 /**
- * A checksum of the tables that a migration creates, renames or writes to. It reads them afterwards, because triggers
- * would change how SQLite runs the statements, and thus the rowids that earlier releases assign.
+ * A checksum of the tables that a migration creates, renames or writes to, with which members detect that it had
+ * different results. It reads them afterwards, because triggers would change how SQLite runs the statements, and thus
+ * the rowids that earlier releases assign.
+ *
+ * `Connection` calls `begin`, then `noteWrite` and `afterStatement` for each statement, and `finish` at the end.
  */
 export class MigrationChecksum {
   private readonly db: DatabaseSync
@@ -21,34 +24,39 @@ export class MigrationChecksum {
   }
 
   begin(): void {
-    this.untouched = this.names()
+    this.untouched = this.tableNames()
   }
 
-  written(table: string): void {
+  noteWrite(table: string): void {
     this.untouched.delete(table)
   }
 
-  /** Another table may take the name of one that is gone. */
+  /** Forgets the tables that are gone, because another table may take such a name. */
   afterStatement(): void {
-    const names = this.names()
-    for (const name of this.untouched) if (!names.has(name)) this.untouched.delete(name)
+    const existing = this.tableNames()
+    for (const name of this.untouched) if (!existing.has(name)) this.untouched.delete(name)
   }
 
-  private names(): Set<string> {
+  private tableNames(): Set<string> {
     const rows = this.db.prepare(`SELECT name FROM sqlite_master WHERE type = 'table'`).all()
     return new Set(rows.map(({ name }) => String(name).toLowerCase()))
   }
 
+  /** Reads the touched tables, and returns their checksum. */
   finish(): number {
     const tables = tablesOf(this.db)
     const isTouched = (name: string): boolean => !this.untouched.has(name.toLowerCase())
+
     this.sum = 0
     for (const { name, type, hasRowid } of tables) if (type === 'table' && isTouched(name)) this.scan(name, hasRowid)
+
+    // A full-text table is read through the shadow tables that hold its data. An R*Tree is read directly.
     for (const { name, owner, kind, columns } of shadowsAmong(tables))
       if (isTouched(owner)) this.scan(kind === 'node' ? owner : name, false, columns)
     return this.sum
   }
 
+  /** Adds the first `count` columns of each row to the sum. */
   private scan(table: string, withRowid: boolean, count = Infinity): void {
     const columns = [...(withRowid ? ['_rowid_'] : []), ...columnsOf(this.db, table).slice(0, count)]
     const calls = groupsOf(table, columns.map(wholeValue)).map(

@@ -1,3 +1,9 @@
+/**
+ * Runs the SQL migrations of a `sqlite` machine. The database stores a _fingerprint_ of each one that it has run, so
+ * that a member notices if one was edited later.
+ *
+ * @module
+ */
 import { crc32 } from 'node:zlib'
 import { isError } from '../core/index.ts'
 import { StorageFailure } from '../machine/index.ts'
@@ -32,6 +38,7 @@ export function runMigrations(
   let sum = 0
   for (const [at, sql] of migrations.entries()) {
     if (at < done) continue
+
     try {
       sum += connection.migrate(sql, inputs)
     } catch (error) {
@@ -43,23 +50,29 @@ export function runMigrations(
   return sum
 }
 
-/** Returns an empty database of one version. It tries the later migrations too, so that a mistake fails the start. */
+/**
+ * Returns an empty in-memory database with the schema of one version. It tries the later migrations too, and undoes
+ * them, so that a mistake in one fails the start.
+ */
 export function previewOf(migrations: readonly string[], version: number): Connection {
   const connection = new Connection(openDatabase(':memory:'))
   // A migration must not take the names of these tables.
   writeBookmark(connection.db, emptyBookmark)
+
   const run = (from: number, to: number): void => {
     connection.begin()
     for (let at = from; at < to; at++) runMigrations(connection, migrations.slice(0, at + 1), at, initialInputs(at))
   }
+
   run(0, version)
   connection.keep()
+
   run(version, migrations.length)
   connection.undo()
   return connection
 }
 
-/** A new cluster's migrations run before its first command, which would bring a time and a seed. */
+/** The inputs of a new cluster's migrations. They run before its first command, which would bring a time and a seed. */
 export function initialInputs(seed: number): Inputs {
   let draws = 0
   return { now: 0, random: () => crc32(`${seed} ${draws++}`) / 2 ** 32, isInitial: true }

@@ -1,3 +1,9 @@
+/**
+ * Opens databases through `node:sqlite`, and classifies its errors. An error that any member would get rejects the
+ * command. A _local_ error, such as a full disk, becomes a `StorageFailure`, which stops this member.
+ *
+ * @module
+ */
 import type * as NodeSqlite from 'node:sqlite'
 import { isError } from '../core/index.ts'
 import { StorageFailure } from '../machine/index.ts'
@@ -61,6 +67,7 @@ export function isCorruption(error: unknown): boolean {
   return isLocalError(error) && damageCodes.has(codeOf(error) & 0xff)
 }
 
+/** Converts any error to a failure of the storage. */
 export function failureOf(error: unknown): StorageFailure {
   if (error instanceof StorageFailure) return error
   const message = isError(error) ? error.message : String(error)

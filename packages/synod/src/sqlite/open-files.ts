@@ -11,9 +11,17 @@ export interface WalState {
   readonly salt: number
 }
 
+// Where the fields of `WalState` are in the WAL index, counted in 32-bit words.
+const framesWord = 4
+const saltWord = 8
+const copiedWord = 24
+
 /**
- * Direct access to the files of an open database. Closing any descriptor of a file releases all of the process's locks
- * on it, including SQLite's, so these stay open for as long as the database does.
+ * Direct access to the three files of an open database: the database, its WAL, and the WAL's index (`-shm`). Synod
+ * reads them for checksums and snapshots, and syncs the WAL itself.
+ *
+ * Closing any descriptor of a file releases all of the process's locks on it, including SQLite's, so these stay open
+ * for as long as the database does.
  */
 export class OpenFiles {
   readonly path: string
@@ -21,6 +29,7 @@ export class OpenFiles {
   readonly database: number
   readonly wal: number
   private readonly walIndex: number
+  /** The number of syncs in progress. The WAL's descriptor stays open for them. */
   private syncs = 0
   private isClosed = false
 
@@ -33,9 +42,9 @@ export class OpenFiles {
   }
 
   walState(): WalState {
-    const words = new Uint32Array(25)
+    const words = new Uint32Array(copiedWord + 1)
     readFully(this.walIndex, words, 0)
-    return { frames: words[4] ?? 0, copied: words[24] ?? 0, salt: words[8] ?? 0 }
+    return { frames: words[framesWord] ?? 0, copied: words[copiedWord] ?? 0, salt: words[saltWord] ?? 0 }
   }
 
   /**
@@ -50,22 +59,26 @@ export class OpenFiles {
     return !isNamed(this.database, this.path)
   }
 
-  /** Every commit is either in the WAL, or was synced to the database by a checkpoint. */
+  /** Makes all commits durable. Each is either in the WAL, or was synced to the database by a checkpoint. */
   sync(done: (error: Error | undefined) => void): void {
     const written = this.walState()
     this.syncs++
     fdatasync(this.wal, (error) => {
-      if (--this.syncs === 0 && this.isClosed) release(this.wal)
+      this.syncs--
+      if (this.syncs === 0 && this.isClosed) release(this.wal)
       done(error ?? this.lossOf(written))
     })
   }
 
-  /** Syncing a deleted WAL succeeds, but saves nothing. */
+  /** Returns an error if the commits were in a WAL that is deleted by now. Syncing that succeeds, but saves nothing. */
   private lossOf(written: WalState): Error | undefined {
     try {
       if (this.isClosed || !this.hasLostWal) return undefined
+
       const { copied, salt } = this.walState()
-      if (salt !== written.salt || copied >= written.frames) return undefined
+      const isCheckpointed = salt !== written.salt || copied >= written.frames
+      if (isCheckpointed) return undefined
+
       return new Error(`another program has deleted ${this.path}-wal: restart this member`)
     } catch (error) {
       return failureOf(error)
@@ -81,6 +94,7 @@ export class OpenFiles {
   }
 }
 
+/** Whether the open file is still the one at this path. */
 function isNamed(file: number, path: string): boolean {
   return statSync(path, { bigint: true, throwIfNoEntry: false })?.ino === fstatSync(file, { bigint: true }).ino
 }

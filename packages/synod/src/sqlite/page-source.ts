@@ -7,8 +7,9 @@ import { PageSum } from './page-sum.ts'
 import type { Pages } from './pages.ts'
 
 /**
- * Streams the pages of a database as of its last commit, while later commits go on. Unlike SQLite's backup API, it
- * needs no temporary copy. An open read transaction keeps SQLite from overwriting the pages of that state.
+ * The snapshot of a database file. It streams the pages as of the last commit, while later commits go on. Unlike
+ * SQLite's backup API, it needs no temporary copy. An open read transaction keeps SQLite from overwriting the pages of
+ * that state.
  */
 export class PageSource implements SnapshotSource {
   private readonly files: OpenFiles
@@ -25,6 +26,7 @@ export class PageSource implements SnapshotSource {
     this.pages = pages
     this.check = check
     this.sent = new PageSum(files.pageBytes)
+
     this.reader = openDatabase(files.path)
     this.reader.exec('BEGIN')
     this.count = Number(this.reader.prepare('PRAGMA page_count').get()?.['page_count'])
@@ -40,10 +42,12 @@ export class PageSource implements SnapshotSource {
     const { files, sent, count } = this
     if (!this.isOpen || files.hasLostWal)
       throw new Error('the database was closed or replaced while it was being copied')
+
     if (sent.pages === count) {
       this.check(sent.sum)
       return undefined
     }
+
     const chunk = this.buffer.subarray(0, (count - sent.pages) * files.pageBytes)
     sent.append(orFail(() => this.pages.read(sent.pages, chunk)))
     return isBorrowed ? chunk : chunk.slice()

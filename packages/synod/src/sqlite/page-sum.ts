@@ -6,7 +6,11 @@ import { crc32 } from 'node:zlib'
  */
 const volatileOffsets = [24, 40, 60, 68, 92, 96]
 
-/** The sum of the hashes of a database's first pages, which it receives in order. */
+/**
+ * The checksum with which `CheckedFile` detects damage: the sum of the hashes of a database's pages. It receives the
+ * pages in order, and covers the first `pages` of them. Because it is a sum, a commit can update it without reading
+ * other pages.
+ */
 export class PageSum {
   sum = 0
   pages = 0
@@ -19,8 +23,11 @@ export class PageSum {
   }
 
   append(bytes: Uint8Array): void {
-    for (let at = 0; at < bytes.length; at += this.pageBytes)
-      this.sum = (this.sum + this.hash(this.pages++, bytes.subarray(at, at + this.pageBytes))) | 0
+    for (let at = 0; at < bytes.length; at += this.pageBytes) {
+      const hash = this.hash(this.pages, bytes.subarray(at, at + this.pageBytes))
+      this.sum = (this.sum + hash) | 0
+      this.pages++
+    }
   }
 
   /** Accounts for a commit that has added `change` to the hash of a page. */
@@ -28,9 +35,13 @@ export class PageSum {
     if (page < this.pages) this.sum = (this.sum + change) | 0
   }
 
-  /** It depends on the page's position. It is 0 for a page of zeros, which therefore counts like one that is missing. */
+  /**
+   * A page's hash depends on its position. It is 0 for a page of zeros, which therefore counts like one that is
+   * missing.
+   */
   hash(page: number, bytes: Uint8Array): number {
-    return Math.imul(crc32(page === 0 ? withoutVolatileFields(bytes) : bytes) ^ this.crcOfZeros, 2 * page + 1)
+    const crc = crc32(page === 0 ? withoutVolatileFields(bytes) : bytes)
+    return Math.imul(crc ^ this.crcOfZeros, 2 * page + 1)
   }
 }
 

@@ -1,6 +1,8 @@
 /**
- * During a rollout without `previous`, new code runs on the old schema. A column is pending if its table exists there,
- * but a later migration adds the column.
+ * During a rolling deployment with `rollout` and without `previous`, new code runs on the old schema until the cluster
+ * migrates. A column is _pending_ if its table exists in the old schema, but a later migration adds the column. This
+ * file finds those columns by comparing the two schemas, so that the adapter for Drizzle can read them as their
+ * defaults.
  *
  * @module
  */
@@ -14,7 +16,9 @@ export type PendingColumns = ReadonlyMap<string, string>
 export interface Column {
   readonly table: string
   readonly isOfView: boolean
+  /** `table.column`, in lower case. */
   readonly key: string
+  /** The column's default, as an SQL expression. */
   readonly fallback: string
 }
 
@@ -24,6 +28,7 @@ export const pendingColumnsOf: WeakMap<
   () => PendingColumns | undefined
 > = new WeakMap()
 
+/** Lists the columns of all tables and views. */
 export function columnsOf(db: DatabaseSync): Column[] {
   const rows = db.prepare(
     `SELECT t.name AS owner, t.type, c.name, c.dflt_value FROM sqlite_schema t, pragma_table_xinfo(t.name) c
@@ -39,20 +44,28 @@ export function columnsOf(db: DatabaseSync): Column[] {
 
 /** After DEFAULT, SQLite takes a name, with or without quotes, as text. In an expression, it would be a column. */
 function expressionOf(fallback: string): string {
-  if (/^(?:null|true|false|current_(?:date|time|timestamp))$/i.test(fallback)) return fallback
-  if (/^[\p{L}_][\p{L}\w$]*$/u.test(fallback)) return `'${fallback}'`
+  const isKeyword = /^(?:null|true|false|current_(?:date|time|timestamp))$/i.test(fallback)
+  if (isKeyword) return fallback
+
+  const isBareName = /^[\p{L}_][\p{L}\w$]*$/u.test(fallback)
+  if (isBareName) return `'${fallback}'`
+
   const quote = /^["`[]/.exec(fallback)?.[0]
   if (quote === undefined) return fallback
-  return `'${fallback
-    .slice(1, -1)
-    .replaceAll(quote + quote, quote)
-    .replaceAll("'", "''")}'`
+
+  const name = fallback.slice(1, -1).replaceAll(quote + quote, quote)
+  return `'${name.replaceAll("'", "''")}'`
 }
 
-/** Throws a `TypeError` if code for the new schema could not write the old one as the old code does. */
+/**
+ * Returns the columns that `after` adds to the tables of `before`. Throws a `TypeError` if code for the new schema
+ * could not write the old one as the old code does.
+ */
 export function pendingColumns(before: readonly Column[], after: readonly Column[]): PendingColumns {
   const tables = new Set(before.map(({ table }) => table))
   const pending = new Map(after.filter(({ table }) => tables.has(table)).map(({ key, fallback }) => [key, fallback]))
+
+  // Each old column must be unchanged. What remains afterwards is new.
   for (const { key, fallback } of before) {
     if (pending.get(key) !== fallback)
       throw new TypeError(
@@ -61,12 +74,14 @@ export function pendingColumns(before: readonly Column[], after: readonly Column
       )
     pending.delete(key)
   }
+
   const ofView = after.find(({ isOfView, key }) => isOfView && pending.has(key))
   if (ofView !== undefined)
     throw new TypeError(
       `rollout: a new migration adds the column ${ofView.key} to a view, so it has no value before the migration: ` +
         'pass the deployed machine as `previous`',
     )
+
   // Reading such a default would use up random numbers that the old code gives to the rest of the command.
   for (const [key, fallback] of pending)
     if (tokensOf(fallback).some((token) => token === 'RANDOM' || token === 'RANDOMBLOB'))
@@ -74,5 +89,6 @@ export function pendingColumns(before: readonly Column[], after: readonly Column
         `rollout: the new column ${key} has a random default, so it has no value before the migration: pass the ` +
           'deployed machine as `previous`',
       )
+
   return pending
 }

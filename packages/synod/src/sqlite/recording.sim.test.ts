@@ -8,8 +8,9 @@ import { choose, present, seeded, type RandomState } from '../core/index.ts'
 import { Connection } from './connection.ts'
 import type { Database, SqlValue } from './database.ts'
 
-// Goal: replays are faithful whatever commands do, and whenever members save. Method: random commands on a leader with a
-// real file and runs in flight, and on a follower that saves at other times.
+// Goal: with `execution: 'leader'`, members that replay a command's recorded statements get the rows that it saw on the
+// leader, whatever it does and whenever they save. Method: random commands on a leader with a real file and with
+// uncommitted runs, and on a follower that saves at other times.
 
 const schema = `
   CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, v UNIQUE, at DEFAULT (unixepoch('subsec')));
@@ -56,13 +57,13 @@ function pick<Item>(dice: RandomState, items: readonly Item[]): Item {
 }
 
 /** Runs a few statements and nested transactions. It catches most of their errors. */
-function act(dice: RandomState, db: Database, random: () => number): void {
+function runRandomSteps(dice: RandomState, db: Database, random: () => number): void {
   for (let steps = 1 + choose(dice, 4); steps > 0; steps--) {
     const action = choose(dice, 8)
 
     try {
       if (action === 0) random()
-      else if (action === 1) db.transaction(() => act(dice, db, random))
+      else if (action === 1) db.transaction(() => runRandomSteps(dice, db, random))
       else {
         const statement = db.prepare(pick(dice, statements), { readBigInts: action % 2 === 0 })
         statement[pick(dice, methods)](pick(dice, parameters) as SqlValue)
@@ -83,7 +84,7 @@ test.each([1, 2])('random commands have the same effect on all members, with see
   const leader = openStore(directory)
   let follower = openStore(folder())
   let inFlight: Recorded[] = []
-  const work: Work = (db, { random }) => act(dice, db, random)
+  const work: Work = (db, { random }) => runRandomSteps(dice, db, random)
 
   for (let round = 1; round <= 50; round++) {
     inFlight.push(...speculate(leader, inFlight, 2 * round, [work, work]))
@@ -93,7 +94,7 @@ test.each([1, 2])('random commands have the same effect on all members, with see
       replay(follower, committed)
     }
 
-    // The remaining runs are void.
+    // The remaining runs are lost, as after a leader change.
     if (choose(dice, 5) === 0) inFlight = []
 
     if (choose(dice, 3) === 0) save(leader, round)
@@ -101,6 +102,8 @@ test.each([1, 2])('random commands have the same effect on all members, with see
     leader.files?.verify?.()
 
     if (round % 25 !== 0) continue
+
+    // The follower is replaced with one that starts from the leader's snapshot.
     save(leader, round)
     follower = openStore(folder())
     copy(leader.snapshot(), follower, round)

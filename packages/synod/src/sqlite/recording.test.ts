@@ -10,8 +10,9 @@ import type { Database, SqlValue, Statement } from './database.ts'
 import { drizzle } from './orm/drizzle.ts'
 import { execute, kysely } from './orm/kysely.ts'
 
-// Goal: every member ends up with the rows that a command saw on the leader, and a speculation leaves nothing behind.
-// Method: `speculate` and `replay` compare all rows and checksums.
+// Goal: with `execution: 'leader'`, every member ends up with the rows that a command saw on the leader, and the
+// leader's tentative run leaves nothing behind. Method: `speculate` records a command and undoes it, and `replay`
+// repeats it. Both helpers assert that all rows and checksums are as they should be.
 
 const plain = 'CREATE TABLE t (id INTEGER PRIMARY KEY, v UNIQUE)'
 const loose = 'CREATE TABLE t (v)'
@@ -29,7 +30,7 @@ function replicate(schema: string, work: Work): Recorded & { readonly values: ()
   return { ...recorded, values: () => rows().flat() }
 }
 
-/** Runs `work`, and returns the message of its error. */
+/** Runs `work`, which must throw, and returns the message of its error. */
 function caught(work: () => unknown): string {
   try {
     work()

@@ -1,6 +1,7 @@
 /**
- * Records what a command does to the database, and repeats it. Changesets would miss rowids, tables without a primary
- * key, sequences and full-text indexes, and would fire triggers twice. So the writes are the statements themselves.
+ * With `execution: 'leader'`, the leader records what a command does to the database, and every member repeats that.
+ * Changesets would miss rowids, tables without a primary key, sequences and full-text indexes, and would fire triggers
+ * twice. So the recorded writes are the statements themselves.
  *
  * Each write is a result of `encodeValue`: a `Boundary`, or the array of a `Step`.
  *
@@ -26,6 +27,7 @@ type Step = readonly [
   ...parameters: unknown[],
 ]
 
+/** The statement reads integers as `bigint`. */
 const bigIntsBit = 1
 /** A failed statement may keep some of its changes, as with OR FAIL. */
 const failedBit = 2
@@ -47,7 +49,7 @@ export class CountedInputs implements Inputs {
   }
 }
 
-/** The statements of one command. */
+/** Records the statements of one command on the leader. */
 export class Recording {
   private readonly writes: Writes
   private readonly inputs: CountedInputs
@@ -129,11 +131,15 @@ export function replay(writes: string, target: ReplayTarget): void {
 
   forEachWrite(writes, (line) => {
     const write = decodeValue(line) as Boundary | Step
-    if (typeof write === 'string') return target.boundary(write)
+    if (typeof write === 'string') {
+      target.boundary(write)
+      return
+    }
 
     const [reference] = write
     if (typeof reference === 'string') texts.push(reference)
-    repeatStep(typeof reference === 'string' ? reference : (texts[reference] ?? ''), write, target)
+    const sql = typeof reference === 'string' ? reference : (texts[reference] ?? '')
+    repeatStep(sql, write, target)
   })
 }
 
@@ -142,6 +148,7 @@ function repeatStep(sql: string, step: Step, { db, inputs }: ReplayTarget): void
   const hadFailed = (flags & failedBit) !== 0
   const parameters = given.map(decodedParameter) as SqlParameters
 
+  // Skip the random numbers that the command drew outside its recorded statements.
   while (inputs.drawn < drawnBefore) inputs.random()
 
   try {

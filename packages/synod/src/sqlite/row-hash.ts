@@ -1,9 +1,17 @@
+/**
+ * Hashes the values of a row, for the checksums with which members compare their databases. A row's hash is built by
+ * folding its values, as in `values.reduce(hashed, 0)`. SQL passes them to a JavaScript function, so this file also has
+ * the SQL that prepares those arguments.
+ *
+ * @module
+ */
 import { crc32 } from 'node:zlib'
 import { isInstance } from '../core/index.ts'
 import type { SqlValue } from './database.ts'
 
 /** SQLite limits the number of arguments of a function. */
 const columnsPerCall = 100
+/** A type's index here is part of a value's hash. Null and blobs are objects. */
 const types = ['object', 'bigint', 'number', 'string']
 
 /** Splits a table's columns into the arguments of several calls, each with a seed for its hash. */
@@ -30,7 +38,7 @@ function beforeNul(text: string): string {
   return end < 0 ? text : text.slice(0, end)
 }
 
-/** The same on every Node.js version. It omits nothing if the value comes from `wholeValue`. */
+/** Like `hashed`, but the same on every Node.js version. It omits nothing if the value comes from `wholeValue`. */
 export function hashedWhole(hash: number, value: SqlValue): number {
   return hashed(hash, isEmptyBlob(value) ? 'empty blob' : value)
 }
@@ -44,6 +52,7 @@ export function wholeValue(column: string): string {
   return `CASE WHEN ${hasNul(column)} THEN CAST(${column} AS BLOB) ELSE ${column} END`
 }
 
+/** Returns SQL that is true if the column has a text with a NUL. */
 export function hasNul(column: string): string {
   return `typeof(${column}) = 'text' AND instr(CAST(${column} AS BLOB), x'00')`
 }

@@ -9,15 +9,19 @@ function* awaited<Result>(work: Promise<Result>): Generator<Uint8Array, Result> 
   void Promise.allSettled([work]).then((settled) => outcomes.push(...settled))
 
   let outcome = outcomes.pop()
-  for (; outcome === undefined; outcome = outcomes.pop()) yield nothingYet
+  while (outcome === undefined) {
+    yield nothingYet
+    outcome = outcomes.pop()
+  }
 
   if (outcome.status === 'rejected') throw outcome.reason
   return outcome.value
 }
 
 /**
- * A new file for the generator of a snapshot. It lies beside a backup, on a mount that may hang, so the main thread
- * never waits for it.
+ * A new temporary file, in which a database is compacted for a backup. It lies beside the backup, on a mount that may
+ * hang, so the main thread never waits for it. Each method is a generator that yields empty chunks until its work is
+ * done, and the snapshot's own generator calls it with `yield*`.
  */
 export class ScratchFile {
   private readonly handle: Promise<FileHandle>

@@ -4,7 +4,9 @@ import { context, folder, open, perform, run, save, tentatively } from '../../te
 import type { Store } from '../../test/fixtures/sqlite-store.ts'
 import { sqlite, type Database } from './index.ts'
 
-// Goal: what a statement writes depends only on the database, and not on what its connection has seen before.
+// Goal: what a statement writes depends only on the database, and not on what its connection has seen before. SQLite
+// caches the planner's statistics and the options of FTS5 in memory. Method: compare a connection that may have stale
+// ones with a fresh one.
 
 const analyzed = `
   CREATE TABLE few (k, v); CREATE INDEX few_v ON few (v);

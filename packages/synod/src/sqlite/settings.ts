@@ -3,6 +3,8 @@
  * the planner's statistics, and the options of an FTS5 table. A member that has restarted, or has not seen a speculation,
  * would then choose other rows for the same statement.
  *
+ * `Connection` therefore reloads them after each change that may have written such rows.
+ *
  * @module
  */
 import type { DatabaseSync } from 'node:sqlite'

@@ -1,3 +1,10 @@
+/**
+ * The rules for a user's SQL, and the small tokenizer that they need. `Connection` refuses a statement that could
+ * differ between members or disturb other commands, at three points: by its first word (`refusalOfKind`), by what
+ * SQLite's authorizer reports while preparing it (`refusalOfAccess`), and by its clauses (`refusalOfClauses`).
+ *
+ * @module
+ */
 import { nodeSqlite } from './node-sqlite.ts'
 
 /** Who runs a statement. */
@@ -5,19 +12,22 @@ export type Role = 'read' | 'apply' | 'migration'
 
 const comment = /--[^\n]*|\/\*[^]*?(?:\*\/|$)/
 const quoted = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]/
+/** Matches a comment (group 1), a quoted text or name (group 2), a word, or any other character. */
 const token = new RegExp(`(${comment.source})|(${quoted.source})|[\\w$\\u0080-\\uffff]+|\\S`, 'g')
 
 /** Splits SQL into tokens. Comments are dropped, and words that are not quoted are in upper case. */
 export function tokensOf(sql: string): string[] {
-  return [...sql.matchAll(token)].flatMap(([text, isComment, isQuoted]) =>
-    isComment === undefined ? [isQuoted ?? text.toUpperCase()] : [],
-  )
+  const tokens: string[] = []
+  for (const [text, commentText, quotedText] of sql.matchAll(token)) {
+    if (commentText === undefined) tokens.push(quotedText ?? text.toUpperCase())
+  }
+  return tokens
 }
 
-/** Returns undefined if there is no statement. */
+/** Returns the first word in upper case, or undefined if there is no statement. */
 export function firstWordOf(sql: string): string | undefined {
-  for (const [text, isComment] of sql.matchAll(token))
-    if (isComment === undefined && text !== ';') return text.toUpperCase()
+  for (const [text, commentText] of sql.matchAll(token))
+    if (commentText === undefined && text !== ';') return text.toUpperCase()
   return undefined
 }
 
@@ -25,10 +35,11 @@ export function firstWordOf(sql: string): string | undefined {
 export function leadingTokensOf(sql: string): { tokens: string[]; start: number; length: number } {
   const tokens: string[] = []
   let start = 0
-  for (const { 0: text, 1: isComment, index } of sql.matchAll(token)) {
+
+  for (const { 0: text, 1: commentText, index } of sql.matchAll(token)) {
     if (tokens.length === 0) start = index
     else if (text === ';') return { tokens, start, length: index + 1 }
-    if (isComment === undefined && text !== ';') tokens.push(text.toUpperCase())
+    if (commentText === undefined && text !== ';') tokens.push(text.toUpperCase())
   }
   return { tokens, start, length: sql.length }
 }
@@ -78,6 +89,7 @@ export function mayWrite(sql: string): boolean {
 export function refusalOfKind(sql: string, role: Role): string | undefined {
   const word = firstWordOf(sql)
   if (word === undefined) return 'the SQL contains no statement'
+
   if (queries.has(word) || (word === 'EXPLAIN' && role === 'read')) return undefined
   if (writes.has(word)) return role === 'read' ? readsCannotWrite : undefined
   if (schemaChanges.has(word)) return role === 'migration' ? undefined : `${word} is allowed only in a migration`
@@ -89,18 +101,20 @@ export function refusalOfKind(sql: string, role: Role): string | undefined {
 
 /** Several commands share one transaction, so nothing may end it, or be postponed until its end. */
 export function refusalOfClauses(sql: string): string | undefined {
-  const text = ` ${tokensOf(sql)
-    .map((each) => (/^['"`[]/.test(each) ? '?' : each))
-    .join(' ')} `
+  // Quoted tokens are masked, so that a keyword inside one does not count.
+  const masked = tokensOf(sql).map((word) => (/^['"`[]/.test(word) ? '?' : word))
+  const text = ` ${masked.join(' ')} `
+
   if (/ (INSERT OR|UPDATE OR|ON CONFLICT|RAISE \() ROLLBACK /.test(text))
     return 'the conflict resolution ROLLBACK would undo other commands: use ABORT, and let `apply` throw'
+
   // SQLite takes a byte order mark for white space, as `\s` does.
   if (/(?<!\sNOT\s*)\sDEFERRABLE\s+INITIALLY\s+DEFERRED /.test(text))
     return 'deferred foreign keys are not supported, because a violation could not be traced to its command'
   return undefined
 }
 
-/** Their results depend on the SQLite build, or on how long the connection has been open. */
+/** The functions whose results depend on the SQLite build, or on how long the connection has been open. */
 const localFunctions = new Set([
   'total_changes',
   'sqlite_version',
@@ -109,13 +123,18 @@ const localFunctions = new Set([
   'sqlite_compileoption_used',
   'fts5_source_id',
 ])
-/** These only report. Table-valued functions such as `pragma_table_info` run them, and so do virtual tables. */
+/**
+ * The pragmas that only report. Table-valued functions such as `pragma_table_info` run them, and so do virtual tables.
+ */
 const reportingPragmas = /^(data_version|page_size|quick_check|integrity_check|(table|index|foreign_key)_\w+)$/
 
 /** What SQLite's authorizer reports about one part of a statement. */
 export interface Access {
+  /** A code such as `SQLITE_READ`, on which the meaning of the two names depends. */
   readonly action: number
+  /** Usually a table, or the name of a pragma. */
   readonly first: string
+  /** For example a column, a function, or the table of an index. */
   readonly second: string
   readonly database: string
   /** The trigger or view that contains this part. */
@@ -134,20 +153,25 @@ export interface SpecialTables {
 export function refusalOfAccess(access: Access, role: Role, tables: SpecialTables): string | undefined {
   const codes = nodeSqlite().constants
   const { action, first, second, database, inside } = access
+
+  // Synod's own triggers may do anything.
   if (isReserved(inside)) return undefined
+
   // Tools that inspect the schema ask for the columns of every table.
   if (role === 'read' && action === codes.SQLITE_PRAGMA && reportingPragmas.test(first)) return undefined
-  const reserved = [first, action === codes.SQLITE_READ || action === codes.SQLITE_UPDATE ? '' : second].find(
-    isReserved,
-  )
+
+  // A column may have any name.
+  const isSecondAColumn = action === codes.SQLITE_READ || action === codes.SQLITE_UPDATE
+  const reserved = [first, isSecondAColumn ? '' : second].find(isReserved)
   if (reserved !== undefined) return `${reserved}: names that begin with synod_ are reserved`
+
   switch (action) {
     case codes.SQLITE_PRAGMA:
       return reportingPragmas.test(first) ? undefined : `PRAGMA ${first} is not allowed in a replicated database`
     case codes.SQLITE_FUNCTION:
-      return role !== 'read' && localFunctions.has(second) ? differs(`${second}()`) : undefined
+      return role !== 'read' && localFunctions.has(second) ? onlyInRead(`${second}()`) : undefined
     case codes.SQLITE_READ:
-      return role === 'apply' && /^(dbstat|pragma_\w+)$/.test(first) ? differs(first) : undefined
+      return role === 'apply' && /^(dbstat|pragma_\w+)$/.test(first) ? onlyInRead(first) : undefined
     case codes.SQLITE_INSERT:
     case codes.SQLITE_UPDATE:
     case codes.SQLITE_DELETE:
@@ -164,6 +188,6 @@ function isReserved(name: string): boolean {
   return name.startsWith('synod_')
 }
 
-function differs(what: string): string {
+function onlyInRead(what: string): string {
   return `${what} is allowed only in a read, because its result can differ between members`
 }

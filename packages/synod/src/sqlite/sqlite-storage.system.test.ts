@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { apply, context, copy, first, folder, followedBy, open, perform } from '../../test/fixtures/sqlite-store.ts'
 import { progress, run, save, schema, sumOf, tentatively, values } from '../../test/fixtures/sqlite-store.ts'
 import { StorageFailure } from '../machine/index.ts'
-import { sqlite, type Database, type SqlParameters } from './index.ts'
+import { sqlite, type Database, type ReadonlyDatabase, type SqlParameters } from './index.ts'
 
 // Goal: one member's database is deterministic, atomic and can be copied. Method: the `Storage` calls that Synod makes.
 
@@ -27,16 +27,21 @@ test.each([
   expect(run(open(), `SELECT ${expression} AS result`)).toEqual([{ result: expected }])
 })
 
-test('a column default uses the time of the command, and earlier commands leave no trace in the connection', () => {
+test('a column default uses the time of the command', () => {
+  const rows = run(open(), 'INSERT INTO t (v) VALUES (1), (2) RETURNING at')
+
+  expect(rows).toContainEqual({ at: '2001-02-03 04:05:06' })
+})
+
+test('earlier commands leave no trace in last_insert_rowid() and changes()', () => {
   const store = open()
-  expect(run(store, 'INSERT INTO t (v) VALUES (1), (2) RETURNING at')).toContainEqual({ at: '2001-02-03 04:05:06' })
-  expect(run(store, 'SELECT last_insert_rowid() AS id, changes() AS n')).toEqual(
-    run(open(), 'SELECT last_insert_rowid() AS id, changes() AS n'),
-  )
-  expect(perform(store, (db) => db.prepare('INSERT INTO t (v) VALUES (?)').run(3))).toEqual({
-    changes: 1,
-    lastInsertRowid: 3,
-  })
+  run(store, 'INSERT INTO t (v) VALUES (1), (2)')
+
+  const counters = 'SELECT last_insert_rowid() AS id, changes() AS n'
+  expect(run(store, counters)).toEqual(run(open(), counters))
+
+  const inserted = perform(store, (db) => db.prepare('INSERT INTO t (v) VALUES (?)').run(3))
+  expect(inserted).toEqual({ changes: 1, lastInsertRowid: 3 })
 })
 
 test.each<[string, SqlParameters, string]>([
@@ -52,19 +57,23 @@ test.each<[string, SqlParameters, string]>([
 
 test('a repeated parameter is needed once, and text that resembles one is not needed', () => {
   const sql = `SELECT ?1 + ?1 + :a + :a + @b AS n$1, '? :c' AS "@d" -- ?`
+
   const row = perform(open(), (db) => db.prepare(sql).get({ a: 10, '@b': 100 }, 1))
+
   expect(row).toEqual({ n$1: 122, '@d': '? :c' })
 })
 
 test('the error for a damaged file names its directory and the remedy', () => {
   const directory = folder()
   writeFileSync(join(directory, 'state.sqlite'), 'damaged'.repeat(100))
+
   expect(() => open(directory)).toThrow(`state.sqlite in ${directory}`)
   expect(() => open(directory)).toThrow('repairFromPeers')
 })
 
 test('a rowid beyond 2^53 is returned as a bigint', () => {
   const insert = (db: Database): unknown => db.prepare('INSERT INTO t (id) VALUES (?)').run(2n ** 60n)
+
   expect(perform(open(), insert)).toEqual({ changes: 1, lastInsertRowid: 2n ** 60n })
 })
 
@@ -87,6 +96,7 @@ test.each([
 ])('apply may not run %s', (sql, reason) => {
   const store = open()
   run(store, `INSERT INTO t (v) VALUES ('insert or rollback')`)
+
   expect(() => run(store, sql)).toThrow(reason)
   expect(values(store)).toEqual(['insert or rollback'])
 })
@@ -108,29 +118,56 @@ test.each([
   expect(() => open(undefined, followedBy(sql))).toThrow(new RegExp(`^migration 2 failed: .*${reason}`))
 })
 
-test('a read cannot write, and neither can a handle that has outlived its command', () => {
-  const store = open()
-  expect(values(store)).toEqual([])
+test('a statement cannot be used after its command has returned', () => {
   const kept: { run(): void }[] = []
-  perform(store, (db) => kept.push(db.prepare('INSERT INTO t (v) VALUES (1)')))
+  perform(open(), (db) => kept.push(db.prepare('INSERT INTO t (v) VALUES (1)')))
+
   expect(() => kept[0]?.run()).toThrow('only until it returns')
+})
+
+test('a read works before the first command', () => {
+  expect(values(open())).toEqual([])
+})
+
+/** Returns the database as reads see it, after one command. */
+function openForReads(): ReadonlyDatabase {
+  const store = open()
+  run(store, 'SELECT 1')
+  return store.state
+}
+
+test('a read can neither write nor change a setting', () => {
+  const db = openForReads()
+
   for (const sql of ['INSERT INTO t (v) VALUES (1)', 'WITH x AS (SELECT 1) DELETE FROM t'])
-    expect(() => store.state.prepare(sql)).toThrow('a read cannot write')
-  expect(() => store.state.prepare('EXPLAIN PRAGMA foreign_keys = OFF')).toThrow('PRAGMA foreign_keys is not allowed')
-  expect(store.state.prepare(`SELECT value FROM json_each('[1]')`).all()).toEqual([{ value: 1 }])
-  expect(store.state.prepare(`SELECT name FROM pragma_table_info('loose')`).all()).toEqual([{ name: 'v' }])
-  expect(() => store.state.prepare('SELECT ?').get(new Date() as never)).toThrow('parameter 1 must be null, a number')
+    expect(() => db.prepare(sql)).toThrow('a read cannot write')
+  expect(() => db.prepare('EXPLAIN PRAGMA foreign_keys = OFF')).toThrow('PRAGMA foreign_keys is not allowed')
+})
+
+test('a read can use table-valued functions', () => {
+  const db = openForReads()
+
+  expect(db.prepare(`SELECT value FROM json_each('[1]')`).all()).toEqual([{ value: 1 }])
+  expect(db.prepare(`SELECT name FROM pragma_table_info('loose')`).all()).toEqual([{ name: 'v' }])
+})
+
+test('a Date is refused as a parameter', () => {
+  const query = openForReads().prepare('SELECT ?')
+
+  expect(() => query.get(new Date() as never)).toThrow('parameter 1 must be null, a number')
 })
 
 test('an async apply, a result that is not a value and a violated foreign key reject the command', () => {
   const store = open(undefined, followedBy('CREATE TABLE child (parent REFERENCES t)'))
   store.reset(2)
+
   const late = async (db: Database): Promise<unknown> => db.prepare('INSERT INTO t (v) VALUES (1)').run()
   expect(() => perform(store, late)).toThrow('must not be async')
   expect(() => perform(store, (db) => db.prepare('SELECT 1'))).toThrow('result.get')
   expect(() => perform(store, (db) => db.prepare('INSERT INTO child VALUES (1) RETURNING *').get())).toThrow(
     'FOREIGN KEY',
   )
+
   expect(values(store)).toEqual([])
 })
 
@@ -139,19 +176,27 @@ test('the stored row and the checksum, which members of different releases compa
   const store = open(directory)
   run(store, `INSERT INTO loose VALUES (NULL), (1), (1.5), ('é' || char(0) || 'x'), (x'00ff')`)
   save(store, 7)
+
   using db = new DatabaseSync(join(directory, 'state.sqlite'), { readOnly: true })
   const row =
     db.prepare('SELECT format, applied, sum, migrations, key, value FROM synod_state, synod_records').get() ?? {}
+
   expect(Object.values(row)).toEqual([1, 7, 3805976389, '461960418 ', 'head', '7'])
 })
 
 test('the checksum follows the data, and not the SQL or the commands that were rolled back', () => {
-  const [one, other] = [open(), open()]
+  const one = open()
+  const other = open()
+
+  // Both reach the same rows in different ways.
   run(one, 'INSERT INTO t (v) VALUES (1), (2)')
   expect(() => run(other, 'INSERT INTO t (v) VALUES (5), (5)')).toThrow('UNIQUE constraint failed')
   for (const sql of ['INSERT INTO t (v) VALUES (1)', 'INSERT INTO t (v) VALUES (3)', 'UPDATE t SET v = 2 WHERE v = 3'])
     run(other, sql)
+
   expect(sumOf(other)).toBe(sumOf(one))
+
+  // A number differs from the same digits as text.
   run(one, 'INSERT INTO loose VALUES (1)')
   run(other, `INSERT INTO loose VALUES ('1')`)
   expect(sumOf(other)).not.toBe(sumOf(one))
@@ -163,55 +208,81 @@ test('a migration that fails on the data changes nothing, and one that succeeds 
     CREATE VIRTUAL TABLE words USING fts5 (text); CREATE VIRTUAL TABLE areas USING rtree (id, low, high)`
   const directory = folder()
   const store = open(directory, followedBy(migration))
+
+  // Duplicates make the unique index fail. The checksum must still follow later commands.
   run(store, 'INSERT INTO loose VALUES (1), (1)')
   expect(() => tentatively(store, () => store.migrate(2, context))).toThrow('migration 2 failed: UNIQUE constraint')
   const sum = sumOf(store)
   run(store, 'DELETE FROM loose')
   expect(sumOf(store)).not.toBe(sum)
+
+  // Without them it succeeds, and the new tables survive a restart.
   tentatively(store, () => store.migrate(2, context))
   run(store, `INSERT INTO words VALUES ('green tea')`)
   run(store, 'INSERT INTO areas VALUES (1, 2, 3)')
   save(store, 1)
   store.close()
+
   const query = `SELECT text, low FROM words, areas WHERE words MATCH 'tea'`
   expect(open(directory, followedBy(migration)).state.prepare(query).all()).toEqual([{ text: 'green tea', low: 2 }])
 })
 
 test('after a crash, the data and the index are those of one save', () => {
-  const [directory, crashed] = [folder(), folder()]
+  const directory = folder()
+  const crashed = folder()
   const store = open(directory)
   run(store, 'INSERT INTO t (v) VALUES (1)')
   save(store, 7)
   const sum = sumOf(store)
   run(store, 'INSERT INTO t (v) VALUES (2)')
+
   cpSync(directory, crashed, { recursive: true })
+
   const again = open(crashed)
-  expect([again.files?.saved(), values(again), sumOf(again)]).toEqual([progress(7), [1], sum])
+  expect(again.files?.saved()).toEqual(progress(7))
+  expect(values(again)).toEqual([1])
+  expect(sumOf(again)).toBe(sum)
 })
 
 test('a save changes only the records that it names', () => {
   const store = open(folder())
+
   store.files?.save(1, new Map(Object.entries({ a: '1', b: '2', c: '3' })))
   store.files?.save(2, new Map(Object.entries({ a: '4', b: undefined })))
+
   expect(store.files?.saved()).toEqual({ index: 2, records: new Map(Object.entries({ a: '4', c: '3' })) })
 })
 
-test('an edited migration, a foreign database and a damaged file are refused', () => {
-  const [directory, foreign, damaged] = [folder(), folder(), folder()]
+test('a migration that has run may change its comments and case, but nothing else', () => {
+  const directory = folder()
   const store = open(directory)
   store.reset(1)
   save(store, 1)
   store.close()
+
   open(directory, sqlite({ migrations: [`-- a comment\n${schema.toLowerCase()}`], apply })).close()
   expect(() => open(directory, sqlite({ migrations: ['CREATE TABLE u (v)'], apply }))).toThrow('migration 1 differs')
+})
+
+test('a new version must extend the migrations of `previous`', () => {
   expect(() => sqlite({ previous: first, migrations: ['', ''], apply })).toThrow('migration 1 differs')
   expect(() => sqlite({ previous: first, migrations: [schema], apply })).toThrow('more migrations')
-  using db = new DatabaseSync(join(foreign, 'state.sqlite'))
+})
+
+test("another program's database is refused as incompatible", () => {
+  const directory = folder()
+  using db = new DatabaseSync(join(directory, 'state.sqlite'))
   db.exec('CREATE TABLE u (v)')
-  expect(() => open(foreign)).toThrow('not created by Synod')
-  expect(() => open(foreign)).toThrow(expect.objectContaining({ code: 'incompatible' }))
-  writeFileSync(join(damaged, 'state.sqlite'), 'x'.repeat(5000))
-  expect(() => open(damaged)).toThrow(expect.objectContaining({ name: 'StorageFailure', code: 'corrupt' }))
+
+  expect(() => open(directory)).toThrow('not created by Synod')
+  expect(() => open(directory)).toThrow(expect.objectContaining({ code: 'incompatible' }))
+})
+
+test('a file that is not a database is refused as corrupt', () => {
+  const directory = folder()
+  writeFileSync(join(directory, 'state.sqlite'), 'x'.repeat(5000))
+
+  expect(() => open(directory)).toThrow(expect.objectContaining({ name: 'StorageFailure', code: 'corrupt' }))
 })
 
 test('a damaged page is a failure of the storage, even if apply catches the error', () => {
@@ -219,13 +290,17 @@ test('a damaged page is a failure of the storage, even if apply catches the erro
   const store = open(directory)
   run(store, 'INSERT INTO loose VALUES (zeroblob(100000))')
   save(store, 1)
+
   const page = store.state
     .prepare<{ at: number }>(`SELECT rootpage AS at FROM sqlite_master WHERE name = 'loose'`)
     .get()
   store.close()
+
   const again = open(directory)
+  // Overwrite the table's root page after the start has verified the file.
   const path = join(directory, 'state.sqlite')
   writeFileSync(path, readFileSync(path).fill(7, ((page?.at ?? 0) - 1) * 4096, (page?.at ?? 0) * 4096))
+
   const careless = (db: Database): unknown => {
     try {
       return db.prepare('SELECT * FROM loose').all()
@@ -233,20 +308,28 @@ test('a damaged page is a failure of the storage, even if apply catches the erro
       return 'ignored'
     }
   }
+
   expect(() => perform(again, careless)).toThrow(StorageFailure)
 })
 
 test('a snapshot replaces another database, and takes the index of its installation', () => {
-  const [store, other] = [open(folder()), open(folder())]
+  const store = open(folder())
+  const other = open(folder())
   run(store, 'INSERT INTO t (v) VALUES (1)')
   run(other, 'INSERT INTO t (v) VALUES (9)')
   const query = other.state.prepare('SELECT v FROM t')
+
   store.files?.save(50, new Map([['effect:1', 'null']]))
-  const [source, sum] = [store.snapshot(), sumOf(store)]
+  const source = store.snapshot()
+  const sum = sumOf(store)
   run(store, 'UPDATE t SET v = 2')
   save(store, 51)
+
   copy(source, other, 1)
-  expect([other.files?.saved(), query.all(), sumOf(other)]).toEqual([progress(1), [{ v: 1 }], sum])
+
+  expect(other.files?.saved()).toEqual(progress(1))
+  expect(query.all()).toEqual([{ v: 1 }])
+  expect(sumOf(other)).toBe(sum)
 })
 
 test('overlapping snapshots are exact while commits and checkpoints rewrite every page', async () => {
@@ -256,17 +339,28 @@ test('overlapping snapshots are exact while commits and checkpoints rewrite ever
     store,
     'WITH n (i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < 600) INSERT INTO t (v, at) SELECT i, 0 FROM n',
   )
+
+  // Each round fills every row with 4,000 copies of another letter, followed by the round's number.
   let round = 0
   const rewrite = (): void => {
-    run(store, `UPDATE t SET at = printf('%.4000c', char(${65 + (++round % 26)})) || ${round}`)
+    round++
+    run(store, `UPDATE t SET at = printf('%.4000c', char(${65 + (round % 26)})) || ${round}`)
     save(store, round)
   }
+
   for (let i = 0; i < 5; i++) {
+    // Leave the WAL and the checkpoints in another state each time.
     for (let more = 4 * i; more >= 0; more--) {
       rewrite()
       await new Promise((resolve) => setTimeout(resolve, 10))
     }
-    const sources = [0, 1].map(() => (rewrite(), { source: store.snapshot(), at: round }))
+
+    // Two snapshots of successive rounds are open at once, and more rounds run while each is copied.
+    const sources = [0, 1].map(() => {
+      rewrite()
+      return { source: store.snapshot(), at: round }
+    })
+
     for (const { source, at } of sources) {
       const other = open(folder())
       let steps = 0
@@ -275,9 +369,13 @@ test('overlapping snapshots are exact while commits and checkpoints rewrite ever
       expect(other.state.prepare('SELECT * FROM pragma_integrity_check').get()).toEqual({ integrity_check: 'ok' })
     }
   }
+
   // The WAL starts over, although a transaction is nearly always open. Its header counts how often.
   const restarts = (): number => readFileSync(join(directory, 'state.sqlite-wal')).readUInt32BE(12)
   const before = restarts()
-  const rewriteUnlessBusy = (): void => (store.files?.isBusy?.() === true ? undefined : rewrite())
-  await expect.poll(() => (rewriteUnlessBusy(), restarts()), { timeout: 60_000, interval: 1 }).toBeGreaterThan(before)
+  const restartsAfterRewrite = (): number => {
+    if (store.files?.isBusy?.() !== true) rewrite()
+    return restarts()
+  }
+  await expect.poll(restartsAfterRewrite, { timeout: 60_000, interval: 1 }).toBeGreaterThan(before)
 })

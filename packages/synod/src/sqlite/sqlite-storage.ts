@@ -22,12 +22,19 @@ import { CountedInputs, Recording, replay, type Boundary } from './recording.ts'
 /** One version of a machine. */
 export interface Definition {
   readonly version: number
-  /** Set if `apply` is that of a later version. */
+  /** Set if `apply` is that of this later version, and runs on the old schema during a rollout. */
   readonly writtenFor?: number
   readonly apply: (db: Database, command: unknown, context: CommandContext<unknown>) => unknown
 }
 
-/** One member's database. */
+/**
+ * One member's storage for a `sqlite` machine. `MachineState` calls it to apply commands and migrations, and to save,
+ * copy and compare the state. It ties together three parts:
+ *
+ * - The `Medium` holds the database, in a file or in memory.
+ * - The `Connection` runs the user's SQL, and keeps the checksums of the data.
+ * - The _bookmark_ is Synod's row in the database, with the log index and the checksums as of the last save.
+ */
 export class SqliteStorage<Command, Result, Effect>
   implements Storage<ReadonlyDatabase, Command, Result, Effect>, ExtraSumsKeeper, DatabaseStorage, RecordingStorage
 {
@@ -39,27 +46,36 @@ export class SqliteStorage<Command, Result, Effect>
     replay: (writes, inputs) => this.replay(writes, inputs),
   }
   private readonly migrations: readonly string[]
-  /** A migration that has run keeps its stored fingerprint, because earlier releases accept no other line ends. */
+  /**
+   * A hash of each migration. One that has run keeps its stored fingerprint, because earlier releases accept no other
+   * line ends.
+   */
   private fingerprints: readonly number[] = []
   private readonly definitions: readonly Definition[]
   private readonly rules: RulesInForce
   private readonly medium: Medium
+  /** The database as commands see it. */
   private readonly writer: Database
   /** Serves reads until the cluster has chosen its first version. The database itself stays empty until then. */
   private readonly preview: Connection
   private connection: Connection
   /** The number of migrations that the database has had. */
   private version = 0
-  private versionBefore = 0
+  /** The checksum of the rows of the latest change of version, or null if it is unknown. */
   private migrationSum: number | null = 0
+  // The same two before the tentative change, for a rollback.
+  private versionBefore = 0
   private migrationSumBefore: number | null = 0
-  /** The bookmark's `extraSum` is this plus the connection's. */
+  /** The bookmark's `extraSum` is this plus the connection's. Null if it is unknown. */
   private extraBase: number | null = 0
   /** Set while a command or its replay runs. */
   private inputs: Inputs | undefined
   /** Set while a command is recorded. */
   private recording: Recording | undefined
-  /** Rejects the command even if `apply` catches it. An earlier release can replay a rejection, but no other outcome. */
+  /**
+   * Why the running command must be rejected, even if `apply` catches the error. An earlier release can replay a
+   * rejection, but no other outcome.
+   */
   private refusal: string | undefined
   /** The time of the last command. A read in a simulation has no other clock. */
   private lastTime = 0
@@ -73,8 +89,10 @@ export class SqliteStorage<Command, Result, Effect>
     this.rules = rules
     this.migrations = migrations
     this.definitions = definitions
+
     const pending = pendingByVersion(migrations, definitions)
     this.preview = previewOf(migrations, this.oldest)
+
     const file = directory === undefined ? undefined : openFile(directory, log)
     this.medium = file ?? new MemoryMedium()
     try {
@@ -84,28 +102,49 @@ export class SqliteStorage<Command, Result, Effect>
       throw error
     }
     this.files = file && this.filesOf(file)
+
+    this.state = this.createReader()
+    this.writer = this.createWriter()
+    for (const db of [this.state, this.writer]) pendingColumnsOf.set(db, () => pending.get(this.schemaVersion))
+  }
+
+  /** The version whose schema the user's code sees. */
+  private get schemaVersion(): number {
+    return this.version === 0 ? this.oldest : this.version
+  }
+
+  private createReader(): ReadonlyDatabase {
     const { random } = initialInputs(0)
-    const inputsOfRead = file === undefined ? (): Inputs => ({ now: this.lastTime, random, isLocal: true }) : realInputs
-    const reader = databaseOn((sql, use) => {
+    const simulatedInputs = (): Inputs => ({ now: this.lastTime, random, isLocal: true })
+    const inputsOfRead = this.files === undefined ? simulatedInputs : realInputs
+
+    const { prepare } = databaseOn((sql, use) => {
       if (this.isClosed) throw new Error('the database is closed, because its member has stopped')
-      return (this.version === 0 ? this.preview : this.connection).query('read', inputsOfRead(), sql, use)
+
+      const connection = this.version === 0 ? this.preview : this.connection
+      return connection.query('read', inputsOfRead(), sql, use)
     })
-    const { prepare } = databaseOn(this.runStatement)
-    const version = (): number => (this.version === 0 ? this.oldest : this.version)
-    this.state = {
-      ...reader,
+
+    const version = (): number => this.schemaVersion
+    return {
+      prepare,
       get version() {
         return version()
       },
     }
-    this.writer = {
+  }
+
+  private createWriter(): Database {
+    const { prepare } = databaseOn(this.runStatement)
+    const version = (): number => this.schemaVersion
+
+    return {
       prepare,
       transaction: (work) => this.transaction(work),
       get version() {
         return version()
       },
     }
-    for (const db of [this.state, this.writer]) pendingColumnsOf.set(db, () => pending.get(version()))
   }
 
   /** Runs or prepares a statement of a command. */
@@ -161,10 +200,12 @@ export class SqliteStorage<Command, Result, Effect>
     return present(this.definitions[0], 'a machine has a version').version
   }
 
+  /** Connects to the medium's current database, and continues from its bookmark. */
   private connect(): Connection {
     const { db } = this.medium
     const bookmark = orFail(() => readBookmark(db)) ?? emptyBookmark
     this.checkMigrations(bookmark)
+
     const connection = orFail(() => new Connection(db, this.medium, this.rules))
     connection.checksum.sum = bookmark.sum
     connection.checksum.correction = bookmark.correction
@@ -175,12 +216,14 @@ export class SqliteStorage<Command, Result, Effect>
     return connection
   }
 
+  /** Throws if a migration that the database has run was edited since. */
   private checkMigrations(bookmark: Bookmark | undefined): void {
     const ran = bookmark?.migrations ?? []
     const edited = ran.findIndex((fingerprint, at) => {
       const sql = this.migrations[at]
       return sql !== undefined && !hasFingerprint(sql, fingerprint)
     })
+
     if (edited >= 0)
       throw new StorageFailure(
         `migration ${edited + 1} differs from the one that the database has run: restore it, and append a new migration`,
@@ -211,6 +254,7 @@ export class SqliteStorage<Command, Result, Effect>
     const { connection } = this
     const { sum, correction } = connection.checksum
     const bookmark = { index, sum, correction, migrations: this.fingerprints.slice(0, this.version) }
+
     connection.commit((db) => {
       writeBookmark(db, { ...bookmark, migrationSum: this.migrationSum, extraSum: this.extraSum() })
       writeRecords(db, changes)
@@ -226,10 +270,8 @@ export class SqliteStorage<Command, Result, Effect>
 
   apply(command: Command, context: CommandContext<Effect>): Result {
     return this.asCommand(context, () => {
-      const { apply } = present(
-        this.definitions.find(({ version }) => version === this.version),
-        'commands are applied only in a supported version',
-      )
+      const definition = this.definitions.find(({ version }) => version === this.version)
+      const { apply } = present(definition, 'commands are applied only in a supported version')
 
       const result = apply(this.writer, command, context as CommandContext<unknown>)
       checkSynchronous(result, 'apply')
@@ -244,6 +286,7 @@ export class SqliteStorage<Command, Result, Effect>
     this.begin()
     this.inputs = inputs
     this.lastTime = inputs.now
+
     try {
       return work()
     } finally {
@@ -313,6 +356,7 @@ export class SqliteStorage<Command, Result, Effect>
 
   reset(version: number): void {
     assert(version >= this.version, 'the version of a cluster never decreases')
+
     // A member that has skipped an earlier `reset` must end up with the same data, so each migration has its own inputs.
     while (this.version < version) {
       this.connection.begin()
@@ -321,6 +365,7 @@ export class SqliteStorage<Command, Result, Effect>
     }
   }
 
+  /** The checksums are kept up to date with each change, so a digest reads no data. */
   digest(): DigestSource {
     const { sum, correction } = this.connection.checksum
     const digest = { sum, length: 0, content: this.lacksRunningSum ? null : (sum + correction) >>> 0 }
@@ -334,6 +379,7 @@ export class SqliteStorage<Command, Result, Effect>
   private extraSum(): number | null {
     const sum = this.connection.extraSum()
     if (sum !== null && this.extraBase !== null) return (this.extraBase + sum) >>> 0
+
     this.extraBase = null
     return null
   }
@@ -346,6 +392,7 @@ export class SqliteStorage<Command, Result, Effect>
     // An open transaction keeps the medium from reopening the database, which would bring back the saved sum.
     this.connection.begin()
     this.connection.keep()
+
     const sum = this.connection.extraSum()
     this.extraBase = sum === null ? null : -sum
     this.connection.checksum.correction = 0
@@ -354,6 +401,7 @@ export class SqliteStorage<Command, Result, Effect>
   snapshot(): SnapshotSource {
     // A file is saved just before, together with its progress.
     if (this.files === undefined) this.save(0, new Map())
+
     assert(!this.medium.db.isTransaction, 'a snapshot contains all applied commands')
     return orFail(() => this.medium.snapshot())
   }
@@ -381,7 +429,10 @@ export class SqliteStorage<Command, Result, Effect>
     }
   }
 
-  /** The log index inside a received database may be that of another cluster, if it comes from a backup. */
+  /**
+   * Checks a received database, and gives it this member's progress. The log index inside it may be that of another
+   * cluster, if it comes from a backup.
+   */
   private *adopt(db: DatabaseSync, { index, records }: StorageProgress): Generator<void> {
     orFail(() => {
       const bookmark = readBookmark(db)
@@ -409,6 +460,7 @@ function openFile(directory: string, log: Logger | undefined): FileMedium {
   }
 }
 
+/** For each version that runs a later version's code, returns the columns that it still lacks. */
 function pendingByVersion(
   migrations: readonly string[],
   definitions: readonly Definition[],
@@ -419,6 +471,7 @@ function pendingByVersion(
     db.close()
     return columns
   }
+
   const pending = new Map<number, PendingColumns>()
   for (const { version, writtenFor } of definitions)
     if (writtenFor !== undefined) pending.set(version, pendingColumns(columnsAt(version), columnsAt(writtenFor)))

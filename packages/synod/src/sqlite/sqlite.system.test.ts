@@ -16,6 +16,7 @@ type Member = Replicated<ReadonlyDatabase, number, unknown>
 type Options = ReplicateOptions<ReadonlyDatabase, number, unknown, unknown>
 
 const migrations = ['CREATE TABLE t (n INTEGER, luck DEFAULT (random() % 1000))']
+/** The commands that `apply` has run, on any member. */
 let applied: number[]
 const machine = sqlite({
   migrations,
@@ -45,6 +46,7 @@ afterEach(async () => {
 
 const addressOf = (name: string): string => `127.0.0.1:${firstPort + 'abcd'.indexOf(name)}`
 
+/** Starts a member. `among` has one letter for each member of the cluster. */
 async function start(node: string, among: string, more: Partial<Options> = {}): Promise<Member> {
   const members = Object.fromEntries(among.split('').map((name) => [name, addressOf(name)]))
   const data = join(root, node)
@@ -83,13 +85,17 @@ test('the log is cut without a copy of the database, and a restart applies nothi
   await insert(first, range(0, 20))
   await expect(first.propose(-1)).rejects.toMatchObject({ name: 'Rejected', message: 'negative' })
   await first.close()
+
   expect(snapshotsOf('a')).toEqual([])
   const { ino, mode } = statSync(join(root, 'a', 'state.sqlite'))
   expect(mode & 0o777).toBe(0o600)
+
   applied = []
   const again = await start('a', 'a')
   await again.propose(20)
-  expect([await numbersOf(again), applied]).toEqual([range(0, 21), [20]])
+
+  expect(await numbersOf(again)).toEqual(range(0, 21))
+  expect(applied).toEqual([20])
   expect(statSync(join(root, 'a', 'state.sqlite')).ino).toBe(ino)
 })
 
@@ -97,6 +103,7 @@ test('a restart skips the entries that are in both the log and the database', as
   const first = await start('a', 'a', { snapshotEntries: 1000 })
   await first.propose(1)
   await first.close()
+
   const again = await start('a', 'a', { snapshotEntries: 1000 })
   expect(await numbersOf(again)).toEqual([1])
   // The sessions alone would hide a repeated command, but not a session that is opened twice.
@@ -104,6 +111,7 @@ test('a restart skips the entries that are in both the log and the database', as
 })
 
 test('a power loss that undoes every commit since the last sync loses and repeats nothing', async () => {
+  // Only the first two syncs complete. Each keeps a copy of the files, as a power loss would leave them.
   const names = ['state.sqlite', 'state.sqlite-wal']
   let syncs = 0
   const stalling = withFiles((files) => ({
@@ -113,11 +121,14 @@ test('a power loss that undoes every commit since the last sync loses and repeat
       files.sync(done)
     },
   }))
+
   const first = await start('a', 'a', { machine: stalling })
   await insert(first, range(0, 40))
   await first.close()
+
   for (const name of names) cpSync(join(root, 'synced', name), join(root, 'a', name))
   applied = []
+
   expect(await numbersOf(await start('a', 'a'))).toEqual(range(0, 40))
   expect(applied[0]).toBeGreaterThan(0)
   expect(applied).toEqual(range(applied[0] ?? 0, 40))
@@ -126,6 +137,7 @@ test('a power loss that undoes every commit since the last sync loses and repeat
 test('a failed sync stops the member', async () => {
   const failing = withFiles(() => ({ sync: (done) => done(new Error('EIO: fdatasync')) }))
   const member = await start('a', 'a', { machine: failing })
+
   await expect(insert(member, range(0, 1000))).rejects.toThrow('EIO: fdatasync')
   expect(await member.closed).toMatchObject({ code: 'disk' })
 })
@@ -134,12 +146,15 @@ test('a database without its journal, and a journal without its database, are re
   const first = await start('a', 'a')
   await insert(first, range(0, 20))
   await first.close()
+
   cpSync(join(root, 'a', 'state.sqlite'), join(root, 'b', 'state.sqlite'))
   await expect(start('b', 'b')).rejects.toThrow('no "identity" file')
+
   rmSync(join(root, 'a', 'state.sqlite'))
   await expect(start('a', 'a')).rejects.toThrow('are missing or empty')
 })
 
+/** A row's value, which `damage` finds in the file and changes. */
 const marker = 0x12345678
 
 function damage(node: string): void {
@@ -151,6 +166,7 @@ function damage(node: string): void {
   writeFileSync(path, bytes)
 }
 
+/** Starts a single member, and damages its database once the start has verified that. */
 async function startDamaged(more: Partial<Options> = {}): Promise<Member> {
   const first = await start('a', 'a')
   await insert(first, [marker, ...range(0, 20)])
@@ -163,9 +179,11 @@ async function startDamaged(more: Partial<Options> = {}): Promise<Member> {
 
 test('a damaged member writes no backup, stops, and stays out', async () => {
   const member = await startDamaged()
+
   const file = join(root, 'backup')
   await expect(member.backup(file)).rejects.toThrow('do not match their checksum')
   expect(await member.closed).toMatchObject({ code: 'corrupt' })
+
   await expect(start('a', 'a')).rejects.toMatchObject({ code: 'corrupt' })
   await expect(backupFromDirectory({ data: join(root, 'a'), machine }, file)).rejects.toThrow('damaged')
   expect(readdirSync(root)).toEqual(['a'])
@@ -173,27 +191,35 @@ test('a damaged member writes no backup, stops, and stays out', async () => {
 
 test('a damaged member stops instead of giving a peer a copy', async () => {
   const member = await startDamaged({ machine: withFiles(() => ({ verify: () => undefined })) })
+
   await member.addMember('b', addressOf('b'), { votes: false })
   await start('b', 'ab', { join: true })
+
   expect(await member.closed).toMatchObject({ code: 'corrupt' })
   expect(snapshotsOf('b')).toEqual([])
 })
 
 test('while SQLite versions behave differently, dependent commands are rejected and migrations wait', async () => {
   const apply = (db: Database, n: number): unknown => db.prepare(`INSERT INTO t (n) VALUES ('' || ?)`).run(n).changes
-  const one = sqlite({ migrations, apply })
-  const two = sqlite({ previous: one, migrations: [...migrations, ''], apply })
+  const version1 = sqlite({ migrations, apply })
+  const version2 = sqlite({ previous: version1, migrations: [...migrations, ''], apply })
   const library = 'SQLite 3.0.0 (other)'
-  const [a, b] = await Promise.all([start('a', 'ab', { machine: two }), start('b', 'ab', { machine: one })])
+
+  // With the same SQLite, a float may become text.
+  const [a, b] = await Promise.all([start('a', 'ab', { machine: version2 }), start('b', 'ab', { machine: version1 })])
   await a.propose(0.5)
+
+  // Member b gets the new version, but claims another SQLite.
   await b.close()
-  const other = await start('b', 'ab', { machine: { ...two, library } })
+  const other = await start('b', 'ab', { machine: { ...version2, library } })
   const outcome = async (): Promise<unknown> => a.propose(0.5).catch(String)
   await expect.poll(outcome, { timeout: 20_000 }).toMatch(/^Rejected.*SQLite versions/)
   await insert(a, range(0, 50))
   expect(a.version).toBe(1)
+
+  // Once the libraries agree, the cluster migrates and accepts the command.
   await other.close()
-  await start('b', 'ab', { machine: two })
+  await start('b', 'ab', { machine: version2 })
   await expect.poll(() => a.version, { timeout: 20_000 }).toBe(2)
   expect(await outcome()).toBe(1)
 })
@@ -201,8 +227,10 @@ test('while SQLite versions behave differently, dependent commands are rejected 
 test('an error at startup has a code', async () => {
   const first = await start('a', 'a')
   await insert(first, [1])
+
   await expect(start('a', 'a')).rejects.toMatchObject({ code: 'locked' })
   await first.close()
+
   const edited = sqlite({ migrations: ['CREATE TABLE u (n)'], apply: (_, n: number) => n })
   const plain = { initial: () => 0, apply: () => 0 } as unknown as Options['machine']
   for (const other of [edited, plain])
@@ -260,20 +288,30 @@ for (const engine of ['raft', 'multi-paxos'] as const) {
       start('b', 'abc', { engine }),
       start('c', 'abc', { engine }),
     ])
+
+    // Member c misses more entries than the others keep.
     await insert(a, range(0, 30))
     await c.read()
     await c.close()
     await insert(a, range(30, 60))
+
+    // It returns, and member d joins, while commands go on.
     const writing = insert(a, range(60, 90))
     const repaired = await start('c', 'abc', { engine })
     await a.addMember('d', addressOf('d'))
     const d = await start('d', 'abcd', { engine, join: true })
     await writing
     await d.propose(90)
+
     expect(await numbersOf(d)).toEqual(range(0, 91))
     expect(await rowsOf(repaired)).toEqual(await rowsOf(d))
+
     // The copy is deleted once it is installed.
-    await expect.poll(async () => (await d.propose(0), snapshotsOf('d'))).toEqual([])
+    const snapshotsAfterCommand = async (): Promise<string[]> => {
+      await d.propose(0)
+      return snapshotsOf('d')
+    }
+    await expect.poll(snapshotsAfterCommand).toEqual([])
   })
 }
 
@@ -284,6 +322,7 @@ test('a member whose apply writes other data stops as diverged, and names its ot
     start('b', 'abc'),
     start('c', 'abc', { machine: { ...other, library: 'SQLite 3.0.0' } }),
   ])
+
   await insert(a, range(0, 8))
   expect(await c.closed).toMatchObject({
     code: 'diverged',
@@ -297,6 +336,7 @@ test('a simulated cluster migrates under faults, and the same seed gives the sam
     migrations: [...migrations, 'ALTER TABLE t ADD COLUMN at; UPDATE t SET at = CURRENT_TIMESTAMP'],
     apply: (db, n: number) => db.prepare(`INSERT INTO t (n, at) VALUES (?, datetime('now'))`).run(n).changes,
   })
+
   const results: unknown[] = []
   for (const seed of [1, 1]) {
     await simulateReplicas({ machine: next, upgradeFrom: machine, seed }, async (replicas) => {
@@ -311,6 +351,7 @@ test('a simulated cluster migrates under faults, and the same seed gives the sam
           if (!isFault) throw error
         }
       }
+
       await replicas.heal()
       const numbers = await numbersOf(replicas.replica())
       expect(numbers).toEqual(expect.arrayContaining(acknowledged))
@@ -318,6 +359,7 @@ test('a simulated cluster migrates under faults, and the same seed gives the sam
       results.push(await rowsOf(replicas.replica()))
     })
   }
+
   expect(results[0]).toContainEqual({
     n: expect.any(Number),
     luck: expect.any(Number),

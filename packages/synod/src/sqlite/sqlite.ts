@@ -41,6 +41,7 @@ export interface SqliteMachine<Command, Result, Effect = never> extends StorageM
 
 type Version = Definition & { readonly source: string }
 
+/** The versions of each result of `sqlite`, for a later machine that has it as `previous`. */
 const definitionsOf = new WeakMap<object, readonly Version[]>()
 
 /**
@@ -78,30 +79,37 @@ export function sqlite<
 export function sqlite(
   options: GivenDeclarations & Omit<SqliteOptions<never, unknown, unknown, unknown, unknown>, 'apply'>,
 ): SqliteMachine<unknown, unknown, unknown> {
+  // This throws if Node.js is too old.
   nodeSqlite()
+
   const { previous } = options
-  if (!Array.isArray(options.migrations) || options.migrations.length === 0)
-    throw new TypeError('migrations: expected an array with at least one SQL script')
-  const migrations: readonly string[] = [...options.migrations]
-  const invalid = migrations.findIndex((sql) => typeof sql !== 'string')
-  if (invalid >= 0) throw new TypeError(`migrations: migration ${invalid + 1} is not a string`)
+  const migrations = checkedMigrations(options.migrations)
   const handlers = declaredIn(options, migrations.length, ['migrations', 'previous'])
   const apply = handlers?.apply ?? options.apply
   if (typeof apply !== 'function') throw new TypeError('apply: expected a function, unless you define `commands`')
-  const own = {
+
+  const newest = {
     version: migrations.length,
     apply: apply as Definition['apply'],
     source: handlers?.source ?? String(apply),
   }
+
+  // With `rollout` and without `previous`, the newest code also runs the versions from `rollout.from` on.
   const shared: Version[] = []
-  for (let version = handlers?.oldest ?? own.version; version < own.version; version++)
-    shared.push({ ...own, version, writtenFor: own.version })
-  const definitions = [...(previous === undefined ? shared : earlierDefinitions(previous, migrations)), own]
+  for (let version = handlers?.oldest ?? newest.version; version < newest.version; version++)
+    shared.push({ ...newest, version, writtenFor: newest.version })
+
+  const earlier = previous === undefined ? shared : earlierDefinitions(previous, migrations)
+  const definitions = [...earlier, newest]
+
   const machine: SqliteMachine<unknown, unknown, unknown> & { readonly handlers: Handlers | undefined } = {
     handlers,
     migrations,
     versions: definitions.map(({ version }) => version),
-    sourceOf: (version) => `${definitions.find((one) => one.version === version)?.source}${migrations[version - 1]}`,
+    sourceOf(version) {
+      const definition = definitions.find((candidate) => candidate.version === version)
+      return `${definition?.source}${migrations[version - 1]}`
+    },
     migrationOf: (version) => migrations.slice(0, version).map(fingerprintOf).join(),
     kindOf: () => 'sqlite',
     library: libraryName(),
@@ -115,10 +123,23 @@ export function sqlite(
       return new SqliteStorage(migrations, definitions, storageOptions)
     },
   }
+
   definitionsOf.set(machine, definitions)
   return machine
 }
 
+/** Returns a copy. It checks the types at run time, because JavaScript callers can pass anything. */
+function checkedMigrations(given: readonly string[]): readonly string[] {
+  if (!Array.isArray(given) || given.length === 0)
+    throw new TypeError('migrations: expected an array with at least one SQL script')
+
+  const migrations: readonly string[] = [...given]
+  const invalid = migrations.findIndex((sql) => typeof sql !== 'string')
+  if (invalid >= 0) throw new TypeError(`migrations: migration ${invalid + 1} is not a string`)
+  return migrations
+}
+
+/** Returns the versions of `previous`. Throws a `TypeError` unless `migrations` extends its migrations. */
 function earlierDefinitions(
   previous: Pick<SqliteMachine<never, unknown>, 'migrations'>,
   migrations: readonly string[],
@@ -129,6 +150,7 @@ function earlierDefinitions(
     throw new TypeError(
       "migrations: a new version needs more migrations than `previous`; append '' if the schema stays",
     )
+
   const edited = previous.migrations.findIndex((sql, at) => fingerprintOf(sql) !== fingerprintOf(migrations[at] ?? ''))
   if (edited >= 0) throw new TypeError(`migrations: migration ${edited + 1} differs from that of \`previous\``)
   return definitions

@@ -1,3 +1,10 @@
+/**
+ * Reads a database's schema, for the checksums and checks that must cover every table. A virtual table, such as a
+ * full-text index or an R*Tree, keeps its data in ordinary _shadow_ tables, which are named after it: `notes_content`
+ * for `notes`.
+ *
+ * @module
+ */
 import type { DatabaseSync } from 'node:sqlite'
 
 export interface Table {
@@ -33,14 +40,18 @@ export interface Shadow {
   readonly columns: number
 }
 
+/** Returns the shadow tables that members can compare. */
 export function shadowsAmong(tables: readonly Table[]): Shadow[] {
   return tables.flatMap(({ name, type }) => {
     const kind = (['content', 'docsize', 'node'] as const).find((suffix) => name.endsWith(`_${suffix}`))
     if (type !== 'shadow' || kind === undefined) return []
-    return { name, owner: name.slice(0, -kind.length - 1), kind, columns: kind === 'docsize' ? 2 : Infinity }
+
+    const owner = name.slice(0, -kind.length - 1)
+    return { name, owner, kind, columns: kind === 'docsize' ? 2 : Infinity }
   })
 }
 
+/** Quotes a name for SQL. */
 export function identifier(name: string): string {
   return `"${name.replaceAll('"', '""')}"`
 }

@@ -7,9 +7,9 @@ type HasRow = (sql: string) => boolean
 const suffixes = ['content', 'docsize', 'rowid']
 
 /**
- * Finds the largest 64-bit integer among the rowids of a virtual table, after which SQLite picks rowids at random. An
- * ordinary table refuses it in a trigger. A virtual table cannot have one, so it is searched after each statement that
- * may have given it a row.
+ * Once a table has the largest 64-bit integer as a rowid, SQLite picks further rowids at random, and members would
+ * diverge. An ordinary table refuses that rowid in a trigger. A virtual table cannot have one, so `Connection` uses
+ * this class to search it after each statement that may have given it a row.
  */
 export class VirtualRowids {
   private readonly hasRow: HasRow
@@ -29,7 +29,7 @@ export class VirtualRowids {
     this.searches.clear()
 
     for (const { name, type } of tables) {
-      const suffix = suffixes.find((one) => name.toLowerCase().endsWith(`_${one}`))
+      const suffix = suffixes.find((candidate) => name.toLowerCase().endsWith(`_${candidate}`))
       if (type !== 'shadow' || suffix === undefined) continue
 
       const owner = name.slice(0, -suffix.length - 1).toLowerCase()

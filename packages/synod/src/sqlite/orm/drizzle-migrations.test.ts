@@ -14,6 +14,7 @@ const withLf = `CREATE TABLE mails (body);\n--> statement-breakpoint\nINSERT INT
 const withCrlf = withLf.replaceAll('\n', '\r\n')
 const scripts = { LF: withLf, CRLF: withCrlf }
 
+/** Creates a folder as drizzle-kit writes it, with one migration. */
 function checkout(script: string, journal = '{ "entries": [{ "tag": "0000_mails" }] }'): string {
   const path = folder()
   mkdirSync(join(path, 'meta'))

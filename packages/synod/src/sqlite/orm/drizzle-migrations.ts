@@ -43,12 +43,17 @@ function withLfLineEnds(statements: readonly string[]): readonly string[] {
   return hasBareLf ? statements : statements.map((sql) => sql.replaceAll('\r\n', '\n'))
 }
 
+/** Joins the statements of one migration, which Drizzle has split at its breakpoints. */
 function scriptOf(statements: readonly string[]): string {
   const last = statements.length - 1
   return statements.map((sql, at) => (at < last ? terminated(sql) : sql)).join('\n')
 }
 
-/** A custom migration may end a statement with a breakpoint alone. A needless semicolon would change its fingerprint. */
+/**
+ * Adds a missing semicolon, since a custom migration may end a statement with a breakpoint alone. A needless one would
+ * change the migration's fingerprint.
+ */
 function terminated(sql: string): string {
-  return (tokensOf(sql).at(-1) ?? ';') === ';' ? sql : `${sql}\n;`
+  const lastToken = tokensOf(sql).at(-1)
+  return lastToken === undefined || lastToken === ';' ? sql : `${sql}\n;`
 }

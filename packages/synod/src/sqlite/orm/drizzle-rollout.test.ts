@@ -5,7 +5,9 @@ import { apply, context, open, sumOf, tentatively, type Store } from '../../../t
 import { sqlite, type Database } from '../index.ts'
 import { drizzle, type DrizzleDatabase } from './drizzle.ts'
 
-// Goal: a new column changes nothing that members compare before the switch, and is never ignored after it.
+// Goal: during a rollout, new code runs on the old schema until the cluster switches to the new version. The new column
+// `jobs.tag` is pending until then. It must change nothing that members compare, and must not be ignored after the
+// switch.
 
 const schema = `CREATE TABLE jobs (id INTEGER PRIMARY KEY, title TEXT, size AS (length(title)));
   INSERT INTO jobs VALUES (1, 'a'), (2, 'b');
@@ -18,6 +20,7 @@ const jobs = sqliteTable('jobs', {
 })
 const edits = sqliteTable('edits', { id: integer() })
 
+/** Opens a store at version 1 with the code of version 2, whose migration adds `tag` with this default. */
 function beforeSwitch(fallback = 'NULL'): Store {
   const migrations = [schema, `DELETE FROM jobs; ALTER TABLE jobs ADD tag TEXT DEFAULT ${fallback}`]
   const machine = sqlite({ migrations, commands: { apply }, rollout: { from: 1, to: 2, commands: {} } })
@@ -29,6 +32,7 @@ function command<Result>(store: Store, work: (orm: DrizzleDatabase) => Result): 
   return tentatively(store, () => store.apply(call as never, context)) as Result
 }
 
+/** Joins each job with the next one, and returns the IDs of those. */
 function joined(orm: Pick<DrizzleDatabase, 'select'>): unknown[] {
   const next = alias(jobs, 'next')
   const rows = orm
@@ -67,6 +71,7 @@ test('an update of only pending columns changes nothing that members compare', (
   const store = beforeSwitch()
   command(store, () => undefined)
   const sum = sumOf(store)
+
   command(store, (orm) => orm.update(jobs).set({ tag: 'x' }).run())
   command(store, (orm) =>
     orm
@@ -75,29 +80,29 @@ test('an update of only pending columns changes nothing that members compare', (
       .onConflictDoUpdate({ target: jobs.id, set: { tag: 'x' } })
       .run(),
   )
+
   expect(sumOf(store)).toBe(sum)
 })
 
 test('an update with only unknown fields fails, as with the old code', () => {
   const patch: object = { misspelled: 1 }
+
   expect(() => command(beforeSwitch(), (orm) => orm.update(edits).set(patch).returning().all())).toThrow('syntax error')
 })
 
 test('a database or a statement that is kept beyond the switch does not drop the new column', () => {
   const store = beforeSwitch()
-  const kept: (() => unknown)[] = []
+  let kept!: Record<'builtLater' | 'stale' | 'unaffected', () => unknown>
   command(store, (orm) => {
     const insert = () => orm.insert(jobs).values({ tag: 'x' }).returning({ tag: jobs.tag })
-    const [stale, unaffected] = [insert().prepare(), orm.select().from(edits).prepare()]
-    kept.push(
-      () => insert().get(),
-      () => stale.get(),
-      () => unaffected.all(),
-    )
+    const stale = insert().prepare()
+    const unaffected = orm.select().from(edits).prepare()
+    kept = { builtLater: () => insert().get(), stale: () => stale.get(), unaffected: () => unaffected.all() }
   })
+
   tentatively(store, () => store.migrate(2, context))
-  const call = (at: number): unknown => command(store, () => kept[at]?.())
-  expect(call(0)).toEqual({ tag: 'x' })
-  expect(() => call(1)).toThrow('prepared before a migration')
-  expect(call(2)).toEqual([])
+
+  expect(command(store, kept.builtLater)).toEqual({ tag: 'x' })
+  expect(() => command(store, kept.stale)).toThrow('prepared before a migration')
+  expect(command(store, kept.unaffected)).toEqual([])
 })

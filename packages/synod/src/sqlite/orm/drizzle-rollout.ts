@@ -15,13 +15,19 @@ type RelationalQuery = BuildRelationalQueryResult<SQLiteTable, SQLiteColumn>
 const marked = /(?:"(?:[^"]|"")*"\.)?"\0(\d+)\0"/g
 
 /**
- * Builds SQL for a database that lacks some columns of the Drizzle schema. Drizzle names every column in its statements,
- * so they would all fail. Here, a pending column is never written, and reads as its default.
+ * During a rolling deployment, new code runs on the old schema until the cluster _switches_ to the new version and
+ * migrates. A column that the Drizzle schema has, but the database still lacks, is _pending_. Drizzle names every
+ * column in its statements, so they would all fail. `drizzle()` then uses this dialect, in which a pending column is
+ * never written, and reads as its default.
+ *
+ * Drizzle asks its casing cache for each column's name. For a pending column, this class returns a numbered marker,
+ * which `sqlToQuery` replaces with the default.
  */
 export class RolloutDialect extends SQLiteSyncDialect {
   /** A program may keep its Drizzle database beyond the switch, so this is called for each statement. */
   private readonly pending: () => PendingColumns | undefined
   private readonly names: CasingCache
+  /** The SQL of the default for each marker, by its number. */
   private readonly fallbacks: string[] = []
   /** The selection of the relational query that was built last. An outer query is complete after its inner ones. */
   private selection: RelationalQuery['selection'] = []
@@ -32,16 +38,23 @@ export class RolloutDialect extends SQLiteSyncDialect {
     super()
     this.pending = pending
     this.names = new CasingCache(casing)
+
     const getColumnCasing = (column: Column): string => {
       const fallback = this.fallbackOf(column)
-      this.hasMetPending ||= fallback !== undefined
-      return fallback === undefined ? this.names.getColumnCasing(column) : `\0${this.fallbacks.push(fallback) - 1}\0`
+      if (fallback === undefined) return this.names.getColumnCasing(column)
+
+      this.hasMetPending = true
+      this.fallbacks.push(fallback)
+      return `\0${this.fallbacks.length - 1}\0`
     }
+
     Object.assign(this, { casing: { getColumnCasing } })
   }
 
+  /** Returns the SQL of a pending column's default, or undefined for any other field. */
   private fallbackOf(field: unknown): string | undefined {
     if (!is(field, Column)) return undefined
+
     const table = String(Reflect.get(field.table, Symbol.for('drizzle:OriginalName')))
     return this.pending()?.get(`${table}.${this.names.getColumnCasing(field)}`.toLowerCase())
   }
@@ -54,6 +67,7 @@ export class RolloutDialect extends SQLiteSyncDialect {
     const all = Object.entries(getTableColumns(table))
     const columns = all.filter(([, column]) => !this.isPending(column))
     if (columns.length === all.length) return table
+
     this.hasMetPending = true
     return Object.create(table, { [Symbol.for('drizzle:Columns')]: { value: Object.fromEntries(columns) } })
   }
@@ -68,24 +82,29 @@ export class RolloutDialect extends SQLiteSyncDialect {
   override buildInsertQuery(config: SQLiteInsertConfig): SQL {
     const table = this.withoutPending(config.table)
     if (table === config.table || Array.isArray(config.values)) return super.buildInsertQuery({ ...config, table })
-    const namesOf = (one: SQLiteTable): SQL =>
+
+    // In INSERT … SELECT, the query yields all columns of the schema. Name them, and select only those that exist.
+    const namesOf = (owner: SQLiteTable): SQL =>
       sql.join(
-        writableColumns(one).map(([key]) => sql.identifier(key)),
+        writableColumns(owner).map(([key]) => sql.identifier(key)),
         sql`, `,
       )
+
     const source = sql`with selected_rows(${namesOf(config.table)}) as (${config.values.getSQL()})`
     const values = sql`${source} select ${namesOf(table)} from selected_rows where true`
     return super.buildInsertQuery({ ...config, table, values })
   }
 
   override buildUpdateSet(table: SQLiteTable, set: UpdateSet): SQL {
-    const present = this.withoutPending(table)
-    const assignments = super.buildUpdateSet(present, set)
+    const existing = this.withoutPending(table)
+    const assignments = super.buildUpdateSet(existing, set)
     const setsPending = Object.keys(set).some((key) => this.isPending(getTableColumns(table)[key]))
+
     // An update that names no column at all must fail, as it does with the old code.
     if (assignments.queryChunks.length > 0 || !setsPending) return assignments
+
     // SQL requires an assignment, so one column gets its own value.
-    return super.buildUpdateSet(present, Object.fromEntries(writableColumns(present).slice(-1)))
+    return super.buildUpdateSet(existing, Object.fromEntries(writableColumns(existing).slice(-1)))
   }
 
   override buildRelationalQuery(config: Parameters<SQLiteSyncDialect['buildRelationalQuery']>[0]): RelationalQuery {
@@ -94,7 +113,10 @@ export class RolloutDialect extends SQLiteSyncDialect {
     return query
   }
 
-  /** Drizzle takes a joined row as missing if its first column is null. It ignores expressions for that. */
+  /**
+   * Turns pending columns into expressions. Drizzle takes a joined row as missing if its first column is null, which a
+   * pending one may always be. It ignores expressions for that.
+   */
   asExpressions(fields: SelectedFieldsOrdered): SelectedFieldsOrdered {
     return fields.map(({ path, field }) => ({
       path,
@@ -105,6 +127,7 @@ export class RolloutDialect extends SQLiteSyncDialect {
   /** Makes a statement fail after the switch if it would go on ignoring a new column. */
   untilSwitch<Statement extends Record<'run' | 'all' | 'get' | 'values', Method>>(statement: Statement): Statement {
     if (!this.hasMetPending) return statement
+
     this.hasMetPending = false
     const pending = this.pending()
     for (const method of ['run', 'all', 'get', 'values'] as const) {
@@ -130,6 +153,7 @@ export class RolloutDialect extends SQLiteSyncDialect {
     const paths =
       fields?.filter(({ field }) => this.isPending(field)).map(({ path }) => path) ?? this.pathsIn(this.selection)
     this.selection = []
+
     for (const method of ['all', 'get'] as const) {
       const run = statement[method].bind(statement)
       Reflect.set(statement, method, (values?: Record<string, unknown>) => {
@@ -141,6 +165,7 @@ export class RolloutDialect extends SQLiteSyncDialect {
     return statement
   }
 
+  /** Returns the paths of the pending fields in a relational query's rows. */
   private pathsIn(selection: BuildRelationalQueryResult['selection']): Path[] {
     return selection.flatMap(({ tsKey, field, selection: inner }) =>
       this.isPending(field) ? [[tsKey]] : this.pathsIn(inner).map((path) => [tsKey].concat(path)),
@@ -152,9 +177,11 @@ function writableColumns(table: SQLiteTable): [string, SQLiteColumn][] {
   return Object.entries(getTableColumns(table)).filter(([, column]) => column.generated === undefined)
 }
 
+/** Makes the field at `path` non-enumerable, in a row or in each row of an array. */
 function hide(value: unknown, path: Path): void {
   const [name = '', ...rest] = path
   if (typeof value !== 'object' || value === null) return
+
   if (Array.isArray(value)) for (const row of value) hide(row, path)
   else if (rest.length > 0) hide(Reflect.get(value, name), rest)
   else Object.defineProperty(value, name, { enumerable: false })

@@ -1,7 +1,7 @@
 // oxlint-disable no-restricted-imports -- an optional peer, which only `synod/drizzle` loads
 import { createTableRelationsHelpers, DefaultLogger, extractTablesRelationalConfig } from 'drizzle-orm'
 import type { DrizzleConfig, ExtractTablesWithRelations, RelationalSchemaConfig } from 'drizzle-orm'
-import type { TablesRelationalConfig } from 'drizzle-orm'
+import type { Logger, TablesRelationalConfig } from 'drizzle-orm'
 import { BetterSQLiteSession } from 'drizzle-orm/better-sqlite3/session'
 import { BaseSQLiteDatabase, SQLiteSyncDialect, SQLiteTransaction } from 'drizzle-orm/sqlite-core'
 import type { Database, ReadonlyDatabase } from '../database.ts'
@@ -43,17 +43,21 @@ export function drizzle(
   db: Pick<ReadonlyDatabase, 'prepare'>,
   { schema, casing, logger = false }: DrizzleConfig<AnySchema> = {},
 ): unknown {
+  // During a rolling deployment, the database may still lack columns of the schema.
   const pending = pendingColumnsOf.get(db)
   const dialect =
     pending?.() === undefined ? new SQLiteSyncDialect(casing && { casing }) : new RolloutDialect(pending, casing)
   const relations = schema && relationsOf(schema)
-  // This session does not load better-sqlite3, and needs only these few of its methods.
+
+  // Drizzle's session for better-sqlite3 does not load that package, and needs only these few of its methods.
   const client = { prepare: (sql: string) => ({ ...statementOf(db, sql), raw: () => statementOf(db, sql, true) }) }
-  const options = logger === false ? {} : { logger: logger === true ? new DefaultLogger() : logger }
+  const options = loggingOptions(logger)
   const session = new BetterSQLiteSession<AnySchema, TablesRelationalConfig>(client, dialect, relations, options)
+
   session.transaction = (work) => new Transaction(writable(db), 'sync', dialect, session, relations).transaction(work)
   // Drizzle would wrap an error in its own, and the caller would lose the constraint's code.
   session.run = (sql): unknown => session.prepareOneTimeQuery(dialect.sqlToQuery(sql), undefined, 'run', false).run()
+
   if (dialect instanceof RolloutDialect) {
     const prepare = session.prepareQuery.bind(session)
     session.prepareQuery = (query, fields, ...rest) => {
@@ -61,11 +65,18 @@ export function drizzle(
       return 'transaction' in db ? dialect.hidingPending(statement, fields) : statement
     }
   }
+
   return new BaseSQLiteDatabase('sync', dialect, session, relations)
+}
+
+function loggingOptions(logger: boolean | Logger): { logger?: Logger } {
+  if (logger === false) return {}
+  return { logger: logger === true ? new DefaultLogger() : logger }
 }
 
 type Base = typeof SQLiteTransaction<'sync', RunResult, AnySchema, TablesRelationalConfig>
 
+/** Runs Drizzle's transactions through `Database.transaction`, since a command may not use BEGIN or SAVEPOINT. */
 class Transaction extends SQLiteTransaction<'sync', RunResult, AnySchema, TablesRelationalConfig> {
   private readonly db: Database
 
@@ -85,7 +96,8 @@ function relationsOf(fullSchema: AnySchema): Relations {
   let relations = knownRelations.get(fullSchema)
   if (relations === undefined) {
     const { tables, tableNamesMap } = extractTablesRelationalConfig(fullSchema, createTableRelationsHelpers)
-    knownRelations.set(fullSchema, (relations = { fullSchema, schema: tables, tableNamesMap }))
+    relations = { fullSchema, schema: tables, tableNamesMap }
+    knownRelations.set(fullSchema, relations)
   }
   return relations
 }

@@ -5,6 +5,8 @@ import type { Replicated } from '../../replicate/index.ts'
 import type { ReadonlyDatabase } from '../index.ts'
 import { execute, kysely } from './kysely.ts'
 
+// Goal: statements that Kysely has built run inside commands, and as reads through a member.
+
 interface Tables {
   t: { id: Generated<number>; v: string }
 }
@@ -12,18 +14,21 @@ const builder = kysely<Tables>()
 
 test('statements run synchronously, and return the results that their types promise', () => {
   const store = open()
+
   const results = perform(store, (db) => [
     ...execute(db, builder.insertInto('t').values([{ v: 'a' }, { v: 'b' }])),
     ...execute(db, builder.insertInto('t').values({ v: 'c' }).returning('id')),
     ...execute(db, builder.updateTable('t').set({ v: 'd' }).where('id', '=', 1)),
     ...execute(db, builder.deleteFrom('t').where('id', '>', 1).compile()),
   ])
+
   expect(results).toEqual([
     { insertId: 2n, numInsertedOrUpdatedRows: 2n },
     { id: 3 },
     { numUpdatedRows: 1n },
     { numDeletedRows: 2n },
   ])
+
   const rows = execute(store.state, builder.selectFrom('t').select(['id', 'v']))
   expectTypeOf(rows).toEqualTypeOf<{ id: number; v: string }[]>()
   expect(rows).toEqual([{ id: 1, v: 'd' }])
@@ -33,11 +38,14 @@ test('with a member, Kysely reads and introspects, but does not write', async ()
   const store = open(folder())
   run(store, `INSERT INTO t (v) VALUES ('a')`)
   save(store, 1)
+
   expectTypeOf<Replicated<ReadonlyDatabase, never, unknown>>().toExtend<Parameters<typeof kysely>[0]>()
   const reader = kysely<Tables>({ read: async (query) => query(store.state) })
+
   const tables = await reader.introspection.getTables()
   expect(tables.map(({ name, columns }) => `${name} ${columns.length}`)).toEqual(['loose 1', 't 3'])
   expect(await reader.selectFrom('t').select('v').execute()).toEqual([{ v: 'a' }])
+
   await expect(reader.deleteFrom('t').execute()).rejects.toThrow('a read cannot write')
   await expect(reader.transaction().execute(async () => 1)).rejects.toThrow('one command or query')
   await expect(builder.selectFrom('t').select('v').execute()).rejects.toThrow('execute(db, query)')

@@ -22,6 +22,7 @@ export function kysely<Tables>(member?: {
       throw new Error('a read cannot be streamed: read one page at a time, with `limit`')
     },
   }
+
   const driver: Driver = {
     init: nothing,
     acquireConnection: async () => connection,
@@ -31,6 +32,7 @@ export function kysely<Tables>(member?: {
     releaseConnection: nothing,
     destroy: nothing,
   }
+
   return new Kysely({
     dialect: {
       createAdapter: () => new Adapter(),
@@ -54,15 +56,13 @@ export function execute(db: Pick<ReadonlyDatabase, 'prepare'>, statement: Compil
   const isWrite =
     query.kind === 'InsertQueryNode' || query.kind === 'UpdateQueryNode' || query.kind === 'DeleteQueryNode'
   if (!isWrite || query.returning !== undefined) return statementOf(db, sql).all(...parameters)
+
   const { changes, lastInsertRowid } = statementOf(db, sql).run(...parameters)
   const count = BigInt(changes)
   if (query.kind === 'InsertQueryNode')
     return [{ insertId: BigInt(lastInsertRowid), numInsertedOrUpdatedRows: count } satisfies InsertResult]
-  return [
-    query.kind === 'UpdateQueryNode'
-      ? ({ numUpdatedRows: count } satisfies UpdateResult)
-      : ({ numDeletedRows: count } satisfies DeleteResult),
-  ]
+  if (query.kind === 'UpdateQueryNode') return [{ numUpdatedRows: count } satisfies UpdateResult]
+  return [{ numDeletedRows: count } satisfies DeleteResult]
 }
 
 class Adapter extends SqliteAdapter {
@@ -72,6 +72,7 @@ class Adapter extends SqliteAdapter {
   }
 }
 
+/** Hides Synod's own tables. */
 class Introspector extends SqliteIntrospector {
   override async getTables(options?: DatabaseMetadataOptions): Promise<TableMetadata[]> {
     return (await super.getTables(options)).filter(({ name }) => !name.startsWith('synod_'))

@@ -1,3 +1,9 @@
+/**
+ * Runs the SQL that Drizzle or Kysely has built on the database of a command or a query, and returns rows as
+ * better-sqlite3 would.
+ *
+ * @module
+ */
 import { isInstance } from '../../core/index.ts'
 import type { Database, Query, ReadonlyDatabase, SqlRow, SqlValue, Statement } from '../database.ts'
 
@@ -11,6 +17,7 @@ export interface BuiltStatement {
   run(...parameters: readonly unknown[]): RunResult
 }
 
+/** Returns the database if it is that of a command, and throws if it is that of a read. */
 export function writable(db: Pick<ReadonlyDatabase, 'prepare'> | Database): Database {
   if ('transaction' in db) return db
   throw new Error('a read cannot write: propose a command instead')
@@ -22,20 +29,20 @@ export function statementOf(db: Pick<ReadonlyDatabase, 'prepare'>, sql: string, 
   return {
     get(...parameters) {
       const row = query().get(...(parameters as SqlValue[]))
-      return row && converted(row)
+      return row && convertRow(row)
     },
-    all: (...parameters) =>
-      query()
-        .all(...(parameters as SqlValue[]))
-        .map(converted),
-    run: (...parameters) =>
-      writable(db)
-        .prepare(sql)
-        .run(...(parameters as SqlValue[])),
+    all(...parameters) {
+      const rows = query().all(...(parameters as SqlValue[]))
+      return rows.map(convertRow)
+    },
+    run(...parameters) {
+      const statement = writable(db).prepare(sql)
+      return statement.run(...(parameters as SqlValue[]))
+    },
   }
 }
 
-function converted(row: SqlRow): unknown {
+function convertRow(row: SqlRow): unknown {
   for (const [column, value] of Object.entries(row)) {
     if (typeof value === 'bigint' && Number.isSafeInteger(Number(value))) row[column] = Number(value)
     // Custom column types are written for better-sqlite3, and `toString` of a plain Uint8Array lists its numbers.

@@ -16,18 +16,22 @@ export async function exportDatabase(backup: string, database: string): Promise<
   const found = ['', '-wal', '-journal'].map((suffix) => database + suffix).find((path) => existsSync(path))
   if (found !== undefined)
     throw new Error(`cannot export ${backup}: ${found} exists. Remove it, or choose another path`)
+
   const scratch = await mkdtemp(`${database}.partial-`)
   try {
-    const [copy, plain] = [join(scratch, 'copy'), join(scratch, 'plain')]
+    const copy = join(scratch, 'copy')
+    const plain = join(scratch, 'plain')
     await extract(backup, copy)
     writePlain(copy, plain)
     renameSync(plain, database)
   } finally {
     await rm(scratch, { recursive: true })
   }
+
   syncDirectory(dirname(database))
 }
 
+/** Writes the database inside a backup to `path`, and skips the rest of the snapshot. */
 async function extract(backup: string, path: string): Promise<void> {
   const pages = new MachineSink(
     ({ kind }) => {
@@ -36,14 +40,17 @@ async function extract(backup: string, path: string): Promise<void> {
     },
     () => undefined,
   )
+
   const sink = reportingErrors(
     pages,
     (error) => `cannot export ${backup}: ${isError(error) ? error.message : String(error)}`,
   )
+
   await readBackup(backup, (bytes) => sink.write(bytes))
   sink.finish()
 }
 
+/** Copies a database without Synod's tables and checksum. */
 function writePlain(from: string, to: string): void {
   const file = openSync(to, 'wx', 0o600)
   try {

@@ -37,6 +37,7 @@ export async function backupFromDatabase(options: DatabaseBackupOptions, file: s
       if (!existsSync(database)) throw new Error('the file does not exist')
       if (existsSync(file) && realpathSync(file) === realpathSync(database))
         throw new Error('the backup would replace it. Choose another path')
+
       withDatabase(database, (db) => db.prepare('VACUUM INTO ?').run(copy), { readOnly: true })
       const version = withDatabase(copy, (db) => adopt(db, options))
       return new MachineSnapshot(headAt(version), compactedFile(copy))
@@ -50,6 +51,7 @@ export async function backupFromDatabase(options: DatabaseBackupOptions, file: s
 function adopt(db: DatabaseSync, { machine, applied }: DatabaseBackupOptions): number {
   const { length } = machine.migrations
   if (hasTable(db, 'synod_state')) throw new Error('it belongs to a member: use `backup` or `backupFromDirectory`')
+
   const recorded = hasTable(db, '__drizzle_migrations')
     ? valueOf(db, 'SELECT count(*) FROM __drizzle_migrations')
     : undefined
@@ -60,11 +62,13 @@ function adopt(db: DatabaseSync, { machine, applied }: DatabaseBackupOptions): n
       `${source} ${version} migrations, but the machine has ${length}: set \`applied\` between 1 and ${length}`,
     )
   }
+
   const migrations = machine.migrations.slice(0, version)
-  // It would be out of date after the next migration.
+  // Drizzle's list of migrations would be out of date after the next one.
   db.exec('PRAGMA synchronous = OFF; DROP TABLE IF EXISTS __drizzle_migrations')
   checkSchema(db, migrations)
   checkData(db)
+
   writeBookmark(db, { ...emptyBookmark, migrations: migrations.map(fingerprintOf) })
   return version
 }
@@ -72,9 +76,12 @@ function adopt(db: DatabaseSync, { machine, applied }: DatabaseBackupOptions): n
 function checkData(db: DatabaseSync): void {
   if (valueOf(db, 'PRAGMA encoding') !== 'UTF-8')
     throw new Error('its encoding is not UTF-8: convert it with `sqlite3 OLD .dump | sqlite3 NEW`')
+
   const problem = valueOf(db, 'PRAGMA integrity_check(1)')
   if (problem !== 'ok') throw new Error(`it fails the integrity check: ${String(problem)}`)
+
   checkForeignKeys(db)
+
   for (const { name, type, hasRowid } of tablesOf(db)) {
     if (type === 'virtual' || !hasRowid) continue
     if (valueOf(db, `SELECT 1 FROM ${identifier(name)} WHERE _rowid_ = 9223372036854775807`) !== undefined)
@@ -86,11 +93,15 @@ function hasTable(db: DatabaseSync, name: string): boolean {
   return db.prepare('SELECT 1 FROM sqlite_master WHERE name = ?').get(name) !== undefined
 }
 
+/** Returns the first column of the first row. */
 function valueOf(db: DatabaseSync, sql: string): unknown {
   return Object.values(db.prepare(sql).get() ?? {})[0]
 }
 
-/** The import counts as a command, because a cluster without any takes its state for empty. */
+/**
+ * Returns Synod's own state for the backup. The import counts as a command, because a cluster without any takes its
+ * state for empty.
+ */
 function headAt(version: number): Head {
   const empty = { lastSession: 0, sessions: [], lastEffect: 0, effects: [], clock: 0 }
   return { ...empty, commands: 1, digests: { next: 2, reports: [] }, version, kind: 'sqlite', level: 1 }

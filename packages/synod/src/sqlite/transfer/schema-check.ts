@@ -1,13 +1,23 @@
+/**
+ * Before an existing SQLite file is imported, checks that it has the schema that the machine's migrations create. It
+ * runs the migrations on an empty database, describes both schemas as sets of short texts, and compares those.
+ *
+ * @module
+ */
 import type { DatabaseSync } from 'node:sqlite'
 import { isError } from '../../core/index.ts'
 import { previewOf } from '../migrations.ts'
 
+/** Selects the user's tables, indexes, views and triggers. */
 const objects = `
   SELECT rowid, * FROM sqlite_master
   WHERE name NOT GLOB 'sqlite_*' AND name NOT IN ('synod_state', 'synod_records')
     AND name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')`
 
-/** Tools write one schema in different ways, so the SQL text is not compared. */
+/**
+ * Describes each object, column, unique key and foreign key, as in `column users.name text not null`. Tools write one
+ * schema in different ways, so the SQL text is not compared.
+ */
 const parts = `
   WITH objects AS (${objects}), tables AS (SELECT name AS owner FROM objects WHERE type = 'table')
   SELECT tbl_name AS owner, type || ' ' || name AS part FROM objects
@@ -18,15 +28,17 @@ const parts = `
   UNION ALL SELECT owner, 'foreign key ' || owner || '.' || "from" || ' to ' || "table" || ' on delete ' || on_delete
     FROM tables, pragma_foreign_key_list(owner)`
 
-/** The tables in which other tools record their migrations. */
+/** Matches the tables in which other tools record their migrations. The file may have them in addition. */
 const bookkeeping = /migration/i
 const listedMax = 5
 
 /** Throws unless the migrations create this database's schema, and Synod can replicate it. */
 export function checkSchema(db: DatabaseSync, migrations: readonly string[]): void {
   const preview = previewOf(migrations, migrations.length).db
-  const [expected, found] = [partsOf(preview), partsOf(db)]
+  const expected = partsOf(preview)
+  const found = partsOf(db)
   preview.close()
+
   const missing = [...expected.keys()].filter((part) => !found.has(part))
   const extra = [...found].flatMap(([part, owner]) => (expected.has(part) || bookkeeping.test(owner) ? [] : part))
   if (missing.length + extra.length > 0)
@@ -34,17 +46,14 @@ export function checkSchema(db: DatabaseSync, migrations: readonly string[]): vo
       `its schema is not the one after migration ${migrations.length}. ${listed('It lacks', missing)}` +
         `${listed('The migrations lack', extra)}Set \`applied\` to the number of migrations that it has had, or correct them`,
     )
+
   checkRules(db)
 }
 
 /** Returns each part of the schema, with its table. */
 function partsOf(db: DatabaseSync): Map<string, string> {
-  return new Map(
-    db
-      .prepare(parts)
-      .all()
-      .map(({ part, owner }) => [String(part).toLowerCase(), String(owner)]),
-  )
+  const rows = db.prepare(parts).all()
+  return new Map(rows.map(({ part, owner }) => [String(part).toLowerCase(), String(owner)]))
 }
 
 function listed(label: string, items: readonly string[]): string {
@@ -54,11 +63,9 @@ function listed(label: string, items: readonly string[]): string {
 
 /** Runs the file's own definitions under the rules for migrations. */
 function checkRules(db: DatabaseSync): void {
-  const script = db
-    .prepare(`${objects} ORDER BY rowid`)
-    .all()
-    .map(({ sql }) => String(sql))
-    .join('\n;')
+  const definitions = db.prepare(`${objects} ORDER BY rowid`).all()
+  const script = definitions.map(({ sql }) => String(sql)).join('\n;')
+
   try {
     previewOf([script], 1).db.close()
   } catch (error) {

@@ -20,18 +20,18 @@ const later = 'ALTER TABLE t ADD COLUMN at; UPDATE t SET at = unixepoch()'
 const apply = (db: Database, sql: string): unknown => db.prepare(sql).all()
 const first = sqlite({ migrations: [schema], apply })
 const second = sqlite({ migrations: [schema, later], apply })
-const path = (): string => join(folder(), 'file')
+const newPath = (): string => join(folder(), 'file')
 
-/** The database stays open, so that its WAL is not copied into it. */
-function existing(sql: string): string {
-  const file = path()
+/** Creates a SQLite file with this script. The database stays open, so that its WAL is not copied into it. */
+function createFile(sql: string): string {
+  const file = newPath()
   const db = new DatabaseSync(file, { enableForeignKeyConstraints: false })
   onTestFinished(() => db.close())
   db.exec(`PRAGMA synchronous = OFF; ${sql}`)
   return file
 }
 
-async function alone(machine: Options['machine']): Promise<Options> {
+async function singleMember(machine: Options['machine']): Promise<Options> {
   return { node: 'a', data: folder(), members: { a: `127.0.0.1:${await freePorts(1)}` }, machine }
 }
 
@@ -42,12 +42,16 @@ async function start(options: Options): Promise<Replicated<ReadonlyDatabase, str
 }
 
 test('a cluster starts from a file of Drizzle in WAL mode, and runs the remaining migration at the real time', async () => {
-  const database = existing(`PRAGMA page_size = 65536; PRAGMA journal_mode = WAL; ${schema};
+  const database = createFile(`PRAGMA page_size = 65536; PRAGMA journal_mode = WAL; ${schema};
     CREATE TABLE __drizzle_migrations (hash); INSERT INTO __drizzle_migrations VALUES (''); INSERT INTO t (rowid, v) VALUES (7, 'tea')`)
-  const [backup, options] = [path(), await alone(second)]
+  const backup = newPath()
+  const options = await singleMember(second)
+
   await expect(restoreFromBackup(options, database)).rejects.toThrow('backupFromDatabase')
+
   await backupFromDatabase({ database, machine: second }, backup)
   await restoreFromBackup(options, backup)
+
   const member = await start(options)
   expect(await member.propose('SELECT rowid, v, at > 0 AS dated FROM t')).toEqual([{ rowid: 7, v: 'tea', dated: 1 }])
 })
@@ -63,21 +67,27 @@ test.each([
   [schema.replace('KEY', 'KEY ON CONFLICT ROLLBACK'), 'cannot be replicated: the conflict resolution'],
 ])('an unsuitable file is refused, and nothing is written (%#)', async (sql, reason) => {
   const target = folder()
-  await expect(backupFromDatabase({ database: existing(sql), machine: first }, join(target, 'backup'))).rejects.toThrow(
-    reason,
-  )
+  const database = createFile(sql)
+
+  await expect(backupFromDatabase({ database, machine: first }, join(target, 'backup'))).rejects.toThrow(reason)
+
   expect(readdirSync(target)).toEqual([])
 })
 
 test('an export is a plain database with the same rows, indexes and sequences, and replaces no file', async () => {
   const script = `CREATE TABLE a (id INTEGER PRIMARY KEY AUTOINCREMENT); CREATE TABLE b (v CHECK (v > 0), twice AS (2 * v));
     CREATE VIRTUAL TABLE words USING fts5 (text); CREATE VIEW joined AS SELECT seq, b.rowid, twice FROM sqlite_sequence, b`
-  const database = existing(`PRAGMA page_size = 512; PRAGMA auto_vacuum = FULL; ${script}; INSERT INTO a VALUES (5);
+  const database = createFile(`PRAGMA page_size = 512; PRAGMA auto_vacuum = FULL; ${script}; INSERT INTO a VALUES (5);
     DELETE FROM a; INSERT INTO b (rowid, v) VALUES (9, 1); INSERT INTO words VALUES ('green tea')`)
-  const [backup, plain, machine] = [path(), path(), { migrations: [script] }]
+  const backup = newPath()
+  const plain = newPath()
+  const machine = { migrations: [script] }
+
   await expect(backupFromDatabase({ database, machine }, database)).rejects.toThrow('would replace it')
+
   await backupFromDatabase({ database, machine }, backup)
   await exportDatabase(backup, plain)
+
   await expect(exportDatabase(backup, plain)).rejects.toThrow('exists')
   expect(readFileSync(plain, 'latin1')).not.toMatch(/synod|Synd/)
   using db = new DatabaseSync(plain)
@@ -87,10 +97,13 @@ test('an export is a plain database with the same rows, indexes and sequences, a
 })
 
 test('a backup has neither the space nor the text of deleted rows, nor recent results', async () => {
-  const [member, backup] = [await start(await alone(first)), path()]
+  const member = await start(await singleMember(first))
+  const backup = newPath()
   await member.propose(`INSERT INTO t (v) VALUES ('kept'), ('secret'), (zeroblob(1000000) || 'secret')`)
   await member.propose(`DELETE FROM t WHERE rowid > 1 RETURNING 'secret'`)
+
   await member.backup(backup)
+
   expect(readFileSync(backup, 'latin1').match(/kept|secret/g)).toEqual(['kept'])
   expect(statSync(backup).size).toBeLessThan(100_000)
 })
@@ -104,20 +117,25 @@ test('an old backup restores into newer code, unless a migration fails on its da
       return apply(db, sql)
     },
   })
-  const [options, backup] = [await alone(ticking), path()]
+  const options = await singleMember(ticking)
+  const backup = newPath()
   const old = await start(options)
   await old.propose('INSERT INTO t (v) VALUES (1), (1)')
   await old.backup(backup)
   await old.close()
-  const failing = await alone(sqlite({ migrations: [schema, 'CREATE UNIQUE INDEX u ON t (v)'], apply }))
+
+  // The duplicate rows make this migration fail.
+  const failing = await singleMember(sqlite({ migrations: [schema, 'CREATE UNIQUE INDEX u ON t (v)'], apply }))
   await expect(restoreFromBackup(failing, backup)).rejects.toThrow('migration 2 failed: UNIQUE')
+
+  // With another migration, three members are restored, and migrate once they run together.
   const port = await freePorts(3)
   const members = { a: `127.0.0.1:${port}`, b: `127.0.0.1:${port + 1}`, c: `127.0.0.1:${port + 2}` }
   const all = Object.keys(members).map((node) => ({ node, members, data: folder(), machine: second, timeout: 60_000 }))
-  for (const one of all) {
-    await restoreFromBackup(one, backup)
+  for (const memberOptions of all) {
+    await restoreFromBackup(memberOptions, backup)
     // Alone, it stops before the migration.
-    await (await start(one)).close()
+    await (await start(memberOptions)).close()
   }
   for (const member of await Promise.all(all.map(start)))
     expect(await member.read((db) => db.prepare('SELECT count(at) AS n FROM t').get())).toEqual({ n: 2 })
@@ -126,20 +144,24 @@ test('an old backup restores into newer code, unless a migration fails on its da
 test('newer code accepts a backup of build d088bcb2, which kept its clock, but older code does not', () => {
   const empty = { sessions: [], lastEffect: 0, effects: [], digests: { next: 4, reports: [] } }
   const head = { ...empty, commands: 3, lastSession: 1, clock: 1e12, kind: 'sqlite', level: 0 }
+
   expect(() => new MachineCode(second).checkUsable({ ...head, version: 1 })).not.toThrow()
   expect(() => new MachineCode(first).checkUsable({ ...head, version: 2 })).toThrow('cannot be downgraded')
 })
 
 test('a migration that the previous release refuses waits until the upgrade is finalized', async () => {
-  const options = { ...(await alone(first)), holdUpgrade: true }
+  const options = { ...(await singleMember(first)), holdUpgrade: true }
   const old = await start(options)
   await old.propose('SELECT 1')
   await old.close()
+
   const machine = sqlite({ previous: first, migrations: [schema, 'PRAGMA foreign_keys = OFF'], apply })
   const member = await start({ ...options, machine })
+
   for await (const event of member.events({ all: true })) if (event.type === 'switch-blocked') break
   for (let i = 0; i < 100; i++) await member.propose('SELECT 1')
   expect(member.version).toBe(1)
+
   await member.finalizeUpgrade()
   await expect.poll(() => member.version, { timeout: 60_000 }).toBe(2)
 })
