@@ -33,15 +33,10 @@ async function run(example: string, ...args: string[]): Promise<string> {
 async function simulate(protocol: string, ...args: string[]): Promise<{ code: number; stdout: string }> {
   const main = join(import.meta.dirname, '../packages/server/src/main.ts')
   const file = join(import.meta.dirname, protocol)
+  const nodeArgs = ['-C', '@synod/source', main, 'simulate', file, ...args]
+
   try {
-    const { stdout } = await promisify(execFile)(process.execPath, [
-      '-C',
-      '@synod/source',
-      main,
-      'simulate',
-      file,
-      ...args,
-    ])
+    const { stdout } = await promisify(execFile)(process.execPath, nodeArgs)
     return { code: 0, stdout }
   } catch (error) {
     return error as { code: number; stdout: string }
@@ -50,6 +45,7 @@ async function simulate(protocol: string, ...args: string[]): Promise<{ code: nu
 
 test('double-spend: one of two payments is made', async () => {
   const lines = (await run('double-spend.ts')).trimEnd().split('\n')
+
   expect(lines.filter((line) => line.endsWith(': paid'))).toHaveLength(1)
   expect(lines.filter((line) => line.endsWith(': refused, wrong-sequence'))).toHaveLength(1)
   expect(lines.at(-1)).toMatch(/^alice has 0, (bob has 10, carol has 0|bob has 0, carol has 10)$/)
@@ -99,19 +95,26 @@ test('coins-against-a-scheduler: private coins take exponential time, a common c
 
 test('paxos: the bug is found, shrunk and replayed', async () => {
   const artefact = join(folder, 'paxos.json')
+
+  // The simulator finds a violation, shrinks it, and saves it.
   const found = await simulate('paxos.ts', '--seeds', '200', '--jobs', '1', '--artefact', artefact)
   expect(found).toMatchObject({ code: 1 })
+
   const [, invariant = 'none'] = /^seed \d+: Violated at .*: (agreement|integrity)$/m.exec(found.stdout) ?? []
   const [, events = 'none'] = /^Shrunk from [\d,]+ events to (\d+), /m.exec(found.stdout) ?? []
   expect(Number(events)).toBeLessThanOrEqual(25)
   expect(found.stdout).toMatch(/synod simulate \S*paxos\.ts --artefact \S*paxos\.json\n$/)
   expect(found.stdout).toMatch(/synod play \S*paxos\.json\n/)
   expect(JSON.parse(readFileSync(artefact, 'utf8'))).toMatchObject({ recording: { violation: { invariant } } })
-  const again = await simulate('paxos.ts', '--artefact', artefact)
-  expect(again).toMatchObject({ code: 1 })
-  expect(again.stdout).toMatch(/ms {2}(\w) +decides index=1 term=\d+ value=\w+\n/)
-  expect(again.stdout).toContain(`The violation was reproduced: ${invariant}.`)
-  expect(again.stdout).toContain('The run is identical')
+
+  // The saved run reproduces it.
+  const replayed = await simulate('paxos.ts', '--artefact', artefact)
+  expect(replayed).toMatchObject({ code: 1 })
+  expect(replayed.stdout).toMatch(/ms {2}(\w) +decides index=1 term=\d+ value=\w+\n/)
+  expect(replayed.stdout).toContain(`The violation was reproduced: ${invariant}.`)
+  expect(replayed.stdout).toContain('The run is identical')
+
+  // With the fix, the same run passes.
   const fixed = await simulate('mended-paxos.ts', '--artefact', artefact)
   expect(fixed).toMatchObject({ code: 0 })
   expect(fixed.stdout).toContain('No violation occurred')
@@ -150,15 +153,20 @@ test('paxos: with a custom invariant, the first run shrinks to one event and a n
     inputs: { propose: (stream) => ['red', 'green', 'blue'][choose(stream, 3)] ?? 'red' },
     invariants: [...consensusInvariants, votesAreDurable],
   })
+
   const shrunk = shrink(strict, drawPlan(strict, 1), votesAreDurable.name)
-  expect(sizeOf(present(shrunk, 'the first seed breaks it').plan)).toBe(1)
-  expect(storyOf(strict, present(shrunk, 'the first seed breaks it').plan)).toHaveLength(9)
+  const { plan } = present(shrunk, 'the first seed breaks it')
+
+  expect(sizeOf(plan)).toBe(1)
+  expect(storyOf(strict, plan)).toHaveLength(9)
 })
 
 test('chandra-toueg: the coordinator crashes, and the others decide what it had locked', async () => {
   const output = await run('chandra-toueg.ts')
+  const decisions = [...output.matchAll(/\w decides (\w+)/g)].map(([, color]) => color)
+
   expect(output).toContain('receives proposal of round 2')
-  expect([...new Set([...output.matchAll(/\w decides (\w+)/g)].map(([, color]) => color))]).toEqual(['red'])
+  expect([...new Set(decisions)]).toEqual(['red'])
   expect(output).toContain('no violation')
 })
 
@@ -190,9 +198,12 @@ test("clients: compare-and-set and locks admit one holder at a time, with etcd's
     logFormat: 'json',
   })
   const server = await startServer(config, { debug: silent, info: silent, warn: silent, error: silent })
+
   try {
     const url = server.clientUrls[0] ?? ''
     expect(await run('etcd-client.ts', url)).toContain('1 of 2 took the seat; it is taken')
+
+    // Two processes take the lock in turn, each with a token of its own.
     const reports = await Promise.all([run('one-at-a-time.ts', url), run('one-at-a-time.ts', url)])
     const tokens = reports.map((text) => Number(/^the report is written, with token (\d+)\n$/.exec(text)?.[1]))
     expect(Math.min(...tokens)).toBeGreaterThan(0)

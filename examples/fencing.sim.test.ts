@@ -3,13 +3,16 @@ import { simulateCluster, type World } from 'synod/server/testing'
 import { expect, test } from 'vitest'
 import { Account, runWorker } from './fencing.ts'
 
+/** Runs two workers for 30 simulated seconds, and checks that each deposit has added 1 to the balance. */
 async function deposit(world: World, usesToken: boolean): Promise<void> {
   const account = new Account()
   for (const name of ['worker-1', 'worker-2'])
     void world.process(name, async () => runWorker(world.connect(), account, usesToken))
+
   await sleep(30_000)
   await world.heal()
   await sleep(5000)
+
   expect(account.balance, 'a deposit was lost').toBe(account.deposits)
   expect(account.deposits).toBeGreaterThan(0)
 }

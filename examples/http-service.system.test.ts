@@ -21,6 +21,7 @@ function startService(client: Client): void {
   process.once('SIGTERM', () => server.close(() => process.exit(0)))
 }
 
+/** Repeats an order until it succeeds. */
 async function order(item: string, sendsKey: boolean): Promise<void> {
   const request = { method: 'POST', body: item, headers: sendsKey ? { 'idempotency-key': randomUUID() } : {} }
   for (;;) {
@@ -31,11 +32,14 @@ async function order(item: string, sendsKey: boolean): Promise<void> {
   }
 }
 
+/** Places five orders under faults, and checks that each is stored once. */
 async function shop(world: World, sendsKey: boolean): Promise<void> {
   const items = ['apple', 'bread', 'cheese', 'dates', 'eggs']
   await world.process('shop', async () => startService(world.connect()))
+
   for (const item of items) await order(item, sendsKey)
   await world.heal()
+
   const { entries } = await world.connect().list({ prefix: 'orders/' })
   expect(entries.map(({ value }) => value).toSorted(), 'an order was lost or duplicated').toEqual(items)
 }

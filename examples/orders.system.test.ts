@@ -12,6 +12,7 @@ import type { Order } from './orders-machine.ts'
 
 const names = ['a', 'b', 'c']
 
+/** Runs orders.ts as the members a, b and c. */
 class Service {
   private readonly folder = mkdtempSync(join(tmpdir(), 'synod-orders-'))
   private readonly children = new Map<string, ChildProcess>()
@@ -43,8 +44,10 @@ class Service {
     return fetch(url, body === undefined ? {} : { method: 'POST', body })
   }
 
+  /** Returns all orders that this member lists, page by page. */
   async orders(name: string, after = 0): Promise<Order[]> {
-    const page = (await (await this.call(name, `/orders?after=${after}`)).json()) as Order[]
+    const response = await this.call(name, `/orders?after=${after}`)
+    const page = (await response.json()) as Order[]
     const last = page.at(-1)
     return last === undefined ? [] : [...page, ...(await this.orders(name, last.id))]
   }
@@ -59,6 +62,8 @@ function ignoreLostConnection(error: unknown): undefined {
 test('orders: a rolling upgrade migrates the schema while orders are placed', async () => {
   const service = new Service(await freePorts(3))
   await Promise.all(names.map(async (name) => service.start(name, '1')))
+
+  // One client for each member places orders throughout the test.
   const acknowledged: string[] = []
   const finished = new AbortController()
   const clients = names.map(async (name) => {
@@ -69,22 +74,27 @@ test('orders: a rolling upgrade migrates the schema while orders are placed', as
       await new Promise((resolve) => setTimeout(resolve, 20))
     }
   })
-  const progress = async (): Promise<void> => {
+  const untilMoreOrders = async (): Promise<void> => {
     const before = acknowledged.length
     await expect.poll(() => acknowledged.length, { timeout: 60_000 }).toBeGreaterThan(before + 5)
   }
+
+  // Replace one member after the other, b by a crash. Until the last one, no order can be shipped.
   for (const name of names) {
-    await progress()
+    await untilMoreOrders()
     const refused = await service.call('a', '/orders/1/ship', '')
     expect(refused.status).toBe(404)
     await service.stop(name, name === 'b' ? 'SIGKILL' : 'SIGTERM')
     await service.start(name, '2')
   }
+
+  // The cluster migrates, and ships order 1.
   await expect.poll(async () => (await service.call('b', '/orders/1/ship', '')).status, { timeout: 60_000 }).toBe(200)
-  await progress()
+  await untilMoreOrders()
   finished.abort()
   await Promise.all(clients)
 
+  // All members have the same orders: none twice, and every acknowledged one.
   const [orders = [], ...others] = await Promise.all(names.map(async (name) => service.orders(name)))
   expect(others).toEqual([orders, orders])
   expect(orders.slice(0, 2).map(({ shipped }) => shipped)).toEqual([expect.stringMatching(/^20/), null])

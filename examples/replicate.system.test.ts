@@ -19,7 +19,7 @@ beforeEach(async () => {
 })
 
 afterEach(async () => {
-  await Promise.all(running.map(async (one) => one.kill()))
+  await Promise.all(running.map(async (member) => member.kill()))
   rmSync(folder, { recursive: true })
 })
 
@@ -46,36 +46,43 @@ class Process {
   }
 }
 
-const three = (example: string): Process[] => ['a', 'b', 'c'].map((node) => new Process(example, node))
+const startThree = (example: string): Process[] => ['a', 'b', 'c'].map((node) => new Process(example, node))
 
 test('counter: hits from all processes are counted, and survive a crash', async () => {
-  const [a, b, c] = three('counter.ts')
+  const [a, b, c] = startThree('counter.ts')
   a?.type('', '')
   await expect.poll(() => a?.output).toContain('2 hits')
+
   await a?.kill()
   b?.type('')
   await expect.poll(() => b?.output).toContain('3 hits')
-  const again = new Process('counter.ts', 'a')
-  again.type('')
-  await expect.poll(() => again.output).toContain('4 hits')
+
+  const restarted = new Process('counter.ts', 'a')
+  restarted.type('')
+  await expect.poll(() => restarted.output).toContain('4 hits')
+
   c?.type('')
   await expect.poll(() => c?.output).toContain('5 hits')
 })
 
 test('configuration: settings can be read at any member, and are restored from a snapshot', async () => {
-  let members = three('configuration.ts')
+  let members = startThree('configuration.ts')
   const ready = async (): Promise<unknown> =>
-    Promise.all(members.map(async (one) => expect.poll(() => one.output).toContain('http://localhost:')))
+    Promise.all(members.map(async (member) => expect.poll(() => member.output).toContain('http://localhost:')))
   const url = (member: number, name: string): string => `http://localhost:${firstPort + 1000 + member}/${name}`
   await ready()
+
+  // Enough writes for a snapshot, which the example takes after 100 log entries.
   for (let round = 1; round <= 12; round++) {
     const put = async (_: unknown, i: number): Promise<Response> =>
       fetch(url(i % 3, `setting${i}`), { method: 'POST', body: `value ${round}` })
     await Promise.all(Array.from({ length: 10 }, put))
   }
   expect(await (await fetch(url(2, 'setting0'))).text()).toBe('value 12\n')
-  await Promise.all(members.map(async (one) => one.kill()))
-  members = three('configuration.ts')
+
+  // All members restart from their disks.
+  await Promise.all(members.map(async (member) => member.kill()))
+  members = startThree('configuration.ts')
   await ready()
   expect(await (await fetch(url(1, 'setting9'))).text()).toBe('value 12\n')
   expect((await fetch(url(1, 'other'))).status).toBe(404)
@@ -84,13 +91,18 @@ test('configuration: settings can be read at any member, and are restored from a
 test('bank: a transfer is made once, a failed one is rolled back, and both survive a crash', async () => {
   const accounts = 1_000_000
   const [a, b] = ['a', 'b', 'c'].map((node) => new Process('bank.ts', node, `${accounts}`))
+
   a?.type(`pay rent 7 ${accounts - 1} 500`, `pay lost 7 ${accounts} 100`)
   await expect.poll(() => a?.output, { timeout: 400_000 }).toContain(`account ${accounts} does not exist`)
   expect(a?.output).toContain(`${accounts} accounts are open`)
+
+  // After a crash, member a still knows the transfer's ID.
   await a?.kill()
-  const again = new Process('bank.ts', 'a', `${accounts}`)
-  again.type(`pay rent 7 ${accounts - 1} 500`)
-  await expect.poll(() => again.output, { timeout: 400_000 }).toContain('rent repeated')
+  const restarted = new Process('bank.ts', 'a', `${accounts}`)
+  restarted.type(`pay rent 7 ${accounts - 1} 500`)
+  await expect.poll(() => restarted.output, { timeout: 400_000 }).toContain('rent repeated')
+
+  // Account 7 has paid once, and the failed transfer has left no trace.
   b?.type('show 7')
   await expect.poll(() => b?.output).toMatch(/account 7 has 9500 cents\n {2}\S+ rent: 500 from 7 to \d+\n$/)
 }, 840_000)

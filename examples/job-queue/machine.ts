@@ -33,26 +33,33 @@ export const machine = sqlite({
         .values({ ...job, status })
         .returning()
         .get()
+
       if (status === 'ready') emit({ ready: id })
       else schedule(`job ${id}`, now + delayMs, ['release', id])
       return { id }
     },
+
     /** Leases the next job to the caller. Unless it is finished in time, it becomes ready again. */
     take(db, { leaseMs }, { now, schedule }) {
       const job = nextJob(db)
       if (job === undefined) return undefined
+
       const attempt = job.attempt + 1
       drizzle(db).update(jobs).set({ status: 'running', attempt }).where(eq(jobs.id, job.id)).run()
+
       schedule(`job ${job.id}`, now + leaseMs, ['release', job.id])
       return { id: job.id, task: job.task, attempt }
     },
+
     /** Returns false if the caller's lease has expired. */
     finish(db, { id, attempt }, { cancel }) {
       const isLeased = and(eq(jobs.id, id), eq(jobs.attempt, attempt), eq(jobs.status, 'running'))
       const { changes } = drizzle(db).update(jobs).set({ status: 'done' }).where(isLeased).run()
+
       if (changes > 0) cancel(`job ${id}`)
       return changes > 0
     },
+
     release(db, id: number, { emit }: Context) {
       drizzle(db).update(jobs).set({ status: 'ready' }).where(eq(jobs.id, id)).run()
       emit({ ready: id })

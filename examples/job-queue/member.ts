@@ -3,6 +3,7 @@ import { machine } from './machine.ts'
 
 const node = process.argv[2]
 if (node !== 'a' && node !== 'b' && node !== 'c') throw new Error('usage: node member.ts a|b|c')
+
 const members = { a: '127.0.0.1:7001', b: '127.0.0.1:7002', c: '127.0.0.1:7003' }
 const listen = { a: '127.0.0.1:7011', b: '127.0.0.1:7012', c: '127.0.0.1:7013' }[node]
 

@@ -29,7 +29,10 @@ function createKeys() {
   })
 }
 
-/** Starts a process for each party, on nine ports from `firstPort`. They and their data go when this process exits. */
+/**
+ * Starts a process for each party, on nine ports from `firstPort`: four for the members, four for their clients, and a
+ * secret one for Mallory. The processes are killed, and their data is removed, when this process exits.
+ */
 export async function startCluster(firstPort: number): Promise<Cluster> {
   const address = (offset: number): string => `127.0.0.1:${firstPort + offset}`
   const memberKeys = byName(createKeys)
@@ -68,7 +71,7 @@ export async function startCluster(firstPort: number): Promise<Cluster> {
 function startProcess(name: Name): ChildProcess {
   const child = fork(join(import.meta.dirname, name === 'mallory' ? 'mallory.ts' : 'honest.ts'))
 
-  // It has printed why it has failed, for example because its port is in use.
+  // A process that exits has already printed why, for example because its port is in use.
   return child.once('exit', () => process.exit(1))
 }
 
