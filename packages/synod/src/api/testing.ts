@@ -11,8 +11,8 @@ export {
   roundsWithConfirmation,
 } from '../lab/ben-or/worst-scheduler.ts'
 export type { KeptApart } from '../lab/ben-or/worst-scheduler.ts'
-export type { EngineNode } from '../lab/log-engine/engine-world.ts'
-export type { Claim, LogEngineSuiteOptions } from '../lab/log-engine/log-engine-suite.ts'
+export type { EngineNode } from '../lab/log-engine/suite/engine-world.ts'
+export type { Claim, LogEngineSuiteOptions } from '../lab/log-engine/suite/log-engine-suite.ts'
 export { doubleSpendSucceeds, type DoubleSpendAttack } from '../lab/proof-of-work/double-spend-race.ts'
 export type { ManualEnvironment } from '../testing/manual-environment.ts'
 export { ManualWorld, type Decided, type ManualWorldOptions, type UnderWay } from '../testing/manual-world.ts'

@@ -3,8 +3,8 @@ import type { Electorate, Invariant, LogEngine, NodeId } from '../../core/index.
 import type { MemberOptions } from '../../member/index.ts'
 import type { Situation } from '../../simulator/index.ts'
 import type { StoreContext } from '../../store/index.ts'
-import type { KnownMemberships } from './decided-membership.ts'
-import type { MayRepair } from './durability-invariants.ts'
+import type { KnownMemberships } from './store/decided-membership.ts'
+import type { MayRepair } from './checks/durability-invariants.ts'
 import type { MemberEnvironment } from './engine-observer.ts'
 
 export type StoreMember<Message, Durable> = MemberWithLeases<Message, Durable, StoreContext>

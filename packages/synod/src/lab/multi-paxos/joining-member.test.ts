@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { electionTimeout, EngineWorld } from '../log-engine/engine-world.ts'
+import { electionTimeout, EngineWorld } from '../log-engine/suite/engine-world.ts'
 import { multiPaxosParts } from '../../../test/fixtures/multi-paxos/multi-paxos-parts.ts'
 
 // Goal: a member that joined with an empty disk needs a quorum of the initial members for the first α slots, like any

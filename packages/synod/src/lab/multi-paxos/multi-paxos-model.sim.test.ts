@@ -7,7 +7,7 @@ import {
   type Message,
   type MultiPaxosEnvironment,
 } from '../../protocols/multi-paxos/index.ts'
-import type { EnginePast } from '../log-engine/engine-past.ts'
+import type { EnginePast } from '../log-engine/model/engine-past.ts'
 import { multiPaxosModel, type MultiPaxosBounds } from './multi-paxos-model.ts'
 import {
   expectSoundPruning,

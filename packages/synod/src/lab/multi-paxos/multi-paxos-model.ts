@@ -16,10 +16,10 @@ import {
   isWithinEntries,
   withLinks,
   type EngineFeatures,
-} from '../log-engine/engine-bounds.ts'
-import { engineInputs } from '../log-engine/engine-inputs.ts'
-import { enginePast, type AsksReads, type EnginePast } from '../log-engine/engine-past.ts'
-import { engineProperties } from '../log-engine/engine-properties.ts'
+} from '../log-engine/model/engine-bounds.ts'
+import { engineInputs } from '../log-engine/model/engine-inputs.ts'
+import { enginePast, type AsksReads, type EnginePast } from '../log-engine/model/engine-past.ts'
+import { engineProperties } from '../log-engine/model/engine-properties.ts'
 import { beginnings } from './multi-paxos-beginnings.ts'
 import { multiPaxosProperties, multiPaxosSteps } from './multi-paxos-properties.ts'
 import { nodeNames } from '../simulation/node-names.ts'

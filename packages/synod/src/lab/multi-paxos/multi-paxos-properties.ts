@@ -6,8 +6,8 @@ import {
   type MultiPaxosNode,
   type MultiPaxosState,
 } from '../../protocols/multi-paxos/index.ts'
-import { violationOf, type EnginePast } from '../log-engine/engine-past.ts'
-import { onEitherDisk } from '../log-engine/engine-properties.ts'
+import { violationOf, type EnginePast } from '../log-engine/model/engine-past.ts'
+import { onEitherDisk } from '../log-engine/model/engine-properties.ts'
 import { anyNode, betweenTwo, inOneSituation } from '../model-checking/properties.ts'
 
 type MultiPaxosSituation = Situation<MultiPaxosState, EnginePast>

@@ -5,7 +5,7 @@ import {
   type MultiPaxosNode,
   type MultiPaxosState,
 } from '../../protocols/multi-paxos/index.ts'
-import type { RepairView } from '../log-engine/repair-invariants.ts'
+import type { RepairView } from '../log-engine/checks/repair-invariants.ts'
 
 /** A candidate may lag behind, so only a value from a round beyond all ballots voids earlier promises. */
 export const multiPaxosRepairView: RepairView<MultiPaxosState, MultiPaxosNode> = {

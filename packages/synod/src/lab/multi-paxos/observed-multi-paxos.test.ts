@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { simpleMembership } from '../../core/index.ts'
-import { DecidedMembership, quorumOfAll } from '../log-engine/decided-membership.ts'
+import { DecidedMembership, quorumOfAll } from '../log-engine/store/decided-membership.ts'
 import { ObservedMultiPaxos } from './observed-multi-paxos.ts'
 
 test('the core includes the old voters if no member remembers that the new ones were chosen', () => {

@@ -11,7 +11,7 @@ import {
   type MultiPaxosOptions,
   type MultiPaxosState,
 } from '../../protocols/multi-paxos/index.ts'
-import type { KnownMemberships } from '../log-engine/decided-membership.ts'
+import type { KnownMemberships } from '../log-engine/store/decided-membership.ts'
 import { EngineObserver, type MemberEnvironment } from '../log-engine/engine-observer.ts'
 import type { ObservedEngine } from '../log-engine/tested-engine.ts'
 

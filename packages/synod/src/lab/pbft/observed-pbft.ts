@@ -12,7 +12,7 @@ import {
   type PbftState,
 } from '../../protocols/pbft/index.ts'
 import { virtualDigests, type VirtualSignatures } from '../../simulator/index.ts'
-import type { KnownMemberships } from '../log-engine/decided-membership.ts'
+import type { KnownMemberships } from '../log-engine/store/decided-membership.ts'
 import { EngineObserver, type MemberEnvironment } from '../log-engine/engine-observer.ts'
 import type { ObservedEngine } from '../log-engine/tested-engine.ts'
 import type { Attack } from './attacks.ts'

@@ -1,7 +1,7 @@
 import { present, type NodeId } from '../../core/index.ts'
 import { quorumOf } from '../../protocols/pbft/index.ts'
 import { declareCheck, type CheckContext } from '../../simulator/index.ts'
-import { checkNames } from '../log-engine/store-checks.ts'
+import { checkNames } from '../log-engine/checks/store-checks.ts'
 import type { ObservedPbft } from './observed-pbft.ts'
 
 interface Removal {

@@ -1,6 +1,6 @@
 import { defaultRaftOptions } from '../../protocols/raft/index.ts'
-import { judgeHistory } from '../log-engine/judge-history.ts'
-import { WatchesAndLocks } from '../log-engine/watches-and-locks.ts'
+import { judgeHistory } from '../log-engine/checks/judge-history.ts'
+import { WatchesAndLocks } from '../log-engine/watches-and-locks/watches-and-locks.ts'
 import { registerSubject, type ProtocolEntry } from '../protocol-entry.ts'
 import { logEngineDetails } from '../log-engine/subject-details.ts'
 import { explorableRaft } from './raft-model.ts'

@@ -17,7 +17,7 @@ import {
   type Beginning,
   type Step,
   type Words,
-} from '../log-engine/beginning.ts'
+} from '../log-engine/model/beginning.ts'
 
 const gets: (node: NodeId, type: Message['type'], from: NodeId, ...more: Words) => Words = receives
 

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../core/index.ts'
 import type { Input } from '../../explorer/index.ts'
 import type { Raft } from '../../protocols/raft/index.ts'
-import { engineInputs, times } from '../log-engine/engine-inputs.ts'
+import { engineInputs, times } from '../log-engine/model/engine-inputs.ts'
 
 /** The requests of clients and of an administrator, each made once, at any server. */
 export interface RaftInputs {

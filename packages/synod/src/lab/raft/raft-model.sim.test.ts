@@ -9,7 +9,7 @@ import {
 } from '../../protocols/raft/index.ts'
 import { beginnings } from './raft-beginnings.ts'
 import { plainRaft, raftModel, type RaftBounds } from './raft-model.ts'
-import type { AsksReads, EnginePast } from '../log-engine/engine-past.ts'
+import type { AsksReads, EnginePast } from '../log-engine/model/engine-past.ts'
 import {
   expectSoundPruning,
   explore,

@@ -21,9 +21,9 @@ import {
   isWithinEntries,
   withLinks,
   type EngineFeatures,
-} from '../log-engine/engine-bounds.ts'
-import { engineProperties } from '../log-engine/engine-properties.ts'
-import { enginePast, type AsksReads, type EnginePast } from '../log-engine/engine-past.ts'
+} from '../log-engine/model/engine-bounds.ts'
+import { engineProperties } from '../log-engine/model/engine-properties.ts'
+import { enginePast, type AsksReads, type EnginePast } from '../log-engine/model/engine-past.ts'
 import { majorityOverruled, raftProperties, raftSteps } from './raft-properties.ts'
 
 /** The bounds for exploring Raft. */

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { simpleMembership, type NodeId } from '../../core/index.ts'
 import type { SituationNode } from '../../explorer/index.ts'
 import { initialState, type RaftState } from '../../protocols/raft/state.ts'
-import { enginePast } from '../log-engine/engine-past.ts'
+import { enginePast } from '../log-engine/model/engine-past.ts'
 import { raftProperties } from './raft-properties.ts'
 
 // Goal: the properties that compare servers fail when they should. Method: states that are written by hand.

@@ -2,8 +2,8 @@ import type { Membership, NodeId } from '../../core/index.ts'
 import type { Situation, SituationNode, StepProperty, SystemProperty } from '../../explorer/index.ts'
 import { raftInvariants, type Message, type RaftState } from '../../protocols/raft/index.ts'
 import { anyNode, betweenTwo, inOneSituation, watchedNodes, type WatchedNode } from '../model-checking/properties.ts'
-import { onEitherDisk } from '../log-engine/engine-properties.ts'
-import { violationOf, type EnginePast } from '../log-engine/engine-past.ts'
+import { onEitherDisk } from '../log-engine/model/engine-properties.ts'
+import { violationOf, type EnginePast } from '../log-engine/model/engine-past.ts'
 
 type RaftInvariant = (typeof raftInvariants)[number]
 type Seen = Situation<RaftState, EnginePast>

@@ -1,5 +1,5 @@
 import { lastPosition, openMemberships, termAt, type RaftState } from '../../protocols/raft/index.ts'
-import type { RepairView } from '../log-engine/repair-invariants.ts'
+import type { RepairView } from '../log-engine/checks/repair-invariants.ts'
 
 /** A candidate needs an up-to-date log, so an entry beyond all logs voids earlier votes. */
 export const raftRepairView: RepairView<RaftState, { readonly state: RaftState }> = {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import type { EngineNode } from '../../lab/log-engine/engine-world.ts'
+import type { EngineNode } from '../../lab/log-engine/suite/engine-world.ts'
 import {
   constrainedAndBehind,
   linkFaults,

@@ -1,7 +1,7 @@
 import { overlay } from '../../../core/overlay.ts'
-import type * as world from '../../../lab/log-engine/engine-world.ts'
-import * as suite from '../../../lab/log-engine/log-engine-suite.ts'
-import * as random from '../../../lab/log-engine/random-world.ts'
+import type * as world from '../../../lab/log-engine/suite/engine-world.ts'
+import * as suite from '../../../lab/log-engine/suite/log-engine-suite.ts'
+import * as random from '../../../lab/log-engine/suite/random-world.ts'
 import { currentEngine, type GivenEngine } from './engine.ts'
 
 type Environment<Message, Durable> = Parameters<world.LogEngineParts<unknown, Message, Durable, unknown>['create']>[0]

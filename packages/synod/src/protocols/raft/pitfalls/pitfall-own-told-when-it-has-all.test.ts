@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { commandOf } from '../../../lab/log-engine/engine-world.ts'
+import { commandOf } from '../../../lab/log-engine/suite/engine-world.ts'
 import { World } from '../../../../test/fixtures/raft/world.ts'
 
 // Goal: a follower with a waiting client learns of the commit at once. A heartbeat that overtakes the entries must not

@@ -1,0 +1,100 @@
+import { expect, test } from 'vitest'
+import { drawPlan, simulate, type Plan, type SimulatedNode, type Subject } from '../../../simulator/index.ts'
+import { multiPaxosSubject } from '../../multi-paxos/index.ts'
+import { pbftSubject } from '../../pbft/index.ts'
+import { raftSubject } from '../../raft/index.ts'
+import { checkNames } from './store-checks.ts'
+import type { StoreSettings } from '../tested-engine.ts'
+
+// Goal: no check is silently off. Method: run shortened plans of the campaign until each check has been in force. Only
+// those plans are run that can help a check which is still missing.
+
+const seeds = 200
+const runsMax = 30
+
+const settingsOf = (plan: Plan): StoreSettings => plan.settings as StoreSettings
+const hasOutage = (plan: Plan): boolean => plan.outage !== undefined
+const hasSlowdown = (plan: Plan): boolean => plan.slowdown !== undefined
+const hasExtraClients = (plan: Plan): boolean => settingsOf(plan).watchesAndLocks === true
+const hasErrands = (plan: Plan): boolean => plan.errands.length > 0
+
+/** What a plan needs for the checks that most plans leave out. */
+const needs: Readonly<Record<string, (plan: Plan) => boolean>> = {
+  'a healthy majority makes progress': hasOutage,
+  'health is reported truly': hasOutage,
+  'members recover': hasOutage,
+  'a cluster of slow disks serves': hasSlowdown,
+  'a cluster of slow disks keeps its leader': hasSlowdown,
+  'only voters campaign': hasErrands,
+  'a removed leader goes': hasErrands,
+  'memberships change step by step': hasErrands,
+  [checkNames.changes]: hasErrands,
+  [checkNames.quorumAfterChange]: hasErrands,
+  [checkNames.releasedVoters]: hasErrands,
+  [checkNames.reverts]: (plan) => plan.faults.some(({ type }) => type === 'revert'),
+  [checkNames.placement]: (plan) => settingsOf(plan).leaderPriorities !== undefined,
+  [checkNames.watches]: hasExtraClients,
+  [checkNames.leaseEnd]: hasExtraClients,
+  [checkNames.leaseExpiry]: hasExtraClients,
+  [checkNames.fence]: hasExtraClients,
+}
+
+function canHelp(plan: Plan, check: string): boolean {
+  return needs[check]?.(plan) ?? true
+}
+
+/** Every run declares all checks, even an empty one. */
+function checksOf<Simulated extends SimulatedNode, Node>(subject: Subject<Simulated, Node>): string[] {
+  const empty = drawPlan(subject, 1, { duration: 1, without: 'all' })
+  const { checks = new Map<string, boolean>() } = simulate(subject, { ...empty, patience: 0 })
+  expect(checks.has(checkNames.linearizability)).toBe(true)
+  return [...checks.keys()]
+}
+
+/** A plan for the smallest cluster that tolerates a failure, with few client operations. */
+function shortPlan<Simulated extends SimulatedNode, Node>(subject: Subject<Simulated, Node>, seed: number): Plan {
+  const nodes = Math.max(3, Math.min(...subject.sizes))
+  return drawPlan(subject, seed, { nodes, duration: 20_000, load: 2 })
+}
+
+function neverInForce<Simulated extends SimulatedNode, Node>(subject: Subject<Simulated, Node>): string[] {
+  let missing = checksOf(subject)
+  let runs = 0
+
+  for (let seed = 0; seed < seeds && runs < runsMax && missing.length > 0; seed++) {
+    const plan = shortPlan(subject, seed)
+    const rare = missing.filter((name) => name in needs)
+    if (rare.length > 0 && !rare.some((name) => canHelp(plan, name))) continue
+
+    const { checks } = simulate(subject, plan)
+    missing = missing.filter((name) => checks?.get(name) !== true)
+    runs++
+  }
+
+  return missing
+}
+
+/** Returns the checks for which fewer than 4% of the plans have what they need. */
+function rarelyPlanned<Simulated extends SimulatedNode, Node>(subject: Subject<Simulated, Node>): string[] {
+  const plans = Array.from({ length: seeds }, (_, seed) => shortPlan(subject, seed))
+
+  return checksOf(subject).filter((name) => plans.filter((plan) => canHelp(plan, name)).length < seeds / 25)
+}
+
+test('the plans of each engine give every check something to do', () => {
+  expect(rarelyPlanned(raftSubject)).toEqual([])
+  expect(rarelyPlanned(multiPaxosSubject)).toEqual([])
+  expect(rarelyPlanned(pbftSubject)).toEqual([])
+})
+
+test('every check of Raft is in force in some run', () => {
+  expect(neverInForce(raftSubject)).toEqual([])
+})
+
+test('every check of Multi-Paxos is in force in some run', () => {
+  expect(neverInForce(multiPaxosSubject)).toEqual([])
+})
+
+test('every check of PBFT is in force in some run', () => {
+  expect(neverInForce(pbftSubject)).toEqual([])
+})

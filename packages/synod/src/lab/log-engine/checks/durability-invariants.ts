@@ -1,0 +1,41 @@
+import type { Invariant, NodeId } from '../../../core/index.ts'
+
+/** The part of a node that these invariants read, for any engine. */
+export interface MayRepair {
+  readonly id: NodeId
+  /** How often the member was started. */
+  readonly incarnation?: number
+  readonly state: { readonly repair: unknown }
+  readonly durable: { readonly repair: unknown }
+  /** Describes state that the node has in memory but not on disk, although all its records are durable. */
+  readonly unwritten: string | undefined
+}
+
+/**
+ * Only disk damage may lose durable records, so the log must be intact after any crash or power failure. A journal that
+ * mistook a torn tail for a hole would ask its peers for records that never existed, which would hide the bug.
+ */
+export function noHoleWithoutDamage(isDamaged: (id: NodeId) => boolean): Invariant<MayRepair> {
+  return {
+    name: 'no hole on a disk that was never damaged',
+    precondition: ({ id, incarnation = 1 }) => incarnation > 1 && !isDamaged(id),
+    watch:
+      () =>
+      ({ id, state, durable }) => {
+        if ((state.repair ?? durable.repair) === undefined || isDamaged(id)) return undefined
+        return `${id} found a hole in its log, although its disk was never damaged`
+      },
+  }
+}
+
+/**
+ * A member's state must match what it would recover at its next start. Otherwise it could lose acknowledged entries,
+ * because recovery discards all records after one that does not fit.
+ */
+export const nothingUnwritten: Invariant<MayRepair> = {
+  name: 'the disk tells what a member knows',
+  watch:
+    () =>
+    ({ id, unwritten }) =>
+      unwritten === undefined ? undefined : `${id} knows ${unwritten}`,
+}

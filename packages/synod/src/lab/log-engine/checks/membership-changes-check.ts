@@ -1,0 +1,74 @@
+import { membersOf, type Membership, type MembershipChange, type NodeId } from '../../../core/index.ts'
+import { declareCheck, type Answer, type CheckContext } from '../../../simulator/index.ts'
+import { checkNames } from './store-checks.ts'
+
+/**
+ * Compares the responses to membership changes with their actual effects. Each ID is added and removed at most once, so
+ * the final membership shows which changes took effect.
+ */
+export class MembershipChangesCheck {
+  private readonly added = new Map<NodeId, Answer>()
+  /** Nodes that were to be added. Without a successful response, a node may never have become a member. */
+  private readonly requestedAdditions = new Set<NodeId>()
+  /** For each node, the number of removal requests that were not rejected. */
+  private readonly requestedRemovals = new Map<NodeId, number>()
+  private readonly removed = new Set<NodeId>()
+
+  asked(changes: readonly MembershipChange[]): void {
+    for (const { type, id } of changes) {
+      if (type === 'remove') this.count(id, 1)
+      if (type === 'addVoter' || type === 'addLearner') this.requestedAdditions.add(id)
+    }
+  }
+
+  answered(changes: readonly MembershipChange[], outcome: Answer): void {
+    for (const { type, id } of changes) {
+      if (type === 'addVoter' || type === 'addLearner') this.added.set(id, outcome)
+      if (type === 'remove' && outcome === 'ok') this.removed.add(id)
+      if (type === 'remove' && outcome === 'rejected') this.count(id, -1)
+    }
+  }
+
+  private count(id: NodeId, removals: 1 | -1): void {
+    this.requestedRemovals.set(id, this.removals(id) + removals)
+  }
+
+  private removals(id: NodeId): number {
+    return this.requestedRemovals.get(id) ?? 0
+  }
+
+  /** Whether a removal was requested, and is decided. */
+  isRemoved(id: NodeId, decided: Membership | undefined): boolean {
+    return this.removals(id) > 0 && decided !== undefined && !membersOf(decided).includes(id)
+  }
+
+  /** Checks all responses against the final membership. */
+  judge(decided: Membership | undefined, context: CheckContext): void {
+    if (this.added.size + this.requestedRemovals.size === 0) return
+
+    const check = declareCheck(context, checkNames.changes)
+    check.inForce()
+    const broken = this.verdict(decided)
+    if (broken !== undefined) check.fail(broken)
+  }
+
+  /** Describes an incorrect response, or returns undefined if there was none. */
+  verdict(decided: Membership | undefined): string | undefined {
+    if (decided === undefined) return undefined
+    const members = membersOf(decided)
+    const are = `members are ${members.join(', ')}`
+    for (const [id, outcome] of this.added) {
+      if (outcome === 'rejected' && members.includes(id)) return `${id} was certainly not added, but the ${are}`
+      if (outcome === 'ok' && this.removals(id) === 0 && !members.includes(id)) return `${id} was added, but the ${are}`
+    }
+    // Whether an outgoing voter may still be listed is up to `checkReleasedVoters`.
+    const staying = new Set([...decided.voters, ...decided.learners, ...decided.learnersNext])
+    for (const id of this.removed) if (staying.has(id)) return `${id} was removed, but the ${are}`
+    for (const id of this.requestedRemovals.keys()) {
+      const wasMember = !this.requestedAdditions.has(id) || this.added.get(id) === 'ok'
+      if (wasMember && this.removals(id) === 0 && !members.includes(id))
+        return `${id} was certainly not removed, but the ${are}`
+    }
+    return undefined
+  }
+}

@@ -1,0 +1,94 @@
+import type { FaultModel, Membership, MembershipChange, NodeId } from '../../../core/index.ts'
+import type { Answer, Check, SimulatedNode, World } from '../../../simulator/index.ts'
+
+interface Request {
+  /** Its removals, demotions and promotions. */
+  readonly changes: readonly MembershipChange[]
+  /** The machines that had a fault when it was made. */
+  readonly faults: ReadonlyMap<NodeId, KnownFault>
+}
+
+interface KnownFault {
+  readonly text: string
+  /** Whether the machine has been unable to store and acknowledge entries ever since. */
+  lasts(): boolean
+}
+
+/**
+ * Checks that an accepted membership change leaves a working quorum. A voter does not work if it has a fault from before
+ * the request until the change enters a log. The response is no guide, because a change that loses the quorum gets none.
+ */
+export class QuorumAfterChange<Simulated extends SimulatedNode> {
+  private readonly world: World<Simulated>
+  private readonly faultModel: FaultModel
+  private readonly check: Check
+  /** The requests that may still take effect, the oldest first. */
+  private readonly requests = new Set<Request>()
+  private readonly seen = new Set<string>()
+
+  constructor(world: World<Simulated>, faultModel: FaultModel, check: Check) {
+    this.world = world
+    this.faultModel = faultModel
+    this.check = check
+  }
+
+  /** Returns the function that takes the response. */
+  requested(changes: readonly MembershipChange[]): (answer: Answer) => void {
+    const checked = changes.filter(({ type }) => ['remove', 'demote', 'promote'].includes(type))
+    const faults = new Map<NodeId, KnownFault>()
+    for (const id of this.world.nodes.keys()) {
+      const fault = this.faultOf(id)
+      if (fault !== undefined) faults.set(id, fault)
+    }
+    // A node that was never started is no member.
+    const hasFaultyMember = [...faults.keys()].some((id) => this.world.node(id).life > 0)
+    if (checked.length > 0 && hasFaultyMember) this.check.inForce()
+    const request = { changes: checked, faults }
+    this.requests.add(request)
+    return (answer) => {
+      if (answer !== 'unknown') this.requests.delete(request)
+    }
+  }
+
+  /** Called with each membership in a member's log, and the decided one. */
+  logged({ voters }: Membership, decided: Membership | undefined): void {
+    const key = voters.join()
+    if (this.seen.has(key) || voters.length === 0) return
+    this.seen.add(key)
+    if (decided === undefined) return
+    // A joining member becomes a voter without a request.
+    const isChanged = (id: NodeId): boolean =>
+      voters.includes(id) !== decided.voters.includes(id) && !decided.joining.includes(id)
+    const isMade = ({ type, id }: MembershipChange): boolean =>
+      isChanged(id) && voters.includes(id) === (type === 'promote')
+    const request = [...this.requests].find(({ changes }) => changes.some(isMade))
+    const failed = [...(request?.faults ?? [])].filter(([id, fault]) => voters.includes(id) && fault.lasts())
+    if (voters.length - failed.length >= this.faultModel.quorum(voters.length)) return
+    const reasons = failed.map(([id, { text }]) => `${id} ${text}`).join(', and ')
+    this.check.fail(
+      `the voters were changed from ${decided.voters.join(', ')} to ${voters.join(', ')}, although ${reasons}`,
+    )
+  }
+
+  private faultOf(id: NodeId): KnownFault | undefined {
+    const { world } = this
+    const node = world.node(id)
+    const { life, syncs, disk } = node
+    const { shortage } = disk
+    const received = (): string => [...node.received.values()].join()
+    const before = received()
+    const isCutOff = (): boolean => [...node.links.keys()].every((peer) => world.link(`${peer}>${id}`).isCut)
+    const faults: KnownFault[] = [
+      { text: 'is down', lasts: () => !world.isUp(id) && node.life === life },
+      { text: 'is paused', lasts: () => node.stalled && node.syncs === syncs },
+      { text: 'has a disk that hangs', lasts: () => node.diskStalledUntil > world.now && node.syncs === syncs },
+      {
+        text: 'has a full disk',
+        lasts: () => shortage !== undefined && disk.shortage === shortage && node.life === life,
+      },
+      // A leader that becomes the only voter needs no peer.
+      { text: 'receives no messages', lasts: () => isCutOff() && received() === before && node.syncs === syncs },
+    ]
+    return faults.find((fault) => fault.lasts())
+  }
+}

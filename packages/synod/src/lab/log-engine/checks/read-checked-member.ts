@@ -1,0 +1,40 @@
+import { MemberWithLeases } from '../../../assembly/index.ts'
+import type { NodeId } from '../../../core/index.ts'
+import type { MemberParts } from '../../../member/index.ts'
+import type { StoreContext } from '../../../store/index.ts'
+import type { ReadChecks } from './read-checks.ts'
+
+/** The production member, which reports its reads and the frames that it receives to `ReadChecks`. */
+export class ReadCheckedMember<Message, Durable> extends MemberWithLeases<Message, Durable, StoreContext> {
+  private readonly checks: ReadChecks
+  /** Returns the number of the event in which the arriving frame was sent. */
+  private readonly frameSent: () => number
+
+  constructor(parts: MemberParts<Message, Durable, StoreContext>, checks: ReadChecks, frameSent: () => number) {
+    super(parts)
+    this.checks = checks
+    this.frameSent = frameSent
+    checks.started(parts.options.self)
+  }
+
+  override read(context: StoreContext): void {
+    const read = this.checks.arrived(this.options.self)
+
+    super.read({
+      applied: (result) => context.applied(result),
+      readable: () => {
+        this.checks.served(read, { readIndex: this.reads.confirmations.index, applied: this.applied })
+        context.readable()
+      },
+      failed: (error) => {
+        this.checks.failed(read)
+        context.failed(error)
+      },
+    })
+  }
+
+  override arrived(from: NodeId, frame: Uint8Array, version?: number): void {
+    this.checks.delivered(from, this.options.self, this.frameSent())
+    super.arrived(from, frame, version)
+  }
+}

@@ -1,0 +1,156 @@
+import { overlay, voteResult, type Electorate, type EngineStatus, type FaultModel } from '../../../core/index.ts'
+import type { Index, NodeId, ReadId, Term } from '../../../core/index.ts'
+import { declareCheck, type Check, type CheckContext } from '../../../simulator/index.ts'
+import type { MemberEnvironment } from '../engine-observer.ts'
+import { ReadWitnesses } from './read-witnesses.ts'
+import { checkNames } from './store-checks.ts'
+
+/** What the checks need from their run. */
+export interface ReadChecksContext extends CheckContext {
+  readonly faultModel: FaultModel
+  /** The Byzantine members. Their reads and decisions are not checked, and they may respond before they are asked. */
+  readonly liars: ReadonlySet<NodeId>
+  /** The number of the current event. */
+  event(): number
+  /** Returns undefined unless the member's engine is running. */
+  status(id: NodeId): EngineStatus | undefined
+  /** The voters whose quorum confirms a read at this member now. */
+  electorate(id: NodeId): Electorate
+}
+
+/** A read that a member has accepted, and has neither served nor failed. */
+export interface OpenRead {
+  readonly member: NodeId
+  /** The highest index that any member had decided when the read arrived. */
+  readonly decided: Index
+  readonly witnesses: ReadWitnesses
+  /** The lowest term in which each witness has been since it heard of the read. */
+  readonly terms: Map<NodeId, Term>
+}
+
+/** A member's progress at the moment when it serves a read. */
+export interface Serving {
+  /** The highest read index that it has been given. */
+  readonly readIndex: Index
+  readonly applied: Index
+}
+
+/**
+ * Checks the two conditions of a linearizable read (Ongaro §6.4), whenever a member serves one. A read that breaks
+ * either is only stale if other faults coincide, so the clients' history would rarely reveal it.
+ *
+ * The checks use the simulator's record of the messages, and none of the engines' counters. They therefore cover every
+ * way in which a read can be confirmed.
+ */
+export class ReadChecks {
+  private readonly context: ReadChecksContext
+  private readonly indexCheck: Check
+  private readonly quorumCheck: Check
+  private readonly open = new Set<OpenRead>()
+  /** The highest index that any honest member has ever decided. */
+  private decided: Index = 0
+
+  constructor(context: ReadChecksContext) {
+    this.context = context
+    this.indexCheck = declareCheck(context, checkNames.readIndex)
+    this.quorumCheck = declareCheck(context, checkNames.readQuorum)
+  }
+
+  /** A new process has none of the reads of the previous one. */
+  started(id: NodeId): void {
+    for (const read of this.open) if (read.member === id) this.open.delete(read)
+  }
+
+  arrived(id: NodeId): OpenRead {
+    const witnesses = new ReadWitnesses(id, this.context.event())
+    const read: OpenRead = { member: id, decided: this.decided, witnesses, terms: new Map() }
+    this.open.add(read)
+    this.observe(id)
+    return read
+  }
+
+  failed(read: OpenRead): void {
+    this.open.delete(read)
+  }
+
+  /** Called before `to` handles a frame that `from` sent during the event `sent`. */
+  delivered(from: NodeId, to: NodeId, sent: number): void {
+    if (this.open.size === 0) return
+
+    const now = this.context.event()
+    for (const { witnesses } of this.open) witnesses.delivered(from, to, sent, now)
+
+    // The frame may both confirm a read and end the leadership, or change the voters.
+    this.observe(to)
+  }
+
+  /** Also observes an engine at the moment when it confirms a read. Its voters may have changed in the same event. */
+  watching<Message, Durable>(env: MemberEnvironment<Message, Durable>): MemberEnvironment<Message, Durable> {
+    const readable = (id: ReadId, index: Index): void => {
+      this.observe(env.self)
+      env.readable(id, index)
+    }
+    return overlay(env, { readable })
+  }
+
+  /** Called after each event at a member. */
+  observe(id: NodeId): void {
+    const status = this.context.status(id)
+    if (status === undefined) return
+    if (!this.context.liars.has(id)) this.decided = Math.max(this.decided, status.decided)
+
+    for (const read of this.open) {
+      const { witnesses, terms } = read
+      if (!witnesses.hasHeard(id) || witnesses.isConfirmedAt(id)) continue
+
+      terms.set(id, Math.min(status.term, terms.get(id) ?? Infinity))
+      if (this.canConfirm(read, id, status)) witnesses.confirm(id, this.context.event())
+    }
+  }
+
+  served(read: OpenRead, { readIndex, applied }: Serving): void {
+    const { member, decided, witnesses } = read
+    this.observe(member)
+    this.open.delete(read)
+
+    // A power cut can end the process in the middle of an event. No client gets the rest of its responses.
+    if (this.context.liars.has(member) || this.context.status(member) === undefined) return
+
+    this.indexCheck.inForce()
+    if (Math.min(readIndex, applied) < decided) {
+      const served = `${member} served a read with read index ${readIndex}, after applying ${applied}`
+      return this.indexCheck.fail(`${served}, but ${decided} was decided before the read arrived`)
+    }
+
+    if (this.context.electorate(member).voters.length > 1) this.quorumCheck.inForce()
+    if (!witnesses.isConfirmedAt(member)) {
+      const heard = witnesses.knownTo(member).join(', ')
+      const served = `${member} served a read that no quorum had confirmed`
+      this.quorumCheck.fail(`${served}: since it arrived, ${member} has heard only of ${heard}`)
+    }
+  }
+
+  private canConfirm(read: OpenRead, id: NodeId, status: EngineStatus): boolean {
+    if (this.context.faultModel.isByzantine) return id === read.member && this.hasHeardEnoughReplicas(read)
+    return status.leading && this.hasHeardMajority(read, id, status.term)
+  }
+
+  /** If a majority had not entered a later term after the read arrived, then no later leader existed at its arrival. */
+  private hasHeardMajority({ witnesses, terms }: OpenRead, leader: NodeId, term: Term): boolean {
+    const votes: Record<NodeId, boolean> = {}
+    for (const id of witnesses.knownTo(leader)) votes[id] = (terms.get(id) ?? Infinity) <= term
+
+    return voteResult(this.context.electorate(leader), votes) === 'won'
+  }
+
+  /** The replicas that were heard must share an honest one with every quorum that may have decided a request. */
+  private hasHeardEnoughReplicas({ member, witnesses }: OpenRead): boolean {
+    const { faultModel, liars } = this.context
+    const { voters } = this.context.electorate(member)
+    const known = witnesses.knownTo(member)
+    const heard = voters.filter((id) => known.includes(id) || liars.has(id))
+
+    const sharedWithAnyQuorum = heard.length + faultModel.quorum(voters.length) - voters.length
+    return sharedWithAnyQuorum >= faultModel.witnesses(voters.length)
+  }
+}

@@ -1,0 +1,175 @@
+import type { Index, Invariant, NodeId, Term } from '../../../core/index.ts'
+
+// A repair that ends too early does harm only if further faults follow at the right moment. These invariants check the
+// cause instead: what the member has made sure of when it takes each step.
+
+/** A term and an index. They are ordered by term first. */
+export type Mark = readonly [term: Term, index: Index]
+
+interface RepairNode<State> {
+  readonly id: NodeId
+  readonly incarnation: number
+  readonly state: State
+  readonly durable: State
+}
+
+/** How the invariants read one engine's state. */
+export interface RepairView<State, Node> {
+  /** A member acknowledges nothing while it is `asking`, and does not vote while it is `fetching`. */
+  stage(state: State): 'intact' | 'asking' | 'fetching'
+  /** The peers that have responded to this member's questions. */
+  reporters(state: State): readonly NodeId[]
+  /** The voters for which this member may still vote. */
+  candidates(node: Node): readonly NodeId[]
+  term(state: State): Term
+  decided(state: State): Index
+  compacted(state: State): Index
+  /** The log is known to be complete up to here. */
+  recovered(state: State): Index
+  /** Identifies the entry at an index. Returns undefined if there is none, or if it is compacted. */
+  entry(state: State, index: Index): string | undefined
+  /** No candidate can win with an earlier vote once something beyond every member's `latest` is decided. */
+  latest(state: State): Mark
+  latestDecided(state: State): Mark
+}
+
+function isBefore([term, index]: Mark, [otherTerm, otherIndex]: Mark): boolean {
+  return term < otherTerm || (term === otherTerm && index < otherIndex)
+}
+
+function later(one: Mark, other: Mark): Mark {
+  return isBefore(one, other) ? other : one
+}
+
+/** What the other members had when one member began to ask. */
+interface Question {
+  readonly incarnation: number
+  readonly latest: Mark
+  readonly terms: ReadonlyMap<NodeId, Term>
+  readonly candidates: ReadonlyMap<NodeId, readonly NodeId[]>
+}
+
+/**
+ * A member that has lost its latest vote may have given it to any candidate. Before it acknowledges anything again,
+ * either something newer than all those candidacies is decided, or it has heard from every candidate and adopted its
+ * term.
+ */
+export function forgottenVotesAreVoid<State, Node extends RepairNode<State>>(
+  view: RepairView<State, Node>,
+): Invariant<Node> {
+  return {
+    name: 'a forgotten vote elects nobody',
+    precondition: ({ state }) => view.stage(state) === 'asking',
+    watch: () => {
+      const questions = new Map<NodeId, Question>()
+      let latestDecided: Mark = [0, 0]
+
+      return (node, nodes) => {
+        const { id, incarnation, state } = node
+        latestDecided = later(latestDecided, view.latestDecided(state))
+        const question = questions.get(id)
+        const isSameProcess = question?.incarnation === incarnation
+
+        if (view.stage(state) === 'asking') {
+          if (!isSameProcess) questions.set(id, questionOf(view, node, nodes))
+          return undefined
+        }
+
+        questions.delete(id)
+        if (!isSameProcess || isBefore(question.latest, latestDecided)) return undefined
+        return overlookedCandidate(view, node, nodes, question)
+      }
+    },
+  }
+}
+
+function questionOf<State, Node extends RepairNode<State>>(
+  view: RepairView<State, Node>,
+  { incarnation }: Node,
+  nodes: readonly Node[],
+): Question {
+  return {
+    incarnation,
+    latest: nodes.map(({ durable }) => view.latest(durable)).reduce(later),
+    terms: new Map(nodes.map(({ id, durable }) => [id, view.term(durable)])),
+    candidates: new Map(nodes.map((node) => [node.id, view.candidates(node)])),
+  }
+}
+
+function overlookedCandidate<State, Node extends RepairNode<State>>(
+  view: RepairView<State, Node>,
+  { id, state }: Node,
+  nodes: readonly Node[],
+  question: Question,
+): string | undefined {
+  const reporters = view.reporters(state)
+  const bestInformed = nodes.reduce((one, other) => (view.decided(other.state) > view.decided(one.state) ? other : one))
+  const voters = view.candidates(bestInformed)
+
+  // These could give a candidate the other votes that it needs.
+  const electors = nodes.filter((node) => reporters.includes(node.id) && voters.includes(node.id))
+  const intactElectors = electors.filter((node) => view.stage(node.state) === 'intact')
+
+  for (const elector of intactElectors) {
+    const then = question.candidates.get(elector.id) ?? []
+    const candidates = view.candidates(elector).filter((other) => other !== id && then.includes(other))
+    const unheard = candidates.find((other) => !reporters.includes(other))
+    if (unheard !== undefined)
+      return `${id} resumes without a report from ${unheard}, which may hold its vote and can get that of ${elector.id}`
+
+    // A peer that has lost records itself may have forgotten that term, and its candidacy with it.
+    const term = Math.min(question.terms.get(elector.id) ?? 0, view.term(elector.durable))
+    if (view.term(state) < term)
+      return `${id} resumes in term ${view.term(state)}, although it may have voted for ${elector.id} in term ${term}`
+  }
+  return undefined
+}
+
+/** When a member votes again, it has every decided entry that it had before its loss. */
+export function repairsRecoverDecided<State, Node extends RepairNode<State>>(
+  view: RepairView<State, Node>,
+): Invariant<Node> {
+  return {
+    name: 'a repair recovers what was decided',
+    precondition: ({ state }) => view.stage(state) !== 'intact',
+    watch: () => {
+      /** Each member's disk when it was last intact. A restart replaces that object, so it stays as it was. */
+      const disks = new Map<NodeId, State>()
+      const repairs = new Map<NodeId, { readonly incarnation: number; readonly decidedAtLoss: Index }>()
+      let decided = 0
+
+      return ({ id, incarnation, state, durable }, nodes) => {
+        decided = Math.max(decided, view.decided(state))
+        const repair = repairs.get(id)
+        if (view.stage(state) !== 'intact') {
+          if (repair?.incarnation !== incarnation)
+            repairs.set(id, { incarnation, decidedAtLoss: repair?.decidedAtLoss ?? decided })
+          return undefined
+        }
+
+        const lostDisk = disks.get(id)
+        disks.set(id, durable)
+        repairs.delete(id)
+        if (lostDisk === undefined || repair?.incarnation !== incarnation) return undefined
+
+        const missing = view.recovered(state) + 1
+        if (missing > repair.decidedAtLoss || !hasDecidedEntry(view, lostDisk, missing, nodes)) return undefined
+        return `${id} ends its repair without the decided entry ${missing}, which it had before`
+      }
+    },
+  }
+}
+
+function hasDecidedEntry<State, Node extends RepairNode<State>>(
+  view: RepairView<State, Node>,
+  disk: State,
+  index: Index,
+  nodes: readonly Node[],
+): boolean {
+  if (index <= view.compacted(disk)) return true
+
+  const entry = view.entry(disk, index)
+  return (
+    entry !== undefined && nodes.some(({ state }) => view.decided(state) >= index && view.entry(state, index) === entry)
+  )
+}

@@ -1,0 +1,37 @@
+import type { FaultModel } from '../../../core/index.ts'
+import { declareCheck, type CheckContext } from '../../../simulator/index.ts'
+
+/** The names of the checks that a run of a log engine has besides its invariants and those of the simulator. */
+export const checkNames = {
+  linearizability: 'linearizability',
+  readIndex: 'a read covers what was decided when it arrived',
+  readQuorum: 'a quorum was heard after the read arrived',
+  reverts: 'a reverted member accepts no witness',
+  stores: 'stores agree',
+  changes: 'changes are answered truly',
+  quorumAfterChange: 'a membership change leaves a working quorum',
+  releasedVoters: 'an acknowledged change no longer needs the old voters',
+  tolerance: 'the reported tolerance is true',
+  placement: 'leadership settles',
+  watches: 'watches miss nothing and repeat nothing',
+  leaseEnd: 'no lease ends early',
+  leaseExpiry: 'leases expire despite leader changes',
+  fence: 'one holder of a lock passes the fence',
+} as const
+
+/**
+ * PBFT has no leader priorities. Each of its members counts a lease's time by its own clock, whoever leads. The response
+ * to a member's consent does not say whether the membership will change.
+ */
+const crashTolerantOnly: ReadonlySet<string> = new Set([
+  checkNames.placement,
+  checkNames.leaseExpiry,
+  checkNames.changes,
+])
+
+/** Declares all checks that apply to an engine, including those that this run's settings leave out. */
+export function declareStoreChecks(context: CheckContext, { isByzantine }: FaultModel): void {
+  for (const name of Object.values(checkNames)) {
+    if (!isByzantine || !crashTolerantOnly.has(name)) declareCheck(context, name)
+  }
+}

@@ -1,0 +1,213 @@
+import { isJoint, membersOf } from '../../../core/index.ts'
+import type { FaultModel, Membership, Milliseconds, NodeId } from '../../../core/index.ts'
+import type { StoreOperation } from '../../../history/index.ts'
+import { readContact } from '../../../member/index.ts'
+import type { Answer, Plan, Service, World } from '../../../simulator/index.ts'
+import { quorumOfAll, type DecidedMembership, type KnownMemberships } from '../store/decided-membership.ts'
+import type { Reverts } from '../store/reverts.ts'
+import { storeService } from '../store/store-service.ts'
+import { pace } from '../store/store-workload.ts'
+import type { ObservedEngine, StoreMember, StoreSettings } from '../tested-engine.ts'
+import type { WatchesAndLocks } from '../watches-and-locks/watches-and-locks.ts'
+
+/** What the run knows about its members. */
+interface Parts {
+  readonly plan: Plan
+  readonly settings: StoreSettings
+  readonly faultModel: FaultModel
+  readonly roundTripMax: Milliseconds
+  /** See `TestedEngine`. */
+  readonly commandsPerSync: number
+  readonly liars: ReadonlySet<NodeId>
+  readonly decided: DecidedMembership
+  readonly reverts: Reverts
+  readonly observed: ReadonlyMap<NodeId, Pick<ObservedEngine<never, never, never>, 'known' | 'asks'>>
+  readonly extraClients: WatchesAndLocks | undefined
+  submit(id: NodeId, client: string, operation: StoreOperation, answer: (how: Answer) => void): void
+}
+
+/** Above the mean of the slowest network that a seed draws. */
+const roundTrip = pace / 20
+
+/** Chooses the members of a store that must make progress once the faults have ended, and checks that they do. */
+export class StoreLiveness<Message, Durable> {
+  /** The members of the last core that were under repair. */
+  demandedRepairs: readonly NodeId[] = []
+  private readonly world: World<StoreMember<Message, Durable>>
+  private readonly parts: Parts
+  private readonly probes = new Map<NodeId, 'pending' | 'ok'>()
+
+  constructor(world: World<StoreMember<Message, Durable>>, parts: Parts) {
+    this.world = world
+    this.parts = parts
+  }
+
+  /**
+   * Chooses a quorum of the decided membership, and of every membership that may still take effect. Members under
+   * repair are added to it, because a quorum of the others must be enough to repair them.
+   */
+  core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
+    const healthy = candidates.filter((id) => this.takesPart(id))
+    if (this.parts.faultModel.isByzantine) return this.honestCore(healthy, candidates)
+    const voterSets =
+      this.parts.plan.errands.length === 0 ? [this.parts.plan.nodes] : this.parts.decided.pendingVoterSets(this.alive())
+    // Use a minimal core, whose nodes depend on the seed.
+    const first = healthy.length === 0 ? 0 : this.parts.plan.seed % healthy.length
+    const quorum = quorumOfAll([...healthy.slice(first), ...healthy.slice(0, first)], voterSets)
+    if (quorum === undefined) return undefined
+
+    const damaged = this.underRepair(candidates).filter((id) => !this.isIgnoredLearner(id))
+    this.demandedRepairs = damaged
+    return [...quorum, ...damaged].toSorted()
+  }
+
+  /** A leader ignores a learner until it has published its disk, which it cannot do early in a repair. */
+  private isIgnoredLearner(id: NodeId): boolean {
+    const { newest } = this.parts.decided
+    return newest !== undefined && newest.learners.includes(id) && readContact(newest.contacts[id]).disk === undefined
+  }
+
+  private underRepair(candidates: readonly NodeId[]): NodeId[] {
+    return candidates.filter((id) => {
+      const { member, disk } = this.world.node(id)
+      return member?.status.repairing === true && !disk.hasMissedBlock
+    })
+  }
+
+  /**
+   * The Byzantine members stay connected. The honest ones must make progress, and repair damaged members, despite them.
+   */
+  private honestCore(healthy: readonly NodeId[], candidates: readonly NodeId[]): readonly NodeId[] | undefined {
+    const honest = healthy.filter((id) => !this.parts.liars.has(id))
+    const faulty = healthy.filter((id) => this.parts.liars.has(id))
+    const size = this.parts.faultModel.quorum(this.parts.plan.nodes.length)
+    // With more faulty members than the protocol tolerates, the run shows whether they can stop the others.
+    if (this.parts.plan.nodes.length - this.parts.liars.size < size) return healthy
+    if (honest.length < size) return undefined
+    const first = this.parts.plan.seed % honest.length
+    const damaged = this.underRepair(candidates)
+    this.demandedRepairs = damaged
+    return [...honest.slice(first), ...honest.slice(0, first)].slice(0, size).concat(faulty, damaged).toSorted()
+  }
+
+  /**
+   * No fixed time is enough for every log. A member must apply its backlog. In Byzantine mode it also verifies each
+   * piece of the log before requesting the next, and a piece can be a single decision per round trip.
+   */
+  catchUpTime(core: readonly NodeId[]): Milliseconds {
+    const { world } = this
+    const honest = core.filter((id) => !this.parts.liars.has(id))
+    const members = honest.flatMap((id) => world.node(id).member ?? [])
+    const last = Math.max(0, ...members.map(({ status }) => status.lastIndex))
+    const applying = members.map(({ applied, options }) => (last - applied) * world.bottlenecks.applyTime(options.self))
+    // Some entries take several steps.
+    const backlog = 2 * Math.max(0, ...applying)
+    if (!this.parts.faultModel.isByzantine) return backlog
+    const decided = members.map(({ status }) => status.decided)
+    return backlog + (Math.max(...decided) - Math.min(...decided)) * (roundTrip + world.bottlenecks.longestRoundTrip)
+  }
+
+  /** A member with a bad block that it cannot know about is excluded, because it halts when it writes there. */
+  takesPart(id: NodeId): boolean {
+    const { member, disk } = this.world.node(id)
+    if (this.parts.reverts.isUnnoticed(id) || member?.state.lifecycle.type === 'reverted') return false
+    return member?.phase === 'running' && !member.status.repairing && !disk.hasMissedBlock
+  }
+
+  /**
+   * A node may be missing if its disk was damaged or replaced, if it was removed, or if it is an initial member that
+   * has not yet met all the others.
+   */
+  mayBeMissing(id: NodeId): boolean {
+    const { member, halted, disk } = this.world.node(id)
+    return this.parts.liars.has(id) || disk.isDamaged || halted?.code === 'removed' || member?.phase === 'joining'
+  }
+
+  /** The memberships of all nodes that may still send messages, in the core or not. */
+  private alive(): KnownMemberships[] {
+    return [...this.parts.observed].flatMap(([id, { known }]) =>
+      this.world.node(id).halted === undefined ? [known] : [],
+    )
+  }
+
+  /**
+   * Whether every core node has had a write acknowledged, and all have applied the same entries. There is one
+   * exception: a quorum may follow a leader outside the core that some core nodes cannot reach. The core cannot depose
+   * that leader (Ongaro §9.6), so one acknowledged write is then enough.
+   */
+  settled(all: readonly NodeId[]): boolean {
+    const healthy = all.filter((id) => !this.parts.liars.has(id))
+    // Since the core was chosen, some of its nodes may have been removed, or may have failed to join.
+    const { newest } = this.parts.decided
+    const known = newest === undefined ? healthy : membersOf(newest)
+    // A member under repair may also find more damage, and halt. `mayHalt` has checked that it had a cause.
+    const isGivenUp = (id: NodeId): boolean =>
+      this.demandedRepairs.includes(id) && this.world.node(id).halted !== undefined
+    const core = healthy.filter((id) => known.includes(id) && !isGivenUp(id))
+    const members = core.map((id) => this.world.node(id).member)
+    for (const id of core) if (!this.probes.has(id)) this.probe(id)
+    const answered = core.filter((id) => this.probes.get(id) === 'ok')
+    const outsiders = answered.filter((id) => {
+      const leader = this.world.node(id).member?.status.leader
+      return leader !== undefined && !core.includes(leader)
+    })
+    // With rotating leadership, the core replaces a leader outside it.
+    if (outsiders.length > 0 && !this.parts.faultModel.isByzantine) return true
+    if (members.some((member) => member?.status.repairing === true)) return false
+    if (core.some((id) => this.parts.extraClients?.hasLeases(id) === true)) return false
+    return answered.length === core.length && new Set(members.map((member) => member?.applied)).size === 1
+  }
+
+  service(): Service | undefined {
+    const { world } = this
+    const { isByzantine, quorum } = this.parts.faultModel
+    const isHealthy = (id: NodeId): boolean => world.isUp(id) && this.takesPart(id) && !this.parts.liars.has(id)
+    const statuses = [...world.nodes.keys()].filter(isHealthy).flatMap((id) => world.node(id).member?.status ?? [])
+    const [newest] = statuses.toSorted((a, b) => b.decided - a.decided)
+    // A member's consent to a change may take effect at any later time.
+    if (newest === undefined || (isByzantine && this.parts.plan.errands.length > 0)) return undefined
+    const { membership, decided, lastIndex } = newest
+    if (decided < lastIndex || isJoint(membership) || membership.joining.some(isHealthy)) return undefined
+    const members = membership.voters.filter(isHealthy)
+    const { latency } = this.parts.plan
+    const hasLongDelays = latency.kind === 'stragglers' && latency.straggle > this.parts.roundTripMax
+    const isLeaderStable = this.parts.settings.leaderPriorities === undefined && this.parts.liars.size === 0
+    const spare = members.length - quorum(membership.voters.length)
+    const { commandsPerSync } = this.parts
+    return storeService(world, members, { spare, isLeaderStable, hasLongDelays, commandsPerSync })
+  }
+
+  private probe(id: NodeId): void {
+    const { world } = this
+    this.probes.set(id, 'pending')
+    const client = `probe of ${id}`
+    const operation: StoreOperation = { type: 'put', key: 'probe', value: id }
+    world.schedule.after(0, () =>
+      world.act(id, () =>
+        this.parts.submit(id, client, operation, (how) => {
+          if (how === 'ok') this.probes.set(id, 'ok')
+          else world.schedule.after(pace / 4, () => this.probes.delete(id))
+        }),
+      ),
+    )
+  }
+
+  waitsFor(id: NodeId): string {
+    const { member, halted } = this.world.node(id)
+    if (member === undefined) return 'is not running'
+    if (halted !== undefined) return `has halted (${halted.message})`
+    const { term, leader, leading, decided, lastIndex, repairing } = member.status
+    const role = leading ? 'leads' : `follows ${leader ?? 'nobody'}`
+    const state = `${role} in term ${term}, decided ${decided} of ${lastIndex}, applied ${member.applied}`
+    const asks = `${this.parts.observed.get(id)?.asks ?? ''}${this.parts.extraClients?.hasLeases(id) === true ? ', has leases' : ''}`
+    const { membership } = member.status
+    const electorate = this.parts.plan.errands.length === 0 ? '' : `, of ${describeMembership(membership)}`
+    return `${state}${electorate}${asks}${repairing ? ', is being repaired' : ''}${this.probes.get(id) === 'ok' ? '' : ', its write is unanswered'}`
+  }
+}
+
+function describeMembership(membership: Membership): string {
+  const { voters, outgoing, learners } = membership
+  const joint = isJoint(membership) ? ` and ${outgoing.join(' ')}` : ''
+  return `${voters.join(' ')}${joint}${learners.length === 0 ? '' : `, learners ${learners.join(' ')}`}`
+}

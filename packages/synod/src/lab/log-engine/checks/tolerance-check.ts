@@ -1,0 +1,147 @@
+import type { FaultModel, Index, Membership, Milliseconds, NodeId } from '../../../core/index.ts'
+import type { Member } from '../../../member/index.ts'
+import { declareCheck, roundTripWithProgress } from '../../../simulator/index.ts'
+import type { Check, RunContext, SimulatedNode, World } from '../../../simulator/index.ts'
+import { checkNames } from './store-checks.ts'
+
+type Checked = SimulatedNode & Pick<Member<unknown, unknown, unknown>, 'status' | 'applied' | 'phase' | 'health'>
+
+interface Cluster {
+  readonly faultModel: FaultModel
+  readonly electionTimeout: Milliseconds
+  readonly liars: ReadonlySet<NodeId>
+}
+
+/** The election timeouts within which a member must notice a silent peer, and any other change. */
+const timeoutsToNotice = { silence: 6, other: 12 }
+/** How long network faults may delay a report. */
+const transitMax: Milliseconds = 4000
+
+/**
+ * Checks the number of failures that each member says the cluster tolerates, against what the machines really do. It
+ * must not count a voter that has long exchanged no frames with it, synced nothing or applied nothing. Once there have
+ * long been no faults, it must count every voter.
+ */
+export class ToleranceCheck<Simulated extends Checked> {
+  private readonly isTrue: Check
+  private readonly world: World<Simulated>
+  private readonly cluster: Cluster
+  /** For each member, how long it has had to notice each fact. */
+  private readonly facts = new Map<NodeId, Facts>()
+  /** For each machine, its number of syncs, and the highest index that they can have stored. */
+  private readonly stored = new Map<NodeId, { readonly syncs: number; readonly index: Index }>()
+  private appended: Index = 0
+  private committed: Index = 0
+
+  constructor(stage: RunContext<Simulated>, cluster: Cluster) {
+    this.isTrue = declareCheck(stage, checkNames.tolerance)
+    this.world = stage.world
+    this.cluster = cluster
+  }
+
+  /** Checks all members now, and then once per election timeout. */
+  run(): void {
+    const { world, cluster } = this
+    const honest = [...world.nodes.values()].filter(({ id }) => world.isUp(id) && !cluster.liars.has(id))
+    for (const { member } of honest) {
+      this.appended = Math.max(this.appended, member?.status.lastIndex ?? 0)
+      this.committed = Math.max(this.committed, member?.applied ?? 0)
+    }
+    for (const { id, syncs } of honest)
+      if (this.stored.get(id)?.syncs !== syncs) this.stored.set(id, { syncs, index: this.appended })
+    for (const { id, member } of honest) if (member?.phase === 'running' && this.isIdle(id)) this.check(id, member)
+    world.schedule.after(cluster.electionTimeout, () => this.run())
+  }
+
+  /** A member that is paused, or has events queued, cannot notice anything yet. */
+  private isIdle(id: NodeId): boolean {
+    const { stalled, waiting } = this.world.node(id)
+    return !stalled && waiting.length === 0
+  }
+
+  private check(id: NodeId, member: Simulated): void {
+    const { membership } = member.status
+    const voters = [...new Set([...membership.voters, ...membership.outgoing])]
+    if (!voters.includes(id)) return
+    const { tolerance, members } = member.health.view()
+    // A member that has just recovered counts again before it has caught up, so each new report gets the full time.
+    const facts = new Facts(`${this.world.node(id).life} ${tolerance} ${voters.join()}`, this.facts.get(id))
+    this.facts.set(id, facts)
+    const failures = new Map(voters.map((voter) => [voter, this.failureOf(voter, id, facts)]))
+    const actual = this.spare(membership, (voter) => failures.get(voter) === undefined)
+    const fail = (reasons: readonly string[]): void =>
+      this.isTrue.fail(`${id} reports a tolerance of ${tolerance} instead of ${actual}: ${reasons.join(', and ')}`)
+    // While no voter has failed, no report can be too high.
+    if (actual < this.spare(membership, () => true)) this.isTrue.inForce()
+    if (tolerance > Math.max(0, actual))
+      fail([...failures].flatMap(([voter, failure]) => (failure === undefined ? [] : `${voter} ${failure}`)))
+    if (tolerance < actual && this.areHealthy(voters) && facts.age('too low') > this.checksToNotice)
+      fail(members.map((one) => `it regards ${one.id} as ${one.condition}`))
+  }
+
+  private get checksToNotice(): number {
+    return timeoutsToNotice.other + transitMax / this.cluster.electionTimeout
+  }
+
+  /** Returns why `observer` must not count this voter, if there is a reason that it must have noticed. */
+  private failureOf(id: NodeId, observer: NodeId, facts: Facts): string | undefined {
+    const { member, life, syncs, received } = this.world.node(id)
+    const heard = this.world.node(observer).received.get(id)
+    if (id !== observer && facts.age(`${id} sent ${heard}`) > timeoutsToNotice.silence) return 'is silent'
+    if (member === undefined || this.cluster.liars.has(id)) return undefined
+    const lasts = (fact: string): boolean => facts.age(`${id} ${life} ${fact}`, this.isIdle(id)) > this.checksToNotice
+    if (id !== observer && lasts(`received ${received.get(observer)}`)) return `receives nothing from ${observer}`
+    if ((this.stored.get(id)?.index ?? 0) < this.committed && lasts(`synced ${syncs}`)) return 'stores no entries'
+    if (member.applied < this.committed && lasts(`applied ${member.applied}`)) return 'applies no entries'
+    return undefined
+  }
+
+  /** Whether these members have no fault, have caught up, and are connected by links that are not too slow. */
+  private areHealthy(voters: readonly NodeId[]): boolean {
+    const { world, cluster } = this
+    if (world.bottlenecks.longestRoundTrip > roundTripWithProgress(cluster.electionTimeout)) return false
+    return voters.every((id) => {
+      const { member, disk } = world.node(id)
+      const isFaulty = cluster.liars.has(id) || disk.isDamaged || hasFault(world, id, voters)
+      return !isFaulty && member?.applied === this.committed
+    })
+  }
+
+  private spare({ voters, outgoing }: Membership, works: (id: NodeId) => boolean): number {
+    const halves = [voters, outgoing].filter(({ length }) => length > 0)
+    return Math.min(...halves.map((half) => half.filter(works).length - this.cluster.faultModel.quorum(half.length)))
+  }
+}
+
+/** Whether a machine is down, or a fault is affecting it, its disk or its links to these peers right now. */
+export function hasFault<Simulated extends SimulatedNode>(
+  world: World<Simulated>,
+  id: NodeId,
+  peers: readonly NodeId[],
+): boolean {
+  const { disk, links, diskStalledUntil, turnTime, stalled } = world.node(id)
+  const { capacity, syncTime, noDescriptors } = disk.faults
+  if (!world.isUp(id) || stalled || turnTime > 0) return true
+  if (diskStalledUntil > world.now || noDescriptors === true) return true
+  return capacity !== undefined || syncTime !== undefined || peers.some((peer) => links.get(peer)?.isImpaired === true)
+}
+
+/** The facts that hold at one check, each with the number of consecutive checks at which it has held. */
+class Facts {
+  private readonly context: string
+  private readonly ages = new Map<string, number>()
+  private readonly earlier: ReadonlyMap<string, number> | undefined
+
+  /** All counts start again when `context` changes. */
+  constructor(context: string, previous: Facts | undefined) {
+    this.context = context
+    this.earlier = previous?.context === context ? previous.ages : undefined
+  }
+
+  /** Records that a fact holds, and returns its count. */
+  age(fact: string, counts = true): number {
+    const age = (this.earlier?.get(fact) ?? 0) + (counts ? 1 : 0)
+    this.ages.set(fact, age)
+    return age
+  }
+}

@@ -1,0 +1,74 @@
+import type { NodeId, TimerName } from '../../../core/index.ts'
+import type { RepeatedEvents } from '../../../explorer/index.ts'
+
+/** Substrings that identify an event. */
+export type Words = readonly string[]
+
+export type Step = Words | RepeatedEvents
+
+/** A fixed prefix of events, which lets a search start close to a distant state. */
+export interface Beginning {
+  readonly what: string
+  readonly events: readonly Step[]
+  /** Events that the search leaves out, to stay small. */
+  readonly excluded?: readonly Words[]
+}
+
+export function fires(node: NodeId, timer: TimerName = 'election'): Words {
+  return [`${node}: the timer ${timer} fires`]
+}
+
+export function receives(node: NodeId, type: string, from: NodeId, ...more: Words): Words {
+  return [`${node} receives `, `"type":"${type}"`, `from ${from}`, ...more]
+}
+
+export function asked(node: NodeId, what: string): Words {
+  return [`${node} is asked to ${what}`]
+}
+
+/** Delivers all messages between these nodes, and the responses to them, until none has an effect. */
+export function exchange(...nodes: readonly NodeId[]): Step {
+  const others = ['a', 'b', 'c', 'd', 'e'].filter((id) => !nodes.includes(id))
+  return { each: [' receives '], except: others.flatMap((id) => [[`${id} receives `], [`from ${id}`]]) }
+}
+
+/** Loses all messages in flight. */
+export const loseAll: Step = { each: [' is lost'] }
+
+/** Loses all messages in flight, except those of this type from one node to another. */
+export function loseAllBut(type: string, from: NodeId, to: NodeId): Step {
+  return { each: [' is lost'], except: [[`"type":"${type}"`, `from ${from} to ${to} `]] }
+}
+
+export function crashes(node: NodeId): Words {
+  return [`${node} crashes`]
+}
+
+export function starts(node: NodeId): Words {
+  return [`${node} starts`]
+}
+
+/** The deliveries between a node and each of the others, in both directions. */
+export function links(node: NodeId, ...others: readonly NodeId[]): Words[] {
+  return others.flatMap((other) => [
+    [`${node} receives `, `from ${other}`],
+    [`${other} receives `, `from ${node}`],
+  ])
+}
+
+/** The timeouts of this timer, on any node. */
+export function timeouts(timer: TimerName): Words {
+  return [`the timer ${timer} fires`]
+}
+
+/** The events of a node that has failed. */
+export function silent(node: NodeId): Words[] {
+  return [[`${node} receives `], [`${node}: the timer`], [`${node} is asked`]]
+}
+
+/** The timeouts that would start further elections or rounds. */
+export const noElections: readonly Words[] = [timeouts('election'), timeouts('lease'), timeouts('heartbeat')]
+
+export function losesNewest(node: NodeId, records: number): Words {
+  return [`${node} restarts without its newest ${records} records`]
+}

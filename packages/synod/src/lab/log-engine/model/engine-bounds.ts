@@ -1,0 +1,67 @@
+import { overlay, type Index, type LinkDelays, type NodeId } from '../../../core/index.ts'
+import { integer, toggle, type Bound, type Damage } from '../../../explorer/index.ts'
+import { changes, type ModeledEngine } from './engine-inputs.ts'
+
+/** The bounds that the models of Raft and Multi-Paxos share. Each is off by default. */
+export interface EngineFeatures {
+  /** The number of reads at followers, which the leader may confirm without a round. */
+  readonly followerReads?: number
+  /** If true, all servers are far apart, so a leader starts a round for each read without waiting for the last one. */
+  readonly distant?: boolean
+  /** The server that may lose its newest records, counting from 1, or 0 for none. */
+  readonly damaged?: number
+  /** If true, that server may instead lose records in the middle of its journal. */
+  readonly gaps?: boolean
+  /** How often a server under repair may repeat its requests. */
+  readonly retries?: number
+  /** The highest index in any log, or 0 for no limit. A repair needs one, because its requests can make a leader append. */
+  readonly entries?: number
+}
+
+type Flags<Values> = { readonly [Key in keyof Values]-?: Bound<NonNullable<Values[Key]>> }
+
+/** The flags of `synod explore` for `EngineFeatures`. */
+export const featureBounds: Flags<EngineFeatures> = {
+  followerReads: integer('Number of reads at followers, which the leader may confirm at once', 0, 0, 4),
+  distant: toggle('1: servers are far apart, so the rounds of reads overlap'),
+  damaged: integer('The server that may once restart without its newest records. 0: none; 1: a; 2: b', 0, 0, 5),
+  gaps: toggle('1: the damaged server may instead lose records in the middle of its journal'),
+  retries: integer('Number of times that the damaged server may repeat its requests', 0, 0, 7),
+  entries: integer('Highest index in any log, which a search with --damaged needs; 0: no limit', 0, 0, 99),
+}
+
+const changeNames = changes.map(({ what }, i) => `${i + 1}: ${what}`)
+
+/** The flag that selects one of `changes`. */
+export const changeBound: Bound<number> = integer(
+  `Membership change. 0: none; ${changeNames.join('; ')}`,
+  0,
+  0,
+  changes.length,
+)
+
+/** Reports a loss as a member does when it finds a hole in its journal. */
+export function damageOf(
+  nodes: readonly NodeId[],
+  { damaged = 0, gaps = false }: EngineFeatures,
+): Damage<ModeledEngine> | undefined {
+  if (damaged === 0) return undefined
+
+  const node = nodes[damaged - 1]
+  if (node === undefined) throw new RangeError(`server ${damaged} cannot be damaged: there are only ${nodes.length}`)
+  return { node, gaps, report: (engine) => engine.lost('records') }
+}
+
+/** The model has no clock, so any positive round trip has the same effect. */
+export function withLinks<Env extends LinkDelays>(env: Env, { distant = false }: EngineFeatures): Env {
+  return distant ? (overlay(env, { roundTrip: () => 50 }) as LinkDelays as Env) : env
+}
+
+export function isWithinEntries(lastIndex: Index, { entries = 0 }: EngineFeatures): boolean {
+  return entries === 0 || lastIndex <= entries
+}
+
+/** Continues a list of the bounds on a server's state. */
+export function entriesText({ entries = 0 }: EngineFeatures): string {
+  return entries === 0 ? '' : ` or ${entries} entries`
+}

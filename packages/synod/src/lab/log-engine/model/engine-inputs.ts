@@ -1,0 +1,80 @@
+import type { AnswersReads, LogEngine, MembershipChange, NodeId, ReadId } from '../../../core/index.ts'
+import type { Input } from '../../../explorer/index.ts'
+import { commandNumbered, type AsksReads } from './engine-past.ts'
+
+/** A log engine in a model, whose environment records the outputs for `enginePast`. */
+export type ModeledEngine<State = unknown> = LogEngine<State, never, unknown> & {
+  readonly env: AnswersReads & Partial<AsksReads>
+}
+
+/** The requests of clients and of an administrator, each made once, at any server. Each defaults to 0. */
+interface EngineInputs {
+  readonly proposals?: number
+  readonly reads?: number
+  readonly followerReads?: number
+  readonly transfers?: number
+  /** The position of a membership change in `changes`, counting from 1, or 0 for none. */
+  readonly change?: number
+}
+
+/** The membership changes that a search can include. Each step is one request. */
+export const changes: readonly {
+  readonly what: string
+  readonly steps: (nodes: readonly NodeId[]) => readonly (readonly MembershipChange[])[]
+}[] = [
+  { what: 'remove the last server', steps: (nodes) => [nodes.slice(-1).map(remove)] },
+  { what: 'remove the first', steps: (nodes) => [nodes.slice(0, 1).map(remove)] },
+  { what: 'remove the last two, one by one', steps: (nodes) => nodes.slice(-2).map((id) => [remove(id)]) },
+  { what: 'remove all but the first at once', steps: (nodes) => [nodes.slice(1).map(remove)] },
+  { what: 'the last becomes a learner', steps: (nodes) => [nodes.slice(-1).map(demote)] },
+  { what: 'all but the first become learners at once', steps: (nodes) => [nodes.slice(1).map(demote)] },
+]
+
+function remove(id: NodeId): MembershipChange {
+  return { type: 'remove', id }
+}
+
+function demote(id: NodeId): MembershipChange {
+  return { type: 'demote', id }
+}
+
+export function engineInputs(nodes: readonly NodeId[], inputs: EngineInputs): Input<ModeledEngine>[] {
+  const { proposals = 0, reads = 0, followerReads = 0, transfers = 0, change = 0 } = inputs
+  const steps = changes[change - 1]?.steps(nodes) ?? []
+
+  return [
+    ...times(proposals, (i) => ({ name: `propose ${i}`, call: (engine) => void engine.propose(commandNumbered(i)) })),
+    ...times(reads, (i) => ({ name: `read ${i}`, call: (engine) => read(engine, i) })),
+    ...times(followerReads, (i) => ({ name: `send read ${i} to its leader`, call: readAtFollower })),
+    ...times(transfers, () => ({ name: 'hand over', call: (engine) => void engine.transfer() })),
+    ...steps.map((step) => ({
+      name: step.map(({ type, id }) => `${type} ${id}`).join(' and '),
+      call: (engine: ModeledEngine) => void engine.change(step),
+    })),
+  ]
+}
+
+export function times<Engine = ModeledEngine>(
+  count: number,
+  input: (number: number) => Input<Engine>,
+): Input<Engine>[] {
+  return Array.from({ length: count }, (_, i) => input(i + 1))
+}
+
+/** Records the start of a read only on a leader, because other servers reject it. */
+function read(engine: ModeledEngine, id: ReadId): void {
+  if (!engine.status.leading) return
+
+  engine.env.asked?.(id)
+  const isAccepted = engine.read(id)
+  if (!isAccepted) engine.env.unreadable(id)
+}
+
+/**
+ * Records a request that the leader may confirm at once. The conditions are those of `Reads.flush` in the member. Any
+ * other request becomes a read at the leader when it arrives, which `read` covers.
+ */
+function readAtFollower({ status, env }: ModeledEngine): void {
+  if (status.leading || status.leader === undefined || status.repairing) return
+  env.askedLeader?.(status.leader, status.term)
+}

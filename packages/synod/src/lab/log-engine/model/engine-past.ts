@@ -1,0 +1,111 @@
+import { present, type Command, type Index, type NodeId, type ReadId, type Term } from '../../../core/index.ts'
+import type { HistoryFold, Output } from '../../../explorer/index.ts'
+
+/** The history that a log engine's safety properties need: each term's leader, all decisions, and each read's index. */
+export interface EnginePast {
+  readonly leaders: Readonly<Record<number, NodeId>>
+  readonly decided: Readonly<Record<Index, string>>
+  /** For each read in flight, the last index that was decided when it began. */
+  readonly reads?: Readonly<Record<ReadId, Index>>
+  /** The requests that followers have sent for their reads. Each may reach its leader at any later time. */
+  readonly followerReads?: readonly FollowerRead[]
+  /** Two nodes led one term, two commands were decided at one index, or a read was answered too early. */
+  readonly broken?: { readonly what: 'safety' | 'reads'; readonly text: string; readonly by: readonly NodeId[] }
+}
+
+/** A follower's request for a read index. */
+export interface FollowerRead {
+  readonly follower: NodeId
+  readonly leader: NodeId
+  readonly term: Term
+  /** The last index that was decided when the read began. */
+  readonly least: Index
+}
+
+/** Extra outputs with which the model records the start of a read. */
+export interface AsksReads {
+  asked(id: ReadId): void
+  askedLeader?(leader: NodeId, term: Term): void
+}
+
+export const enginePast: HistoryFold<EnginePast> = {
+  initial: { leaders: {}, decided: {} },
+  record(history, output) {
+    switch (output.call) {
+      case 'led':
+        return led(history, output)
+      case 'decide':
+        return decided(history, output)
+      case 'asked':
+        return { ...history, reads: { ...history.reads, [Number(output.arguments[0])]: lastDecided(history) } }
+      case 'askedLeader':
+        return askedLeader(history, output)
+      case 'readable':
+        return readable(history, output)
+      case 'unreadable':
+        return answered(history, Number(output.arguments[0]))
+      default:
+        return history
+    }
+  },
+}
+
+function led(history: EnginePast, { node, arguments: [by, term] }: Output): EnginePast {
+  if (by !== node) return history
+  const leader = history.leaders[Number(term)] ?? node
+  if (leader !== node) return broken(history, 'safety', `both lead term ${String(term)}`, [leader, node])
+  return { ...history, leaders: { ...history.leaders, [Number(term)]: node } }
+}
+
+function decided(history: EnginePast, { arguments: [index, term, what] }: Output): EnginePast {
+  const { sequence = 0 } = (what ?? {}) as { sequence?: number }
+  const entry = sequence === 0 ? `no-op of term ${String(term)}` : `command ${sequence} of term ${String(term)}`
+  const before = history.decided[Number(index)] ?? entry
+  if (before !== entry) return broken(history, 'safety', `${before} and ${entry} are both decided at ${String(index)}`)
+  return { ...history, decided: { ...history.decided, [Number(index)]: entry } }
+}
+
+function askedLeader(history: EnginePast, { node, arguments: [leader, term] }: Output): EnginePast {
+  const read = { follower: node, leader: String(leader), term: Number(term), least: lastDecided(history) }
+  return { ...history, followerReads: [...(history.followerReads ?? []), read] }
+}
+
+/**
+ * ReadIndex (Ongaro §6.4): a read must see everything that was decided when it began, and nothing that is undecided.
+ */
+function readable(history: EnginePast, { arguments: [id, index] }: Output): EnginePast {
+  const least = present(history.reads?.[Number(id)], 'a completed read must have been requested')
+  const last = lastDecided(history)
+  const read = `read ${String(id)} is answered at ${String(index)}`
+  if (Number(index) < least)
+    return broken(history, 'reads', `${read}, but index ${least} was already decided when it began`)
+  if (Number(index) > last) return broken(history, 'reads', `${read}, but the last decided index is ${last}`)
+  return answered(history, Number(id))
+}
+
+function answered(history: EnginePast, id: ReadId): EnginePast {
+  const { reads = {}, ...rest } = history
+  const others = Object.fromEntries(Object.entries(reads).filter(([other]) => Number(other) !== id))
+  return { ...rest, reads: others }
+}
+
+function lastDecided({ decided: all }: EnginePast): Index {
+  return Math.max(0, ...Object.keys(all).map(Number))
+}
+
+function broken(history: EnginePast, what: 'safety' | 'reads', text: string, by: readonly NodeId[] = []): EnginePast {
+  return { ...history, broken: { what, text, by } }
+}
+
+/** Node names are stored separately from the text, so that symmetry reduction can rename them. */
+export function violationOf(what: 'safety' | 'reads'): (history: EnginePast) => string | undefined {
+  return ({ broken: found }) => {
+    if (found?.what !== what) return undefined
+    return [...found.by.flatMap((node, i) => (i === 0 ? [node] : ['and', node])), found.text].join(' ')
+  }
+}
+
+/** The origin is empty, because the model has no member that reads it. */
+export function commandNumbered(sequence: number): Command {
+  return { origin: '', sequence, checksum: sequence, bytes: new Uint8Array(0) }
+}

@@ -1,0 +1,101 @@
+import type { NodeId } from '../../../core/index.ts'
+import type { Situation, SituationNode, SystemProperty } from '../../../explorer/index.ts'
+import type { EngineFeatures } from './engine-bounds.ts'
+import type { ModeledEngine } from './engine-inputs.ts'
+import type { EnginePast, FollowerRead } from './engine-past.ts'
+
+type Seen<State> = Situation<State, EnginePast>
+
+/** Returns an engine in the state of this node. It only answers questions, and must not handle an event. */
+type EngineOf<State> = (node: SituationNode<State>) => ModeledEngine<State>
+
+interface DiskInvariant<State> {
+  readonly name: string
+  readonly broken: (situation: Seen<State>) => string | undefined
+}
+
+/** The properties of followers' reads and of repair, if the bounds allow those. `make` creates the model's engine. */
+export function engineProperties<State>(
+  make: (env: never) => ModeledEngine<State>,
+  { followerReads = 0, damaged = 0 }: EngineFeatures,
+): SystemProperty<State, unknown, EnginePast>[] {
+  const engineOf = enginesFrom(make)
+  const properties: SystemProperty<State, unknown, EnginePast>[] = []
+
+  if (followerReads > 0) {
+    const broken = (situation: Seen<State>): string | undefined => staleAnswer(immediateAnswers(situation, engineOf))
+    const seen = (situation: Seen<State>): boolean => immediateAnswers(situation, engineOf).length > 0
+    properties.push({ kind: 'always', name: "followers' reads are linearizable", broken })
+    properties.push({ kind: 'sometimes', name: "a follower's read is confirmed at once", seen })
+  }
+
+  if (damaged > 0) {
+    const isRepairing = (node: SituationNode<State>): boolean => engineOf(node).status.repairing
+    const isRepaired = (node: SituationNode<State>): boolean => node.beforeDamage !== undefined && !isRepairing(node)
+    properties.push({ kind: 'sometimes', name: 'a repair ends', seen: ({ nodes }) => nodes.some(isRepaired) })
+  }
+
+  return properties
+}
+
+function enginesFrom<State>(make: (env: never) => ModeledEngine<State>): EngineOf<State> {
+  const engines = new Map<NodeId, ModeledEngine<State>>()
+  return ({ id, state }) => {
+    // An engine that only answers questions needs nothing from its environment but its own name.
+    const engine = engines.get(id) ?? make({ self: id } as never)
+    engines.set(id, engine)
+    engine.state = state
+    return engine
+  }
+}
+
+/** A follower's request, and the read index with which its leader responds. */
+interface Answer extends FollowerRead {
+  readonly index: number
+}
+
+/**
+ * The responses that leaders would give without a round, if the followers' requests arrived now. The conditions are those
+ * of `Reads.handleRequest` in the member. Checking them in every state covers every delay of a request.
+ */
+function immediateAnswers<State>({ nodes, history }: Seen<State>, engineOf: EngineOf<State>): Answer[] {
+  const answers: Answer[] = []
+  for (const read of history.followerReads ?? []) {
+    const leader = nodes.find(({ id, up }) => id === read.leader && up)
+    if (leader === undefined) continue
+
+    const engine = engineOf(leader)
+    const isConfirmed = engine.status.term === read.term && engine.isConfirmedBy?.(read.follower) === true
+    if (isConfirmed) answers.push({ ...read, index: engine.status.decided })
+  }
+  return answers
+}
+
+function staleAnswer(answers: readonly Answer[]): string | undefined {
+  const stale = answers.find(({ index, least }) => index < least)
+  if (stale === undefined) return undefined
+
+  const { leader, follower, index, least } = stale
+  return `${leader} would answer the read of ${follower} at ${index}, but index ${least} was already decided when it began`
+}
+
+/**
+ * Adapts an invariant that demands something on the disks of a quorum. A damaged server counts for what its disk holds
+ * now, or held just before the damage, because others may rightly have counted it then.
+ */
+export function onEitherDisk<State>({
+  name,
+  broken,
+}: DiskInvariant<State>): DiskInvariant<State> & { readonly kind: 'always' } {
+  return {
+    kind: 'always',
+    name,
+    broken(situation) {
+      const text = broken(situation)
+      if (text === undefined) return undefined
+
+      const nodes = situation.nodes.map((node) => ({ ...node, durable: node.beforeDamage ?? node.durable }))
+      return broken({ ...situation, nodes }) === undefined ? undefined : text
+    },
+  }
+}

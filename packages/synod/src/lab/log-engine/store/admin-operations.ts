@@ -1,0 +1,298 @@
+import {
+  choose,
+  membersOf,
+  present,
+  random,
+  type Membership,
+  type MembershipChange,
+  type NodeId,
+  type RandomState,
+} from '../../../core/index.ts'
+import {
+  chance,
+  pick,
+  type Administration,
+  type AdministrationContext,
+  type AdminOperation,
+} from '../../../simulator/index.ts'
+
+/**
+ * An admin operation. It lists candidates, and applies to the first one that is valid as far as the receiving member
+ * knows. It can therefore have an effect even if an earlier operation failed.
+ */
+export type EngineAdminOperation =
+  | { readonly type: 'addVoter' | 'addLearner'; readonly id: NodeId }
+  /** Promotes a learner. */
+  | { readonly type: 'promote'; readonly of: readonly NodeId[] }
+  /** Makes a voter a learner. */
+  | { readonly type: 'demote'; readonly of: readonly NodeId[] }
+  /** Removes any member, the leader, or a member that is down. */
+  | { readonly type: 'remove' | 'removeLeader' | 'removeDown'; readonly of: readonly NodeId[] }
+  /**
+   * Several changes at once: removes or demotes a number of these voters, promotes these learners, and adds these
+   * nodes.
+   */
+  | {
+      readonly type: 'replace'
+      readonly of: readonly NodeId[]
+      readonly count: number
+      readonly demoted: boolean
+      readonly promoted: readonly NodeId[]
+      readonly added: readonly NodeId[]
+    }
+  /** Updates a member's metadata. */
+  | { readonly type: 'update'; readonly of: readonly NodeId[]; readonly contact: string }
+  /** Transfers leadership to another voter. With an empty list, it goes to the most up-to-date one. */
+  | { readonly type: 'transfer'; readonly of: readonly NodeId[] }
+
+type Kind = EngineAdminOperation['type']
+
+/** Each kind is drawn as often as it is listed. */
+const kinds: readonly Kind[] = [
+  'addVoter',
+  'addVoter',
+  'addVoter',
+  'addLearner',
+  'addLearner',
+  'promote',
+  'promote',
+  'demote',
+  'remove',
+  'remove',
+  'removeLeader',
+  'removeDown',
+  'replace',
+  'replace',
+  'replace',
+  'update',
+  'transfer',
+  'transfer',
+]
+
+/** The kinds for runs with strikes, by whether the cluster can spare a voter. A learner is usually promoted next. */
+const kindsWithStrikes = {
+  few: ['addVoter', 'addVoter', 'addLearner', 'addLearner', 'demote', 'replace', 'remove'],
+  many: ['remove', 'remove', 'demote', 'demote', 'removeLeader', 'replace', 'replace', 'addVoter'],
+  withLearner: ['promote', 'promote', 'replace'],
+} as const satisfies Record<string, readonly Kind[]>
+
+/** All names under which operations are counted. */
+export const adminOperationTypes: readonly Kind[] = [...new Set(kinds)]
+
+const addedNodesMax = 12
+const membersMax = 8
+const contactedMax = 4
+/** The typical time for which a change is still in progress, in milliseconds. */
+const changeDuration = 50
+const contact = '{"v":1}'
+
+export const engineAdministration: Administration = {
+  draw(stream, times, context) {
+    const generator = new OperationGenerator(stream, context)
+    return times.map((at) => generator.adminOperation(at))
+  },
+  describe: (operation) => describeOperation(operation as EngineAdminOperation),
+}
+
+/** Generates a sequence of admin operations. */
+class OperationGenerator {
+  private readonly stream: RandomState
+  private readonly context: AdministrationContext
+  /** All nodes that may exist by now. */
+  private readonly known: NodeId[]
+  private fresh = 0
+  private replacedAt = -Infinity
+  /** The size of the cluster if all operations so far have taken effect. Used only in runs with strikes. */
+  private readonly expected: { voters: number; learners: number }
+
+  constructor(stream: RandomState, context: AdministrationContext) {
+    this.stream = stream
+    this.context = context
+    this.known = [...context.nodes]
+    this.expected = { voters: context.nodes.length, learners: 0 }
+  }
+
+  adminOperation(at: number): AdminOperation {
+    const hasStrikes = this.context.hasStrikes === true
+    const type = hasStrikes ? this.effectiveKind() : this.kind(at)
+    // An added node may not have joined yet, and would reject the operation.
+    const nodes = this.shuffled(hasStrikes ? this.context.nodes : this.known).slice(0, contactedMax)
+    const before = new Set(this.known)
+    const operation = this.operation(type)
+    const fresh = this.known.filter((id) => !before.has(id))
+    this.expect(operation)
+    return { at, nodes, type, newcomers: fresh.map((id) => ({ id, after: this.startDelay() })), operation }
+  }
+
+  /** Returns a kind that is likely to take effect, and to keep the cluster near its size. */
+  private effectiveKind(): Kind {
+    const { stream, expected } = this
+    if (expected.learners > 0 && chance(stream, 0.7)) return pick(stream, kindsWithStrikes.withLearner)
+    return pick(stream, expected.voters > 3 ? kindsWithStrikes.many : kindsWithStrikes.few)
+  }
+
+  private expect(operation: EngineAdminOperation): void {
+    const { expected } = this
+    const { type } = operation
+
+    if (type === 'addVoter' || type === 'promote') expected.voters++
+    if (type === 'demote' || type === 'remove') expected.voters--
+    if (type === 'addLearner' || type === 'demote') expected.learners++
+    if (type === 'promote') expected.learners--
+    if (type !== 'replace') return
+
+    const leaving = Math.min(operation.count, expected.voters - 1)
+    const promoted = operation.promoted.length === 0 ? 0 : expected.learners
+    expected.voters += operation.added.length + promoted - leaving
+    expected.learners += (operation.demoted ? leaving : 0) - promoted
+  }
+
+  /** If leadership is transferred just after a joint phase begins, the next leader must complete it. */
+  private kind(at: number): Kind {
+    const isTransfer = at - this.replacedAt < changeDuration && random(this.stream) < 0.7
+    const type = isTransfer
+      ? 'transfer'
+      : present(kinds[choose(this.stream, kinds.length)], 'the list of operation kinds must not be empty')
+    if (type === 'replace') this.replacedAt = at
+    return type
+  }
+
+  /** The delay before a new machine starts: usually short, sometimes long, or null for never. */
+  private startDelay(): number | null {
+    const draw = random(this.stream)
+    const time = random(this.stream) * this.context.pace
+    if (draw < 0.05) return null
+    return Math.round(draw < 0.2 ? 5 * time : time)
+  }
+
+  private operation(type: Kind): EngineAdminOperation {
+    const { stream, known, context } = this
+    const removable = (): NodeId[] => this.shuffled(known.filter((id) => !context.lasting.includes(id)))
+    switch (type) {
+      case 'addVoter':
+      case 'addLearner':
+        return this.fresh >= addedNodesMax ? { type: 'remove', of: removable() } : { type, id: this.newNodeId() }
+      case 'promote':
+        return { type, of: this.shuffled(known) }
+      case 'demote':
+      case 'remove':
+      case 'removeLeader':
+      case 'removeDown':
+        return { type, of: removable() }
+      case 'replace': {
+        const [of, promoted, count] = [removable(), random(stream) < 0.6 ? [...known] : [], 1 + choose(stream, 3)]
+        const added = Array.from({ length: Math.min(choose(stream, count + 1), addedNodesMax - this.fresh) }, () =>
+          this.newNodeId(),
+        )
+        return { type, of, count, demoted: random(stream) < 0.3, promoted, added }
+      }
+      case 'update':
+        return {
+          type,
+          of: this.shuffled(known),
+          contact: JSON.stringify({ v: 1, peerUrls: [`http://m:${known.length}`] }),
+        }
+      case 'transfer':
+        return { type, of: random(stream) < 0.5 ? [] : this.shuffled(known) }
+    }
+  }
+
+  private shuffled(ids: readonly NodeId[]): NodeId[] {
+    const left = [...ids]
+    return ids.flatMap(() => left.splice(choose(this.stream, left.length), 1))
+  }
+
+  /** Returns an unused node ID. */
+  private newNodeId(): NodeId {
+    const id = `n${++this.fresh}`
+    if (this.known.includes(id)) return this.newNodeId()
+    this.known.push(id)
+    return id
+  }
+}
+
+/** The receiving member's view of the cluster, and which nodes are down. */
+export interface AdminContext {
+  readonly membership: Membership
+  readonly leader: NodeId | undefined
+  readonly isDown: (id: NodeId) => boolean
+}
+
+/** Returns the membership changes for an operation, or an empty list if no candidate is valid. */
+export function changesOf(
+  adminOperation: Exclude<EngineAdminOperation, { type: 'transfer' }>,
+  { membership, leader, isDown }: AdminContext,
+): readonly MembershipChange[] {
+  const { voters, learners } = membership
+  const members = membersOf(membership)
+  const firstOf = (ids: readonly NodeId[], is: (id: NodeId) => boolean): NodeId[] => ids.filter(is).slice(0, 1)
+  const remove = (id: NodeId): MembershipChange => ({ type: 'remove', id })
+  switch (adminOperation.type) {
+    case 'addVoter':
+    case 'addLearner':
+      return members.length >= membersMax ? [] : [{ type: adminOperation.type, id: adminOperation.id, contact }]
+    case 'promote':
+      return firstOf(adminOperation.of, (id) => learners.includes(id)).map((id) => ({ type: 'promote', id }))
+    case 'demote':
+      return firstOf(adminOperation.of, (id) => voters.includes(id)).map((id) => ({ type: 'demote', id }))
+    case 'remove':
+      return firstOf(adminOperation.of, (id) => members.includes(id)).map(remove)
+    case 'removeLeader':
+      return adminOperation.of.filter((id) => id === leader).map(remove)
+    case 'removeDown':
+      return firstOf(adminOperation.of, (id) => members.includes(id) && isDown(id)).map(remove)
+    case 'replace': {
+      const leaving = adminOperation.of
+        .filter((id) => voters.includes(id))
+        .slice(0, Math.min(adminOperation.count, voters.length - 1))
+      const promoted = adminOperation.promoted.filter((id) => learners.includes(id))
+      return [
+        ...leaving.map((id): MembershipChange => ({ type: adminOperation.demoted ? 'demote' : 'remove', id })),
+        ...promoted.map((id): MembershipChange => ({ type: 'promote', id })),
+        ...adminOperation.added.map((id): MembershipChange => ({ type: 'addVoter', id, contact })),
+      ]
+    }
+    case 'update':
+      return firstOf(adminOperation.of, (id) => members.includes(id)).map((id) => ({
+        type: 'update',
+        id,
+        contact: adminOperation.contact,
+      }))
+  }
+}
+
+function describeOperation(adminOperation: EngineAdminOperation): string {
+  const of = 'of' in adminOperation ? adminOperation.of.join(', ') : ''
+  switch (adminOperation.type) {
+    case 'addVoter':
+      return `add ${adminOperation.id} as a voter`
+    case 'addLearner':
+      return `add ${adminOperation.id} as a learner`
+    case 'promote':
+      return `promote a learner, the first of ${of}`
+    case 'demote':
+      return `demote a voter, the first of ${of}`
+    case 'remove':
+      return adminOperation.of.length === 1 ? `remove ${of}` : `remove a member, the first of ${of}`
+    case 'removeLeader':
+      return `remove the leader, if it is one of ${of}`
+    case 'removeDown':
+      return `remove a member that is down, the first of ${of}`
+    case 'replace': {
+      const promoted =
+        adminOperation.promoted.length === 0 ? '' : `; promote all learners of ${adminOperation.promoted.join(', ')}`
+      const added = adminOperation.added.length === 0 ? '' : `; add ${adminOperation.added.join(', ')} as voters`
+      const leaving = adminOperation.count === 1 ? 'a voter' : `${adminOperation.count} voters`
+      const how = adminOperation.demoted ? `demote ${leaving}` : `remove ${leaving}`
+      return `in one change: ${how}, the first of ${of}${promoted}${added}`
+    }
+    case 'update':
+      return `set a member's metadata to ${adminOperation.contact}, the first of ${of}`
+    case 'transfer':
+      return adminOperation.of.length === 0
+        ? 'transfer leadership'
+        : `transfer leadership to another voter, the first of ${of}`
+    default:
+      throw new TypeError(`unknown admin operation: ${JSON.stringify(adminOperation satisfies never)}`)
+  }
+}

@@ -1,0 +1,78 @@
+import { describe, expect, test } from 'vitest'
+import { simpleMembership, type Membership } from '../../../core/index.ts'
+import { initialState, type PlacedMembership, type RaftState } from '../../../protocols/raft/index.ts'
+import { DecidedMembership, quorumOfAll } from './decided-membership.ts'
+
+function state(commitIndex: number, ...memberships: PlacedMembership[]): RaftState {
+  return { ...initialState(), commitIndex, memberships }
+}
+
+function at(index: number, voters: string, more: Partial<Membership> = {}): PlacedMembership {
+  return { index, membership: { ...simpleMembership(voters.split('')), ...more } }
+}
+
+function decidedBy(...states: RaftState[]): DecidedMembership {
+  const decided = new DecidedMembership()
+  for (const one of states) decided.look(one)
+  return decided
+}
+
+describe('the decided membership', () => {
+  test('is the newest one that any member knew to be committed', () => {
+    const decided = decidedBy(
+      state(7, at(1, 'abc'), at(5, 'abcd'), at(8, 'bcd')),
+      state(4, at(1, 'abc'), at(5, 'abcd')),
+    )
+    expect(decided.newest?.voters).toEqual(['a', 'b', 'c', 'd'])
+  })
+
+  test('is not affected by restarts, or by a joining member with an empty membership', () => {
+    const decided = decidedBy(state(5, at(5, 'ab')), state(0, at(0, 'abc')), state(9, at(0, '')))
+    expect(decided.newest?.voters).toEqual(['a', 'b'])
+  })
+})
+
+describe('the required quorums include', () => {
+  test('both halves of a joint membership', () => {
+    const joint = state(6, at(6, 'ade', { outgoing: ['a', 'b', 'c'], autoLeave: true }))
+    expect(decidedBy(joint).pendingVoterSets([joint])).toEqual([
+      ['a', 'd', 'e'],
+      ['a', 'b', 'c'],
+    ])
+  })
+
+  test('uncommitted memberships in any log, but not superseded ones', () => {
+    const [ahead, behind] = [state(5, at(5, 'abc'), at(9, 'abcd')), state(2, at(1, 'a'), at(3, 'ab'))]
+    expect(decidedBy(ahead, behind).pendingVoterSets([ahead, behind])).toEqual([
+      ['a', 'b', 'c'],
+      ['a', 'b', 'c', 'd'],
+    ])
+  })
+
+  test('joining members, but not other learners', () => {
+    const growing = state(5, at(5, 'ab', { learners: ['c', 'd', 'e'], joining: ['c', 'd'] }))
+    expect(decidedBy(growing).pendingVoterSets([growing])).toEqual([
+      ['a', 'b'],
+      ['a', 'b', 'd'],
+      ['a', 'b', 'c'],
+      ['a', 'b', 'c', 'd'],
+    ])
+  })
+})
+
+describe('the core', () => {
+  const voterSets = [
+    ['a', 'b', 'c'],
+    ['c', 'd', 'e'],
+  ]
+
+  test('is a minimal set with a majority of every voter set', () => {
+    expect(quorumOfAll(['x', 'a', 'd', 'c', 'e', 'b'], voterSets)).toEqual(['a', 'c', 'd'])
+    expect(quorumOfAll(['a', 'b', 'c', 'd'], voterSets)).toEqual(['b', 'c', 'd'])
+  })
+
+  test('exists only if the candidates include a majority of every voter set', () => {
+    expect(quorumOfAll(['a', 'b', 'd'], voterSets)).toBeUndefined()
+    expect(quorumOfAll(['a'], [])).toBeUndefined()
+  })
+})

@@ -1,0 +1,411 @@
+import { memberPartsOf, type MemberIdentity } from '../../../assembly/index.ts'
+import { membersOf, present, simpleMembership, Rejected } from '../../../core/index.ts'
+import type { Invariant, Milliseconds, NodeId, Ports } from '../../../core/index.ts'
+import type { StoreOperation } from '../../../history/index.ts'
+import { defaultMemberOptions, writeContact, type MemberOptions } from '../../../member/index.ts'
+import { declareCheck, roundTripWithProgress, virtualDigests } from '../../../simulator/index.ts'
+import type { Answer, Check, Plan, RunContext, Service, Situation, SubjectRun } from '../../../simulator/index.ts'
+import { Budget, type ReplicatedStore, type StoreContext, type StoreObserver } from '../../../store/index.ts'
+import { MembershipChangesCheck } from '../checks/membership-changes-check.ts'
+import { DecidedMembership, type KnownMemberships } from './decided-membership.ts'
+import { changesOf, type EngineAdminOperation } from './admin-operations.ts'
+import { noHoleWithoutDamage, nothingUnwritten, type MayRepair } from '../checks/durability-invariants.ts'
+import type { HistoryJudge } from '../checks/judge-history.ts'
+import { removedStopped } from '../../raft/situations.ts'
+import { settingsOf } from '../old-replay-files.ts'
+import { PlacementCheck } from '../checks/placement-check.ts'
+import { QuorumAfterChange } from '../checks/quorum-after-change.ts'
+import { ReadCheckedMember } from '../checks/read-checked-member.ts'
+import { ReadChecks } from '../checks/read-checks.ts'
+import { checkReleasedVoters } from '../checks/released-voters.ts'
+import { Reverts } from './reverts.ts'
+import { SimulatedStore } from './simulated-store.ts'
+import { checkNames, declareStoreChecks } from '../checks/store-checks.ts'
+import { StoreClients } from './store-client.ts'
+import { StruckStore } from './struck-store.ts'
+import { StoreLiveness } from '../checks/store-liveness.ts'
+import { pace } from './store-workload.ts'
+import type { ObservedEngine, StoreMember, StoreSettings, TestedEngine } from '../tested-engine.ts'
+import { countingDurable } from '../engine-observer.ts'
+import { ToleranceCheck } from '../checks/tolerance-check.ts'
+import type { WatchesAndLocks } from '../watches-and-locks/watches-and-locks.ts'
+
+/** The maximum number of learners in runs with admin operations. */
+const learnersMax = 3
+
+/** Enlarges the segments, because each begins with all uncompacted memberships and their metadata. */
+function segmentsThatHoldMemberships({ segmentBytes = 0 }: Partial<MemberOptions>): Partial<MemberOptions> {
+  const changes = { ...defaultMemberOptions.changes, learners: learnersMax }
+  return { changes, segmentBytes: Math.max(segmentBytes, 128 * 1024) }
+}
+
+/** Restricts an invariant to the honest nodes, because a Byzantine node's state is arbitrary. */
+function amongHonest<Node extends MayRepair>(invariant: Invariant<Node>, liars: ReadonlySet<NodeId>): Invariant<Node> {
+  return {
+    ...invariant,
+    watch: () => {
+      const look = invariant.watch()
+      let honest: readonly Node[] = []
+      let seen = 0
+      return (node, nodes) => {
+        if (liars.has(node.id)) return undefined
+        // A run only ever adds nodes.
+        if (nodes.length !== seen) honest = nodes.filter(({ id }) => !liars.has(id))
+        seen = nodes.length
+        return look(node, honest)
+      }
+    },
+  }
+}
+
+/** One run of a log engine inside production members, with the store and its clients. */
+export class StoreRun<Message, Durable, Node extends MayRepair> implements SubjectRun<
+  StoreMember<Message, Durable>,
+  Node
+> {
+  readonly invariants: readonly Invariant<Node>[]
+  readonly situations: readonly Situation<Node>[]
+  readonly roundTripMax: Milliseconds
+  readonly calmTime: Milliseconds = 0
+  /** Undefined if the plan has no strikes. */
+  readonly strikeTarget: StruckStore<Message, Durable> | undefined
+  /** Undefined if the members do not share their health, as in older replay files. */
+  protected readonly quorum: QuorumAfterChange<StoreMember<Message, Durable>> | undefined
+  private readonly tested: TestedEngine<Message, Durable, Node>
+  private readonly plan: Plan
+  private readonly settings: StoreSettings
+  private readonly stage: RunContext<StoreMember<Message, Durable>>
+  private readonly judgeHistory: HistoryJudge
+  private readonly observed = new Map<NodeId, ObservedEngine<Message, Durable, Node>>()
+  private readonly machines = new Map<NodeId, ReplicatedStore>()
+  private readonly clients: StoreClients
+  private readonly changes = new MembershipChangesCheck()
+  private readonly storesAgree: Check
+  private readonly decided = new DecidedMembership()
+  private readonly extraClients: WatchesAndLocks | undefined
+  private readonly liars: ReadonlySet<NodeId>
+  private readonly reverts: Reverts
+  private readonly readChecks: ReadChecks
+  private readonly liveness: StoreLiveness<Message, Durable>
+
+  constructor(
+    tested: TestedEngine<Message, Durable, Node>,
+    plan: Plan,
+    stage: RunContext<StoreMember<Message, Durable>>,
+    judgeHistory: HistoryJudge,
+    ExtraClients: typeof WatchesAndLocks | undefined,
+  ) {
+    declareStoreChecks(stage, tested.engine.faultModel)
+    this.storesAgree = declareCheck(stage, checkNames.stores)
+    this.tested = tested
+    this.liars = new Set(tested.liars)
+    const invariants = [
+      ...tested.invariants,
+      nothingUnwritten,
+      noHoleWithoutDamage((id) => stage.world.node(id).disk.isDamaged),
+    ]
+    this.invariants = this.liars.size === 0 ? invariants : invariants.map((one) => amongHonest(one, this.liars))
+    this.plan = plan
+    this.reverts = new Reverts({
+      world: stage.world,
+      check: declareCheck(stage, checkNames.reverts),
+      isByzantine: tested.engine.faultModel.isByzantine,
+      persisted: (id) => this.observed.get(id)?.persisted ?? 0,
+    })
+    this.strikeTarget = plan.strikes && new StruckStore(stage.world, this.reverts, this.liars)
+    this.settings = settingsOf(plan) as StoreSettings
+    const { electionTimeout, watermarks } = { ...defaultMemberOptions, ...this.settings.member }
+    this.roundTripMax = roundTripWithProgress(electionTimeout)
+    if (watermarks === true) {
+      const { faultModel } = tested.engine
+      this.quorum = new QuorumAfterChange(stage.world, faultModel, declareCheck(stage, checkNames.quorumAfterChange))
+      new ToleranceCheck(stage, { faultModel, electionTimeout, liars: this.liars }).run()
+      const priorities = this.settings.leaderPriorities
+      if (priorities !== undefined) {
+        const placement = new PlacementCheck(stage, plan, { electionTimeout, priorities })
+        this.calmTime = placement.calmTime
+        placement.run()
+      }
+    }
+    this.stage = stage
+    this.readChecks = this.createReadChecks()
+    this.judgeHistory = judgeHistory
+    this.clients = new StoreClients(stage.now)
+    if (this.settings.watchesAndLocks === true) {
+      const Clients = present(ExtraClients, 'watchesAndLocks requires a subject that was created with these clients')
+      this.extraClients = new Clients(plan, stage, this.clients, tested.liars)
+    }
+    this.liveness = this.createLiveness()
+
+    const { nodes } = stage.world
+    const isStopped = (): boolean => [...nodes.values()].some(({ halted }) => halted?.code === 'removed')
+    const stopped = { name: removedStopped, watch: () => isStopped }
+    const repairDemanded = {
+      name: 'a bare quorum had to finish a repair',
+      watch: () => () => this.liveness.demandedRepairs.length > 0,
+    }
+    const situations = [...tested.situations, repairDemanded]
+    const { membershipSituations } = tested
+    this.situations = plan.errands.length === 0 ? situations : [...situations, ...membershipSituations, stopped]
+  }
+
+  private createLiveness(): StoreLiveness<Message, Durable> {
+    return new StoreLiveness(this.stage.world, {
+      plan: this.plan,
+      settings: this.settings,
+      faultModel: this.tested.engine.faultModel,
+      roundTripMax: this.roundTripMax,
+      commandsPerSync: this.tested.commandsPerSync?.(this.plan.settings) ?? Infinity,
+      liars: this.liars,
+      decided: this.decided,
+      reverts: this.reverts,
+      observed: this.observed,
+      extraClients: this.extraClients,
+      submit: (id, client, operation, answer) => this.submit(id, client, operation, answer),
+    })
+  }
+
+  private createReadChecks(): ReadChecks {
+    const { stage, tested, liars } = this
+    const { world } = stage
+    const { faultModel } = tested.engine
+    // With more Byzantine members than the protocol tolerates, only what the clients see is checked.
+    const isTolerated = liars.size < faultModel.witnesses(this.plan.nodes.length)
+
+    return new ReadChecks({
+      ...(isTolerated ? stage : { violation: () => undefined }),
+      faultModel,
+      liars,
+      event: () => world.trace.count,
+      status: (id) => {
+        const { member } = world.node(id)
+        return member?.state.runsEngine === true ? member.status : undefined
+      },
+      electorate: (id) => {
+        const { node } = present(this.observed.get(id), `${id} has started`)
+        const member = present(world.node(id).member, `${id} is running`)
+        return tested.electorate?.(node) ?? member.status.membership
+      },
+    })
+  }
+
+  member(id: NodeId, ports: Ports, diskId: string): StoreMember<Message, Durable> {
+    const observed = this.observed.get(id) ?? this.tested.observe(id, this.settings)
+    this.observed.set(id, observed)
+    // The invariants would report what the fault itself has removed, so they keep their last view of such a member.
+    const running = this.reverts.hasUnnoticedLoss(id) ? this.tested.observe(id, this.settings) : observed
+    const { engine } = this.tested
+    const machine = new SimulatedStore(
+      () => this.stage.world.spendApplyTime(id),
+      engine.faultModel.isByzantine ? new Budget() : undefined,
+    )
+    this.machines.set(id, machine)
+    const agreement: StoreObserver = {
+      changed: (revision, changes) => {
+        const broken = this.liars.has(id) ? undefined : this.clients.changed(id, revision, changes)
+        if (broken !== undefined) this.storesAgree.fail(broken)
+      },
+    }
+    const options = this.settings.member
+    const parts = memberPartsOf<Message, Durable, StoreContext>({
+      engine: {
+        ...engine,
+        create: (env) => {
+          const watched = this.readChecks.watching(env)
+          return running.engine(...countingDurable(watched, () => member.journal))
+        },
+      },
+      ports,
+      machine,
+      digests: engine.faultModel.isByzantine ? virtualDigests : undefined,
+      settings: {
+        ...options,
+        ...(this.plan.errands.length > 0 && segmentsThatHoldMemberships(options)),
+        cluster: '00000000000000c1',
+        self: id,
+        ...this.bootstrapOf(id),
+        leaderPriority: this.settings.leaderPriorities?.[id] ?? 0,
+        diskId: this.namedDisk(id) ?? diskId,
+      },
+    })
+    const frameSent = (): number => this.stage.world.node(id).lastFrameSent
+    const member: StoreMember<Message, Durable> = new ReadCheckedMember(parts, this.readChecks, frameSent)
+    machine.observe(agreement, ...(this.extraClients?.began(id, member, machine) ?? []))
+    this.reverts.started(id, member)
+    this.strikeTarget?.started(id, member, machine)
+    return member
+  }
+
+  /** Returns the initial membership or, for a node that is added later, the current members as its seed peers. */
+  private bootstrapOf(id: NodeId): Pick<MemberIdentity, 'membership' | 'introducers'> {
+    const { nodes } = this.plan
+    if (nodes.includes(id)) {
+      const named = nodes.flatMap((one) => {
+        const disk = this.namedDisk(one)
+        return disk === undefined ? [] : [[one, writeContact({ disk })] as const]
+      })
+      return { membership: simpleMembership(nodes, Object.fromEntries(named)) }
+    }
+    const { newest } = this.decided
+    const members = newest === undefined ? nodes : membersOf(newest)
+    return { introducers: Object.fromEntries(members.filter((other) => other !== id).map((other) => [other, ''])) }
+  }
+
+  /** A replaced disk's ID differs from the one in the initial membership. */
+  private namedDisk(id: NodeId): string | undefined {
+    const { world } = this.stage
+    const isNamed = this.settings.disksNamed === true && this.plan.nodes.includes(id)
+    return isNamed && !world.node(id).disk.suffered.has('wipe') ? world.diskIdOf(id, 1) : undefined
+  }
+
+  node(id: NodeId): Node | undefined {
+    const observed = this.observed.get(id)
+    return observed === undefined || observed.incarnation === 0 ? undefined : observed.node
+  }
+
+  changed(id: NodeId): boolean {
+    this.reverts.changed(id)
+    this.readChecks.observe(id)
+    this.strikeTarget?.observe(id)
+    const observed = this.observed.get(id)
+    if (observed?.changed() === false) return false
+    if (observed !== undefined && this.plan.errands.length > 0) this.checkMemberships(observed.known)
+    return true
+  }
+
+  private checkMemberships(known: KnownMemberships): void {
+    for (const { membership } of known.memberships) this.quorum?.logged(membership, this.decided.newest)
+    this.decided.look(known)
+  }
+
+  submit(id: NodeId, client: string, operation: unknown, answer: (how: Answer, response: string) => void): void {
+    const { member } = this.stage.world.node(id)
+    const machine = present(this.machines.get(id), `${id} has a store`)
+    if (member === undefined) return
+    if (this.liars.has(id)) return answer('rejected', 'it lies')
+
+    const request = operation as StoreOperation
+    this.clients.submit(member, machine, client, request, (how, response) => {
+      if (how === 'ok' && request.type !== 'get') this.strikeTarget?.moments.report('acknowledged', id)
+      answer(how, response)
+    })
+  }
+
+  administer(id: NodeId, operation: unknown, answer: (how: Answer) => void): void {
+    const { member } = this.stage.world.node(id)
+    if (member === undefined) return
+    const request = operation as EngineAdminOperation
+    const { leader, membership } = member.status
+    if (request.type === 'transfer') {
+      const to = request.of.find((voter) => voter !== leader && membership.voters.includes(voter))
+      return this.transfer(leader ?? id, to, answer)
+    }
+    const isDown = (other: NodeId): boolean => !this.stage.world.isUp(other)
+    const changes = changesOf(request, { leader, membership, isDown })
+    if (changes.length === 0) return answer('rejected')
+    this.changes.asked(changes)
+    const answered = this.quorum?.requested(changes)
+    member.change(changes, (outcome) => {
+      const how = 'membership' in outcome ? 'ok' : outcome instanceof Rejected ? 'rejected' : 'unknown'
+      if ('membership' in outcome) checkReleasedVoters(this.stage, changes, outcome.index)
+      this.changes.answered(changes, how)
+      answered?.(how)
+      answer(how)
+    })
+  }
+
+  /** Sends a leadership transfer to the node that the contacted member considers the leader. */
+  private transfer(leader: NodeId, to: NodeId | undefined, answer: (how: Answer) => void): void {
+    const { world } = this.stage
+    if (!world.isUp(leader)) return answer('rejected')
+    // The node may crash before it handles the request.
+    world.schedule.after(10 * pace, () => answer('unknown'))
+    world.act(leader, () => answer(world.node(leader).member?.transfer(to) === true ? 'ok' : 'rejected'))
+  }
+
+  abandoned(client: string): void {
+    this.clients.abandoned(client)
+  }
+
+  diskCopied(id: NodeId): () => boolean {
+    return this.reverts.diskCopied(id)
+  }
+
+  mayHalt(id: NodeId, code: string): boolean {
+    // An adversary that took its own forgeries for a revert would stop attacking.
+    if (this.liars.has(id) && code !== 'reverted') return true
+    const node = this.stage.world.node(id)
+    const { suffered, isDamaged } = node.disk
+    switch (code) {
+      case 'disk':
+        return node.mayFailByDisk
+      case 'lost-disk':
+        return suffered.has('wipe')
+      case 'removed':
+        return this.changes.isRemoved(id, this.decided.newest)
+      case 'corrupt':
+      case 'reverted':
+      case 'incompatible':
+        return isDamaged
+      default:
+        return false
+    }
+  }
+
+  // Liveness
+
+  core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
+    return this.liveness.core(candidates)
+  }
+
+  catchUpTime(core: readonly NodeId[]): Milliseconds {
+    return this.liveness.catchUpTime(core)
+  }
+
+  takesPart(id: NodeId): boolean {
+    return this.liveness.takesPart(id)
+  }
+
+  mayBeMissing(id: NodeId): boolean {
+    return this.liveness.mayBeMissing(id)
+  }
+
+  settled(core: readonly NodeId[]): boolean {
+    return this.liveness.settled(core)
+  }
+
+  service(): Service | undefined {
+    return this.liveness.service()
+  }
+
+  waitsFor(id: NodeId): string {
+    return this.liveness.waitsFor(id)
+  }
+
+  // The final checks
+
+  judge(): void {
+    this.checkStores()
+    this.extraClients?.judge()
+    this.changes.judge(this.decided.newest, this.stage)
+    this.judgeHistory(this.clients.recorder.history(), this.stage)
+  }
+
+  /** Checks that stores at the same revision have the same hash. */
+  private checkStores(): void {
+    const sums = new Map<string, string>()
+    for (const [id, machine] of this.machines) {
+      if (this.liars.has(id) || this.stage.world.node(id).member === undefined) continue
+      const hash = machine.store.hashKv(0)
+      if ('type' in hash) continue
+      let sum: number | undefined
+      while (sum === undefined) sum = hash.step(1024 * 1024)
+      const at = `${machine.store.revision} compacted ${machine.store.compacted}`
+      if (sums.has(at)) this.storesAgree.inForce()
+      const known = sums.get(at) ?? `${sum}`
+      sums.set(at, known)
+      if (known !== `${sum}`)
+        this.storesAgree.fail(`at revision ${at}, the state of ${id} differs from that of other members`)
+    }
+  }
+}

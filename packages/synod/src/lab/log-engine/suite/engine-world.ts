@@ -1,0 +1,487 @@
+import {
+  assert,
+  choose,
+  present,
+  random,
+  seeded,
+  simpleMembership,
+  type ChangeRefused,
+  type Command,
+  type Index,
+  type Invariant,
+  type LogEngine,
+  type Membership,
+  type MembershipChange,
+  type Milliseconds,
+  type NodeId,
+  type RandomState,
+  type SnapshotId,
+  type TakesSnapshots,
+  type Term,
+  type TimerName,
+  type Watch,
+} from '../../../core/index.ts'
+import type { EngineEnvironment } from '../../../member/index.ts'
+
+/** The view of one engine that invariants receive. */
+export interface EngineNode<State> {
+  readonly id: NodeId
+  readonly state: State
+  /** The state that would survive a power failure. */
+  readonly durable: State
+  readonly incarnation: number
+}
+
+/** Describes a log engine to `logEngineClaims`. */
+export interface LogEngineParts<State, Message, Durable, Node> {
+  readonly name: string
+  /** Creates the engine. It must have an election timeout of 100 ms, and put at most a few commands into a message. */
+  create(env: EngineEnvironment<Message, Durable> & TakesSnapshots): LogEngine<State, Message, Durable>
+  readonly invariants: readonly Invariant<Node>[]
+  /** Converts a node to the view that the engine's invariants need. */
+  look(node: EngineNode<State>): Node
+}
+
+/** The engines' election timeout T. They start an election after a random time in [T, 2T). */
+export const electionTimeout: Milliseconds = 100
+
+/** The faults and delays of a small world. Times are virtual milliseconds, [min, max). */
+export interface EngineWorldOptions {
+  readonly seed: number
+  readonly members: readonly NodeId[]
+  readonly delay: readonly [number, number]
+  readonly sync: readonly [number, number]
+  /** Messages lost per thousand. */
+  readonly lost: number
+  readonly duplicated: number
+  /** How long deferrable messages are delayed. Unlike on a real member, other traffic does not flush them earlier. */
+  readonly newsDelay: Milliseconds
+}
+
+interface Packet<Message> {
+  readonly at: number
+  readonly order: number
+  readonly from: NodeId
+  readonly to: NodeId
+  readonly message: Message
+}
+
+/** The events of a world. */
+export type Happening<Message> =
+  | { type: 'sent'; from: NodeId; to: NodeId; message: Message; lost: boolean }
+  | { type: 'led'; node: NodeId; by: NodeId | undefined; term: Term }
+  | { type: 'decided'; node: NodeId; index: Index; term: Term; command: Command | undefined }
+  | { type: 'readable'; node: NodeId; id: number; index: Index }
+  | { type: 'unreadable'; node: NodeId; id: number }
+  | { type: 'installed'; node: NodeId; snapshot: SnapshotId }
+  | { type: 'reconfigured'; node: NodeId; membership: Membership; index: Index }
+
+/** A command that is identified by its origin and sequence. */
+export function commandOf(origin: NodeId, sequence: number, size = 1): Command {
+  return { origin, sequence, checksum: sequence, bytes: new Uint8Array(size) }
+}
+
+/** The state machine of these worlds: the commands in the order of their decision. */
+interface Machine {
+  applied: Index
+  readonly commands: string[]
+}
+
+function copyOf({ applied, commands }: Machine): Machine {
+  return { applied, commands: [...commands] }
+}
+
+/** One member with its disk. */
+export interface EngineMember<State, Message, Durable> extends EngineNode<State> {
+  engine: LogEngine<State, Message, Durable>
+  /** An engine that is never started. It restores each synced record, and so holds the durable state. */
+  shadow: LogEngine<State, Message, Durable>
+  up: boolean
+  incarnation: number
+  journal: Durable[]
+  synced: number
+  syncing: { readonly from: number; readonly at: number; through: number } | undefined
+  held: { readonly after: number; readonly to: NodeId; readonly message: Message }[]
+  readonly timers: Map<TimerName, number>
+  machine: Machine
+  /** Snapshots that the engine has requested, and whose completion has not been reported yet. */
+  taken: SnapshotId[]
+  /** The records that the next start cannot read, and whether the snapshot's file is gone. */
+  readonly unreadable: Set<number>
+  snapshotUnreadable: boolean
+}
+
+/**
+ * A few members of any log engine on virtual disks, links and clocks. All invariants are checked after every event. The
+ * same seed gives the same run.
+ */
+export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, Node = unknown> {
+  readonly parts: LogEngineParts<State, Message, Durable, Node>
+  options: EngineWorldOptions
+  readonly members: Map<NodeId, EngineMember<State, Message, Durable>> = new Map()
+  readonly cut: Set<string> = new Set()
+  readonly random: RandomState
+  now: number = 0
+  /** The read index of each completed read, by ID. Abandoned reads are in `dropped`. */
+  readonly answered: Map<number, Index> = new Map()
+  /** The receivers of deferrable messages. */
+  readonly news: NodeId[] = []
+  readonly dropped: Set<number> = new Set()
+  /** The number of snapshots installed. */
+  installed: number = 0
+  /** Called for each event. */
+  listen: (happening: Happening<Message>) => void = () => undefined
+  /** The additional delay of a message. */
+  slow: (sent: { readonly from: NodeId; readonly to: NodeId; readonly message: Message }) => Milliseconds = () => 0
+  /** Per-member overrides of the sync time. */
+  readonly syncOf: Map<NodeId, readonly [number, number]> = new Map()
+  /** The state machines in the snapshots that members took, by index. */
+  readonly snapshots: Map<Index, Machine> = new Map()
+  /** The messages in flight. */
+  packets: Packet<Message>[] = []
+  private order: number = 0
+  private readonly nodes = new Map<NodeId, Node>()
+  private watches: readonly { readonly name: string; readonly watch: Watch<Node> }[]
+  private readonly readFloors = new Map<number, { readonly id: NodeId; readonly floor: Index }>()
+
+  constructor(
+    parts: LogEngineParts<State, Message, Durable, Node>,
+    options: Partial<EngineWorldOptions> & Pick<EngineWorldOptions, 'members'>,
+  ) {
+    this.parts = parts
+    this.options = { seed: 1, delay: [1, 1], sync: [1, 1], lost: 0, duplicated: 0, newsDelay: 0, ...options }
+    this.random = seeded(this.options.seed)
+    this.watches = parts.invariants.map(({ name, watch }) => ({ name, watch: watch() }))
+    for (const id of this.options.members) this.install(id, simpleMembership(this.options.members))
+  }
+
+  /** Disables invariants that the test violates on purpose. */
+  ignore(...names: readonly string[]): void {
+    this.watches = this.watches.filter(({ name }) => !names.includes(name))
+  }
+
+  /** Adds a node with an empty disk and an empty membership. */
+  add(id: NodeId): void {
+    assert(!this.members.has(id), `node ${id} already exists`)
+    this.install(id, simpleMembership([]))
+  }
+
+  private install(id: NodeId, membership: Membership): void {
+    const create = (): LogEngine<State, Message, Durable> => this.parts.create(this.environment(id))
+    const engine = create()
+    const bootstrap = engine.bootstrap(membership)
+    const shadow = create()
+    shadow.restore(bootstrap)
+    const member: EngineMember<State, Message, Durable> = {
+      id,
+      engine,
+      shadow,
+      get state(): State {
+        return this.engine.state
+      },
+      get durable(): State {
+        return this.shadow.state
+      },
+      up: false,
+      incarnation: 0,
+      journal: [bootstrap],
+      synced: 1,
+      syncing: undefined,
+      held: [],
+      timers: new Map(),
+      machine: { applied: 0, commands: [] },
+      taken: [],
+      unreadable: new Set(),
+      snapshotUnreadable: false,
+    }
+    this.members.set(id, member)
+    this.nodes.set(id, this.parts.look(member))
+  }
+
+  member(id: NodeId): EngineMember<State, Message, Durable> {
+    return present(this.members.get(id), `unknown member ${id}`)
+  }
+
+  engine(id: NodeId): LogEngine<State, Message, Durable> {
+    return this.member(id).engine
+  }
+
+  private environment(id: NodeId): EngineEnvironment<Message, Durable> & TakesSnapshots {
+    const member = (): EngineMember<State, Message, Durable> => this.member(id)
+    return {
+      self: id,
+      persist: (record) => {
+        member().journal.push(record)
+        this.beginSync(member())
+      },
+      send: (to, message) => {
+        const { journal, synced, held } = member()
+        if (journal.length === synced) this.transmit(id, to, message)
+        else held.push({ after: journal.length, to, message })
+      },
+      sendAhead: (to, message, isDeferrable = false) => {
+        if (isDeferrable) this.news.push(to)
+        this.transmit(id, to, message, isDeferrable ? this.options.newsDelay : 0)
+      },
+      setTimer: (timer, min, max) => {
+        member().timers.set(timer, this.now + min + random(this.random) * (max - min))
+      },
+      clearTimer: (timer) => {
+        member().timers.delete(timer)
+      },
+      choose: (alternatives) => choose(this.random, alternatives),
+      decide: (index, term, command) => {
+        const { machine } = member()
+        assert(index === machine.applied + 1, `${id} decided out of order: ${index} after ${machine.applied}`)
+        machine.applied = index
+        if (command !== undefined) machine.commands.push(`${command.origin}${command.sequence}`)
+        this.listen({ type: 'decided', node: id, index, term, command })
+      },
+      led: (by, term) => this.listen({ type: 'led', node: id, by, term }),
+      readable: (read, index) => {
+        const { floor } = present(this.readFloors.get(read), `read ${read} was not requested, or completed twice`)
+        this.readFloors.delete(read)
+        assert(
+          index >= floor,
+          `linearizable reads: ${id} returned read index ${index}, but ${floor} was already decided`,
+        )
+        this.answered.set(read, index)
+        this.listen({ type: 'readable', node: id, id: read, index })
+      },
+      unreadable: (read) => {
+        assert(this.readFloors.delete(read), `read ${read} was not requested, or completed twice`)
+        this.dropped.add(read)
+        this.listen({ type: 'unreadable', node: id, id: read })
+      },
+      reconfigured: (membership, index) => this.listen({ type: 'reconfigured', node: id, membership, index }),
+      install: (snapshot) => {
+        member().machine = copyOf(
+          present(this.snapshots.get(snapshot.index), 'an installed snapshot must have been taken by some member'),
+        )
+        this.installed++
+        this.listen({ type: 'installed', node: id, snapshot })
+      },
+      takeSnapshot: (snapshot) => {
+        this.snapshots.set(snapshot.index, copyOf(member().machine))
+        member().taken.push(snapshot)
+      },
+    }
+  }
+
+  private transmit(from: NodeId, to: NodeId, message: Message, later: Milliseconds = 0): void {
+    const push = (at: number): void => void this.packets.push({ at, order: this.order++, from, to, message })
+    if (from === to) return push(this.now)
+    const chance = (thousandths: number): boolean => thousandths > 0 && choose(this.random, 1000) < thousandths
+    const lost = this.cut.has(`${from}>${to}`) || !this.members.has(to) || chance(this.options.lost)
+    this.listen({ type: 'sent', from, to, message, lost })
+    if (lost) return
+    for (let copies = chance(this.options.duplicated) ? 2 : 1; copies > 0; copies--)
+      push(this.now + later + this.draw(this.options.delay) + this.slow({ from, to, message }))
+  }
+
+  private draw([min, max]: readonly [number, number]): number {
+    return min + random(this.random) * (max - min)
+  }
+
+  private beginSync(member: EngineMember<State, Message, Durable>): void {
+    const { syncing, journal } = member
+    // Everything that one tick writes is synced together.
+    if (syncing?.from === this.now) syncing.through = journal.length
+    if (syncing !== undefined || member.synced === journal.length) return
+    const time = this.draw(this.syncOf.get(member.id) ?? this.options.sync)
+    member.syncing = { from: this.now, at: this.now + time, through: journal.length }
+  }
+
+  private endSync(member: EngineMember<State, Message, Durable>, through: number): void {
+    for (const record of member.journal.slice(member.synced, through)) member.shadow.restore(record)
+    member.synced = through
+    member.syncing = undefined
+    const due = member.held.filter(({ after }) => after <= through)
+    member.held = member.held.filter(({ after }) => after > through)
+    for (const { to, message } of due) this.transmit(member.id, to, message)
+    this.beginSync(member)
+  }
+
+  private endSnapshot({ engine, taken }: EngineMember<State, Message, Durable>): void {
+    const snapshot = present(taken.shift(), 'a snapshot must have been requested')
+    engine.compact(snapshot, snapshot.index)
+  }
+
+  start(id: NodeId): void {
+    const member = this.member(id)
+    assert(!member.up, `${id} is already running`)
+    member.up = true
+    member.incarnation++
+    member.engine = this.parts.create(this.environment(id))
+    member.shadow = this.parts.create(this.environment(id))
+    for (const engine of [member.engine, member.shadow]) {
+      for (const [position, record] of member.journal.entries()) {
+        if (member.unreadable.has(position)) engine.lost('records')
+        else engine.restore(record)
+      }
+      if (member.snapshotUnreadable) engine.lost('snapshot')
+    }
+    member.snapshotUnreadable = false
+    const { snapshot } = member.engine.status
+    member.machine = copyOf(this.snapshots.get(snapshot?.index ?? 0) ?? { applied: 0, commands: [] })
+    member.engine.start()
+    this.check()
+  }
+
+  startAll(): void {
+    for (const [id, { up }] of this.members) if (!up) this.start(id)
+  }
+
+  /** Cuts the member's power. Only the first `keep` unsynced records survive. */
+  crash(id: NodeId, keep = 0): void {
+    const member = this.member(id)
+    member.up = false
+    member.journal.length = Math.min(member.journal.length, member.synced + keep)
+    member.synced = member.journal.length
+    member.syncing = undefined
+    member.held = []
+    member.taken = []
+    member.timers.clear()
+    for (const [read, asked] of this.readFloors) if (asked.id === id) this.readFloors.delete(read)
+  }
+
+  /**
+   * Runs the next event: a message delivery, a completed sync or snapshot, or a timer. Returns false if none is due by
+   * `until`.
+   */
+  step(until: number, timers = true): boolean {
+    let at = until
+    let event: (() => void) | undefined
+    let order = Infinity
+    const consider = (when: number, then: () => void, tie = Infinity): void => {
+      if (when > at || (when === at && event !== undefined && tie >= order)) return
+      at = when
+      order = tie
+      event = then
+    }
+    for (const packet of this.packets) consider(packet.at, () => this.arrive(packet), packet.order)
+    for (const member of this.members.values()) {
+      const { syncing } = member
+      if (syncing !== undefined) consider(syncing.at, () => this.endSync(member, syncing.through))
+      if (member.taken.length > 0) consider(this.now, () => this.endSnapshot(member))
+      if (!timers) continue
+      for (const [timer, when] of member.timers) consider(when, () => this.fire(member.id, timer))
+    }
+    if (event === undefined) return false
+    this.now = Math.max(this.now, at)
+    event()
+    this.check()
+    return true
+  }
+
+  private arrive(packet: Packet<Message>): void {
+    this.packets.splice(this.packets.indexOf(packet), 1)
+    const { from, to, message } = packet
+    const member = this.member(to)
+    if (member.up && (from === to || !this.cut.has(`${from}>${to}`))) member.engine.receive(message, from)
+  }
+
+  /** Fires a timer now, regardless of its deadline. */
+  fire(id: NodeId, timer: TimerName): void {
+    const member = this.member(id)
+    member.timers.delete(timer)
+    member.engine.timeout(timer)
+    this.check()
+  }
+
+  run(time: number): void {
+    const until = this.now + time
+    while (this.step(until));
+    this.now = until
+  }
+
+  /** Runs until no message or disk operation is in flight, without firing timers. */
+  deliver(): void {
+    while (this.step(Infinity, false));
+  }
+
+  /** Drops all messages in flight. */
+  drop(): void {
+    this.packets = []
+  }
+
+  /** Runs until `condition` holds. Returns false on timeout. */
+  until(condition: () => boolean, timeout: Milliseconds = 100 * electionTimeout, timers = true): boolean {
+    const end = this.now + timeout
+    while (!condition()) if (!this.step(end, timers)) return condition()
+    return true
+  }
+
+  propose(id: NodeId, sequence: number, size = 1, origin: NodeId = id): boolean {
+    const { up, engine } = this.member(id)
+    const taken = up && engine.propose(commandOf(origin, sequence, size))
+    this.check()
+    return taken
+  }
+
+  change(id: NodeId, ...changes: readonly MembershipChange[]): { readonly index: Index } | ChangeRefused {
+    const outcome = this.engine(id).change(changes)
+    this.check()
+    return outcome
+  }
+
+  /** Starts a read, which must see everything that any member has decided so far. */
+  read(id: NodeId, read: number): boolean {
+    const { up, engine } = this.member(id)
+    if (!up) return false
+    this.readFloors.set(read, { id, floor: this.decided() })
+    const taken = engine.read(read)
+    if (!taken) this.readFloors.delete(read)
+    this.check()
+    return taken
+  }
+
+  /** The last index that any member has decided. */
+  decided(): Index {
+    return Math.max(...[...this.members.values()].map(({ engine }) => engine.status.decided))
+  }
+
+  /** Takes a snapshot of the applied state, durable at once, and compacts all but the last `keep` entries before it. */
+  compact(id: NodeId, keep = 0): void {
+    const { engine, machine } = this.member(id)
+    const snapshot = engine.snapshotAt(machine.applied)
+    this.snapshots.set(snapshot.index, copyOf(machine))
+    engine.compact(snapshot, Math.max(engine.status.compacted, snapshot.index - keep))
+    this.check()
+  }
+
+  /** Cuts the links between different groups. A member in no group is isolated. */
+  partition(...groups: readonly (readonly NodeId[])[]): void {
+    this.cut.clear()
+    const group = (id: NodeId): number => groups.findIndex((members) => members.includes(id))
+    for (const from of this.members.keys()) {
+      for (const to of this.members.keys()) {
+        if (from !== to && (group(from) < 0 || group(from) !== group(to))) this.cut.add(`${from}>${to}`)
+      }
+    }
+  }
+
+  heal(): void {
+    this.cut.clear()
+  }
+
+  /** Returns the running leader with the highest term, if any. */
+  leader(): NodeId | undefined {
+    let leader: EngineMember<State, Message, Durable> | undefined
+    for (const member of this.members.values()) {
+      if (!member.up || !member.engine.status.leading) continue
+      if (leader === undefined || member.engine.status.term > leader.engine.status.term) leader = member
+    }
+    return leader?.id
+  }
+
+  private check(): void {
+    const nodes = [...this.nodes.values()]
+    for (const { name, watch } of this.watches) {
+      for (const node of nodes) {
+        const broken = watch(node, nodes)
+        if (broken !== undefined) assert(false, `${name}: ${broken}`)
+      }
+    }
+  }
+}

@@ -1,0 +1,81 @@
+import type { Milliseconds } from '../../../core/index.ts'
+import type { Check } from '../../../simulator/index.ts'
+import type { LessorMember } from '../../../store/index.ts'
+
+/** How often a leader is probed. */
+export const probeInterval = 500
+/** The first probes of a streak do not count, because a leader change can lose the time since the last checkpoint. */
+const uncountedProbes = 3
+
+/** One member's probes. */
+interface Streak {
+  term: number
+  /** The number of consecutive probes that were applied before the next one was due. */
+  length: number
+  isInFlight: boolean
+}
+
+interface Abandoned {
+  /** The newest term when the lease was abandoned. Its leader may have renewed the lease, so only later ones count. */
+  readonly term: number
+  readonly limit: Milliseconds
+  counted: Milliseconds
+}
+
+/**
+ * Checks that leases expire despite leader changes. It adds up the time for which successive leaders have demonstrably
+ * been able to commit. Once this exceeds the TTL of a lease that nobody renews, the lease must be gone.
+ */
+export class AbandonedLeases {
+  private readonly check: Check
+  private readonly abandoned = new Map<bigint, Abandoned>()
+  private readonly streaks = new WeakMap<LessorMember, Streak>()
+  private newest = { term: 0, time: 0 }
+
+  constructor(check: Check) {
+    this.check = check
+  }
+
+  /** The lease's holder has no request in flight, and will send no more. */
+  add(id: bigint, term: number, limit: Milliseconds): void {
+    this.abandoned.set(id, { term, limit, counted: 0 })
+  }
+
+  /** Call it for each member after every `probeInterval`. */
+  probe(member: LessorMember): void {
+    const { leading, term } = member.replica.status
+    const streak = this.streaks.get(member) ?? { term, length: 0, isInFlight: false }
+    this.streaks.set(member, streak)
+    const isCounting = (): boolean => member.store.hasRule('lease-checkpoints') && member.store.leases.term === term
+    const isLeading = leading && isCounting()
+    if (!isLeading || streak.isInFlight || streak.term !== term) streak.length = 0
+    if (!isLeading || streak.isInFlight) return
+    streak.term = term
+    streak.isInFlight = true
+    const finish = (isApplied: boolean): void => {
+      streak.isInFlight = false
+      streak.length = isApplied && isCounting() ? streak.length + 1 : 0
+      if (streak.length > 0) this.noteReset(member)
+      if (streak.length > uncountedProbes) this.count(member, term)
+    }
+    member.submit({ type: 'nothing' }, { applied: () => finish(true), readable: () => {}, failed: () => finish(false) })
+  }
+
+  /** The checkpoints are discarded if a leader is replaced before its first one. */
+  private noteReset({ store: { leases } }: LessorMember): void {
+    if (leases.term < this.newest.term) return
+    if (leases.time < this.newest.time) for (const lease of this.abandoned.values()) lease.counted = 0
+    this.newest = { term: leases.term, time: leases.time }
+  }
+
+  private count({ store }: LessorMember, term: number): void {
+    for (const [id, lease] of this.abandoned) {
+      if (term <= lease.term) continue
+      this.check.inForce()
+      lease.counted += probeInterval
+      if (store.leases.get(id) === undefined) this.abandoned.delete(id)
+      else if (lease.counted > lease.limit)
+        this.check.fail(`lease ${id} still exists after leaders have worked for ${lease.counted} ms without a renewal`)
+    }
+  }
+}

@@ -1,0 +1,115 @@
+import { choose, type Milliseconds, type RandomState } from '../../../core/index.ts'
+import type { Check } from '../../../simulator/index.ts'
+import { lostLease } from '../../../store/index.ts'
+
+/** Receives the TTL in seconds that a member granted, `lostLease`, or undefined if there was no response. */
+export type Promised = (seconds: number | undefined) => void
+
+/** The lease clients' view of the world. Each request goes to any running member, and gets one callback. */
+export interface LeasedWorld {
+  readonly random: RandomState
+  now(): Milliseconds
+  after(delay: Milliseconds, run: () => void): void
+  grant(id: bigint, ttlSeconds: number, promised: Promised): void
+  renew(id: bigint, promised: Promised): void
+  /** The lease was just promised for this long, and will never be renewed again. */
+  abandoned(id: bigint, seconds: number): void
+  /** Whether the clients should stop sending requests. */
+  isOver(): boolean
+  readonly check: Check
+}
+
+const ttlSeconds = 3
+/** The longest pause between two renewals: some come just in time, and some too late. */
+const pauseMax = 3300
+/** Longer than many leaders last. */
+const abandonedTtlSeconds = 5
+
+/**
+ * Clients that each keep one lease alive, and take a new one when theirs is lost. A client counts a granted TTL from
+ * the time of its request, and the lease must not expire earlier, whichever member leads. One further client abandons
+ * each of its leases, immediately or after a renewal.
+ */
+export class LeaseHolders {
+  private readonly world: LeasedWorld
+  private readonly held = new Map<string, bigint>()
+  private readonly promisedUntil = new Map<bigint, Milliseconds>()
+  private readonly endedAt = new Map<bigint, Milliseconds>()
+  private lastId = 0n
+
+  constructor(clients: readonly string[], world: LeasedWorld) {
+    this.world = world
+    for (const client of clients) this.keepLater(client)
+    this.later(() => this.abandonOne())
+  }
+
+  /** The lease that the client believes it holds. */
+  leaseOf(client: string): bigint | undefined {
+    return this.held.get(client)
+  }
+
+  private keepLater(client: string): void {
+    this.later(() => this.keep(client))
+  }
+
+  private later(run: () => void): void {
+    const { world } = this
+    world.after(1 + choose(world.random, pauseMax), () => {
+      if (!world.isOver()) run()
+    })
+  }
+
+  private keep(client: string): void {
+    const { world } = this
+    const held = this.held.get(client)
+    const id = held ?? ++this.lastId
+    const askedAt = world.now()
+    const promised: Promised = (seconds) => {
+      if (seconds === lostLease) this.held.delete(client)
+      else if (seconds !== undefined) {
+        this.held.set(client, id)
+        this.promise(id, askedAt + seconds * 1000)
+      }
+      this.keepLater(client)
+    }
+    if (held === undefined) world.grant(id, ttlSeconds, promised)
+    else world.renew(id, promised)
+  }
+
+  /** Grants a lease, or renews the given one. */
+  private abandonOne(held?: bigint): void {
+    const { world } = this
+    const id = held ?? ++this.lastId
+    const askedAt = world.now()
+    const promised: Promised = (seconds) => {
+      if (seconds === undefined || seconds === lostLease) return this.later(() => this.abandonOne())
+      this.promise(id, askedAt + seconds * 1000)
+      const isRenewed = held === undefined && choose(world.random, 2) === 0
+      if (!isRenewed) world.abandoned(id, seconds)
+      this.later(() => this.abandonOne(isRenewed ? id : undefined))
+    }
+    if (held === undefined) world.grant(id, abandonedTtlSeconds, promised)
+    else world.renew(id, promised)
+  }
+
+  private promise(id: bigint, until: Milliseconds): void {
+    this.world.check.inForce()
+    this.promisedUntil.set(id, until)
+    this.check(id)
+  }
+
+  /** Called when a member applies a lease's expiry. */
+  ended(id: bigint): void {
+    if (this.endedAt.has(id)) return
+    this.endedAt.set(id, this.world.now())
+    this.check(id)
+  }
+
+  private check(id: bigint): void {
+    const [until = 0, end = Infinity] = [this.promisedUntil.get(id), this.endedAt.get(id)]
+    if (end < until)
+      this.world.check.fail(
+        `lease ${id} expired at ${Math.floor(end)} ms, but was promised until ${Math.ceil(until)} ms`,
+      )
+  }
+}

@@ -1,0 +1,101 @@
+import { choose, type Milliseconds, type RandomState } from '../../../core/index.ts'
+import type { Change, StoreOperation, StoreResult } from '../../../history/index.ts'
+import type { Answer, Check } from '../../../simulator/index.ts'
+
+/** The lock clients' view of the world. */
+export interface LockedWorld {
+  readonly random: RandomState
+  after(delay: Milliseconds, run: () => void): void
+  /** Sends a client's operation to a running member. `answer` is called within the client's timeout. */
+  ask(
+    client: string,
+    operation: StoreOperation,
+    lease: bigint,
+    answer: (outcome: Answer, response: string) => void,
+  ): void
+  leaseOf(client: string): bigint | undefined
+  /** Reports that this key was deleted because its lease expired. */
+  expired(key: string, revision: number): void
+  /** Whether the clients should stop sending requests. */
+  isOver(): boolean
+  readonly check: Check
+}
+
+const lock = 'lock'
+const fenced = 'fenced'
+/** A holder's longest pause, which exceeds the lease's TTL. */
+const pauseMax = 4000
+
+const ifCreatedAt = (revision: number, success: Extract<StoreOperation, { type: 'put' }>): StoreOperation => ({
+  type: 'txn',
+  compare: [{ key: lock, target: 'create', is: '=', operand: revision }],
+  success: [success],
+  failure: [],
+})
+
+/**
+ * Clients that take a lock in turn and make fenced writes, which succeed only if the lock's key still has the creation
+ * revision that they know. The key expires with its holder's lease. A holder may pause meanwhile, and write much later.
+ */
+export class LockHolders {
+  private readonly world: LockedWorld
+  /** The creation revision of the lock's key, or 0 if the key does not exist. */
+  private createdAt = 0
+
+  constructor(clients: readonly string[], world: LockedWorld) {
+    this.world = world
+    for (const client of clients) this.later(() => this.acquire(client))
+  }
+
+  private later(run: () => void): void {
+    const { world } = this
+    world.after(1 + choose(world.random, pauseMax), () => {
+      if (!world.isOver()) run()
+    })
+  }
+
+  private acquire(client: string): void {
+    const lease = this.world.leaseOf(client)
+    if (lease === undefined) return this.later(() => this.acquire(client))
+    this.world.ask(client, ifCreatedAt(0, { type: 'put', key: lock, value: client }), lease, (outcome, response) => {
+      const result = resultOf(outcome, response)
+      if (result?.succeeded === true) this.later(() => this.write(client, result.revision))
+      else this.later(() => this.acquire(client))
+    })
+  }
+
+  private write(client: string, fence: number): void {
+    // Only the write of a former holder must be stopped.
+    if (fence < this.createdAt || this.createdAt === 0) this.world.check.inForce()
+    this.world.ask(
+      client,
+      ifCreatedAt(fence, { type: 'put', key: fenced, value: String(fence) }),
+      0n,
+      (outcome, response) => {
+        const result = resultOf(outcome, response)
+        const isLost = result?.succeeded === false
+        this.later(() => (isLost ? this.acquire(client) : this.write(client, fence)))
+      },
+    )
+  }
+
+  /** Called when the first member applies a revision. */
+  changed(revision: number, changes: readonly Change[]): void {
+    for (const change of changes) {
+      if (change.key === lock && change.type === 'delete') this.world.expired(lock, revision)
+      if (change.key === lock) this.createdAt = change.type === 'put' ? revision : 0
+      else if (change.key === fenced && change.type === 'put' && change.value !== String(this.createdAt)) {
+        const holder =
+          this.createdAt === 0 ? 'no client holds the lock' : `the current lock was created at ${this.createdAt}`
+        this.world.check.fail(
+          `a client that acquired the lock at revision ${change.value} passed the fencing check at ${revision}, but ${holder}`,
+        )
+      }
+    }
+  }
+}
+
+function resultOf(outcome: Answer, response: string): Extract<StoreResult, { type: 'txn' }> | undefined {
+  const result = outcome === 'ok' ? (JSON.parse(response) as StoreResult) : undefined
+  return result?.type === 'txn' ? result : undefined
+}

@@ -1,0 +1,106 @@
+import { Writer, type Milliseconds } from '../../../core/index.ts'
+import {
+  encodeOperation,
+  Lessor,
+  lostLease,
+  WatchedLessor,
+  type LeaseQueryLink,
+  type LessorMember,
+  type LessorPorts,
+  type ReplicatedStore,
+  type StoreContext,
+} from '../../../store/index.ts'
+import type { Promised } from './lease-holders.ts'
+
+/** One incarnation of a simulated member. */
+export interface LeasingMember {
+  readonly status: LessorMember['replica']['status']
+  readonly leaseQueries: LeaseQueryLink
+  submit(operation: Uint8Array, context: StoreContext): void
+  read(context: StoreContext): void
+}
+
+interface SimulatedPorts extends Pick<LessorPorts, 'now' | 'newQuestion'> {
+  /** Runs a function after a delay, unless the incarnation has ended. */
+  readonly after: (delay: Milliseconds, run: () => void) => void
+  /** From this time on, a leader proposes the store's upgrade. */
+  readonly upgradeAt: Milliseconds
+}
+
+/** The delay after which the other members expire a lease that a Byzantine leader has not. */
+const overdue = 2000
+/** Much shorter than in production, where it would hide a lease that expires slightly early. */
+export const gracePeriod = 100
+const upgradeInterval = 700
+
+const ignore = (): void => {}
+
+/** The production lessor for one incarnation of a simulated member, with the two calls that clients make. */
+export class SimulatedLessor {
+  readonly lessor: Lessor
+  /** Repeats a call until the incarnation ends. */
+  readonly every: LessorPorts['every']
+  readonly member: LessorMember
+
+  constructor(life: LeasingMember, machine: ReplicatedStore, mayLie: boolean, simulated: SimulatedPorts) {
+    const { after, upgradeAt, ...rest } = simulated
+    this.member = {
+      replica: life,
+      get store() {
+        return machine.store
+      },
+      submit: (operation, context) => {
+        const out = new Writer()
+        encodeOperation(out, operation)
+        life.submit(out.control.subarray(0, out.length), context)
+      },
+    }
+    const every = (interval: Milliseconds, run: () => void): (() => void) => {
+      after(interval, () => {
+        every(interval, run)
+        run()
+      })
+      return ignore
+    }
+    const ports: LessorPorts = { ...rest, every, later: (run) => after(0, run) }
+    this.lessor = mayLie
+      ? new WatchedLessor(this.member, ports, overdue, gracePeriod)
+      : new Lessor(this.member, ports, gracePeriod)
+    this.lessor.start()
+    this.every = every
+    every(upgradeInterval, () => {
+      if (machine.store.hasRule('lease-checkpoints') || !life.status.leading || rest.now() < upgradeAt) return
+      this.member.submit({ type: 'upgrade' }, { applied: ignore, readable: ignore, failed: ignore })
+    })
+  }
+
+  grant(id: bigint, ttlSeconds: number, promised: Promised): void {
+    this.member.submit(
+      { type: 'leaseGrant', id, ttlSeconds },
+      {
+        applied: (result) => promised(result.type === 'leaseGrant' ? result.ttlSeconds : undefined),
+        readable: ignore,
+        failed: () => promised(undefined),
+      },
+    )
+  }
+
+  /**
+   * Renews a lease as a keep-alive stream does, but without retrying the request to the leader. Every fourth lease
+   * is renewed through the log, as under a leader of an earlier release.
+   */
+  renew(id: bigint, promised: Promised): void {
+    const { lessor, member } = this
+    const usesQueries = id % 4n !== 0n
+    const readable = (): void => {
+      const seconds = member.store.leases.get(id) === undefined ? lostLease : lessor.renewHere(id)
+      if (seconds !== undefined) promised(seconds)
+      else if (usesQueries) lessor.askAfterRead('leaseRenew', id, promised)
+      else lessor.ask('leaseRenew', id, promised)
+    }
+    const read = (): void => member.replica.read({ readable, applied: ignore, failed: () => promised(undefined) })
+    const done = (seconds: readonly number[] | undefined): void =>
+      seconds === undefined ? read() : promised(seconds[0])
+    if (!usesQueries || !lessor.renewWithoutRead([id], done)) read()
+  }
+}

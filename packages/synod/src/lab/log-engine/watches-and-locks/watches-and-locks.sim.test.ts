@@ -1,0 +1,58 @@
+import { expect, test } from 'vitest'
+import { drawPlan, simulate, type Plan } from '../../../simulator/index.ts'
+import { multiPaxosSubject } from '../../multi-paxos/index.ts'
+import { pbftSubject } from '../../pbft/index.ts'
+import { raftSubject } from '../../raft/index.ts'
+
+// Goal: the simulated watch, lease and lock clients detect bugs, and report none in correct code. Method: runs with
+// these clients and all kinds of faults. This file also catches the watch mutants.
+
+function withClients(plan: Plan): Plan {
+  return { ...plan, settings: { ...(plan.settings as object), watchesAndLocks: true } }
+}
+
+/** A run without faults, in which leadership is transferred at intervals shorter than an abandoned lease's TTL. */
+function withTransfers(subject: typeof raftSubject, seed: number, duration: number): Plan {
+  const plan = withClients(drawPlan(subject, seed, { duration, nodes: 3 }))
+  const { nodes } = plan
+  const errands = Array.from({ length: Math.floor(duration / 4000) }, (_, i) => ({
+    at: 4000 * (i + 1),
+    nodes,
+    type: 'transfer',
+    newcomers: [],
+    operation: { type: 'transfer', of: nodes },
+  }))
+  return { ...plan, operations: [], faults: [], deviations: [], errands }
+}
+
+for (const subject of [raftSubject, multiPaxosSubject] as unknown as (typeof raftSubject)[]) {
+  test(`${subject.name}: leases expire despite leader changes, and a leader honors the renewals of its predecessor`, () => {
+    for (const seed of [1, 2, 3])
+      expect(simulate(subject, withTransfers(subject, seed, 30_000)).violation).toBeUndefined()
+  })
+}
+
+for (const subject of [raftSubject, multiPaxosSubject, pbftSubject] as unknown as (typeof raftSubject)[]) {
+  const expectNoViolation = (seed: number, duration: number): void => {
+    const outcome = simulate(subject, withClients(drawPlan(subject, seed, { duration })))
+    expect(outcome.violation, `seed ${seed}`).toBeUndefined()
+  }
+
+  test(`${subject.name}: watches miss no event, no lease expires early, and stale lock holders are fenced`, () => {
+    expectNoViolation(4, 20_000)
+  })
+
+  test(`${subject.name}: responses that arrive simultaneously keep their order`, () => {
+    // With this seed, rounding would swap two responses if each were bound to its own delivery event.
+    expectNoViolation(1_965_001_911, 5000)
+  })
+
+  test(`${subject.name}: watches, leases and locks are correct in longer runs`, () => {
+    for (let seed = 1; seed <= (subject.name === 'pbft' ? 3 : 20); seed++) expectNoViolation(seed, 30_000)
+  })
+}
+
+test('a new leader does not renew a lease that its predecessor is about to expire', () => {
+  const plan = withClients(drawPlan(raftSubject, 2342, { without: ['strikes'] }))
+  expect(simulate(raftSubject, { ...plan, duration: 23_000, patience: 0 }).violation).toBeUndefined()
+})

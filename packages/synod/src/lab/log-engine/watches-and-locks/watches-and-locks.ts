@@ -1,0 +1,162 @@
+import { choose, present, type Milliseconds, type NodeId, type RandomState } from '../../../core/index.ts'
+import type { Change, StoreOperation } from '../../../history/index.ts'
+import { declareCheck, Draws, type Answer, type CheckContext, type Plan } from '../../../simulator/index.ts'
+import type { ReplicatedStore, StoreObserver } from '../../../store/index.ts'
+import { AbandonedLeases, probeInterval } from './abandoned-leases.ts'
+import { LeaseHolders, type Promised } from './lease-holders.ts'
+import { LockHolders } from './lock-holders.ts'
+import { gracePeriod, SimulatedLessor, type LeasingMember } from './simulated-lessor.ts'
+import { checkNames } from '../checks/store-checks.ts'
+import type { StoreClients } from '../store/store-client.ts'
+import { WatchingClients } from './watching-clients.ts'
+
+/** The key that each watching client watches. Undefined means all keys. */
+const watched = [undefined, undefined, 'a', 'fenced']
+const holders = ['holder 1', 'holder 2', 'holder 3']
+/** A client's timeout. */
+const clientTimeout = 5000
+
+/** The parts of a run that these clients use. */
+interface ClientContext extends CheckContext {
+  readonly world: {
+    readonly nodes: ReadonlyMap<NodeId, unknown>
+    readonly schedule: { after(delay: Milliseconds, run: () => void): void }
+    isUp(id: NodeId): boolean
+    act(id: NodeId, call: () => void): void
+  }
+  readonly now: () => Milliseconds
+}
+
+interface Incarnation {
+  readonly member: LeasingMember
+  readonly machine: ReplicatedStore
+  readonly leases: SimulatedLessor
+}
+
+/** Clients that watch the store of a simulated cluster, and clients that keep leases and hold a lock in turn. */
+export class WatchesAndLocks {
+  private readonly watching: WatchingClients
+  private readonly leases: LeaseHolders
+  private readonly abandoned: AbandonedLeases | undefined
+  private readonly upgradeAt: Milliseconds
+  private readonly stage: ClientContext
+  private readonly liars: readonly NodeId[] | undefined
+  private readonly random: RandomState
+  private readonly incarnations = new Map<NodeId, Incarnation>()
+  private questions = 0n
+
+  /** `liars` is undefined unless the engine tolerates Byzantine members. Clients avoid those members. */
+  constructor(plan: Plan, stage: ClientContext, clients: StoreClients, liars: readonly NodeId[] | undefined) {
+    const { world, now } = stage
+    this.stage = stage
+    this.liars = liars
+    const revisions = new Map<number, readonly Change[]>()
+    const draws = new Draws(plan.seed)
+    const after = (delay: Milliseconds, run: () => void): void => world.schedule.after(delay, run)
+    this.watching = new WatchingClients(watched, {
+      random: draws.for('watching clients'),
+      now,
+      after,
+      up: () => this.up(),
+      revisions,
+      check: declareCheck(stage, checkNames.watches),
+    })
+    this.random = draws.for('lock holders')
+    const common = { random: this.random, now, after, isOver: () => now() >= plan.duration }
+    // One run in four begins with the behavior of earlier releases.
+    this.upgradeAt = choose(this.random, 4) === 0 ? plan.duration / 3 : 0
+    // With PBFT each member counts by its own clock, so a primary that was cut off before has counted less.
+    if (liars === undefined) this.abandoned = new AbandonedLeases(declareCheck(stage, checkNames.leaseExpiry))
+    this.leases = new LeaseHolders(holders, {
+      ...common,
+      abandoned: (id, seconds) => {
+        const term = Math.max(...[...this.incarnations.values()].map(({ member }) => member.status.term))
+        this.abandoned?.add(id, term, seconds * 1000 + gracePeriod)
+      },
+      check: declareCheck(stage, checkNames.leaseEnd),
+      grant: (id, ttl, promised: Promised) =>
+        this.ask(({ leases }, respond) => leases.grant(id, ttl, respond), promised),
+      renew: (id, promised: Promised) => this.ask(({ leases }, respond) => leases.renew(id, respond), promised),
+    })
+    const locks = new LockHolders(holders, {
+      ...common,
+      leaseOf: (client) => this.leases.leaseOf(client),
+      expired: (key, revision) => clients.expired(key, revision),
+      check: declareCheck(stage, checkNames.fence),
+      ask: (client, operation: StoreOperation, lease, answer) =>
+        this.ask<readonly [Answer, string]>(
+          ({ member, machine }, respond) =>
+            clients.submit(member, machine, client, operation, (...outcome) => respond(outcome), lease),
+          (outcome) => {
+            if (outcome === undefined) clients.abandoned(client)
+            answer(...(outcome ?? ['unknown', '']))
+          },
+        ),
+    })
+    clients.onRevision = (revision, changes) => {
+      revisions.set(revision, changes)
+      locks.changed(revision, changes)
+    }
+  }
+
+  private up(): readonly NodeId[] {
+    const { world } = this.stage
+    return [...world.nodes.keys()].filter((id) => world.isUp(id) && this.liars?.includes(id) !== true)
+  }
+
+  /** Sends a request to a random running member. `answer` is called once, with undefined if there is no response. */
+  private ask<Result>(
+    request: (life: Incarnation, respond: (what: Result | undefined) => void) => void,
+    answer: (what: Result | undefined) => void,
+  ): void {
+    const { world } = this.stage
+    const running = this.up()
+    const id = running[choose(this.random, Math.max(1, running.length))]
+    if (id === undefined) return answer(undefined)
+    let isAnswered = false
+    const once = (what: Result | undefined): void => {
+      if (!isAnswered) answer(what)
+      isAnswered = true
+    }
+    world.act(id, () => {
+      if (!isAnswered) request(present(this.incarnations.get(id), 'a running member must be registered'), once)
+    })
+    world.schedule.after(clientTimeout, () => once(undefined))
+  }
+
+  /**
+   * Called when a member starts. Returns the observers for its store. Its lessor uses the world's clock, because a fast
+   * clock really does expire leases early.
+   */
+  began(id: NodeId, member: LeasingMember, machine: ReplicatedStore): readonly StoreObserver[] {
+    const { world, now } = this.stage
+    const leases = new SimulatedLessor(member, machine, this.liars !== undefined, {
+      now,
+      upgradeAt: this.upgradeAt,
+      newQuestion: () => ++this.questions,
+      after: (delay, run) =>
+        world.schedule.after(delay, () => {
+          if (this.incarnations.get(id)?.member === member) world.act(id, run)
+        }),
+    })
+    this.incarnations.set(id, { member, machine, leases })
+    const { abandoned } = this
+    if (abandoned !== undefined) leases.every(probeInterval, () => abandoned.probe(leases.member))
+    if (this.liars?.includes(id) === true) return [leases.lessor]
+    return [this.watching.began(id, machine), leases.lessor, { ended: (lease) => this.leases.ended(lease.id) }]
+  }
+
+  /** No client renews a lease after the faults have ended, so all leases must expire. */
+  hasLeases(id: NodeId): boolean {
+    return (this.incarnations.get(id)?.machine.store.leases.count ?? 0) > 0
+  }
+
+  /** Checks that each watching client receives everything that the most advanced member has applied. */
+  judge(): void {
+    const honest = [...this.incarnations].flatMap(([id, { machine }]) =>
+      this.liars?.includes(id) === true ? [] : [machine],
+    )
+    const [newest] = honest.toSorted((a, b) => b.store.revision - a.store.revision)
+    this.watching.judge(present(newest, 'a run has members'))
+  }
+}

@@ -1,0 +1,264 @@
+import { choose, encodeUtf8, type Milliseconds, type NodeId, type RandomState } from '../../../core/index.ts'
+import type { Change } from '../../../history/index.ts'
+import type { Check } from '../../../simulator/index.ts'
+import { Watches, type Watch, type WatchEvent, type WatchReader } from '../../../store/watch/watches.ts'
+import type { ReplicatedStore, StoreObserver } from '../../../store/index.ts'
+import { changeOf } from '../store/store-client.ts'
+
+/** A watch response. One without events is a progress notification. */
+type Response =
+  | { readonly type: 'events'; readonly through: number; readonly changes: ReadonlyMap<number, readonly Change[]> }
+  | { readonly type: 'progress'; readonly through: number }
+  | { readonly type: 'compacted'; readonly oldest: number }
+
+/** The watching clients' view of the world. */
+export interface WatchedWorld {
+  readonly random: RandomState
+  now(): Milliseconds
+  /** Schedules an event that belongs to no member. */
+  after(delay: Milliseconds, run: () => void): void
+  /** Returns the running members. */
+  up(): readonly NodeId[]
+  /** The changes of each revision, as the members applied them. */
+  readonly revisions: ReadonlyMap<number, readonly Change[]>
+  readonly check: Check
+}
+
+/** The maximum response latency for a normal client and for a slow one. */
+const latencies = [20, 4000] as const
+/** The maximum number of responses in flight. Beyond it, the member waits for the client. */
+const inFlightMax = 3
+/** The interval at which a client checks its member, requests progress, or switches members. */
+const pollInterval = 250
+const movesOnceIn = 40
+/** The interval between two steps of a member's watch processing. */
+const stepTime = 0.1
+
+/** The watches of one incarnation of a member. */
+class MemberWatches {
+  readonly watches: Watches
+  private readonly machine: ReplicatedStore
+  isOver = false
+
+  constructor(machine: ReplicatedStore, after: WatchedWorld['after']) {
+    this.machine = machine
+    let isWoken = false
+    const work = (): void => {
+      isWoken = false
+      if (!this.isOver && this.watches.work()) wake()
+    }
+    const wake = (): void => {
+      if (isWoken) return
+      isWoken = true
+      after(stepTime, work)
+    }
+    this.watches = new Watches(machine.store, wake)
+  }
+
+  get revision(): number {
+    return this.machine.store.revision
+  }
+}
+
+/**
+ * A client that watches one key or all keys. If it loses its member, responses in flight are lost, and it resumes on
+ * another. It compares everything that it receives with what the members applied.
+ */
+class WatchingClient {
+  private readonly name: string
+  private readonly key: string | undefined
+  private readonly latency: Milliseconds
+  private readonly world: WatchedWorld
+  private connection: Connection | undefined
+  /** The next revision that the client expects, or 0 before the watch has started. */
+  next = 0
+
+  constructor(name: string, key: string | undefined, latency: Milliseconds, world: WatchedWorld) {
+    this.name = name
+    this.key = key
+    this.latency = latency
+    this.world = world
+  }
+
+  poll(members: ReadonlyMap<NodeId, MemberWatches>): void {
+    const { world } = this
+    if (this.connection?.isOpen !== true || choose(world.random, movesOnceIn) === 0) {
+      this.connection?.close()
+      const up = world.up()
+      const member = members.get(up[choose(world.random, Math.max(1, up.length))] ?? '')
+      this.connection = member === undefined ? undefined : this.connect(member)
+    } else this.connection.sendProgress()
+  }
+
+  /** Delivers all missed events immediately. */
+  catchUp(machine: ReplicatedStore): void {
+    this.connection?.close()
+    if (this.next === 0) return
+    const atOnce = { ...this.world, after: (_: Milliseconds, run: () => void): void => run() }
+    const member = new MemberWatches(machine, () => {})
+    const connection = this.connect(member, atOnce)
+    while (member.watches.work());
+    connection.sendProgress()
+    // The missed events may have been compacted.
+    if (connection.isOpen && this.next <= member.revision) this.broken(`never receives revision ${this.next}`)
+  }
+
+  private connect(member: MemberWatches, world: WatchedWorld = this.world): Connection {
+    const all = this.key === undefined
+    const request = { key: encodeUtf8(this.key ?? '\0'), rangeEnd: all ? Uint8Array.of(0) : new Uint8Array(0) }
+    return new Connection(member, { ...request, from: this.next }, this.latency, world, (response) =>
+      this.receive(response),
+    )
+  }
+
+  private receive(response: Response): void {
+    if (response.type === 'compacted') {
+      if (response.oldest <= this.next)
+        this.broken(
+          `is told that revision ${this.next} is compacted, but the oldest available revision is ${response.oldest}`,
+        )
+      this.next = response.oldest
+      return
+    }
+    const changes = response.type === 'events' ? response.changes : new Map<number, readonly Change[]>()
+    const [first = response.through + 1] = changes.keys()
+    if (this.next === 0) this.next = first
+    for (const revision of changes.keys()) {
+      if (revision < this.next)
+        this.broken(`receives revision ${revision} after it has received all revisions below ${this.next}`)
+    }
+    for (; this.next <= response.through; this.next++) {
+      this.world.check.inForce()
+      const received = JSON.stringify(changes.get(this.next) ?? [])
+      const applied = JSON.stringify(this.relevant(this.next))
+      if (received !== applied)
+        this.broken(`receives ${received} for revision ${this.next}, but the store applied ${applied}`)
+    }
+  }
+
+  private relevant(revision: number): readonly Change[] {
+    const all = this.world.revisions.get(revision) ?? []
+    return this.key === undefined ? all : all.filter(({ key }) => key === this.key)
+  }
+
+  private broken(what: string): void {
+    this.world.check.fail(`${this.name} ${what}`)
+  }
+}
+
+/** A watch on one member, with its responses in flight. */
+class Connection implements WatchReader {
+  private readonly member: MemberWatches
+  private readonly latency: Milliseconds
+  private readonly world: WatchedWorld
+  private readonly receive: (response: Response) => void
+  private readonly watch: Watch | undefined
+  /** A queue keeps the responses in order, even if rounding swaps the times of two simultaneous arrivals. */
+  private readonly inFlight: Response[] = []
+  private lastArrival = 0
+  private isClosed = false
+
+  constructor(
+    member: MemberWatches,
+    request: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array; readonly from: number },
+    latency: Milliseconds,
+    world: WatchedWorld,
+    receive: (response: Response) => void,
+  ) {
+    this.member = member
+    this.latency = latency
+    this.world = world
+    this.receive = receive
+    this.watch = member.watches.add({ ...request, puts: true, deletions: true }, this)
+  }
+
+  get isOpen(): boolean {
+    return !this.isClosed && !this.member.isOver
+  }
+
+  get isReady(): boolean {
+    return this.inFlight.length < inFlightMax
+  }
+
+  take(events: readonly WatchEvent[], through: number): void {
+    const changes = new Map<number, Change[]>()
+    for (const { kv } of events) {
+      const change = changeOf(kv)
+      const same = changes.get(kv.modRevision)
+      if (same === undefined) changes.set(kv.modRevision, [change])
+      else same.push(change)
+    }
+    this.send({ type: 'events', through, changes })
+  }
+
+  compacted(oldest: number): void {
+    this.send({ type: 'compacted', oldest })
+  }
+
+  sendProgress(): void {
+    const { watch, member } = this
+    if (watch === undefined || !this.isReady || !member.watches.isCurrent(watch)) return
+    this.send({ type: 'progress', through: member.revision })
+  }
+
+  private send(response: Response): void {
+    const { world } = this
+    this.inFlight.push(response)
+    this.lastArrival = Math.max(this.lastArrival, world.now() + (this.latency * choose(world.random, 100)) / 100)
+    world.after(this.lastArrival - world.now(), () => this.arrive())
+  }
+
+  private arrive(): void {
+    const response = this.inFlight.shift()
+    // Responses in flight are lost with the connection.
+    if (response === undefined || !this.isOpen) return
+    this.receive(response)
+    if (response.type === 'compacted') return this.close()
+    if (this.watch !== undefined) this.member.watches.resume(this.watch)
+  }
+
+  close(): void {
+    if (this.watch !== undefined && this.isOpen) this.member.watches.remove(this.watch)
+    this.isClosed = true
+  }
+}
+
+/** The watching clients of a run. */
+export class WatchingClients {
+  private readonly world: WatchedWorld
+  private readonly members = new Map<NodeId, MemberWatches>()
+  private readonly clients: readonly WatchingClient[]
+
+  /** Creates one client for each key. Undefined stands for all keys. */
+  constructor(keys: readonly (string | undefined)[], world: WatchedWorld) {
+    this.world = world
+    this.clients = keys.map((key, i) => {
+      const latency = latencies[i % latencies.length] ?? 0
+      return new WatchingClient(`watching client ${i + 1}`, key, latency, world)
+    })
+    this.poll()
+  }
+
+  private poll(): void {
+    for (const client of this.clients) client.poll(this.members)
+    this.world.after(pollInterval, () => this.poll())
+  }
+
+  /** Called when a member starts. The previous incarnation's connections are closed. */
+  began(id: NodeId, machine: ReplicatedStore): StoreObserver {
+    this.ended(id)
+    const member = new MemberWatches(machine, (delay, run) => this.world.after(delay, run))
+    this.members.set(id, member)
+    return member.watches
+  }
+
+  private ended(id: NodeId): void {
+    const before = this.members.get(id)
+    if (before !== undefined) before.isOver = true
+  }
+
+  /** Checks at the end of a run that every client can receive all remaining events. */
+  judge(machine: ReplicatedStore): void {
+    for (const client of this.clients) client.catchUp(machine)
+  }
+}
