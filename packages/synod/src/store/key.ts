@@ -1,3 +1,5 @@
+// The store keeps keys and their changes in typed arrays, not in objects, and refers to them by these numbers.
+
 /**
  * Identifies a key by the offset of its record, in units of 8 bytes. 0 means no key. IDs of removed keys are reused.
  */
@@ -8,6 +10,7 @@ export type Place = number
 
 /** One change to one key, as it is added to the log. */
 export interface Change {
+  /** The key's bytes. */
   readonly bytes: Uint8Array
   /** 0 if the store does not know the key yet. */
   readonly key: KeyId

@@ -55,14 +55,23 @@ const revisionsSkippedInRecovery = 1_000_000_000
 /** A command that is paused, either in the middle of a long operation or until the store has reclaimed memory. */
 interface Unfinished {
   /** The remaining operations. */
-  readonly walk: Operations
+  readonly remaining: Operations
   readonly contexts: readonly StoreContext[] | undefined
   /** How many of the command's operations are complete. */
-  readonly answered: number
-  readonly waits: boolean
+  readonly completed: number
+  /** True if the command has not started, because it waits for memory. False if a long operation is in progress. */
+  readonly awaitsMemory: boolean
 }
 
-/** Wraps a `Store` as the state machine of a replicated member. */
+/**
+ * Wraps a `Store` as the state machine of a replicated member.
+ *
+ * The member passes it each decided command, which is a batch of encoded operations. It decodes them, checks each
+ * against the cluster level and the budget, and applies it. Only the member that proposed the command has `contexts`,
+ * one for each operation, through which the results reach the clients.
+ *
+ * A command may pause. `applyInSteps` then returns true, and the member calls `proceed` until that returns false.
+ */
 export class ReplicatedStore implements StateMachine<StoreContext> {
   private current: Store
   private readonly checksum: Checksum
@@ -111,14 +120,16 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
 
   /** Replaces the observers that are notified of every change. They stay in place after a restore. */
   observe(...observers: readonly (StoreObserver | undefined)[]): void {
-    const [first, ...others] = observers.filter((one) => one !== undefined)
-    this.current.observer = first === undefined || others.length === 0 ? first : notifyAll([first, ...others])
+    const given = observers.filter((observer) => observer !== undefined)
+    this.current.observer = given.length > 1 ? notifyAll(given) : given[0]
   }
 
   apply(index: Index, operations: Uint8Array, contexts: readonly StoreContext[] | undefined): void {
+    const isPaused = this.applyInSteps(index, operations, contexts)
+    if (!isPaused) return
+
     // No reader can close during this call, so the command does not wait for memory to be reclaimed.
-    if (this.applyInSteps(index, operations, contexts))
-      while (this.unfinished !== undefined) this.resume(this.unfinished)
+    while (this.unfinished !== undefined) this.resume(this.unfinished)
   }
 
   applyInSteps(
@@ -130,33 +141,44 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     assert(index > this.appliedIndex && this.unfinished === undefined, 'commands are applied once, in order')
     this.appliedIndex = index
     if (contexts !== undefined) this.hasCaughtUp = true
-    const walk = new Operations(operations, (ahead) => prefetch(this.current, ahead))
-    if (!this.waitsForMemory(control)) return this.applyFrom(walk, contexts, 0, this.stepEnd)
-    this.unfinished = { walk: walk.rest(), contexts, answered: 0, waits: true }
+
+    const remaining = new Operations(operations, (ahead) => prefetch(this.current, ahead))
+    if (!this.waitsForMemory(control)) return this.applyFrom(remaining, contexts, 0, this.stepEnd)
+
+    this.unfinished = { remaining: remaining.rest(), contexts, completed: 0, awaitsMemory: true }
     return true
   }
 
   proceed(control?: ApplyControl): boolean {
     const { unfinished } = this
     if (unfinished === undefined) return false
-    return (unfinished.waits && this.waitsForMemory(control)) || this.resume(unfinished)
+
+    if (unfinished.awaitsMemory && this.waitsForMemory(control)) return true
+    return this.resume(unfinished)
   }
 
   /** The budget has already reclaimed all it can, so only the end of a reader or a hold can free more. */
   private waitsForMemory(control: ApplyControl | undefined): boolean {
     if (this.budget?.beginCommand(this.current) !== false) return false
+
     if (control !== undefined) this.current.log.onNextRelease(control.block('memory'))
     return true
   }
 
-  private resume({ walk, contexts, answered, waits }: Unfinished): boolean {
+  /** Runs the next step of a paused command. Returns true if it pauses again. */
+  private resume({ remaining, contexts, completed, awaitsMemory }: Unfinished): boolean {
     const { stepEnd } = this
-    const result = waits ? undefined : this.current.proceed(this.keysPerStep)
-    if (!waits && result === undefined) return true
+    if (awaitsMemory) {
+      this.unfinished = undefined
+      return this.applyFrom(remaining, contexts, completed, stepEnd)
+    }
+
+    const result = this.current.proceed(this.keysPerStep)
+    if (result === undefined) return true
+
     this.unfinished = undefined
-    if (result === undefined) return this.applyFrom(walk, contexts, answered, stepEnd)
-    contexts?.[answered]?.applied(result)
-    return this.applyFrom(walk, contexts, answered + 1, stepEnd)
+    contexts?.[completed]?.applied(result)
+    return this.applyFrom(remaining, contexts, completed + 1, stepEnd)
   }
 
   /** The value of `deletedKeys` at which a step that starts now must end. */
@@ -166,26 +188,30 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
 
   /** `from` is the number of operations already applied. Returns true if one of the rest is still in progress. */
   private applyFrom(
-    walk: Operations,
+    remaining: Operations,
     contexts: readonly StoreContext[] | undefined,
     from: number,
     stepEnd: number,
   ): boolean {
-    let answered = from
-    while (!walk.done && this.budget?.takesMore() !== false) {
-      const context = contexts?.[answered]
-      const result = this.begin(walk.take(), stepEnd - this.current.deletedKeys, context)
+    let completed = from
+    while (!remaining.done && this.budget?.takesMore() !== false) {
+      const context = contexts?.[completed]
+      const keysLeft = stepEnd - this.current.deletedKeys
+      const result = this.begin(remaining.take(), keysLeft, context)
       if (result === undefined) {
-        this.unfinished = { walk: walk.rest(), contexts, answered, waits: false }
+        this.unfinished = { remaining: remaining.rest(), contexts, completed, awaitsMemory: false }
         return true
       }
+
       context?.applied(result)
-      answered++
+      completed++
     }
-    // An invalid length has made the remaining operations unreadable.
-    for (; contexts !== undefined && answered < contexts.length; answered++) {
-      contexts[answered]?.applied(malformedOperation('it follows an operation with an invalid length'))
+
+    // Contexts are left over if an invalid length has made the remaining operations unreadable.
+    for (; contexts !== undefined && completed < contexts.length; completed++) {
+      contexts[completed]?.applied(malformedOperation('it follows an operation with an invalid length'))
     }
+
     this.current.reclaim(pagesPerCommand)
     return false
   }
@@ -246,6 +272,7 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
 
   private replace(store: Store): void {
     assert(store.revision >= this.current.revision, 'a restore never takes the revision back')
+
     store.observer = this.current.observer
     store.tally = this.current.tally
     this.current = store
@@ -287,44 +314,45 @@ class StoreIncrements implements Increments {
 function notifyAll(observers: readonly StoreObserver[]): StoreObserver {
   return {
     changed(revision, changes) {
-      for (const one of observers) one.changed?.(revision, changes)
+      for (const observer of observers) observer.changed?.(revision, changes)
     },
     get ignoresChanges() {
-      for (const one of observers) if (one.changed !== undefined && one.ignoresChanges !== true) return false
+      for (const observer of observers)
+        if (observer.changed !== undefined && observer.ignoresChanges !== true) return false
       return true
     },
     changedMuch(revision, changes) {
-      for (const one of observers) {
-        if (one.changedMuch !== undefined) one.changedMuch(revision, changes)
-        else if (one.changed !== undefined) one.changed(revision, changes())
+      for (const observer of observers) {
+        if (observer.changedMuch !== undefined) observer.changedMuch(revision, changes)
+        else if (observer.changed !== undefined) observer.changed(revision, changes())
       }
     },
     granted(lease) {
-      for (const one of observers) one.granted?.(lease)
+      for (const observer of observers) observer.granted?.(lease)
     },
     ended(lease, hasExpired) {
-      for (const one of observers) one.ended?.(lease, hasExpired)
+      for (const observer of observers) observer.ended?.(lease, hasExpired)
     },
     asked(id, question) {
-      for (const one of observers) one.asked?.(id, question)
+      for (const observer of observers) observer.asked?.(id, question)
     },
     renewalAsked(id, question) {
-      for (const one of observers) one.renewalAsked?.(id, question)
+      for (const observer of observers) observer.renewalAsked?.(id, question)
     },
     told(question, seconds) {
-      for (const one of observers) one.told?.(question, seconds)
+      for (const observer of observers) observer.told?.(question, seconds)
     },
     checked(operation) {
-      for (const one of observers) one.checked?.(operation)
+      for (const observer of observers) observer.checked?.(operation)
     },
     usersChanged() {
-      for (const one of observers) one.usersChanged?.()
+      for (const observer of observers) observer.usersChanged?.()
     },
     skipped() {
-      for (const one of observers) one.skipped?.()
+      for (const observer of observers) observer.skipped?.()
     },
     restored(store) {
-      for (const one of observers) one.restored?.(store)
+      for (const observer of observers) observer.restored?.(store)
     },
   }
 }

@@ -39,7 +39,7 @@ import { checkRevision, evaluateRange, type Moment } from './requests/range.ts'
 import { RevisionWriter, type ChangeObserver, type StoreCounters } from './requests/revision-writer.ts'
 import { Pace } from './requests/pace.ts'
 import { Transactions } from './requests/transactions.ts'
-import { keptOp, keptTxn, operationsOf, type TxnPath } from './requests/txn-path.ts'
+import { copyOp, copyTxn, operationsOf, type TxnPath } from './requests/txn-path.ts'
 
 export type { StoreCounters }
 
@@ -91,6 +91,14 @@ export interface StoreObserver extends ChangeObserver {
  *
  * The store expects valid requests: for example, keys must not be empty. Errors that depend on the state are returned
  * as `StoreError` values, never thrown.
+ *
+ * A revision is a number that grows by one with each operation that changes keys. Three structures hold the data: `log`
+ * has every change to a key in order, `table` has a record for each key that points to its newest change, and `tree`
+ * sorts the keys. A `Place` is the position of a change in the log, and a `KeyId` refers to a record. For both, 0 means
+ * none.
+ *
+ * `ReplicatedStore` calls `begin` for each decided operation. Most finish at once. One that deletes or compares many
+ * keys continues in steps, through `proceed`, so that it does not block the event loop.
  */
 export class Store {
   readonly table: KeyTable = new KeyTable()
@@ -102,6 +110,7 @@ export class Store {
   readonly alarms: Alarms = new Alarms()
   readonly users: Users = new Users()
   readonly checksum: Checksum
+
   observer: StoreObserver | undefined
   /** Counts the operations on this member. The counts are not replicated. */
   tally: StoreCounters = { puts: 0, deletes: 0, ranges: 0, txns: 0 }
@@ -116,6 +125,7 @@ export class Store {
   sharesCompactedRevision = false
   /** Counts the keys deleted on this member, to limit the size of a step. The count is not replicated. */
   deletedKeys = 0
+
   /** The highest level to which an operation has raised the cluster. */
   private raisedLevel = 0
   /** The remaining steps of the operation in progress. */
@@ -204,10 +214,11 @@ export class Store {
   ): Steps<RangeResult | TxnResult | StoreError> {
     const { now, transactions } = this
     const pairBudget = new PairBudget(pairsMax, reader)
-    if (request.type === 'range')
-      return (
-        checkRevision(request.revision, now.revision, now.compacted) ?? transactions.range(request, now, pairBudget)
-      )
+    if (request.type === 'range') {
+      const error = checkRevision(request.revision, now.revision, now.compacted)
+      return error ?? transactions.range(request, now, pairBudget)
+    }
+
     this.tally.txns++
     return yield* transactions.read(request, now, pairBudget, pace)
   }
@@ -246,6 +257,7 @@ export class Store {
   ): OperationResult | undefined {
     const refused = this.checkPermission(operation) ?? this.checkAlarms(operation)
     if (refused !== undefined) return refused
+
     return this.run(withoutCaller(operation), keysLeft, pairsMax, reader)
   }
 
@@ -254,6 +266,7 @@ export class Store {
     this.writer.beginStep(keysPerStep)
     const step = present(this.steps, 'an operation is in progress').next()
     if (step.done !== true) return undefined
+
     this.steps = undefined
     return this.writer.commit(step.value)
   }
@@ -266,6 +279,7 @@ export class Store {
     return this.steps !== undefined
   }
 
+  /** Runs a short operation to its end. A long one is left to `proceed`. */
   private start(steps: Steps<OperationResult>, isLong: boolean): OperationResult | undefined {
     this.steps = steps
     return isLong ? undefined : this.proceed(Infinity)
@@ -288,9 +302,9 @@ export class Store {
       case 'compact':
         return this.compact(operation.revision)
       case 'leaseGrant':
-        return this.granted(this.leases.grant(operation.id, operation.ttlSeconds))
+        return this.reportGrant(this.leases.grant(operation.id, operation.ttlSeconds))
       case 'leaseRegrant':
-        return this.granted(this.leases.regrant(operation.id))
+        return this.reportGrant(this.leases.regrant(operation.id))
       case 'leaseRevoke':
         return this.revoke(operation.id, keysLeft)
       case 'leaseExpire':
@@ -310,7 +324,7 @@ export class Store {
         this.raiseLevel(operation.level)
         break
       case 'alarm':
-        return this.alarm(operation)
+        return this.changeAlarm(operation)
       case 'leaseAsk':
         this.observer?.asked?.(operation.id, operation.question)
         break
@@ -337,38 +351,45 @@ export class Store {
   }
 
   private put(request: PutRequest): OperationResult {
-    return this.writer.commit(this.writer.checkPut(request) ?? this.writer.put(request))
+    const result = this.writer.checkPut(request) ?? this.writer.put(request)
+    return this.writer.commit(result)
   }
 
   private beginDeletion(
-    request: DeleteRangeRequest,
+    deletion: DeleteRangeRequest,
     keysLeft: number,
     pairBudget: PairBudget,
   ): OperationResult | undefined {
-    const isLong = countKeysToDelete(this, request) > keysLeft
-    return this.start(this.writer.deleteRange(isLong ? keptOp(request) : request, pairBudget), isLong)
+    const isLong = countKeysToDelete(this, deletion) > keysLeft
+    const request = isLong ? copyOp(deletion) : deletion
+    return this.start(this.writer.deleteRange(request, pairBudget), isLong)
   }
 
   private beginTxn(txn: TxnRequest, keysLeft: number, pairBudget: PairBudget): OperationResult | undefined {
     this.tally.txns++
+
+    // The path (the branches that the comparisons choose) stays undefined if choosing takes more than one step.
     const choosing = this.transactions.choose(txn, this.now, new Pace())
-    const first = choosing.next()
-    const path = first.done === true ? first.value : keysLeft === Infinity ? finish(choosing) : undefined
+    const firstStep = choosing.next()
+    let path: TxnPath | StoreError | undefined
+    if (firstStep.done === true) path = firstStep.value
+    else if (keysLeft === Infinity) path = finish(choosing)
     if (path?.type === 'error') return path
+
     if (path !== undefined && this.keysDeletedBy(path) <= keysLeft)
       return this.start(this.transactions.run(path, pairBudget), false)
+
     // Nothing has changed yet, so a long transaction starts over with a copy of its bytes.
-    return this.start(this.longTxn(keptTxn(txn), pairBudget), true)
+    return this.start(this.runLongTxn(copyTxn(txn), pairBudget), true)
   }
 
   private keysDeletedBy(path: TxnPath): number {
-    return operationsOf(path).reduce(
-      (sum, op) => sum + (op.type === 'deleteRange' ? countKeysToDelete(this, op) : 0),
-      0,
-    )
+    let keys = 0
+    for (const op of operationsOf(path)) if (op.type === 'deleteRange') keys += countKeysToDelete(this, op)
+    return keys
   }
 
-  private *longTxn(txn: TxnRequest, pairBudget: PairBudget): Steps<OperationResult> {
+  private *runLongTxn(txn: TxnRequest, pairBudget: PairBudget): Steps<OperationResult> {
     const path = yield* this.transactions.choose(txn, this.now, new Pace())
     return path.type === 'error' ? path : yield* this.transactions.run(path, pairBudget)
   }
@@ -379,6 +400,7 @@ export class Store {
   checkAlarms(request: Operation): StoreError | undefined {
     const { alarms } = this
     if (!alarms.noSpace && !alarms.corrupt) return undefined
+
     const bare = withoutCaller(request)
     return rowOf(bare).alarm(alarms, bare)
   }
@@ -390,21 +412,25 @@ export class Store {
    */
   checkPermission(operation: Operation): StoreError | undefined {
     if (!this.users.enabled) return undefined
+
     const bare = withoutCaller(operation)
-    return rowOf(bare).permission(this, operation.type === 'caller' ? operation : undefined, bare)
+    const caller = operation.type === 'caller' ? operation : undefined
+    return rowOf(bare).permission(this, caller, bare)
   }
 
   private changeUsers(change: UsersChange): OperationResult {
     const refused = this.users.change(change)
     if (refused !== undefined) return refused
+
     this.observer?.usersChanged?.()
     return { type: 'users', revision: this.revision }
   }
 
-  private alarm(operation: AlarmOperation): OperationResult {
+  private changeAlarm(operation: AlarmOperation): OperationResult {
     const { on, alarm, member, quotaBytes } = operation
     const changed = { alarm, member, quotaBytes }
     const found = on ? this.alarms.raise(changed) : this.alarms.clear(changed)
+
     this.dropDeletionsIfFull()
     return { type: 'alarm', revision: this.revision, alarm: found }
   }
@@ -421,19 +447,24 @@ export class Store {
     const { bytes } = change
     const before = this.table.current(change.key)
     const leaseBefore = before === 0 ? 0n : this.log.pageOf(before).lease(before)
+
     const key = change.key === 0 ? this.table.add(bytes) : change.key
     const place = this.log.append(change, key)
+
+    const existed = before !== 0
     const exists = change.version > 0
     if (change.key === 0) this.index.add(key, bytes)
-    else if (exists !== (before !== 0)) this.index.recount(bytes, exists ? 1 : -1)
+    else if (exists !== existed) this.index.recount(bytes, exists ? 1 : -1)
+
     this.leases.move(key, leaseBefore, change.lease)
     return place
   }
 
   // Leases
 
-  private granted(lease: Lease | StoreError): OperationResult {
+  private reportGrant(lease: Lease | StoreError): OperationResult {
     if ('type' in lease) return lease
+
     this.observer?.granted?.(lease)
     return { type: 'leaseGrant', revision: this.revision, id: lease.id, ttlSeconds: lease.ttlSeconds }
   }
@@ -441,9 +472,11 @@ export class Store {
   private revoke(id: bigint, keysLeft: number): OperationResult | undefined {
     const lease = this.leases.get(id)
     if (lease === undefined) return errors.leaseNotFound
-    return this.start(this.end(lease, 'leaseRevoke'), lease.attached.size > keysLeft)
+
+    return this.start(this.endLease(lease, 'leaseRevoke'), lease.attached.size > keysLeft)
   }
 
+  /** An expiration has no effect if the lease was granted again, or if a later leader has taken over. */
   private mayExpire(lease: Lease, { grantedAt, term }: LeaseExpireOperation): boolean {
     return lease.grantedAt === grantedAt && term >= this.leases.term
   }
@@ -452,15 +485,18 @@ export class Store {
     const lease = this.leases.get(operation.id)
     if (lease === undefined || !this.mayExpire(lease, operation))
       return { type: 'leaseExpire', revision: this.revision, expired: false }
-    return this.start(this.end(lease, 'leaseExpire'), lease.attached.size > keysLeft)
+
+    return this.start(this.endLease(lease, 'leaseExpire'), lease.attached.size > keysLeft)
   }
 
   /** Ends a lease and deletes its keys in key order, all in one revision. */
-  private *end(lease: Lease, type: 'leaseRevoke' | 'leaseExpire'): Steps<OperationResult> {
+  private *endLease(lease: Lease, type: 'leaseRevoke' | 'leaseExpire'): Steps<OperationResult> {
     yield* this.writer.deleteAll(keysInOrder(this.table, lease.attached))
     this.writer.commit(undefined)
+
     this.leases.end(lease)
     this.observer?.ended?.(lease, type === 'leaseExpire')
+
     const { revision } = this
     return type === 'leaseExpire' ? { type, revision, expired: true } : { type, revision }
   }
@@ -473,9 +509,11 @@ export class Store {
     if (revision === 0 && this.compacted === 0) return { type: 'compact', revision: this.revision }
     if (revision <= this.compacted) return errors.compacted
     if (revision > this.revision) return errors.futureRevision
+
     this.compacted = revision
     this.log.wholeAfter = revision - 1
     this.sharesCompactedRevision = this.hasRule('compacted-deletions')
+
     this.dropDeletionsIfFull()
     this.startReclaiming()
     return { type: 'compact', revision: this.revision }
@@ -504,6 +542,7 @@ export class Store {
    */
   private dropDeletionsIfFull(): void {
     if (!this.alarms.noSpace || !this.hasCompactedRevision || !this.log.hasDeletion(this.compacted)) return
+
     this.log.wholeAfter = this.compacted
     this.sharesCompactedRevision = false
     this.startReclaiming()
@@ -536,11 +575,14 @@ export class Store {
   reclaim(pages: number): boolean {
     // Changes kept for an incremental snapshot would keep a full store full: without writes, no snapshot becomes due.
     if (this.alarms.noSpace) this.keepFrom(Infinity)
+
     return this.reclaiming.step(pages)
   }
 
+  /** Called for each reclaimed change. If it was the key's newest, the key has no history left and is removed. */
   private forget(key: KeyId, place: Place): void {
     if (this.table.newest(key) !== place) return
+
     this.index.remove(key)
     this.table.remove(key)
   }
@@ -554,6 +596,7 @@ export class Store {
   hashKv(revision: number): StateHash | StoreError {
     const error = checkRevision(revision, this.revision, this.compacted)
     if (error !== undefined) return error
+
     return new StateHash(this, revision > 0 ? revision : this.revision)
   }
 }

@@ -10,6 +10,10 @@ import type {
 import { noBytes, RequestReader, TooDeep, TooMany } from './protobuf.ts'
 import type { ProtoReader, ProtoWriter } from './protobuf.ts'
 
+// The protobuf codecs for the requests of etcd's KV service. The client writes them, and the server reads them. The
+// numbers are the field numbers in etcd's rpc.proto. `ProtoWriter` works backward, so each `write…` function lists the
+// fields in descending order, and each list from its last element.
+
 /** etcdserverpb.CompactionRequest */
 export interface CompactionRequest {
   readonly revision: number
@@ -242,10 +246,11 @@ function writeCompare(out: ProtoWriter, compare: Compare): void {
  * A member rejects a transaction that nests more than 128 levels, as having too many operations. Decoding
  * stops soon after, because a 1 MB message can nest 300,000 levels and overflow any stack.
  */
-const deepest = 130
+const depthMax = 130
 
+/** Reads a transaction with any number of operations. A server uses `readTxnWithin` instead. */
 export function readTxn(input: ProtoReader, depth = 1): TxnRequest {
-  return readLevel(input, depth, Infinity)
+  return readNestedTxn(input, depth, Infinity)
 }
 
 /**
@@ -255,20 +260,27 @@ export function readTxn(input: ProtoReader, depth = 1): TxnRequest {
 export function readTxnWithin(message: Uint8Array, operationsMax: number, totalMax: number): TxnRequest {
   const input = new RequestReader(message)
   let total = 0
-  return readLevel(input, 1, operationsMax, () => {
+  const countOperation = (): void => {
     input.fieldsMax += fieldsPerOperation
-    if (++total > totalMax)
+    total++
+    if (total > totalMax)
       throw new TooMany(
         `the member's heap allows ${totalMax} operations in one transaction, with nested ones: split it`,
       )
-  })
+  }
+  return readNestedTxn(input, 1, operationsMax, countOperation)
 }
 
-/** About twice as many as a range with every option has. */
+/** Each operation raises the limit on a request's fields by about twice what a range with every option has. */
 const fieldsPerOperation = 32
 
-function readLevel(input: ProtoReader, depth: number, left: number, count?: () => void): TxnRequest {
-  if (depth > deepest) throw new TooDeep(`a transaction nests more than ${deepest} levels`)
+/**
+ * Reads a transaction at one depth of nesting. `left` is how many elements each of its lists may have, and
+ * `countOperation` is called before each element is read.
+ */
+function readNestedTxn(input: ProtoReader, depth: number, left: number, countOperation?: () => void): TxnRequest {
+  if (depth > depthMax) throw new TooDeep(`a transaction nests more than ${depthMax} levels`)
+
   const compare: Compare[] = []
   const success: RequestOp[] = []
   const failure: RequestOp[] = []
@@ -277,29 +289,34 @@ function readLevel(input: ProtoReader, depth: number, left: number, count?: () =
       input.skip()
       continue
     }
-    const spent = (field === 1 ? compare : field === 2 ? success : failure).length + 1
+
+    // Fields 1, 2 and 3 are the lists `compare`, `success` and `failure`.
+    const branch = field === 2 ? success : failure
+    const spent = (field === 1 ? compare.length : branch.length) + 1
     if (spent > left) throw new TooMany('the transaction exceeds --max-txn-ops: split it')
-    count?.()
+    countOperation?.()
+
     const outer = input.enter()
     if (field === 1) compare.push(readCompare(input))
-    else (field === 2 ? success : failure).push(readRequestOp(input, depth, left - spent, count))
+    else branch.push(readRequestOp(input, depth, left - spent, countOperation))
     input.leave(outer)
   }
   return { type: 'txn', compare, success, failure }
 }
 
-function readRequestOp(input: ProtoReader, depth: number, left: number, count?: () => void): RequestOp {
+function readRequestOp(input: ProtoReader, depth: number, left: number, countOperation?: () => void): RequestOp {
   let op: RequestOp
   for (let field = input.next(); field !== 0; field = input.next()) {
     if (field > 4) {
       input.skip()
       continue
     }
+
     const outer = input.enter()
     if (field === 1) op = readRange(input)
     else if (field === 2) op = readPut(input)
     else if (field === 3) op = readDeleteRange(input)
-    else op = readLevel(input, depth + 1, left, count)
+    else op = readNestedTxn(input, depth + 1, left, countOperation)
     input.leave(outer)
   }
   return op

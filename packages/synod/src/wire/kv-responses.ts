@@ -2,6 +2,10 @@ import type { DeleteRangeResult, KeyValue, RangeResult, TxnResult } from './requ
 import { noBytes, TooDeep } from './protobuf.ts'
 import type { ProtoReader, ProtoWriter } from './protobuf.ts'
 
+// The protobuf codecs for the responses of etcd's KV service. The server writes them from the store's results, and the
+// client reads them. The numbers are the field numbers in etcd's rpc.proto. `ProtoWriter` works backward, so fields are
+// written in descending order, lists from their last element, and the header (field 1) last.
+
 /** etcdserverpb.ResponseHeader */
 export interface ResponseHeader {
   readonly clusterId: bigint
@@ -14,20 +18,24 @@ export interface ResponseHeader {
 export interface RangeResponse extends Omit<RangeResult, 'revision'> {
   readonly header: ResponseHeader
 }
+
 export interface PutResponse {
   readonly type: 'put'
   readonly header: ResponseHeader
   readonly prevKv: KeyValue | undefined
 }
+
 export interface DeleteRangeResponse extends Omit<DeleteRangeResult, 'revision'> {
   readonly header: ResponseHeader
 }
+
 export interface TxnResponse {
   readonly type: 'txn'
   readonly header: ResponseHeader
   readonly succeeded: boolean
   readonly responses: readonly ResponseOp[]
 }
+
 /** etcdserverpb.ResponseOp */
 export type ResponseOp = RangeResponse | PutResponse | DeleteRangeResponse | TxnResponse | undefined
 
@@ -229,6 +237,9 @@ export function writeTxnResult(out: ProtoWriter, result: Pick<TxnResult, 'succee
   for (let i = result.responses.length - 1; i >= 0; i--) {
     const response = result.responses[i]
     if (response === undefined) continue
+
+    // The response is wrapped twice: as a field of a ResponseOp, and that as an element of `responses`. Both messages
+    // end at the same byte, so they share one mark.
     const mark = out.begin()
     switch (response.type) {
       case 'range':
@@ -257,8 +268,12 @@ export function writeTxnResult(out: ProtoWriter, result: Pick<TxnResult, 'succee
   out.flag(2, result.succeeded)
 }
 
+/** Deeper nesting than any valid transaction has. The limit protects the stack. */
+const depthMax = 130
+
 export function readTxnResponse(input: ProtoReader, depth = 1): TxnResponse {
-  if (depth > 130) throw new TooDeep('a response nests more than 130 levels')
+  if (depth > depthMax) throw new TooDeep(`a response nests more than ${depthMax} levels`)
+
   let header = emptyHeader
   let succeeded = false
   const responses: ResponseOp[] = []
@@ -281,6 +296,7 @@ function readResponseOp(input: ProtoReader, depth: number): ResponseOp {
       input.skip()
       continue
     }
+
     const outer = input.enter()
     if (field === 1) op = readRangeResponse(input)
     else if (field === 2) op = readPutResponse(input)

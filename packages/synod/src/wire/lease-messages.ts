@@ -2,6 +2,11 @@ import { emptyHeader, readHeader } from './kv-responses.ts'
 import type { ResponseHeader } from './kv-responses.ts'
 import type { ProtoReader, ProtoWriter } from './protobuf.ts'
 
+// The protobuf codecs for etcd's Lease service. The numbers are the field numbers in etcd's rpc.proto. `ProtoWriter`
+// works backward, so fields are written in descending order, and lists from their last element.
+
+// The server's side
+
 /** Reads the ID from a LeaseRevokeRequest or a LeaseKeepAliveRequest. */
 export function readLeaseId(input: ProtoReader): bigint {
   let id = 0n
@@ -102,6 +107,7 @@ export function readLeaseAnswer(input: ProtoReader): LeaseAnswer {
   return { header, id, ttl, granted, keys }
 }
 
+/** Reads the IDs from a LeaseLeasesResponse. */
 export function readLeases(input: ProtoReader): bigint[] {
   const ids: bigint[] = []
   for (let field = input.next(); field !== 0; field = input.next()) {
@@ -109,6 +115,7 @@ export function readLeases(input: ProtoReader): bigint[] {
       input.skip()
       continue
     }
+
     const outer = input.enter()
     ids.push(readLeaseId(input))
     input.leave(outer)

@@ -1,6 +1,10 @@
 /**
  * The protobuf wire format, read in place and written in one pass. The codecs for keys, watches and leases use these
  * two classes directly, because a reflection-based library takes ten to thirty times as long per message.
+ *
+ * A message is a sequence of fields. Each starts with a tag, `field number << 3 | wire type`, and the wire type says
+ * how the value is encoded. Tags, lengths and integers are varints: seven bits per byte, the lowest first, with the
+ * top bit set in every byte but the last.
  */
 
 /** The bytes are not a message of the expected type. */
@@ -26,12 +30,23 @@ export class TooLong extends Error {
   }
 }
 
-const smallest = 4096
+// The wire types.
+const varintType = 0
+const fixed64Type = 1
+/** A length followed by that many bytes: a string, bytes, a nested message or a packed list. */
+const delimitedType = 2
+const fixed32Type = 5
+
+const fieldNumberMax = 0x1fff_ffff
+const varintBytesMax = 10
+
+const initialBufferBytes = 4096
 /** A message is built entirely in memory. This limit is a little less than a gRPC channel accepts by default. */
-const longest = 248 * 1024 * 1024
+const messageBytesMax = 248 * 1024 * 1024
 /** A buffer that has grown beyond this size for one long message is released afterward. */
-const largestKept = 4 * 1024 * 1024
+const keptBufferBytesMax = 4 * 1024 * 1024
 const twoTo32 = 0x1_0000_0000
+
 // Every platform has these, but ECMAScript does not declare them.
 declare const TextDecoder: new (label: string, options: object) => { decode(bytes: Uint8Array): string }
 declare const TextEncoder: new () => { encode(text: string): Uint8Array }
@@ -51,6 +66,7 @@ export class ProtoReader {
   private at: number
   private end: number
   private wireType = 0
+  /** The two 32-bit halves of the varint that was read last. */
   private low = 0
   private high = 0
 
@@ -63,41 +79,46 @@ export class ProtoReader {
   /** The number of the next field; 0 at the end of the message. */
   next(): number {
     if (this.at === this.end) return 0
-    this.varint()
+
+    this.readVarint()
     const field = (this.low >>> 3) + this.high * 0x2000_0000
     this.wireType = this.low & 7
-    if (field === 0 || field > 0x1fff_ffff)
+    if (field === 0 || field > fieldNumberMax)
       throw new WireError(`proto: illegal tag ${field} (wire type ${this.wireType})`)
     return field
   }
 
   flag(): boolean {
-    this.expect(0)
-    this.varint()
+    this.expect(varintType)
+    this.readVarint()
     return this.low !== 0 || this.high !== 0
   }
 
   /** An enum or int32: an unknown value is kept as its number. */
   enumeration(): number {
-    this.expect(0)
-    this.varint()
+    this.expect(varintType)
+    this.readVarint()
     return this.low | 0
   }
 
   /** Reads the values of a repeated enum from this field, which may be packed or hold a single value. */
   enumerations(into: number[]): void {
-    if (this.wireType !== 2) return addElement(into, this.enumeration())
+    if (this.wireType !== delimitedType) {
+      addElement(into, this.enumeration())
+      return
+    }
+
     const outer = this.enter()
     while (this.at < this.end) {
-      this.varint()
+      this.readVarint()
       addElement(into, this.low | 0)
     }
     this.leave(outer)
   }
 
   uint32(): number {
-    this.expect(0)
-    this.varint()
+    this.expect(varintType)
+    this.readVarint()
     return this.low >>> 0
   }
 
@@ -106,16 +127,16 @@ export class ProtoReader {
    * that large.
    */
   number(): number {
-    this.expect(0)
-    this.varint()
+    this.expect(varintType)
+    this.readVarint()
     const value = (this.high | 0) * twoTo32 + (this.low >>> 0)
     return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, value))
   }
 
   /** Reads all 64 bits of an int64, such as a lease ID. */
   int64(): bigint {
-    this.expect(0)
-    this.varint()
+    this.expect(varintType)
+    this.readVarint()
     if (this.high === 0) return this.low === 0 ? 0n : BigInt(this.low >>> 0)
     return (BigInt(this.high | 0) << 32n) | BigInt(this.low >>> 0)
   }
@@ -126,7 +147,7 @@ export class ProtoReader {
   }
 
   bytes(): Uint8Array {
-    const length = this.length()
+    const length = this.readLength()
     const at = this.at
     this.at = at + length
     return this.source.subarray(at, at + length)
@@ -144,7 +165,7 @@ export class ProtoReader {
   /** Enters a nested message. Pass the result to `leave` once `next` has returned 0. */
   enter(): number {
     const outer = this.end
-    const length = this.length()
+    const length = this.readLength()
     this.end = this.at + length
     return outer
   }
@@ -156,28 +177,32 @@ export class ProtoReader {
   /** Skips an unknown field. */
   skip(): void {
     switch (this.wireType) {
-      case 0:
-        return this.varint()
-      case 1:
-        return this.over(8)
-      case 2:
-        return this.over(this.length())
-      case 5:
-        return this.over(4)
+      case varintType:
+        this.readVarint()
+        break
+      case fixed64Type:
+        this.skipBytes(8)
+        break
+      case delimitedType:
+        this.skipBytes(this.readLength())
+        break
+      case fixed32Type:
+        this.skipBytes(4)
+        break
       default:
         // proto3 has no groups, so no client of this API sends one.
         throw new WireError(`proto: illegal wireType ${this.wireType}`)
     }
   }
 
-  private over(length: number): void {
+  private skipBytes(length: number): void {
     if (length > this.end - this.at) throw new WireError('unexpected EOF')
     this.at += length
   }
 
-  private length(): number {
-    this.expect(2)
-    this.varint()
+  private readLength(): number {
+    this.expect(delimitedType)
+    this.readVarint()
     const length = this.high === 0 ? this.low >>> 0 : Infinity
     if (length > this.end - this.at) throw new WireError('unexpected EOF')
     return length
@@ -189,7 +214,7 @@ export class ProtoReader {
   }
 
   /** Reads a varint into `low` and `high`, 32 bits each, without allocating a BigInt or an object. */
-  private varint(): void {
+  private readVarint(): void {
     const { source, end } = this
     let at = this.at
     let low = 0
@@ -197,8 +222,10 @@ export class ProtoReader {
     for (let shift = 0; ; shift += 7) {
       if (at === end) throw new WireError('unexpected EOF')
       if (shift === 70) throw new WireError('proto: integer overflow')
+
       const byte = source[at++] ?? 0
       const bits = byte & 0x7f
+      // The fifth byte straddles the two halves, and the tenth has space for only one bit.
       if (shift < 28) low |= bits << shift
       else if (shift === 28) {
         low |= bits << 28
@@ -208,6 +235,7 @@ export class ProtoReader {
       else high |= bits << 31
       if (byte < 0x80) break
     }
+
     this.at = at
     this.low = low
     this.high = high >>> 0
@@ -229,7 +257,8 @@ export class RequestReader extends ProtoReader {
 }
 
 function addElement(list: number[], value: number): void {
-  if (list.push(value) > listLengthMax) throw new TooMany(`a list has more than ${listLengthMax} elements`)
+  list.push(value)
+  if (list.length > listLengthMax) throw new TooMany(`a list has more than ${listLengthMax} elements`)
 }
 
 /**
@@ -246,15 +275,15 @@ export class ProtoWriter {
   /** The maximum length of a message. */
   readonly bytesMax: number
 
-  constructor(bytesMax: number = longest) {
+  constructor(bytesMax: number = messageBytesMax) {
     this.bytesMax = bytesMax
-    this.buffer = new Uint8Array(smallest)
-    this.at = smallest
+    this.buffer = new Uint8Array(initialBufferBytes)
+    this.at = initialBufferBytes
     this.view = noBytes
   }
 
   reset(): this {
-    if (this.buffer.length > largestKept) this.buffer = new Uint8Array(smallest)
+    if (this.buffer.length > keptBufferBytesMax) this.buffer = new Uint8Array(initialBufferBytes)
     this.at = this.buffer.length
     return this
   }
@@ -263,22 +292,23 @@ export class ProtoWriter {
   finish(): Uint8Array {
     const { view, buffer, at } = this
     if (view.buffer === buffer.buffer && view.byteOffset === at) return view
+
     this.view = buffer.subarray(at)
     return this.view
   }
 
   flag(field: number, value: boolean): void {
     if (!value) return
-    this.byte(1)
-    this.tag(field, 0)
+    this.writeByte(1)
+    this.writeTag(field, varintType)
   }
 
   /** Writes an integer between −2^53 and 2^53 as an int64, uint64 or enum. */
   number(field: number, value: number): void {
     if (value === 0) return
-    if (value > 0 && value < 0x80) this.byte(value)
-    else this.varint(value >>> 0, Math.floor(value / twoTo32) >>> 0)
-    this.tag(field, 0)
+    if (value > 0 && value < 0x80) this.writeByte(value)
+    else this.writeVarint(value >>> 0, Math.floor(value / twoTo32) >>> 0)
+    this.writeTag(field, varintType)
   }
 
   /** Writes all 64 bits of an int64 or uint64. */
@@ -289,13 +319,13 @@ export class ProtoWriter {
   /** A field of a oneof: written even if it is zero. */
   chosen(field: number, value: bigint): void {
     this.packed(value)
-    this.tag(field, 0)
+    this.writeTag(field, varintType)
   }
 
   /** One number of a packed field, between `begin` and `end`. */
   packed(value: bigint): void {
-    if (value >= 0n && value < 0x8000_0000n) return this.varint(Number(value), 0)
-    this.varint(Number(BigInt.asUintN(32, value)), Number(BigInt.asUintN(32, value >> 32n)))
+    if (value >= 0n && value < 0x8000_0000n) this.writeVarint(Number(value), 0)
+    else this.writeVarint(Number(BigInt.asUintN(32, value)), Number(BigInt.asUintN(32, value >> 32n)))
   }
 
   bytes(field: number, value: Uint8Array): void {
@@ -309,13 +339,13 @@ export class ProtoWriter {
   /** One element of a repeated field, or of a oneof: written even if it is empty. */
   element(field: number, value: Uint8Array): void {
     this.raw(value)
-    this.length(value.length)
-    this.tag(field, 2)
+    this.writeLength(value.length)
+    this.writeTag(field, delimitedType)
   }
 
   /** Writes bytes that are already in the wire format. */
   raw(value: Uint8Array): void {
-    this.room(value.length)
+    this.reserve(value.length)
     this.at -= value.length
     this.buffer.set(value, this.at)
   }
@@ -326,32 +356,35 @@ export class ProtoWriter {
   }
 
   end(field: number, mark: number): void {
-    this.length(this.buffer.length - this.at - mark)
-    this.tag(field, 2)
+    this.writeLength(this.buffer.length - this.at - mark)
+    this.writeTag(field, delimitedType)
   }
 
-  private length(value: number): void {
-    if (value < 0x80) this.byte(value)
-    else this.varint(value, 0)
+  private writeLength(value: number): void {
+    if (value < 0x80) this.writeByte(value)
+    else this.writeVarint(value, 0)
   }
 
-  private tag(field: number, wireType: number): void {
-    if (field < 16) this.byte((field << 3) | wireType)
-    else this.varint((field << 3) | wireType, 0)
+  private writeTag(field: number, wireType: number): void {
+    if (field < 16) this.writeByte((field << 3) | wireType)
+    else this.writeVarint((field << 3) | wireType, 0)
   }
 
-  private byte(value: number): void {
-    if (this.at === 0) this.room(1)
+  private writeByte(value: number): void {
+    if (this.at === 0) this.reserve(1)
     this.buffer[--this.at] = value
   }
 
-  private varint(low: number, high: number): void {
-    this.room(10)
+  private writeVarint(low: number, high: number): void {
+    this.reserve(varintBytesMax)
+
+    // The bytes of a varint are written forward, so count them first.
     let length = 1
-    for (let l = low, h = high; l > 0x7f || h > 0; length++) {
-      l = ((l >>> 7) | (h << 25)) >>> 0
-      h >>>= 7
+    for (let restLow = low, restHigh = high; restLow > 0x7f || restHigh > 0; length++) {
+      restLow = ((restLow >>> 7) | (restHigh << 25)) >>> 0
+      restHigh >>>= 7
     }
+
     this.at -= length
     let at = this.at
     for (; length > 1; length--) {
@@ -362,14 +395,16 @@ export class ProtoWriter {
     this.buffer[at] = low
   }
 
-  private room(bytes: number): void {
+  /** Makes space for `bytes` more bytes in front of what has been written. */
+  private reserve(bytes: number): void {
     if (bytes <= this.at) return
+
     const used = this.buffer.length - this.at
     const needed = used + bytes
     if (needed > this.bytesMax) throw new TooLong(needed, this.bytesMax)
-    const larger = new Uint8Array(
-      Math.max(needed, Math.min(this.bytesMax, Math.max(this.buffer.length * 2, needed + 1024))),
-    )
+
+    const preferred = Math.max(this.buffer.length * 2, needed + 1024)
+    const larger = new Uint8Array(Math.max(needed, Math.min(this.bytesMax, preferred)))
     larger.set(this.buffer.subarray(this.at), larger.length - used)
     this.at = larger.length - used
     this.buffer = larger

@@ -4,6 +4,9 @@ import type { ResponseHeader } from './kv-responses.ts'
 import { noBytes } from './protobuf.ts'
 import type { ProtoReader, ProtoWriter } from './protobuf.ts'
 
+// The protobuf codecs for etcd's Watch service, for both the client and the server. The numbers are the field numbers
+// in etcd's rpc.proto. `ProtoWriter` works backward, so fields are written in descending order.
+
 /** etcdserverpb.WatchCreateRequest */
 export interface WatchCreate {
   readonly type: 'create'
@@ -35,10 +38,12 @@ export function readWatchRequest(input: ProtoReader): WatchRequest {
       input.skip()
       continue
     }
+
     const outer = input.enter()
     if (field === 1) request = readCreate(input)
     else if (field === 2) request = { type: 'cancel', watchId: readWatchId(input) }
     else {
+      // A progress request has no fields.
       while (input.next() !== 0) input.skip()
       request = { type: 'progress' }
     }
@@ -135,6 +140,9 @@ export interface WatchAnswer {
 
 const eventsField = 11
 
+/** The values of mvccpb.Event.EventType. */
+const eventTypes = { put: 0, deletion: 1 } as const
+
 /** Writes the fields of a WatchResponse between its header and its events. */
 export function writeWatchAnswer(out: ProtoWriter, answer: WatchAnswer): void {
   out.flag(7, answer.fragment ?? false)
@@ -150,7 +158,7 @@ export function writeWatchEvent(out: ProtoWriter, kv: KeyValue, prevKv: KeyValue
   const mark = out.begin()
   if (prevKv !== undefined) writeKeyValue(out, 3, prevKv)
   writeKeyValue(out, 2, kv)
-  out.number(1, kv.version === 0 ? 1 : 0)
+  out.number(1, kv.version === 0 ? eventTypes.deletion : eventTypes.put)
   out.end(eventsField, mark)
 }
 
@@ -219,7 +227,7 @@ function readWatchEvent(input: ProtoReader): WatchedEvent {
   let kv = noKeyValue
   let prevKv: KeyValue | undefined
   for (let field = input.next(); field !== 0; field = input.next()) {
-    if (field === 1) isDeletion = input.enumeration() === 1
+    if (field === 1) isDeletion = input.enumeration() === eventTypes.deletion
     else if (field === 2) kv = readKeyValue(input)
     else if (field === 3) prevKv = readKeyValue(input)
     else input.skip()

@@ -1,8 +1,9 @@
 import type { Interval, KeyText } from '../mvcc/key-text.ts'
 
 /**
- * A set of keys, stored as sorted disjoint intervals. Overlapping and adjacent intervals are merged, so a range is in
- * the set exactly if a single interval contains it.
+ * A set of keys, such as those that a user may read, stored as sorted disjoint intervals. Overlapping and adjacent
+ * intervals are merged, so a range is in the set exactly if a single interval contains it. An interval whose `end` is
+ * undefined has no upper bound.
  */
 export class KeyRanges {
   private readonly intervals: readonly Interval[]
@@ -27,18 +28,20 @@ export class KeyRanges {
 
   /** Whether every key of the other set is in this one. */
   hasAll(other: KeyRanges): boolean {
-    return other.intervals.every((one) => this.has(one))
+    return other.intervals.every((interval) => this.has(interval))
   }
 
   /** Returns the interval that contains the key, or undefined if the key is not in the set. */
   around(key: KeyText): Interval | undefined {
     const found = this.lastFrom(key)
-    return found?.end === undefined || key < found.end ? found : undefined
+    if (found === undefined) return undefined
+    return found.end === undefined || key < found.end ? found : undefined
   }
 
   /** @internal Returns this set if it has the key, and otherwise the smallest single interval that contains both. */
   reaching(key: KeyText): KeyRanges {
     if (this.around(key) !== undefined) return this
+
     const alone = { start: key, end: `${key}\0` }
     const { start } = this.intervals[0] ?? alone
     const { end } = this.intervals.at(-1) ?? alone
@@ -63,7 +66,8 @@ function isNotEmpty({ start, end }: Interval): boolean {
 }
 
 function byStart(a: Interval, b: Interval): number {
-  return a.start < b.start ? -1 : Number(a.start > b.start)
+  if (a.start === b.start) return 0
+  return a.start < b.start ? -1 : 1
 }
 
 /** An undefined `end` lies after every key. */

@@ -56,17 +56,25 @@ export function refuseRoot(store: Guarded, caller: Caller | undefined): StoreErr
 export function refuseCaller({ users }: Guarded, caller: Caller | undefined): StoreError | undefined {
   if (!users.enabled) return undefined
   if (caller === undefined) return errors.noUser
+
   const user = users.users.get(caller.user)
   if (user === undefined) return errors.permissionDenied
+
+  // A login ends when the password changes.
   return user.since > caller.revision ? errors.invalidToken : undefined
 }
 
-/** The root role passes every check. */
+/**
+ * Checks the caller, and then runs `check` for that user. Everything is allowed while authentication is disabled, and
+ * the root role passes every check.
+ */
 function refuse(store: Guarded, caller: Caller | undefined, check: Check): StoreError | undefined {
   const { users } = store
   const refused = refuseCaller(store, caller)
+  if (refused !== undefined || !users.enabled) return refused
+
   const user = caller === undefined ? undefined : users.users.get(caller.user)
-  if (refused !== undefined || user === undefined || !users.enabled) return refused
+  if (user === undefined) return undefined
   return users.isRoot(user) ? undefined : check(user)
 }
 
@@ -76,11 +84,13 @@ function refuseOp(store: Guarded, user: User, op: RequestOp): StoreError | undef
       return refuseKeys(store, user, 'read', op.key, op.rangeEnd)
     case 'put':
       return refusePut(store, user, op)
-    case 'deleteRange':
-      return (
-        refuseKeys(store, user, 'write', op.key, op.rangeEnd) ??
-        (op.prevKv ? refuseKeys(store, user, 'read', op.key, op.rangeEnd) : undefined)
-      )
+    case 'deleteRange': {
+      const refused = refuseKeys(store, user, 'write', op.key, op.rangeEnd)
+      if (refused !== undefined || !op.prevKv) return refused
+
+      // The response contains the deleted pairs.
+      return refuseKeys(store, user, 'read', op.key, op.rangeEnd)
+    }
     case 'txn':
       return refuseTxn(store, user, op)
     case undefined:
@@ -89,12 +99,11 @@ function refuseOp(store: Guarded, user: User, op: RequestOp): StoreError | undef
 }
 
 function refusePut(store: Guarded, user: User, put: PutRequest): StoreError | undefined {
-  return (
-    refuseKeys(store, user, 'write', put.key, noBytes) ??
-    (put.prevKv ? refuseKeys(store, user, 'read', put.key, noBytes) : undefined) ??
-    // Otherwise this user could attach a key to another user's lease, and so prevent that user from revoking it.
-    refuseLease(store, user, put.lease, 'write')
-  )
+  let refused = refuseKeys(store, user, 'write', put.key, noBytes)
+  if (put.prevKv) refused ??= refuseKeys(store, user, 'read', put.key, noBytes)
+
+  // Without this check, the user could attach a key to another user's lease, and so prevent that user from revoking it.
+  return refused ?? refuseLease(store, user, put.lease, 'write')
 }
 
 /** Checks both branches at all levels. A comparison reveals data, so it needs read permission. */
@@ -103,6 +112,7 @@ function refuseTxn(store: Guarded, user: User, txn: TxnRequest): StoreError | un
     const refused = refuseKeys(store, user, 'read', key, rangeEnd)
     if (refused !== undefined) return refused
   }
+
   for (const op of [...txn.success, ...txn.failure]) {
     const refused = refuseOp(store, user, op)
     if (refused !== undefined) return refused
@@ -112,20 +122,24 @@ function refuseTxn(store: Guarded, user: User, txn: TxnRequest): StoreError | un
 
 const noBytes = new Uint8Array(0)
 
-type Right = 'read' | 'write'
+type Access = 'read' | 'write'
 
 function refuseKeys(
   { users }: Guarded,
   user: User,
-  right: Right,
+  access: Access,
   key: Uint8Array,
   rangeEnd: Uint8Array,
 ): StoreError | undefined {
-  return users.rightsOf(user)[right].has(interval(key, rangeEnd)) ? undefined : errors.permissionDenied
+  const allowedKeys = users.rightsOf(user)[access]
+  return allowedKeys.has(interval(key, rangeEnd)) ? undefined : errors.permissionDenied
 }
 
 /** The user needs the permission on every key of the lease. */
-function refuseLease(store: Guarded, user: User, id: bigint, right: Right): StoreError | undefined {
+function refuseLease(store: Guarded, user: User, id: bigint, access: Access): StoreError | undefined {
   const lease = id === 0n ? undefined : store.leases.get(id)
-  return lease === undefined || lease.isWithin(store.users.rightsOf(user)[right]) ? undefined : errors.permissionDenied
+  if (lease === undefined) return undefined
+
+  const allowedKeys = store.users.rightsOf(user)[access]
+  return lease.isWithin(allowedKeys) ? undefined : errors.permissionDenied
 }

@@ -10,13 +10,13 @@ import type { Users } from './users.ts'
  *     session    id, user, until (u53); in the order of their last renewal
  */
 
-/** Appends the body. */
+/** Appends the body of the `users` part. */
 export function writeUsers(out: Writer, { enabled, revision, users, roles, sessions }: Users): void {
   out.flag(enabled)
   out.u53(revision)
   writeList([...users.values()].toSorted(byName), writeUser, out)
   writeList([...roles.values()].toSorted(byName), writeRole, out)
-  writeList([...sessions.values()], ({ id, user, until }) => (out.text(id), out.text(user), out.u53(until)), out)
+  writeList([...sessions.values()], writeSession, out)
 }
 
 function writeUser(user: User, out: Writer): void {
@@ -29,20 +29,35 @@ function writeUser(user: User, out: Writer): void {
 
 function writeRole({ name, permissions }: Role, out: Writer): void {
   out.text(name)
-  writeList(permissions, ({ type, key, rangeEnd }) => (out.u8(type), out.bytes(key), out.bytes(rangeEnd)), out)
+  writeList(permissions, writePermission, out)
+}
+
+function writePermission({ type, key, rangeEnd }: Permission, out: Writer): void {
+  out.u8(type)
+  out.bytes(key)
+  out.bytes(rangeEnd)
+}
+
+function writeSession({ id, user, until }: Session, out: Writer): void {
+  out.text(id)
+  out.text(user)
+  out.u53(until)
 }
 
 function byName(a: { readonly name: string }, b: { readonly name: string }): number {
   return a.name < b.name ? -1 : 1
 }
 
+/** Every list element takes at least four bytes. `readList` uses this to reject an impossible count. */
+const elementBytesMin = 4
+
 /** Reads the body into an empty `Users`. */
 export function readUsers(input: Reader, into: Users): void {
   into.enabled = input.flag()
   into.revision = input.u53()
-  for (const user of readList(input, 4, readUser)) add(into.users, user.name, user)
-  for (const role of readList(input, 4, readRole)) add(into.roles, role.name, role)
-  for (const session of readList(input, 4, readSession)) add(into.sessions, session.id, session)
+  for (const user of readList(input, elementBytesMin, readUser)) add(into.users, user.name, user)
+  for (const role of readList(input, elementBytesMin, readRole)) add(into.roles, role.name, role)
+  for (const session of readList(input, elementBytesMin, readSession)) add(into.sessions, session.id, session)
 }
 
 function add<Value>(into: Map<string, Value>, name: string, value: Value): void {
@@ -56,12 +71,12 @@ function readUser(input: Reader): User {
     password: input.bytes().slice(),
     noPassword: input.flag(),
     since: input.u53(),
-    roles: readList(input, 4, () => input.text()),
+    roles: readList(input, elementBytesMin, () => input.text()),
   }
 }
 
 function readRole(input: Reader): Role {
-  return { name: input.text(), permissions: readList(input, 4, readPermission) }
+  return { name: input.text(), permissions: readList(input, elementBytesMin, readPermission) }
 }
 
 function readPermission(input: Reader): Permission {

@@ -18,12 +18,17 @@ const sessionsMax = 100_000
 /** Many users may share a large role, and each caches a copy of its ranges. Above this size, the cache is cleared. */
 const permissionBytesMax = 64 * 1024 * 1024
 
+/** The keys that a user may read, and those that it may write. */
 interface Rights {
   readonly read: KeyRanges
   readonly write: KeyRanges
 }
 
-/** The users, their roles and sessions, and whether authentication is enabled. */
+/**
+ * The users, their roles and sessions, and whether authentication is enabled. This is part of the store's replicated
+ * state: the `Store` calls `change` and `keep` when it applies an operation, and `permissions.ts` checks requests
+ * against it.
+ */
 export class Users {
   enabled = false
   /** The auth revision, which counts changes. Changes to sessions do not count. */
@@ -54,15 +59,19 @@ export class Users {
     return user.roles.includes(rootName)
   }
 
+  /** The keys that the user may read and write, through all of its roles. */
   rightsOf(user: User): Rights {
     const known = this.rights.get(user.name)
     if (known !== undefined) return known
+
     if (this.permissionBytes > permissionBytesMax) this.forgetPermissions()
     this.permissionBytes += bytesOfPermissions(this, user)
+
     const permissions = user.roles.flatMap((name) => this.roles.get(name)?.permissions ?? [])
-    const without = (type: number): KeyRanges =>
-      new KeyRanges(permissions.filter((one) => one.type !== type).map(({ key, rangeEnd }) => interval(key, rangeEnd)))
-    const rights = { read: without(permissionTypes.write), write: without(permissionTypes.read) }
+    const rights = {
+      read: rangesOf(permissions.filter(({ type }) => type !== permissionTypes.write)),
+      write: rangesOf(permissions.filter(({ type }) => type !== permissionTypes.read)),
+    }
     this.rights.set(user.name, rights)
     return rights
   }
@@ -75,12 +84,12 @@ export class Users {
   /** Applies a change, or returns the reason for rejecting it. */
   change(change: UsersChange): StoreError | undefined {
     const { revision } = this
-    const refused = this.make(change)
+    const refused = this.applyChange(change)
     if (this.revision !== revision) this.forgetPermissions()
     return refused
   }
 
-  private make(change: UsersChange): StoreError | undefined {
+  private applyChange(change: UsersChange): StoreError | undefined {
     switch (change.type) {
       case 'enable':
         return this.enable()
@@ -91,7 +100,7 @@ export class Users {
         return undefined
       case 'userAdd':
         if (this.users.has(change.name)) return errors.userExists
-        return this.set({ name: change.name, password: change.password, noPassword: change.noPassword, roles: [] })
+        return this.setUser({ name: change.name, password: change.password, noPassword: change.noPassword, roles: [] })
       case 'userRoleAdd':
       case 'userRoleRemove':
       case 'userPassword':
@@ -112,6 +121,7 @@ export class Users {
     const user = this.users.get(rootName)
     if (user === undefined) return errors.noRootUser
     if (!this.isRoot(user)) return errors.noRootRole
+
     this.enabled = true
     return undefined
   }
@@ -122,8 +132,9 @@ export class Users {
     change: UsersChange & { readonly type: 'userRoleAdd' | 'userRoleRemove' | 'userPassword' | 'userDelete' },
   ): StoreError | undefined {
     const user = this.users.get(change.name)
-    if (this.enabled && change.name === rootName && takesRoot(change)) return errors.invalidManagement
+    if (this.enabled && change.name === rootName && removesRoot(change)) return errors.invalidManagement
     if (user === undefined) return errors.userNotFound
+
     switch (change.type) {
       case 'userDelete':
         this.users.delete(user.name)
@@ -134,7 +145,7 @@ export class Users {
         // etcd accepts this and changes nothing, which leaves the operator with a password that does not work.
         if (user.noPassword) return errors.noPasswordUser
         this.endSessions(user.name)
-        return this.set({ ...user, password: change.password })
+        return this.setUser({ ...user, password: change.password })
       case 'userRoleAdd':
         if (change.role !== rootName && !this.roles.has(change.role)) return errors.roleNotFound
         if (user.roles.includes(change.role)) return undefined
@@ -149,7 +160,7 @@ export class Users {
   }
 
   /** Stores a user with a new password. The password is copied, because an operation is a view into the log. */
-  private set(user: Omit<User, 'since'>): undefined {
+  private setUser(user: Omit<User, 'since'>): undefined {
     this.revision++
     this.users.set(user.name, { ...user, password: user.password.slice(), since: this.revision })
   }
@@ -170,6 +181,7 @@ export class Users {
   private deleteRole(name: string): StoreError | undefined {
     if (this.enabled && name === rootName) return errors.invalidManagement
     if (!this.roles.delete(name)) return errors.roleNotFound
+
     for (const user of this.users.values()) {
       if (user.roles.includes(name))
         this.users.set(user.name, { ...user, roles: user.roles.filter((role) => role !== name) })
@@ -183,12 +195,15 @@ export class Users {
   ): StoreError | undefined {
     const role = this.roles.get(change.role)
     if (role === undefined) return errors.roleNotFound
+
+    // A role has at most one permission for each range, so a new one replaces the old.
     const wanted = rangeText(change)
-    const others = role.permissions.filter((one) => rangeText(one) !== wanted)
+    const others = role.permissions.filter((permission) => rangeText(permission) !== wanted)
     if (change.type === 'permissionRemove') {
       if (others.length === role.permissions.length) return errors.permissionNotGranted
       return this.setRole({ ...role, permissions: others })
     }
+
     const added = { type: change.permission, key: change.key.slice(), rangeEnd: change.rangeEnd.slice() }
     return this.setRole({ ...role, permissions: [...others, added].toSorted(byRange) })
   }
@@ -199,8 +214,12 @@ export class Users {
   keep({ id, user, since, until, now }: SessionOperation): StoreError | undefined {
     if (!this.enabled) return errors.authOff
     if (this.users.get(user)?.since !== since) return errors.wrongPassword
+
+    // Deleting it first moves a renewed session to the end of the map.
     this.sessions.delete(id)
     this.sessions.set(id, { id, user, until })
+
+    // Drop the sessions at the front for as long as they have expired or there are too many.
     for (const session of this.sessions.values()) {
       if (session.until >= now && this.sessions.size <= sessionsMax) break
       this.sessions.delete(session.id)
@@ -214,11 +233,15 @@ export class Users {
 }
 
 /** Whether the change deletes a user or revokes the root role. Doing so to root could leave no administrator. */
-function takesRoot(change: UsersChange): boolean {
+function removesRoot(change: UsersChange): boolean {
   return change.type === 'userDelete' || (change.type === 'userRoleRemove' && change.role === rootName)
 }
 
 type Range = Pick<Permission, 'key' | 'rangeEnd'>
+
+function rangesOf(permissions: readonly Permission[]): KeyRanges {
+  return new KeyRanges(permissions.map(({ key, rangeEnd }) => interval(key, rangeEnd)))
+}
 
 /** Appends the key's length, so that different ranges give different strings. */
 function rangeText({ key, rangeEnd }: Range): string {
@@ -226,7 +249,8 @@ function rangeText({ key, rangeEnd }: Range): string {
 }
 
 function byRange(a: Range, b: Range): number {
-  const [from, to] = [keyText(a.key), keyText(b.key)]
-  if (from !== to) return from < to ? -1 : 1
+  const keyOfA = keyText(a.key)
+  const keyOfB = keyText(b.key)
+  if (keyOfA !== keyOfB) return keyOfA < keyOfB ? -1 : 1
   return keyText(a.rangeEnd) < keyText(b.rangeEnd) ? -1 : 1
 }

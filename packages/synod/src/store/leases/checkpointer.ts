@@ -20,7 +20,7 @@ type Reading = Pick<LeaseCheckpointOperation, 'time' | 'grantedThrough'>
 
 /**
  * Writes the lease checkpoints for one leader's term, so that leases expire even if no leader lasts as long as their
- * TTL.
+ * TTL. The leader's `Lessor` creates it after the takeover, ticks it, and consults it before it acknowledges a renewal.
  *
  * Checkpoints advance one clock for all leases (`Leases.time`). The next leader shortens a lease by as much as that
  * clock is ahead of the lease's `renewedBy`. A checkpoint that lists a lease moves `renewedBy` a whole window ahead, so
@@ -97,14 +97,17 @@ export class Checkpointer {
 
   /** Calls `recorded` once a checkpoint with this renewal is applied. If the checkpoint fails, it is never called. */
   recordRenewal(id: bigint, recorded: () => void): void {
-    this.renewals.set(id, [...(this.renewals.get(id) ?? []), recorded])
+    const waiting = this.renewals.get(id) ?? []
+    this.renewals.set(id, [...waiting, recorded])
+
     if (this.isScheduled) return
     this.isScheduled = true
     this.ports.later(() => this.propose())
   }
 
   tick(): void {
-    if (this.member.store.hasRule('lease-checkpoints') && (this.renewals.size > 0 || this.isDue())) this.propose()
+    if (!this.member.store.hasRule('lease-checkpoints')) return
+    if (this.renewals.size > 0 || this.isDue()) this.propose()
   }
 
   /**
@@ -116,8 +119,12 @@ export class Checkpointer {
     const now = this.ports.now()
     const waited = now - this.readAt
     const isDueForAll = waited >= Math.min(intervalMaxMs, (now - this.startedAt) / 3)
-    for (const { renewedBy = 0, ttlSeconds } of this.member.store.leases.values())
-      if (renewedBy < time && (isDueForAll || waited >= (ttlSeconds * 1000) / 10)) return true
+
+    for (const { renewedBy = 0, ttlSeconds } of this.member.store.leases.values()) {
+      const isRunningOut = renewedBy < time
+      const tenthOfTtlMs = (ttlSeconds * 1000) / 10
+      if (isRunningOut && (isDueForAll || waited >= tenthOfTtlMs)) return true
+    }
     return false
   }
 
@@ -173,6 +180,7 @@ export class Checkpointer {
       renewed.push(id)
       waiting.push(...callbacks)
     }
+
     this.isScheduled = this.renewals.size > 0
     return { renewed, waiting }
   }

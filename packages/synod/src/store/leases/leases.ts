@@ -54,8 +54,14 @@ export class Lease {
   attach(key: KeyId): void {
     this.attached.add(key)
     if (this.cover !== undefined) this.cover = this.cover.reaching(this.table.text(key))
-    else if (this.attached.size > fewKeys)
-      this.cover = [...this.attached].reduce((cover, one) => cover.reaching(this.table.text(one)), new KeyRanges([]))
+    else if (this.attached.size > fewKeys) this.cover = this.spanOfKeys()
+  }
+
+  /** The smallest interval that contains all attached keys. */
+  private spanOfKeys(): KeyRanges {
+    let span = new KeyRanges([])
+    for (const key of this.attached) span = span.reaching(this.table.text(key))
+    return span
   }
 
   /**
@@ -64,12 +70,14 @@ export class Lease {
    */
   isWithin(ranges: KeyRanges): boolean {
     if (this.cover !== undefined && ranges.hasAll(this.cover)) return true
+
     const used = new Set<Interval>()
     for (const key of this.attached) {
       const found = ranges.around(this.table.text(key))
       if (found === undefined) return false
       used.add(found)
     }
+
     if (this.attached.size > fewKeys) this.cover = new KeyRanges([...used])
     return true
   }
@@ -89,7 +97,13 @@ export class Lease {
   }
 }
 
-/** The active leases. */
+/**
+ * The active leases, as part of the store's replicated state. The `Store` calls these methods when it applies lease
+ * operations. They never read the real time: the leader's `Lessor` times the leases, and proposes their expiration.
+ *
+ * Two counters are involved. `clock` orders the grants and ends. `time` is advanced by the leader's checkpoints, and
+ * tells the next leader how long each lease has gone without a renewal (see `Checkpointer`).
+ */
 export class Leases {
   private readonly table: KeyTable
   private readonly active = new Map<bigint, Lease>()
@@ -136,29 +150,37 @@ export class Leases {
 
   grant(id: bigint, ttlSeconds: number): Lease | StoreError {
     if (this.active.has(id)) return errors.leaseExists
-    return this.restore(id, ttlSeconds, ++this.clock)
+
+    this.clock++
+    return this.restore(id, ttlSeconds, this.clock)
   }
 
   /** Replaces a lease with a new grant that has the same ID, TTL and keys. */
   regrant(id: bigint): Lease | StoreError {
     const lease = this.active.get(id)
     if (lease === undefined) return errors.leaseNotFound
+
     this.remove(lease)
-    return this.restore(id, lease.ttlSeconds, ++this.clock, lease)
+    this.clock++
+    return this.restore(id, lease.ttlSeconds, this.clock, lease)
   }
 
   /** The leader of `term` takes over. Its predecessors can no longer renew leases. */
   lead(term: number): void {
     if (term <= this.term) return
+
     this.discardStaleCheckpoints()
     this.term = term
     if (this.checkpointTerm === undefined) return
+
+    // The predecessor's permission to renew without the log ends now.
     for (const lease of this.active.values()) lease.renewedBy = Math.min(lease.renewedBy ?? Infinity, this.time)
   }
 
   /** A leader that has written no checkpoint may run an earlier release, which renews leases without a record. */
   discardStaleCheckpoints(): void {
     if (this.checkpointTerm === undefined || this.checkpointTerm === this.term) return
+
     this.checkpointTerm = undefined
     this.time = 0
     for (const lease of this.active.values()) lease.renewedBy = undefined
@@ -167,8 +189,10 @@ export class Leases {
   /** Checkpoints of one term may be applied in any order, or not at all, without shortening a lease. */
   checkpoint({ term, time, grantedThrough, renewed, renewableUntil }: LeaseCheckpointOperation): void {
     if (term !== this.term) return
+
     this.checkpointTerm = term
     this.time = Math.max(this.time, time)
+
     // The leases that have no time yet are the newest ones.
     for (let at = this.granted.length - 1; at >= 0; at--) {
       const lease = this.granted[at]
@@ -176,6 +200,7 @@ export class Leases {
       if (lease.renewedBy !== undefined) break
       lease.renewedBy = time
     }
+
     for (const id of renewed) {
       const lease = this.active.get(id)
       if (lease?.renewedBy !== undefined) lease.renewedBy = Math.max(lease.renewedBy, renewableUntil)
@@ -190,6 +215,7 @@ export class Leases {
   /** Adds a lease, for example from a snapshot. Leases must be added in grant order. */
   restore(id: bigint, ttlSeconds: number, grantedAt: number, former?: Lease): Lease {
     assert(!this.active.has(id), 'active leases have distinct IDs')
+
     const lease = new Lease(id, ttlSeconds, grantedAt, this.table, former)
     this.active.set(id, lease)
     this.keyCount += lease.attached.size
@@ -218,8 +244,11 @@ export class Leases {
     this.active.delete(lease.id)
     this.keyCount -= lease.attached.size
     this.keyBytes -= lease.keyBytes
-    lease.endedAt = ++this.clock
-    if (this.granted.length > 2 * this.active.size + 64) {
+    this.clock++
+    lease.endedAt = this.clock
+
+    const haveMostEnded = this.granted.length > 2 * this.active.size + 64
+    if (haveMostEnded) {
       this.granted = this.granted.filter((candidate) => candidate.endedAt === undefined)
     }
   }
@@ -227,8 +256,12 @@ export class Leases {
   /** Moves a key between leases after a change. An ID of 0 means no lease, which is also the case after a deletion. */
   move(key: KeyId, from: bigint, to: bigint): void {
     if (from === to) return
-    const [left, joined] = [this.active.get(from), this.active.get(to)]
-    if (left?.attached.delete(key) === true) this.countKey(left, key, -1)
+
+    const left = this.active.get(from)
+    const wasAttached = left !== undefined && left.attached.delete(key)
+    if (wasAttached) this.countKey(left, key, -1)
+
+    const joined = this.active.get(to)
     if (joined === undefined || joined.attached.has(key)) return
     joined.attach(key)
     this.countKey(joined, key, 1)
@@ -251,7 +284,7 @@ export class Leases {
 export class LeaseReader {
   private readonly granted: readonly Lease[]
   private readonly clock: number
-  private place = 0
+  private index = 0
 
   constructor(granted: readonly Lease[], clock: number) {
     this.granted = granted
@@ -259,10 +292,12 @@ export class LeaseReader {
   }
 
   next(): Lease | undefined {
-    for (let lease = this.granted[this.place]; lease !== undefined; lease = this.granted[this.place]) {
+    for (let lease = this.granted[this.index]; lease !== undefined; lease = this.granted[this.index]) {
       if (lease.grantedAt > this.clock) return undefined
-      this.place++
-      if (lease.endedAt === undefined || lease.endedAt > this.clock) return lease
+
+      this.index++
+      const wasActive = lease.endedAt === undefined || lease.endedAt > this.clock
+      if (wasActive) return lease
     }
     return undefined
   }

@@ -2,6 +2,7 @@ import { finish, sortedInSteps, type Milliseconds, type Steps } from '../../core
 import { Checkpointer } from './checkpointer.ts'
 import type { Lease } from './leases.ts'
 import type { LeaseQuery, LessorMember, LessorPorts } from './lessor-ports.ts'
+import type { StoreContext } from '../replicated-store.ts'
 import { costs, Pace } from '../requests/pace.ts'
 import type { StoreObserver } from '../store.ts'
 
@@ -13,17 +14,23 @@ export const endsPerTick = 1000
 /** The TTL that etcd's API reports for a lease that does not exist. */
 export const lostLease = -1
 
+/** The time at which a lease expires, on the leader's clock. */
 interface Countdown {
   readonly lease: Lease
   endsAt: number
 }
 
 /**
- * Expires leases. Only the leader times them, on its own clock, and only a decided operation ends one.
+ * Expires leases. Every member has a lessor, but only the leader's times the leases, on its own clock. When one runs
+ * out, it proposes an expiration, and the lease ends once that operation is applied.
  *
  * A new leader's takeover also goes through the log. After it, an earlier leader can no longer expire a lease, and only
  * then does the new leader acknowledge renewals. It gives each lease its full TTL, less the time that the checkpoints
  * prove to have passed without a renewal (see `Checkpointer`).
+ *
+ * The other members pass renewals and TTL requests on to the leader. They use a lease query, which is a direct message,
+ * or else a pair of operations in the log: `leaseAsk` or `leaseRenew`, and the leader's `leaseTell`. A `question` is
+ * the ID that matches such a response to its request.
  */
 export class Lessor implements StoreObserver {
   protected readonly member: LessorMember
@@ -49,8 +56,10 @@ export class Lessor implements StoreObserver {
     const { leaseQueries } = member.replica
     if (leaseQueries === undefined) return
     leaseQueries.responder = (query) => this.respond(query)
-    leaseQueries.recorder = (query, renewed) =>
-      query.renews && this.mayServe(query) && this.renewInLog(query.lease, renewed)
+    leaseQueries.recorder = (query, renewed) => {
+      if (!query.renews || !this.mayServe(query)) return false
+      return this.renewInLog(query.lease, renewed)
+    }
   }
 
   start(): void {
@@ -63,15 +72,20 @@ export class Lessor implements StoreObserver {
 
   tick(): void {
     if (!this.leads()) return
+
     this.checkpointer?.tick()
+
     // No lease expires while this alarm is active.
     if (this.member.store.alarms.corrupt) return
+
     const now = this.ports.now()
     let ends = 0
     for (const countdown of this.countdowns.values()) {
       if (countdown.endsAt > now || this.ending.has(countdown.lease.id)) continue
-      if (++ends > endsPerTick) return
-      this.end(countdown.lease)
+      if (ends === endsPerTick) return
+
+      ends++
+      this.proposeExpiration(countdown.lease)
     }
   }
 
@@ -92,6 +106,7 @@ export class Lessor implements StoreObserver {
   private takeOver(term: number): void {
     this.stepDown()
     this.term = term
+
     const isAwaited = (): boolean => this.term === term && !this.hasTakenOver
     this.member.submit(
       { type: 'leaseLead', term },
@@ -113,8 +128,10 @@ export class Lessor implements StoreObserver {
   private beginCounting(term: number): void {
     this.checkpointer = new Checkpointer(this.member, this.ports, term)
     const now = this.ports.now()
-    for (const lease of this.member.store.leases.values())
-      this.countdowns.set(lease.id, { lease, endsAt: now + this.timeLeft(lease, this.idleTime(lease)) })
+    for (const lease of this.member.store.leases.values()) {
+      const timeLeft = this.timeLeft(lease, this.idleTime(lease))
+      this.countdowns.set(lease.id, { lease, endsAt: now + timeLeft })
+    }
   }
 
   private stepDown(): void {
@@ -165,15 +182,18 @@ export class Lessor implements StoreObserver {
    */
   renew(id: bigint): number | undefined {
     const lease = this.restart(id)
-    return lease !== undefined && this.checkpointer?.allowsRenewal(lease) === true ? lease.ttlSeconds : undefined
+    if (lease === undefined) return undefined
+    return this.checkpointer?.allowsRenewal(lease) === true ? lease.ttlSeconds : undefined
   }
 
   /** Restarts the countdown, unless it has run out. In that case, the expiration may already be in the log. */
   private restart(id: bigint): Lease | undefined {
     const countdown = this.leads() ? this.countdowns.get(id) : undefined
     if (countdown === undefined) return undefined
+
     const now = this.ports.now()
     if (countdown.endsAt <= now) return undefined
+
     countdown.endsAt = now + countdown.lease.ttlSeconds * 1000
     return countdown.lease
   }
@@ -181,6 +201,7 @@ export class Lessor implements StoreObserver {
   /** Renews a lease with the next checkpoint. Returns false if this member cannot renew it. */
   private renewInLog(id: bigint, renewed: (seconds: number) => void): boolean {
     if (this.restart(id) === undefined) return false
+
     this.checkpointer?.recordRenewal(id, () => {
       const seconds = this.renew(id)
       if (seconds !== undefined) renewed(seconds)
@@ -202,9 +223,10 @@ export class Lessor implements StoreObserver {
 
   /** Like {@link leases}, for the leases that are active at the first step. */
   *leasesInSteps(): Steps<Lease[]> {
-    const counts = this.hasTakenOver
+    const isTiming = this.hasTakenOver
     const endOf = ({ id, ttlSeconds }: Lease): number =>
-      counts ? (this.countdowns.get(id)?.endsAt ?? Number.MAX_VALUE) : ttlSeconds
+      isTiming ? (this.countdowns.get(id)?.endsAt ?? Number.MAX_VALUE) : ttlSeconds
+
     const reader = this.member.store.leases.read()
     const pace = new Pace()
     const ends: { readonly lease: Lease; readonly end: number }[] = []
@@ -213,7 +235,9 @@ export class Lessor implements StoreObserver {
       pace.spend(costs.pair)
       if (pace.endsStep()) yield
     }
-    return (yield* sortedInSteps(ends, (a, b) => a.end - b.end)).map(({ lease }) => lease)
+
+    const sorted = yield* sortedInSteps(ends, (a, b) => a.end - b.end)
+    return sorted.map(({ lease }) => lease)
   }
 
   /**
@@ -223,17 +247,21 @@ export class Lessor implements StoreObserver {
   renewWithoutRead(ids: readonly bigint[], done: (seconds: readonly number[] | undefined) => void): boolean {
     const { replica, store } = this.member
     if (store.users.enabled) return false
+
     const ttls: number[] = []
     let sent = 0
     let responses = 0
     let renewed = 0
-    for (const [place, lease] of ids.entries()) {
+    for (const [index, lease] of ids.entries()) {
       const responded = (seconds: number | undefined): void => {
-        ttls[place] = seconds ?? lostLease
+        ttls[index] = seconds ?? lostLease
         if (seconds !== undefined) renewed++
-        if (++responses === sent) done(renewed === ids.length ? ttls : undefined)
+        responses++
+        if (responses === sent) done(renewed === ids.length ? ttls : undefined)
       }
-      if (replica.leaseQueries?.send({ lease, renews: true, followsRead: false }, responded) !== true) break
+
+      const isSent = replica.leaseQueries?.send({ lease, renews: true, followsRead: false }, responded) === true
+      if (!isSent) break
       sent++
     }
     return sent > 0
@@ -251,8 +279,11 @@ export class Lessor implements StoreObserver {
       if (seconds === undefined) cancelInLog = this.ask(type, id, told)
       else told(seconds)
     }
+
     const query = { lease: id, renews: type === 'leaseRenew', followsRead: true }
-    if (this.member.replica.leaseQueries?.send(query, responded) !== true) return this.ask(type, id, told)
+    const isSent = this.member.replica.leaseQueries?.send(query, responded) === true
+    if (!isSent) return this.ask(type, id, told)
+
     return () => {
       isAwaited = false
       cancelInLog?.()
@@ -273,17 +304,20 @@ export class Lessor implements StoreObserver {
   /**
    * Asks the leader for a lease's remaining TTL, or to renew it. The request goes through the log, which works with
    * every engine and release. There may be no response, for example after a leader change, and the caller must then ask
-   * again. Returns a function that cancels the request.
+   * again. `told` receives the TTL in seconds. Returns a function that cancels the request.
    */
   ask(type: 'leaseAsk' | 'leaseRenew', id: bigint, told: (seconds: number) => void): () => void {
     const question = this.ports.newQuestion()
     this.questions.set(question, told)
-    const isLocal = type === 'leaseRenew' && this.member.store.hasRule('lease-checkpoints')
-    if (!isLocal || !this.renewInLog(id, (seconds) => this.told(question, seconds))) {
-      const ignore = (): void => {}
-      this.member.submit({ type, id, question }, { applied: ignore, readable: ignore, failed: ignore })
+
+    // If this member is the leader, it records the renewal in a checkpoint and responds to itself.
+    const mayRenewHere = type === 'leaseRenew' && this.member.store.hasRule('lease-checkpoints')
+    const isRenewedHere = mayRenewHere && this.renewInLog(id, (seconds) => this.told(question, seconds))
+    if (!isRenewedHere) this.member.submit({ type, id, question }, ignoreOutcome())
+
+    return () => {
+      this.questions.delete(question)
     }
-    return () => void this.questions.delete(question)
   }
 
   /**
@@ -291,38 +325,48 @@ export class Lessor implements StoreObserver {
    * requests from its log. It ignores those from before its takeover, which either got a response then or are repeated.
    */
   asked(id: bigint, question: bigint): void {
-    this.answerLater(question, () => (this.leads() ? this.remaining(id) : undefined))
+    this.respondLater(question, () => (this.leads() ? this.remaining(id) : undefined))
   }
 
   /** Called by the store, like `asked`. */
   renewalAsked(id: bigint, question: bigint): void {
-    this.answerLater(question, () => {
+    this.respondLater(question, () => {
       const seconds = this.renew(id)
-      if (seconds === undefined) this.renewInLog(id, (recorded) => this.tell(question, recorded))
+      if (seconds === undefined) this.renewInLog(id, (recorded) => this.proposeResponse(question, recorded))
       return seconds
     })
   }
 
-  private answerLater(question: bigint, answer: () => number | undefined): void {
+  private respondLater(question: bigint, secondsLeft: () => number | undefined): void {
     const { leading, term } = this.member.replica.status
     if (!leading || this.member.store.leases.term !== term) return
-    this.ports.later(() => this.tell(question, answer()))
+
+    this.ports.later(() => this.proposeResponse(question, secondsLeft()))
   }
 
-  private tell(question: bigint, seconds: number | undefined): void {
+  private proposeResponse(question: bigint, seconds: number | undefined): void {
     if (seconds === undefined) return
-    const ignore = (): void => {}
-    this.member.submit({ type: 'leaseTell', question, seconds }, { applied: ignore, readable: ignore, failed: ignore })
+    this.member.submit({ type: 'leaseTell', question, seconds }, ignoreOutcome())
   }
 
+  /** Called by the store when the leader's response is applied. Only the member that asked has a callback for it. */
   told(question: bigint, seconds: number): void {
     this.questions.get(question)?.(seconds)
   }
 
-  private end({ id, grantedAt }: Lease): void {
+  private proposeExpiration({ id, grantedAt }: Lease): void {
     const { term } = this.member.replica.status
     this.ending.add(id)
-    const done = (): void => void this.ending.delete(id)
+
+    const done = (): void => {
+      this.ending.delete(id)
+    }
     this.member.submit({ type: 'leaseExpire', id, grantedAt, term }, { applied: done, readable: done, failed: done })
   }
+}
+
+/** The context for an operation whose outcome nobody waits for. */
+function ignoreOutcome(): StoreContext {
+  const ignore = (): void => {}
+  return { applied: ignore, readable: ignore, failed: ignore }
 }

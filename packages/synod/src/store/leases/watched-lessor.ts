@@ -5,6 +5,7 @@ import type { LessorMember, LessorPorts } from './lessor-ports.ts'
 import { endsPerTick, Lessor, lostLease } from './lessor.ts'
 import type { OperationResult } from '../store.ts'
 
+/** A member's own record of a lease, by which it checks on the leader. */
 interface Watched {
   readonly lease: Lease
   /** The time by which the leader must have expired the lease. */
@@ -43,17 +44,26 @@ export class WatchedLessor extends Lessor {
     this.clock.tick()
     this.startup?.send(() => this.readCheckpoints())
     super.tick()
+
     for (const lease of this.member.store.leases.values()) if (!this.watched.has(lease.id)) this.watch(lease)
     this.followView()
-    if (this.view === undefined) return
+    if (this.view !== undefined) this.expireOverdue(this.view)
+  }
+
+  /** Proposes the expiration of the leases that the primary of this view should have expired by now. */
+  private expireOverdue(view: number): void {
     const now = this.clock.now()
+
     // The primary of a later view extends the lease, and this expiration must then have no effect. But if a faulty
     // member has claimed a future term, only the highest possible term overrides it.
-    const term = this.hasFutureClaim ? Number.MAX_SAFE_INTEGER : this.view
+    const term = this.hasFutureClaim ? Number.MAX_SAFE_INTEGER : view
+
     let left = endsPerTick
     for (const [id, watched] of this.watched) {
       if (watched.overdueAt > now) continue
-      if (left-- === 0) return
+      if (left === 0) return
+      left--
+
       // Propose the expiration again later, in case this one is lost.
       watched.overdueAt = now + this.overdueAfterMs
       this.member.submit({ type: 'leaseExpire', id, grantedAt: watched.lease.grantedAt, term }, ignored)
@@ -68,18 +78,24 @@ export class WatchedLessor extends Lessor {
     const { leader, term } = this.member.replica.status
     const view = leader === undefined ? undefined : term
     if (view === this.view) return
+
     this.view = view
     if (view === undefined) return
     for (const watched of this.watched.values()) this.resume(watched, 0)
   }
 
+  /** Once, at startup, takes each lease's idle time from the checkpoints. */
   private readCheckpoints(): void {
     if (this.startup === undefined) return
+
     this.startup = undefined
     const { leases } = this.member.store
     for (const lease of leases.values()) {
       const idleTime = leases.idleTime(lease)
-      if (idleTime > 0) this.resume(this.watched.get(lease.id) ?? this.watch(lease), idleTime)
+      if (idleTime > 0) {
+        const watched = this.watched.get(lease.id) ?? this.watch(lease)
+        this.resume(watched, idleTime)
+      }
     }
   }
 
@@ -119,12 +135,15 @@ export class WatchedLessor extends Lessor {
   /** A renewal needs no response from the leader. It takes effect when it is applied. */
   override ask(type: 'leaseAsk' | 'leaseRenew', id: bigint, told: (seconds: number) => void): () => void {
     if (type === 'leaseAsk') return super.ask(type, id, told)
+
     let isAwaited = true
     const applied = (result: OperationResult): void => {
       if (isAwaited) told(result.type === 'leaseGrant' ? result.ttlSeconds : lostLease)
     }
     this.member.submit({ type: 'leaseRegrant', id }, { ...ignored, applied })
-    return () => void (isAwaited = false)
+    return () => {
+      isAwaited = false
+    }
   }
 
   /** Whether a faulty member has claimed the leases for a future term. No leader responds then, and none is needed. */
@@ -132,10 +151,13 @@ export class WatchedLessor extends Lessor {
     return this.member.store.leases.term > this.member.replica.status.term
   }
 
+  /** Called by the store for a TTL request. If no leader will respond, each member responds from its own record. */
   override asked(id: bigint, question: bigint): void {
     super.asked(id, question)
+
     const watched = this.watched.get(id)
     if (watched === undefined || !this.hasFutureClaim) return
+
     const left = watched.overdueAt - this.overdueAfterMs - this.clock.now()
     this.told(question, Math.max(0, Math.floor(left / 1000)))
   }
@@ -194,6 +216,7 @@ class QuorumClock {
     this.decided = decided
     this.counted = this.now()
     this.confirmedAt = this.realTime()
+
     let shortest = Infinity
     for (const { ttlSeconds } of this.member.store.leases.values()) shortest = Math.min(shortest, ttlSeconds)
     // Long leases need few probes.

@@ -22,14 +22,16 @@ export class Alarms {
   corrupt = false
 
   find(alarm: number, member: bigint): Alarm | undefined {
-    return this.list.find((one) => one.alarm === alarm && one.member === member)
+    return this.list.find((active) => active.alarm === alarm && active.member === member)
   }
 
   /** Raises an alarm. An alarm that was raised manually stays manual. */
   raise(raised: Alarm): Alarm {
     const known = this.find(raised.alarm, raised.member)
     if (known !== undefined && (known.quotaBytes === 0 || known.quotaBytes === raised.quotaBytes)) return known
-    this.replace([...this.list.filter((one) => one !== known), raised].toSorted(inOrder))
+
+    const others = this.list.filter((active) => active !== known)
+    this.replace([...others, raised].toSorted(inOrder))
     return raised
   }
 
@@ -40,7 +42,8 @@ export class Alarms {
   clear({ alarm, member, quotaBytes }: Alarm): Alarm | undefined {
     const known = this.find(alarm, member)
     if (known === undefined || (quotaBytes !== 0 && quotaBytes !== known.quotaBytes)) return undefined
-    this.replace(this.list.filter((one) => one !== known))
+
+    this.replace(this.list.filter((active) => active !== known))
     return known
   }
 
@@ -56,6 +59,9 @@ export function isAlarmType(alarm: number): boolean {
   return alarm === alarmTypes.noSpace || alarm === alarmTypes.corrupt
 }
 
+/** Compares alarms by type, and then by member. */
 export function inOrder(a: Alarm, b: Alarm): number {
-  return a.alarm - b.alarm || (a.member < b.member ? -1 : Number(a.member > b.member))
+  if (a.alarm !== b.alarm) return a.alarm - b.alarm
+  if (a.member === b.member) return 0
+  return a.member < b.member ? -1 : 1
 }

@@ -42,10 +42,15 @@ export type BudgetLimits = typeof budgetLimits
 
 type Refusal = StoreError | undefined
 
+// Each `limit…` function is named in an operation's row in `operations/table.ts`. In Byzantine mode, `Budget` calls it
+// before the operation is applied. It returns an error if the operation would exceed one of the limits above.
+
 export function limitKeys(store: StoreState, request: RequestOp, limits: BudgetLimits): Refusal {
   if (longestKey(request) > limits.keyBytes) return errors.keyTooLong
   if (store.leases.keyCount >= limits.leasedKeys && spaceOf(request) > 0) return errors.noSpace
-  return hasSpaceFor(store, spaceOf(request) + copiedBy(store, request), limits) ? undefined : errors.noSpace
+
+  const addedBytes = spaceOf(request) + copiedBy(store, request)
+  return hasSpaceFor(store, addedBytes, limits) ? undefined : errors.noSpace
 }
 
 function hasSpaceFor({ log, compacted }: StoreState, bytes: number, limits: BudgetLimits): boolean {

@@ -9,6 +9,8 @@ import { workLimit, workOfPermissions } from './work.ts'
 
 /** This much work is always allowed, so most operations are unaffected by the others in their command. */
 const littleWork = 200
+/** How far the store may exceed its size limit, through changes that are not reclaimed yet, before commands wait. */
+const unreclaimedFactor = 1.25
 
 /**
  * Limits the time and memory that one decided command can use. A Byzantine member can skip the proposer's checks, so
@@ -34,7 +36,10 @@ export class Budget {
     this.operations = 0
     this.work = 0
     this.usedOnce = []
-    return store.sizeBytes <= 1.25 * this.limits.storeBytes || !store.reclaim(Infinity)
+
+    if (store.sizeBytes <= unreclaimedFactor * this.limits.storeBytes) return true
+    const isStillReclaiming = store.reclaim(Infinity)
+    return !isStillReclaiming
   }
 
   /** Whether the command may contain another operation. Malformed operations count too. */
@@ -48,17 +53,21 @@ export class Budget {
     const { budget } = rowOf(bare)
     const invalid = budget.validate?.(bare)
     if (invalid !== undefined) return invalid
-    const most = Math.max(littleWork, workLimit - this.work)
+
+    const allowedWork = Math.max(littleWork, workLimit - this.work)
     let work = budget.work?.(store, bare) ?? 0
     if (operation.type === 'caller')
-      work += workOfPermissions(store, operation.user, budget.leases?.(bare) ?? [], most - work)
+      work += workOfPermissions(store, operation.user, budget.leases?.(bare) ?? [], allowedWork - work)
+
     // Estimating the work of a rejected operation takes time too.
-    this.work += work <= most ? work : most / 8
-    if (work > most) return errors.overBudget
+    this.work += work <= allowedWork ? work : allowedWork / 8
+    if (work > allowedWork) return errors.overBudget
+
     if (budget.isOncePerCommand === true) {
       if (this.usedOnce.includes(bare.type)) return errors.overBudget
       this.usedOnce.push(bare.type)
     }
+
     return budget.limit?.(store, bare, this.limits)
   }
 }

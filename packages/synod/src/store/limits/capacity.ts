@@ -3,6 +3,10 @@ import type { Leases } from '../leases/leases.ts'
 import { changeOverhead } from '../mvcc/revisions.ts'
 import type { RevisionLog } from '../mvcc/revisions.ts'
 
+// How much one member can hold: the limits on the number of items, and estimates of their use of V8's heap. The server
+// compares the store with these to decide when it is full.
+
+/** The parts of the store that are counted. */
 interface Contents {
   readonly table: KeyTable
   readonly log: RevisionLog

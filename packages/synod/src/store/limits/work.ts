@@ -6,9 +6,9 @@ import type { Ranged } from '../requests/range-scan.ts'
 import { bytesOfPermissions, bytesOfUsers } from '../auth/users-size.ts'
 import type { Alarms } from './alarms.ts'
 
-// Estimates the work that an operation causes beyond decoding: the part that depends on the state, which a small
-// request can make large. The unit is one visit to a key. Building the response does not count, because only the
-// proposer does that.
+// In Byzantine mode, `Budget` limits the work of each command. These functions estimate the work that an operation
+// causes beyond decoding: the part that depends on the state, which a small request can make large. The unit is one
+// visit to a key. Building the response does not count, because only the proposer does that.
 
 /** The parts of the store that the checks of an operation may read. */
 export interface StoreState extends Ranged {
@@ -42,11 +42,13 @@ export function workOfRequest(store: StoreState, op: RequestOp): number {
       return copiedBy(store, op) / bytesCopied
     case 'deleteRange':
       return keysIn(store, op)
-    case 'range':
+    case 'range': {
       // Each member counts the range's keys (see `txnKeysMax`). For a past revision, that reads the log.
-      return op.revision > 0 && op.revision < store.revision && op.rangeEnd.length > 0 ? logPass : 0
+      const isPast = op.revision > 0 && op.revision < store.revision
+      return isPast && op.rangeEnd.length > 0 ? logPass : 0
+    }
     case 'txn':
-      return workOfComparisons(store, op) + ofLargerBranch(op, (one) => workOfRequest(store, one))
+      return workOfComparisons(store, op) + ofLargerBranch(op, (nested) => workOfRequest(store, nested))
     case undefined:
       return 0
   }
@@ -54,9 +56,9 @@ export function workOfRequest(store: StoreState, op: RequestOp): number {
 
 function workOfComparisons(store: StoreState, { compare }: TxnRequest): number {
   let work = 0
-  for (const one of compare) {
-    const bytes = one.operand?.field === 'value' ? one.operand.bytes.length : 0
-    work += keysIn(store, one) * (1 + bytes / bytesCompared)
+  for (const comparison of compare) {
+    const bytes = comparison.operand?.field === 'value' ? comparison.operand.bytes.length : 0
+    work += keysIn(store, comparison) * (1 + bytes / bytesCompared)
   }
   return work
 }
@@ -70,14 +72,17 @@ export function keysIn({ tree }: StoreState, { key, rangeEnd }: Pick<RangeReques
 
 /** How many bytes of existing values are copied by puts with `ignore_value`. */
 export function copiedBy(store: StoreState, op: RequestOp): number {
-  if (op?.type === 'txn') return ofLargerBranch(op, (one) => copiedBy(store, one))
+  if (op?.type === 'txn') return ofLargerBranch(op, (nested) => copiedBy(store, nested))
   if (op?.type !== 'put' || !op.ignoreValue) return 0
+
   const place = store.table.current(store.find(op.key))
   return place === 0 ? 0 : store.log.pageOf(place).value(place).length
 }
 
+/** Sums `amount` over each branch of a transaction, and returns the larger sum. Only one branch will run. */
 function ofLargerBranch({ success, failure }: TxnRequest, amount: (op: RequestOp) => number): number {
-  return Math.max(...[success, failure].map((branch) => branch.reduce((sum, op) => sum + amount(op), 0)))
+  const sumOf = (branch: readonly RequestOp[]): number => branch.reduce((sum, op) => sum + amount(op), 0)
+  return Math.max(sumOf(success), sumOf(failure))
 }
 
 /**
@@ -89,17 +94,20 @@ export function workOfPermissions(store: StoreState, name: string, leaseIds: rea
   const user = users.enabled ? users.users.get(name) : undefined
   if (user === undefined) return 0
   if (users.isRoot(user)) return user.roles.length
+
   let work = bytesOfPermissions(users, user) / bytesCompared
   for (const id of leaseIds) {
     const lease = leases.get(id)
     work += lease?.attached.size ?? 0
     if (work > most) break
+
     // Count the whole lease, because members may hold its keys in different orders.
     work += (lease?.keyBytes ?? 0) / bytesCompared
   }
   return work
 }
 
+/** The lease IDs of all puts in the operation, in either branch. */
 export function leasesIn(op: RequestOp): bigint[] {
   if (op?.type === 'txn') return [...op.success, ...op.failure].flatMap(leasesIn)
   return op?.type === 'put' ? [op.lease] : []

@@ -6,7 +6,7 @@ import { KeyTree } from './key-tree.ts'
 import type { KeyId } from '../key.ts'
 
 /**
- * Finds keys by their bytes. The tree has all keys, and the cache has most of them.
+ * Finds a key's ID by its bytes, for the `Store`. The sorted tree has all keys, and the faster cache has most of them.
  *
  * A snapshot lists keys in the order of their changes, and inserting each into the tree would take half the time of a
  * restore. So between `deferOrder` and the end of `order`, the tree has only the keys that the cache evicted, and its
@@ -30,6 +30,7 @@ export class KeyIndex {
     const hash = hashOf(bytes)
     const cached = this.cache.find(bytes, hash)
     if (cached !== undefined) return cached
+
     const found = this.tree.find(keyText(bytes))
     if (found !== 0) this.keep(found, hash)
     return found
@@ -43,10 +44,12 @@ export class KeyIndex {
   }
 
   private keep(key: KeyId, hash: number): void {
-    const givenUp = this.cache.keep(key, hash)
-    if (givenUp === 0 || this.unordered === undefined) return
-    const text = this.table.text(givenUp)
-    if (this.tree.find(text) === 0) this.tree.insert(givenUp, text)
+    const evicted = this.cache.keep(key, hash)
+    if (evicted === 0 || this.unordered === undefined) return
+
+    // While ordering is deferred, the tree is the only other place in which `find` can look for the evicted key.
+    const text = this.table.text(evicted)
+    if (this.tree.find(text) === 0) this.tree.insert(evicted, text)
   }
 
   /** Records that the key was recreated (1) or deleted (-1). */
@@ -70,12 +73,14 @@ export class KeyIndex {
   *order(): Generator<void, void> {
     const keys = this.unordered?.subarray(0, this.table.size)
     if (keys === undefined) return
+
     yield* sortKeys(this.table, keys)
     yield* this.tree.rebuild(keys)
     this.unordered = undefined
   }
 }
 
+/** Stores the key at an index. Returns the array, which is a larger copy if the original was full. */
 function withKeyAt(keys: Uint32Array, at: number, key: KeyId): Uint32Array {
   let all = keys
   if (at === keys.length) {

@@ -6,7 +6,10 @@ import type { KeyId } from '../key.ts'
 export const leafCapacity = 64
 const leavesPerBlock = 1024
 
-/** A leaf of the key tree, with up to 64 sorted keys. */
+/**
+ * A leaf of the `KeyTree`, with the IDs of up to 64 keys in key order. Deleted keys stay in their leaf until their
+ * history is reclaimed, so `length` counts all keys and `count` only the existing ones.
+ */
 export class Leaf {
   /** The key IDs of this leaf and of the others that share the allocation. */
   readonly ids: Uint32Array
@@ -71,9 +74,11 @@ export class Leaf {
     const end = this.from + this.length
     const to = other.from + other.length
     other.ids.set(this.ids.subarray(from, end), to)
+
     let existing = 0
     if (this.count === this.length) existing = end - from
     else for (let i = index; i < this.length; i++) existing += Number(table.exists(this.at(i)))
+
     other.length += end - from
     other.count += existing
     this.length = index
@@ -90,11 +95,13 @@ export class Leaves {
   take(): Leaf {
     const freed = this.freed.pop()
     if (freed !== undefined) return new Leaf(freed.ids, freed.from)
-    const room = this.block.length / leafCapacity
-    if (this.used === room) {
-      this.block = new Uint32Array(leafCapacity * Math.min(leavesPerBlock, 2 * room))
+
+    const leavesInBlock = this.block.length / leafCapacity
+    if (this.used === leavesInBlock) {
+      this.block = new Uint32Array(leafCapacity * Math.min(leavesPerBlock, 2 * leavesInBlock))
       this.used = 0
     }
+
     return new Leaf(this.block, leafCapacity * this.used++)
   }
 

@@ -3,7 +3,7 @@ import type { KeyTable } from './key-table.ts'
 /** How many keys one step processes. */
 export const keysPerSortStep = 65_536
 /** Groups of up to this size use insertion sort. */
-const few = 16
+const smallGroupMax = 16
 /** 256 byte values, plus one for the end of a key, which sorts first. */
 const digitCount = 257
 
@@ -15,32 +15,42 @@ interface Group {
 }
 
 /**
- * Sorts distinct keys bytewise, in short steps. This is an MSD radix sort, so its time is proportional to the bytes
+ * Sorts the IDs of distinct keys in place, by the keys' bytes, and yields between short steps.
+ *
+ * This is a most-significant-digit radix sort. It groups the keys by their first byte, then each group by its second
+ * byte, and so on, until a group is small enough for insertion sort. Its time is therefore proportional to the bytes
  * that distinguish the keys, whichever keys a client chooses.
  */
 export function* sortKeys(table: KeyTable, keys: Uint32Array): Generator<void, void> {
-  if (keys.length <= few) return insertionSort(table, keys, { from: 0, to: keys.length, depth: 0 })
-  const pass = new Pass(table, keys)
+  if (keys.length <= smallGroupMax) {
+    insertionSort(table, keys, { from: 0, to: keys.length, depth: 0 })
+    return
+  }
+
+  const countingSort = new CountingSort(table, keys)
   const groups: Group[] = [{ from: 0, to: keys.length, depth: 0 }]
-  let looked = 0
+  let work = 0
   for (let group = groups.pop(); group !== undefined; group = groups.pop()) {
-    if (group.to - group.from <= few) insertionSort(table, keys, group)
-    else yield* pass.split(group, groups)
-    looked += few + group.to - group.from
-    if (looked < keysPerSortStep) continue
-    looked = 0
-    yield
+    if (group.to - group.from <= smallGroupMax) insertionSort(table, keys, group)
+    else yield* countingSort.split(group, groups)
+
+    work += smallGroupMax + group.to - group.from
+    if (work >= keysPerSortStep) {
+      work = 0
+      yield
+    }
   }
 }
 
 /** A counting sort of one group by one byte. */
-class Pass {
+class CountingSort {
   private readonly table: KeyTable
   private readonly keys: Uint32Array
   private readonly sorted: Uint32Array
+  /** For each key, the byte by which it is being sorted plus one, or 0 if the key has ended. */
   private readonly digits: Uint16Array
   /** For each digit, first the number of keys that have it, and then the position for the next such key. */
-  private readonly places = new Uint32Array(digitCount)
+  private readonly positions = new Uint32Array(digitCount)
 
   constructor(table: KeyTable, keys: Uint32Array) {
     this.table = table
@@ -51,14 +61,16 @@ class Pass {
 
   /** Sorts the group by one byte, and adds the subgroups that need more sorting to `groups`. */
   *split({ from, to, depth }: Group, groups: Group[]): Generator<void, void> {
-    this.places.fill(0)
+    this.positions.fill(0)
     for (let at = from; at < to; at += keysPerSortStep) {
       if (at > from) yield
       this.count(at, Math.min(to, at + keysPerSortStep), depth)
     }
-    const isOneDigit = this.places[this.digits[from] ?? 0] === to - from
+
+    const allShareDigit = this.positions[this.digits[from] ?? 0] === to - from
     this.divide(from, depth + 1, groups)
-    if (isOneDigit) return
+    if (allShareDigit) return
+
     for (let at = from; at < to; at += keysPerSortStep) {
       if (at > from) yield
       this.move(at, Math.min(to, at + keysPerSortStep))
@@ -67,31 +79,32 @@ class Pass {
   }
 
   private count(from: number, to: number, depth: number): void {
-    const { table, keys, digits, places } = this
+    const { table, keys, digits, positions } = this
     for (let at = from; at < to; at++) {
       const digit = table.byteAt(keys[at] ?? 0, depth) + 1
       digits[at] = digit
-      places[digit] = (places[digit] ?? 0) + 1
+      positions[digit] = (positions[digit] ?? 0) + 1
     }
   }
 
+  /** Turns the count of each digit into the position of its first key, and queues the subgroups. */
   private divide(first: number, depth: number, groups: Group[]): void {
-    const { places } = this
+    const { positions } = this
     for (let digit = 0, from = first; digit < digitCount; digit++) {
-      const count = places[digit] ?? 0
+      const count = positions[digit] ?? 0
       if (count > 1) groups.push({ from, to: from + count, depth })
-      places[digit] = from
+      positions[digit] = from
       from += count
     }
   }
 
   private move(from: number, to: number): void {
-    const { keys, sorted, digits, places } = this
+    const { keys, sorted, digits, positions } = this
     for (let at = from; at < to; at++) {
       const digit = digits[at] ?? 0
-      const place = places[digit] ?? 0
-      sorted[place] = keys[at] ?? 0
-      places[digit] = place + 1
+      const position = positions[digit] ?? 0
+      sorted[position] = keys[at] ?? 0
+      positions[digit] = position + 1
     }
   }
 }
@@ -105,6 +118,7 @@ function insertionSort(table: KeyTable, keys: Uint32Array, { from, to, depth }: 
   }
 }
 
+/** Compares two keys whose first `depth` bytes are equal. `byteAt` returns -1 past the end of a key. */
 function isBefore(table: KeyTable, a: number, b: number, depth: number): boolean {
   for (let at = depth; ; at++) {
     const byte = table.byteAt(a, at)

@@ -17,10 +17,13 @@ const lengthBits = 0x7ff
 /** Longer keys are stored as strings, and their records have all `lengthBits` set. */
 const inlineMax = 1024
 
-/** Records are aligned to units of eight bytes. */
+/*
+ * Records are aligned to units of eight bytes (two words), and stored in chunks. A key's ID is the address of its
+ * record: the low 17 bits are its first unit within the chunk, and the higher bits are the chunk's number.
+ */
 const chunkBits = 17
 const unitsPerChunk = 2 ** chunkBits
-const inChunk = unitsPerChunk - 1
+const unitMask = unitsPerChunk - 1
 const unitsAtFirst = 64
 
 /** A block of memory, with two views of the same bytes. */
@@ -36,14 +39,16 @@ class Chunk {
 
 /**
  * The records of all keys, stored outside V8's heap, where a million objects would slow down every garbage collection.
- * A removed key's record is reused for the next key of the same size.
+ * A record has the key's bytes and the place (the position in the revision log) of its newest change. `KeyIndex` finds
+ * a record's ID by the bytes. A removed key's record is reused for the next key of the same size.
  */
 export class KeyTable {
   private readonly chunks: Chunk[] = [new Chunk(unitsAtFirst)]
   /** The first unused unit in the last chunk. It starts at 1, because 0 is not a valid ID. */
   private used = 1
   /** The heads of the free lists, by record size in units. Each free record starts with the ID of the next. */
-  private readonly removed: KeyId[] = []
+  private readonly freeLists: KeyId[] = []
+  /** The keys that are too long for a record. */
   private readonly long = new Map<KeyId, KeyText>()
   /** The number of keys. */
   size = 0
@@ -63,28 +68,36 @@ export class KeyTable {
   /** Adds a key that is not in the table yet. It starts with no changes. */
   add(key: Uint8Array): KeyId {
     const units = unitsFor(key.length)
-    const reused = this.removed[units] ?? 0
+    const reused = this.freeLists[units] ?? 0
     const id = reused === 0 ? this.allocate(units) : reused
     const chunk = this.chunkOf(id)
-    const at = id & inChunk
-    if (reused !== 0) this.removed[units] = chunk.words[2 * at] ?? 0
-    chunk.words[2 * at] = 0
-    chunk.words[2 * at + 1] = 0
-    chunk.words[2 * at + 2] = key.length > inlineMax ? lengthBits : key.length
-    if (key.length > inlineMax) this.long.set(id, keyText(key))
-    else for (let i = 0, to = 8 * at + headBytes; i < key.length; i++) chunk.bytes[to + i] = key[i] ?? 0
-    if (key.length > inlineMax) this.longBytes += key.length
+    const unit = id & unitMask
+    if (reused !== 0) this.freeLists[units] = chunk.words[2 * unit] ?? 0
+
+    const isLong = key.length > inlineMax
+    chunk.words[2 * unit] = 0
+    chunk.words[2 * unit + 1] = 0
+    chunk.words[2 * unit + 2] = isLong ? lengthBits : key.length
+    if (isLong) {
+      this.long.set(id, keyText(key))
+      this.longBytes += key.length
+    } else {
+      const start = 8 * unit + headBytes
+      for (let i = 0; i < key.length; i++) chunk.bytes[start + i] = key[i] ?? 0
+    }
+
     this.size++
     return id
   }
 
+  /** Takes unused units from the last chunk. The first chunk starts small, and grows until it has the full size. */
   private allocate(units: number): KeyId {
     let last = this.chunks.length - 1
     const { words } = present(this.chunks[last], 'a table has a last chunk')
-    const room = words.length / 2
-    if (this.used + units > room) {
-      if (room < unitsPerChunk) {
-        const larger = new Chunk(Math.min(unitsPerChunk, Math.max(2 * room, this.used + units)))
+    const capacity = words.length / 2
+    if (this.used + units > capacity) {
+      if (capacity < unitsPerChunk) {
+        const larger = new Chunk(Math.min(unitsPerChunk, Math.max(2 * capacity, this.used + units)))
         larger.words.set(words)
         this.chunks[last] = larger
       } else {
@@ -93,6 +106,7 @@ export class KeyTable {
         last++
       }
     }
+
     const key = last * unitsPerChunk + this.used
     this.used += units
     return key
@@ -101,49 +115,52 @@ export class KeyTable {
   /** Frees the key's record. Its ID may be reused for another key. */
   remove(key: KeyId): void {
     const chunk = this.chunkOf(key)
-    const at = key & inChunk
+    const unit = key & unitMask
     const length = this.length(key)
     const units = unitsFor(length)
     if (this.long.delete(key)) this.longBytes -= length
-    chunk.words[2 * at] = this.removed[units] ?? 0
+
+    // Put the record at the head of the free list for its size.
+    chunk.words[2 * unit] = this.freeLists[units] ?? 0
     // Keys are never empty, so a length of 0 matches no key.
-    chunk.words[2 * at + 2] = 0
-    while (this.removed.length < units) this.removed.push(0)
-    this.removed[units] = key
+    chunk.words[2 * unit + 2] = 0
+    while (this.freeLists.length < units) this.freeLists.push(0)
+    this.freeLists[units] = key
     this.size--
   }
 
   /** Records the key's newest change. `exists` is false for a deletion. Returns the number of earlier changes. */
   push(key: KeyId, place: Place, exists: boolean): number {
     const { words } = this.chunkOf(key)
-    const at = 2 * (key & inChunk)
-    const changes = words[at + 1] ?? 0
+    const word = 2 * (key & unitMask)
+    const changes = words[word + 1] ?? 0
     const high = Math.floor(place / 2 ** 32)
-    words[at] = place
-    words[at + 1] = changes + 1
-    words[at + 2] = (high << placeShift) | (exists ? existsBit : 0) | ((words[at + 2] ?? 0) & lengthBits)
+
+    words[word] = place
+    words[word + 1] = changes + 1
+    words[word + 2] = (high << placeShift) | (exists ? existsBit : 0) | ((words[word + 2] ?? 0) & lengthBits)
     return changes
   }
 
   /** Loads the record into the CPU caches, up to about the end of a short key. See `prefetch.ts`. */
   prefetch(key: KeyId): void {
     const { words } = this.chunkOf(key)
-    const at = 2 * (key & inChunk)
-    this.prefetched ^= (words[at] ?? 0) ^ (words[Math.min(at + 7, words.length - 1)] ?? 0)
+    const word = 2 * (key & unitMask)
+    this.prefetched ^= (words[word] ?? 0) ^ (words[Math.min(word + 7, words.length - 1)] ?? 0)
   }
 
   /** The key's newest change, or 0 if it has none yet. */
   newest(key: KeyId): Place {
     const { words } = this.chunkOf(key)
-    const at = 2 * (key & inChunk)
-    const high = (words[at + 2] ?? 0) >>> placeShift
+    const word = 2 * (key & unitMask)
+    const high = (words[word + 2] ?? 0) >>> placeShift
     // Avoiding the multiplication lets V8 keep a small place as an integer.
-    return high === 0 ? (words[at] ?? 0) : high * 2 ** 32 + (words[at] ?? 0)
+    return high === 0 ? (words[word] ?? 0) : high * 2 ** 32 + (words[word] ?? 0)
   }
 
   /** Whether the key exists now, meaning that its newest change is not a deletion. */
   exists(key: KeyId): boolean {
-    return ((this.chunkOf(key).words[2 * (key & inChunk) + 2] ?? 0) & existsBit) !== 0
+    return ((this.chunkOf(key).words[2 * (key & unitMask) + 2] ?? 0) & existsBit) !== 0
   }
 
   /** The change that holds the key's current value, or 0 if the key does not exist. */
@@ -153,7 +170,7 @@ export class KeyTable {
 
   /** In bytes. */
   length(key: KeyId): number {
-    const length = (this.chunkOf(key).words[2 * (key & inChunk) + 2] ?? 0) & lengthBits
+    const length = (this.chunkOf(key).words[2 * (key & unitMask) + 2] ?? 0) & lengthBits
     return length > inlineMax ? this.longText(key).length : length
   }
 
@@ -165,7 +182,7 @@ export class KeyTable {
   view(key: KeyId): Uint8Array {
     const length = this.length(key)
     if (length > inlineMax) return keyBytes(this.longText(key))
-    const from = 8 * (key & inChunk) + headBytes
+    const from = 8 * (key & unitMask) + headBytes
     return this.chunkOf(key).bytes.subarray(from, from + length)
   }
 
@@ -176,9 +193,9 @@ export class KeyTable {
   /** Returns -1 past the end of the key. */
   byteAt(key: KeyId, index: number): number {
     const { bytes, words } = this.chunkOf(key)
-    const at = key & inChunk
-    const length = (words[2 * at + 2] ?? 0) & lengthBits
-    if (length <= inlineMax) return index < length ? (bytes[8 * at + headBytes + index] ?? 0) : -1
+    const unit = key & unitMask
+    const length = (words[2 * unit + 2] ?? 0) & lengthBits
+    if (length <= inlineMax) return index < length ? (bytes[8 * unit + headBytes + index] ?? 0) : -1
     const long = this.longText(key)
     return index < long.length ? long.charCodeAt(index) : -1
   }
@@ -186,11 +203,12 @@ export class KeyTable {
   /** Whether the ID belongs to the key `wanted`. The ID may refer to a freed record. */
   has(key: KeyId, wanted: Uint8Array): boolean {
     const { bytes, words } = this.chunkOf(key)
-    const at = key & inChunk
-    const length = (words[2 * at + 2] ?? 0) & lengthBits
+    const unit = key & unitMask
+    const length = (words[2 * unit + 2] ?? 0) & lengthBits
     if (length > inlineMax) return this.longText(key) === keyText(wanted)
+
     if (length !== wanted.length) return false
-    const from = 8 * at + headBytes
+    const from = 8 * unit + headBytes
     for (let i = 0; i < length; i++) if (bytes[from + i] !== wanted[i]) return false
     return true
   }
@@ -198,13 +216,14 @@ export class KeyTable {
   /** Returns a negative number if the key sorts before `text`, 0 if they are equal, and a positive number otherwise. */
   compare(key: KeyId, text: KeyText): number {
     const { bytes, words } = this.chunkOf(key)
-    const at = key & inChunk
-    const length = (words[2 * at + 2] ?? 0) & lengthBits
+    const unit = key & unitMask
+    const length = (words[2 * unit + 2] ?? 0) & lengthBits
     if (length > inlineMax) {
       const long = this.longText(key)
       return long < text ? -1 : Number(long > text)
     }
-    const from = 8 * at + headBytes
+
+    const from = 8 * unit + headBytes
     const common = length < text.length ? length : text.length
     for (let i = 0; i < common; i++) {
       const difference = (bytes[from + i] ?? 0) - text.charCodeAt(i)

@@ -4,6 +4,7 @@ import type { KeyTable } from './key-table.ts'
 import type { KeyText } from './key-text.ts'
 import type { KeyId } from '../key.ts'
 
+/** A branch with more children than this is split. */
 const fanOut = 64
 /** The number of keys or children per node in a rebuilt tree. Full nodes would all split within a few puts. */
 const builtSize = 48
@@ -33,8 +34,11 @@ interface Split {
 }
 
 /**
- * A B+ tree of the keys. Every node counts its existing keys, so an interval can be counted without visiting them.
- * Deleted keys stay in the tree for reads at past revisions.
+ * A B+ tree that keeps the store's keys in order, for range requests. Leaves hold key IDs, whose bytes are in the
+ * `KeyTable`. Branches hold their bounds as strings.
+ *
+ * Deleted keys stay in the tree for reads at past revisions. Every node counts its existing (not deleted) keys, so an
+ * interval can be counted without visiting them.
  */
 export class KeyTree {
   private readonly table: KeyTable
@@ -64,12 +68,15 @@ export class KeyTree {
   /** Replaces the tree's contents with these sorted keys, building it bottom-up in short steps. */
   *rebuild(keys: Uint32Array): Generator<void, void> {
     this.leaves = new Leaves()
+
     let level: Split[] = []
     for (let at = 0; at < keys.length; at += builtSize) {
       const leaf = this.leaves.take()
       leaf.fill(keys.subarray(at, at + builtSize), this.table)
-      if (level.push({ bound: this.table.text(leaf.at(0)), right: leaf }) % leavesPerStep === 0) yield
+      level.push({ bound: this.table.text(leaf.at(0)), right: leaf })
+      if (level.length % leavesPerStep === 0) yield
     }
+
     while (level.length > 1) level = parentsOf(level)
     this.root = level[0]?.right ?? this.leaves.take()
   }
@@ -102,13 +109,14 @@ export class KeyTree {
     let below = 0
     let node = this.root
     while (node instanceof Branch) {
-      const place = placeAfter(node.bounds, text)
-      for (let i = 0; i < place; i++) below += node.children[i]?.count ?? 0
-      node = present(node.children[place], 'every place of a branch has a child')
+      const index = childIndexFor(node.bounds, text)
+      for (let i = 0; i < index; i++) below += node.children[i]?.count ?? 0
+      node = present(node.children[index], 'every place of a branch has a child')
     }
-    const place = node.placeOf(this.table, text)
-    if (node.count === node.length) return below + place
-    for (let i = 0; i < place; i++) if (this.table.exists(node.at(i))) below++
+
+    const index = node.placeOf(this.table, text)
+    if (node.count === node.length) return below + index
+    for (let i = 0; i < index; i++) if (this.table.exists(node.at(i))) below++
     return below
   }
 
@@ -129,19 +137,22 @@ export class KeyTree {
     this.scanNode(this.root, start, end, (key) => !table.exists(key) || visit(key), true)
   }
 
+  /** Returns a split if the node has overflowed. The caller must then add its right half to the parent. */
   private insertInto(node: Node, key: KeyId, text: KeyText): Split | undefined {
     if (node instanceof Leaf) {
-      const place = node.placeOf(this.table, text)
-      node.insert(place, key)
-      return node.length === leafCapacity ? this.splitLeaf(node, place) : undefined
+      const index = node.placeOf(this.table, text)
+      node.insert(index, key)
+      return node.length === leafCapacity ? this.splitLeaf(node, index) : undefined
     }
+
     node.count++
-    const place = placeAfter(node.bounds, text)
-    const split = this.insertInto(present(node.children[place], 'every place of a branch has a child'), key, text)
+    const index = childIndexFor(node.bounds, text)
+    const split = this.insertInto(present(node.children[index], 'every place of a branch has a child'), key, text)
     if (split === undefined) return undefined
-    node.bounds.splice(place, 0, split.bound)
-    node.children.splice(place + 1, 0, split.right)
-    return node.children.length > fanOut ? splitBranch(node, place + 1) : undefined
+
+    node.bounds.splice(index, 0, split.bound)
+    node.children.splice(index + 1, 0, split.right)
+    return node.children.length > fanOut ? splitBranch(node, index + 1) : undefined
   }
 
   private splitLeaf(leaf: Leaf, grownAt: number): Split {
@@ -152,34 +163,38 @@ export class KeyTree {
 
   private removeFrom(node: Node, text: KeyText): void {
     if (node instanceof Leaf) {
-      const place = node.placeOf(this.table, text)
-      const key = place < node.length ? node.at(place) : 0
+      const index = node.placeOf(this.table, text)
+      const key = index < node.length ? node.at(index) : 0
       assert(key !== 0 && this.table.compare(key, text) === 0, 'a removed key is in the tree')
       assert(!this.table.exists(key), 'only deleted keys are removed from the tree')
-      node.remove(place)
+      node.remove(index)
       return
     }
-    const place = placeAfter(node.bounds, text)
-    this.removeFrom(present(node.children[place], 'every place of a branch has a child'), text)
-    this.mergeAround(node, place)
+
+    const index = childIndexFor(node.bounds, text)
+    this.removeFrom(present(node.children[index], 'every place of a branch has a child'), text)
+    this.mergeAround(node, index)
   }
 
   /**
    * Merges a child that has become small with a neighbor if both fit in one node, so two neighbors never stay small.
    */
-  private mergeAround(branch: Branch, place: number): void {
-    const child = present(branch.children[place], 'every place of a branch has a child')
+  private mergeAround(branch: Branch, index: number): void {
+    const child = present(branch.children[index], 'every place of a branch has a child')
     if (size(child) > leafCapacity / 4) return
-    if (place > 0 && this.join(branch, place - 1)) return
-    if (place + 1 < branch.children.length) this.join(branch, place)
+
+    if (index > 0 && this.join(branch, index - 1)) return
+    if (index + 1 < branch.children.length) this.join(branch, index)
   }
 
   /** Merges the right neighbor into the child at `left`, unless the result would be nearly full. */
   private join(branch: Branch, left: number): boolean {
     const into = present(branch.children[left], 'a neighbor on the left')
     const from = present(branch.children[left + 1], 'a neighbor on the right')
-    const empty = size(into) === 0 || size(from) === 0
-    if (!empty && size(into) + size(from) > (leafCapacity * 3) / 4) return false
+    const isEitherEmpty = size(into) === 0 || size(from) === 0
+    const wouldBeNearlyFull = size(into) + size(from) > (leafCapacity * 3) / 4
+    if (!isEitherEmpty && wouldBeNearlyFull) return false
+
     const bound = present(branch.bounds[left], 'a bound between neighbors')
     if (into instanceof Leaf && from instanceof Leaf) {
       from.moveTo(into, 0, this.table)
@@ -191,37 +206,43 @@ export class KeyTree {
     } else {
       assert(false, 'all leaves are equally far from the root')
     }
+
     branch.bounds.splice(left, 1)
     branch.children.splice(left + 1, 1)
     return true
   }
 
+  /** Returns false if the scan is over, because `visit` has stopped it or it has reached `end`. */
   private scanNode(
     node: Node,
     start: KeyText,
     end: KeyText | undefined,
     visit: (key: KeyId) => boolean,
-    existing: boolean,
+    skipsDeleted: boolean,
   ): boolean {
-    if (existing && node.count === 0) return true
+    if (skipsDeleted && node.count === 0) return true
+
     if (node instanceof Leaf) {
       const last = end === undefined ? node.length : node.placeOf(this.table, end)
       for (let i = node.placeOf(this.table, start); i < last; i++) if (!visit(node.at(i))) return false
       return last === node.length
     }
-    for (let i = placeAfter(node.bounds, start); i < node.children.length; i++) {
+
+    for (let i = childIndexFor(node.bounds, start); i < node.children.length; i++) {
       const child = present(node.children[i], 'every place of a branch has a child')
-      if (!this.scanNode(child, start, end, visit, existing)) return false
+      if (!this.scanNode(child, start, end, visit, skipsDeleted)) return false
     }
     return true
   }
 }
 
+/** Builds the next level of a rebuilt tree. Each node comes with its lower bound, like the right half of a split. */
 function parentsOf(level: readonly Split[]): Split[] {
   const parents: Split[] = []
   for (let at = 0; at < level.length; at += builtSize) {
     const children = level.slice(at, at + builtSize)
-    const [bound = '', ...bounds] = children.map((child) => child.bound)
+    const { bound } = present(children[0], 'a branch has a child')
+    const bounds = children.slice(1).map((child) => child.bound)
     const nodes = children.map((child) => child.right)
     parents.push({ bound, right: new Branch(bounds, nodes) })
   }
@@ -235,11 +256,11 @@ function leafFor(root: Node, text: KeyText): Leaf {
 }
 
 function childFor(branch: Branch, text: KeyText): Node {
-  return present(branch.children[placeAfter(branch.bounds, text)], 'every place of a branch has a child')
+  return present(branch.children[childIndexFor(branch.bounds, text)], 'every place of a branch has a child')
 }
 
 /** The index of the child for `text`, which is the number of bounds less than or equal to it. */
-function placeAfter(bounds: readonly KeyText[], text: KeyText): number {
+function childIndexFor(bounds: readonly KeyText[], text: KeyText): number {
   let low = 0
   let high = bounds.length
   while (low < high) {
@@ -261,7 +282,9 @@ function splitBranch(branch: Branch, grownAt: number): Split {
   const bounds = branch.bounds.splice(point)
   const right = new Branch(bounds, children)
   branch.count -= right.count
-  return { bound: present(branch.bounds.pop(), 'a split leaves a bound between its sides'), right }
+
+  const bound = present(branch.bounds.pop(), 'a split leaves a bound between its sides')
+  return { bound, right }
 }
 
 function size(node: Node): number {

@@ -70,7 +70,10 @@ export class Keys implements ReadonlyMap<KeyText, Key> {
   /** A sorted copy of the current keys. */
   private all(): Map<KeyText, Key> {
     const all = new Map<KeyText, Key>()
-    this.tree.scan('', undefined, (key) => all.set(this.table.text(key), this.describe(key)).size > 0)
+    this.tree.scan('', undefined, (key) => {
+      all.set(this.table.text(key), this.describe(key))
+      return true
+    })
     return all
   }
 
@@ -78,6 +81,7 @@ export class Keys implements ReadonlyMap<KeyText, Key> {
     const { table, log } = this
     const newest = table.newest(key)
     const described = { text: table.text(key), newest, exists: table.exists(key), current: table.current(key) }
+
     const last: Key['last'] = (isBefore) => {
       for (let place = newest, page = log.find(place); page !== undefined; page = log.find(place)) {
         if (isBefore(place)) return place
@@ -85,6 +89,7 @@ export class Keys implements ReadonlyMap<KeyText, Key> {
       }
       return 0
     }
+
     // Not enumerable, so that a key can be cloned and compared.
     return Object.defineProperty(described, 'last', { value: last }) as Key
   }

@@ -10,18 +10,27 @@ import type { Store } from '../store.ts'
 /** A store with fewer keys fits in the CPU caches. */
 export const prefetchFrom = 4096
 
-/** Loads the memory that these operations are about to read. */
-export function prefetch({ table, index: { cache }, log }: Store, operations: readonly (Operation | Error)[]): void {
+/** Loads the memory that these operations are about to read. `ReplicatedStore` calls it before it applies them. */
+export function prefetch(store: Store, operations: readonly (Operation | Error)[]): void {
+  const { table, log } = store
+  const { cache } = store.index
   if (table.size < prefetchFrom || operations.length < 2) return
+
   const hashes: number[] = []
   for (const operation of operations) {
     const key = isError(operation) ? undefined : firstKeyOf(operation)
     if (key !== undefined) hashes.push(hashOf(key) | 0)
   }
+
+  // First the cache buckets. What is read ends up in `table.prefetched`, so that V8 cannot optimize the reads away.
   let read = 0
   for (const hash of hashes) read ^= cache.firstIn(hash)
+
+  // Then the keys' records.
   const keys = hashes.map((hash) => cache.guess(hash >>> 0))
   for (const key of keys) table.prefetch(key)
+
+  // Then their newest changes.
   const places = keys.map((key) => table.current(key)).filter((place) => place !== 0)
   const pages = places.map((place) => log.pageOf(place))
   for (let i = 0; i < pages.length; i++) read ^= pages[i]?.prefetch(places[i] ?? 0) ?? 0

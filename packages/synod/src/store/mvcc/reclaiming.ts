@@ -2,19 +2,23 @@ import type { KeyId, Place } from '../key.ts'
 import type { ReclaimBounds } from './revision-page.ts'
 import type { RevisionLog } from './revisions.ts'
 
-/** Frees the changes that a compaction has made obsolete, a few pages at a time. */
+/**
+ * Frees the changes that a compaction has made obsolete. The `Store` calls `begin` after a compaction, which starts a
+ * pass over the pages of the revision log, and then calls `step` repeatedly to process a few pages at a time.
+ */
 export class Reclaiming {
   private readonly log: RevisionLog
+  /** Called for each change that is freed. */
   private readonly forget: (key: KeyId, place: Place) => void
   /** The next page, or undefined if no pass is in progress. */
-  private next: number | undefined
+  private nextPage: number | undefined
   /**
    * The bounds never rise during a pass. A key is removed together with its last change, so the pass must not have kept
    * an earlier one.
    */
   private bounds: ReclaimBounds = { compacted: 0, wholeAfter: 0, keptFrom: Infinity }
   /** A compacted revision for which another pass follows this one. */
-  private after: number | undefined
+  private queuedCompaction: number | undefined
   /** Deletions after this revision are kept for the next incremental snapshot. */
   keptFrom: number = Infinity
 
@@ -24,15 +28,17 @@ export class Reclaiming {
   }
 
   get isInProgress(): boolean {
-    return this.next !== undefined
+    return this.nextPage !== undefined
   }
 
+  /** Starts a pass, or queues one if another is in progress. */
   begin(compacted: number): void {
-    if (this.next !== undefined) {
-      this.after = compacted
+    if (this.nextPage !== undefined) {
+      this.queuedCompaction = compacted
       return
     }
-    this.next = 0
+
+    this.nextPage = 0
     this.bounds = { compacted, wholeAfter: this.log.wholeAfter, keptFrom: this.keptFrom }
   }
 
@@ -44,25 +50,31 @@ export class Reclaiming {
     const before = this.keptFrom
     this.keptFrom = revision
     this.bounds.keptFrom = Math.min(this.bounds.keptFrom, revision)
+
+    // Deletions that an earlier pass had to keep may now be freed.
     if (before < revision && before < compacted) this.begin(compacted)
   }
 
   /** Returns true if work remains. Nothing is reclaimed while the log has open readers. */
   step(pages: number): boolean {
     const { log } = this
-    for (let left = pages; this.next !== undefined && left > 0 && log.mayReclaim(this.bounds.compacted); left--) {
-      const page = log.page(this.next++)
-      if (page === undefined) this.end()
+    for (let left = pages; left > 0; left--) {
+      if (this.nextPage === undefined || !log.mayReclaim(this.bounds.compacted)) break
+
+      const page = log.page(this.nextPage)
+      this.nextPage++
+      if (page === undefined) this.endPass()
       else log.reclaim(page, this.bounds, this.forget)
     }
-    return this.next !== undefined
+    return this.nextPage !== undefined
   }
 
-  private end(): void {
-    const { after } = this
+  private endPass(): void {
+    const { queuedCompaction } = this
     this.log.dropEmptyPages()
-    this.next = undefined
-    this.after = undefined
-    if (after !== undefined) this.begin(after)
+    this.nextPage = undefined
+    this.queuedCompaction = undefined
+
+    if (queuedCompaction !== undefined) this.begin(queuedCompaction)
   }
 }

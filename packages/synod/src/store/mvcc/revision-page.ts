@@ -9,7 +9,9 @@ const columns = {
   modRevision: 0,
   createRevision: 1,
   version: 2,
+  /** The revision of the next change to the same key, or 0 if there is none yet. */
   next: 3,
+  /** Where the value is in the page's `ValueSlabs`, and its length. */
   offset: 4,
   length: 5,
   key: 6,
@@ -42,7 +44,15 @@ export interface ReclaimBounds {
   keptFrom: number
 }
 
-/** Consecutive changes in the log, some of which may have been reclaimed. */
+/**
+ * A page of the `RevisionLog`: up to 1,024 consecutive changes, some of which may have been reclaimed.
+ *
+ * Each change is a row of eight numbers in one typed array (see `columns`). The code refers to a change in three ways:
+ *
+ * - `place` is its position in the whole log, which never changes.
+ * - `index` is the number of its row. This is `place - first`, until `shrink` drops the reclaimed rows.
+ * - `row` is the array offset at which the row starts, which is `index * width`.
+ */
 export class Page {
   /** The page covers the places from `first` (inclusive) to `end` (exclusive). */
   readonly first: Place
@@ -77,15 +87,18 @@ export class Page {
   append(change: Change, key: KeyId, links: Links): void {
     const row = this.count * width
     if (row === this.rows.length) this.resize(Math.min(changesPerPage, 2 * this.count))
+
     const { value, modRevision, createRevision, version } = change
-    const rows = (this.rows = widened(this.rows, Math.max(modRevision, createRevision, version)))
-    rows[row] = modRevision
+    const rows = widened(this.rows, Math.max(modRevision, createRevision, version))
+    this.rows = rows
+    rows[row + columns.modRevision] = modRevision
     rows[row + columns.createRevision] = createRevision
     rows[row + columns.version] = version
     rows[row + columns.offset] = this.values.add(value)
     rows[row + columns.length] = value.length
     rows[row + columns.key] = key
     rows[row + columns.position] = change.position
+
     if (change.lease !== 0n) {
       this.leases ??= new BigInt64Array(rows.length / width)
       this.leases[this.count] = change.lease
@@ -95,6 +108,7 @@ export class Page {
       this.links[2 * this.count] = links.older
       this.links[2 * this.count + 1] = links.jump
     }
+
     this.end++
     this.count++
     this.live++
@@ -104,6 +118,7 @@ export class Page {
     const { leases } = this
     this.rows = resized(this.rows, changes * width)
     this.links &&= resized(this.links, 2 * changes)
+
     if (leases === undefined) return
     this.leases = new BigInt64Array(changes)
     this.leases.set(leases.subarray(0, changes))
@@ -175,7 +190,7 @@ export class Page {
     return {
       key: this.keyView(place).slice(),
       createRevision: this.rows[row + columns.createRevision] ?? 0,
-      modRevision: this.rows[row] ?? 0,
+      modRevision: this.rows[row + columns.modRevision] ?? 0,
       version: this.rows[row + columns.version] ?? 0,
       value: withValue ? this.value(place) : noBytes,
       lease: this.lease(place),
@@ -187,13 +202,15 @@ export class Page {
    * to the compacted revision is kept, unless it is a deletion.
    */
   obsolete(place: Place, compacted: number): boolean {
-    return this.obsoleteRow(this.rowOf(place), compacted)
+    return this.isRowObsolete(this.rowOf(place), compacted)
   }
 
-  private obsoleteRow(row: number, compacted: number): boolean {
-    if ((this.rows[row] ?? 0) > compacted) return false
+  private isRowObsolete(row: number, compacted: number): boolean {
+    if ((this.rows[row + columns.modRevision] ?? 0) > compacted) return false
+
     const next = this.rows[row + columns.next] ?? 0
-    return this.rows[row + columns.version] === 0 || (next !== 0 && next <= compacted)
+    const isSuperseded = next !== 0 && next <= compacted
+    return this.rows[row + columns.version] === 0 || isSuperseded
   }
 
   private number(place: Place, column: number): number {
@@ -209,6 +226,7 @@ export class Page {
     const distance = place - this.first
     const distances = this.distances
     if (distances === undefined) return distance
+
     let low = 0
     let high = distances.length
     while (low < high) {
@@ -249,7 +267,7 @@ export class Page {
   /** Visits the changes that are obsolete after a compaction but not yet reclaimed. */
   eachObsolete(compacted: number, visit: (key: KeyId, valueLength: number) => void): void {
     for (let index = this.nextIndex(0); index < this.count; index = this.nextIndex(index + 1))
-      if (this.obsoleteRow(index * width, compacted))
+      if (this.isRowObsolete(index * width, compacted))
         visit(this.keyAt(index), this.rows[index * width + columns.length] ?? 0)
   }
 
@@ -260,8 +278,11 @@ export class Page {
   ): void {
     for (let index = this.nextIndex(0); index < this.count; index = this.nextIndex(index + 1)) {
       const row = index * width
-      if (!this.obsoleteRow(row, compacted) || (this.rows[row] ?? 0) > wholeAfter) continue
-      if (this.rows[row + columns.version] === 0 && (this.rows[row] ?? 0) > keptFrom) continue
+      const modRevision = this.rows[row + columns.modRevision] ?? 0
+      if (!this.isRowObsolete(row, compacted) || modRevision > wholeAfter) continue
+      const isDeletion = this.rows[row + columns.version] === 0
+      if (isDeletion && modRevision > keptFrom) continue
+
       const key = this.keyAt(index)
       const length = this.rows[row + columns.length] ?? 0
       this.values.remove(this.rows[row + columns.offset] ?? 0, length)
@@ -274,8 +295,12 @@ export class Page {
   /** Moves the remaining data to smaller arrays if much of the space is unused. No changes may be appended afterward. */
   shrink(): void {
     if (this.live === 0) return
-    if (this.live * 2 < this.count) this.shrinkRows()
-    if (this.values.used * 3 < this.values.allocated * 2) this.shrinkValues()
+
+    const areMostRowsUnused = this.live * 2 < this.count
+    if (areMostRowsUnused) this.shrinkRows()
+
+    const isThirdOfSlabsUnused = this.values.used * 3 < this.values.allocated * 2
+    if (isThirdOfSlabsUnused) this.shrinkValues()
   }
 
   private shrinkRows(): void {
@@ -289,6 +314,7 @@ export class Page {
       kept++
     }
     assert(kept === this.live, 'a page has as many changes as it counts')
+
     this.resize(kept)
     this.distances = distances
     this.count = kept

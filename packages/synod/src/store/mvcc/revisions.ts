@@ -10,11 +10,15 @@ export const changeOverhead = 128
 const pagesPerStep = 32
 
 /**
- * All changes in order. Numbers are stored in large arrays and values in large slabs, because half a million objects or
- * small arrays would slow down every garbage collection.
+ * The store's history: every put and deletion of a key (a change), in order. A change is identified by its place, which
+ * is its position in the log, counted from 1. The `KeyTable` has the place of each key's newest change, and each change
+ * links to earlier changes of its key, so a read at a past revision follows these links.
+ *
+ * Changes are stored in pages of large arrays, because half a million objects or small arrays would slow down every
+ * garbage collection.
  *
  * The log is append-only, so writes do not disturb a reader that stops at the revision at which it started. Reclaiming
- * removes changes from the middle, and pauses while there are readers.
+ * removes the changes that a compaction has made obsolete from the middle, and pauses while there are readers.
  */
 export class RevisionLog {
   private readonly table: KeyTable
@@ -73,7 +77,7 @@ export class RevisionLog {
     const held = { compacted }
     this.holds.add(held)
     return () => {
-      if (this.holds.delete(held)) this.released()
+      if (this.holds.delete(held)) this.notifyRelease()
     }
   }
 
@@ -86,7 +90,7 @@ export class RevisionLog {
     this.releaseListeners.push(listener)
   }
 
-  private released(): void {
+  private notifyRelease(): void {
     for (const listener of this.releaseListeners.splice(0)) listener()
   }
 
@@ -106,14 +110,18 @@ export class RevisionLog {
     if (page.isFull) {
       page = new Page(this.table, this.nextPlace, page, this.size)
       this.pages.push(page)
-      this.byNumber.set(numberOf(this.nextPlace), page)
+      this.byNumber.set(pageNumberOf(this.nextPlace), page)
+      // Doubling keeps the cache's length a power of two, and each cached page in its slot.
       if (this.pages.length > this.recent.length) this.recent = this.recent.concat(this.recent)
     }
+
     const place = this.nextPlace++
     const older = this.table.newest(key)
-    const before = this.table.push(key, place, change.version > 0)
-    page.append(change, key, older === 0 ? noLinks : { older, jump: this.jumpFrom(older, before) })
+    const earlierChanges = this.table.push(key, place, change.version > 0)
+    const links = older === 0 ? noLinks : { older, jump: this.jumpFrom(older, earlierChanges) }
+    page.append(change, key, links)
     if (older !== 0) this.pageOf(older).supersede(older, change.modRevision)
+
     this.size += changeOverhead + change.bytes.length + change.value.length
     this.count++
     return place
@@ -139,11 +147,14 @@ export class RevisionLog {
   }
 
   private pageAround(place: Place): Page | undefined {
-    const number = numberOf(place)
+    const number = pageNumberOf(place)
     const slot = number & (this.recent.length - 1)
     const recent = this.recent[slot]
     if (recent !== undefined && recent.first <= place && place < recent.end) return recent
-    return (this.recent[slot] = this.byNumber.get(number))
+
+    const page = this.byNumber.get(number)
+    this.recent[slot] = page
+    return page
   }
 
   /** The page with this change, or undefined if the change does not exist or was reclaimed. */
@@ -166,12 +177,13 @@ export class RevisionLog {
     let page = this.find(place)
     while (page !== undefined && page.modRevision(place) > revision) {
       const jump = page.jump(place)
-      const there = this.find(jump)
-      // A reclaimed change is older than every readable revision.
-      const isFar = there !== undefined && there.modRevision(jump) > revision
-      place = isFar ? jump : page.older(place)
-      page = isFar ? there : this.find(place)
+      const jumpPage = this.find(jump)
+      // Take the skip link if it still leads to a change that is too new. A reclaimed change is never too new.
+      const takesJump = jumpPage !== undefined && jumpPage.modRevision(jump) > revision
+      place = takesJump ? jump : page.older(place)
+      page = takesJump ? jumpPage : this.find(place)
     }
+
     return page === undefined || page.version(place) === 0 ? 0 : place
   }
 
@@ -179,11 +191,13 @@ export class RevisionLog {
   before(key: KeyId, end: Place): Place {
     let place = this.table.newest(key)
     if (place < end) return this.table.exists(key) ? place : 0
+
     let page = this.find(place)
     while (page !== undefined && place >= end) {
       place = page.jump(place) >= end ? page.jump(place) : page.older(place)
       page = this.find(place)
     }
+
     return page === undefined || page.version(place) === 0 ? 0 : place
   }
 
@@ -223,6 +237,8 @@ export class RevisionLog {
   /** After a compaction, reads the log up to the compacted revision, so that `readableSize` need not. */
   *measure(compacted: number): Steps<void> {
     if (this.obsolete.compacted === compacted) return
+
+    // Holding every revision stops all reclaiming, which would change the pages between the steps.
     const release = this.hold(-1)
     let size = this.reclaimedSize
     for (const [i, page] of this.pages.entries()) {
@@ -230,6 +246,7 @@ export class RevisionLog {
       page.eachObsolete(compacted, (key, valueLength) => (size += this.sizeOf(key, valueLength)))
       if (i % pagesPerStep === pagesPerStep - 1) yield
     }
+
     release()
     this.obsolete = { compacted, size }
   }
@@ -248,13 +265,14 @@ export class RevisionLog {
       this.count--
       forgotten(key, place)
     })
+
     // The last page still grows.
     if (page !== this.lastPage) page.shrink()
   }
 
   dropEmptyPages(): void {
     const last = this.lastPage
-    for (const page of this.pages) if (page.live === 0 && page !== last) this.byNumber.delete(numberOf(page.first))
+    for (const page of this.pages) if (page.live === 0 && page !== last) this.byNumber.delete(pageNumberOf(page.first))
     this.pages = this.pages.filter((page) => page.live > 0 || page === last)
     this.recent.fill(undefined)
   }
@@ -276,13 +294,13 @@ export class RevisionLog {
   unpin(): void {
     assert(this.pins > 0, 'a reader of the log ends once')
     this.pins--
-    this.released()
+    this.notifyRelease()
   }
 }
 
 const noLinks: Links = { older: 0, jump: 0 }
 
-function numberOf(place: Place): number {
+function pageNumberOf(place: Place): number {
   return Math.floor((place - 1) / changesPerPage)
 }
 
@@ -319,9 +337,12 @@ export class LogReader {
         this.page = page
         this.place = page.placeAt(this.index)
         if (page.modRevision(this.place) <= this.through) return true
+
+        // Step back, so that another call stops at the same change.
         this.index--
         return false
       }
+
       this.pageIndex++
       this.index = -1
     }
@@ -347,6 +368,8 @@ function firstPage(log: RevisionLog, from: number): number {
     const page = log.page(index)
     return page !== undefined && page.count > 0 && page.modRevision(page.placeAt(0)) < from
   }
+
+  // Double the step until it overshoots, and then search by bisection.
   let step = 1
   while (beginsBefore(step)) step *= 2
   let low = 0
@@ -359,6 +382,7 @@ function firstPage(log: RevisionLog, from: number): number {
   return low
 }
 
+/** The index of the page's first change at revision `from` or later. */
 function firstIndex(page: Page, from: number): number {
   let low = 0
   let high = page.count

@@ -40,14 +40,16 @@ export class StateHash {
   step(bytes: number): number | undefined {
     for (let left = bytes; left > 0;) {
       if (!this.reader.next()) {
-        this.fold()
+        this.flush()
         this.reader.close()
         return this.sum
       }
-      const hashed = this.out.length
-      if (!this.reader.page.obsolete(this.reader.place, this.compactRevision)) writeChange(this.out, this.reader)
-      left -= this.out.length - hashed + leastPerChange
-      if (this.out.length >= blockBytes) this.fold()
+
+      const lengthBefore = this.out.length
+      const isObsolete = this.reader.page.obsolete(this.reader.place, this.compactRevision)
+      if (!isObsolete) writeChange(this.out, this.reader)
+      left -= this.out.length - lengthBefore + leastPerChange
+      if (this.out.length >= blockBytes) this.flush()
     }
     return undefined
   }
@@ -61,7 +63,8 @@ export class StateHash {
     this.reader.close()
   }
 
-  private fold(): void {
+  /** Adds the buffered bytes to the checksum, and empties the buffer. */
+  private flush(): void {
     this.sum = this.checksum(this.out.control.subarray(0, this.out.length), this.sum)
     this.out.reset()
   }

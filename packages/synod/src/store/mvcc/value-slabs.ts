@@ -14,8 +14,8 @@ const noBytes = new Uint8Array(0)
 const ResizableBuffer = ArrayBuffer as new (length: number, options: { maxByteLength: number }) => ArrayBuffer
 
 /**
- * The values of a page, packed into large arrays, because half a million small arrays would slow down every garbage
- * collection. An offset encodes both a slab and a position in it.
+ * The values of one page of the revision log, packed into large arrays (slabs), because half a million small arrays
+ * would slow down every garbage collection. A value's offset is `slab number * slabBytesMax + position in the slab`.
  */
 export class ValueSlabs {
   private slabs: (Uint8Array | undefined)[] = []
@@ -38,24 +38,33 @@ export class ValueSlabs {
   add(value: Uint8Array): number {
     const { length } = value
     if (length === 0) return 0
+
     this.used += length
     if (length > sharedMax) {
       this.allocated += length
-      return (this.slabs.push(this.allocate(length, value)) - 1) * slabBytesMax
+      this.slabs.push(this.allocate(length, value))
+      return (this.slabs.length - 1) * slabBytesMax
     }
+
     const slab = this.slabs[this.filling]
-    if (slab === undefined || this.taken + length > slab.length) return this.addToNew(value)
+    if (slab === undefined || this.taken + length > slab.length) return this.addToNewSlab(value)
+
     slab.set(value, this.taken)
     const offset = this.filling * slabBytesMax + this.taken
     this.taken += length
     return offset
   }
 
-  private addToNew(value: Uint8Array): number {
-    const missing = this.expected - this.used + value.length
-    const wanted = missing > 0 ? missing : Math.min(this.used, this.expected === 0 ? Infinity : this.expected / 8)
+  private addToNewSlab(value: Uint8Array): number {
+    // Make space for the values that are still expected. Beyond the estimate, grow by what is already in use, but by
+    // at most an eighth of the estimate.
+    const stillExpected = this.expected - this.used + value.length
+    const growthMax = this.expected === 0 ? Infinity : this.expected / 8
+    const wanted = stillExpected > 0 ? stillExpected : Math.min(this.used, growthMax)
     const size = Math.max(value.length, slabBytesMin, Math.min(slabBytesMax, Math.ceil(wanted)))
-    this.filling = this.slabs.push(this.allocate(size, value)) - 1
+
+    this.slabs.push(this.allocate(size, value))
+    this.filling = this.slabs.length - 1
     this.taken = value.length
     this.allocated += size
     return this.filling * slabBytesMax
@@ -68,6 +77,7 @@ export class ValueSlabs {
   private allocate(size: number, value: Uint8Array): Uint8Array {
     const isMapped = this.mayMap && size >= mappedMin
     if (!isMapped && size === value.length) return value.slice()
+
     const slab = isMapped
       ? new Uint8Array(new ResizableBuffer(size, { maxByteLength: size }), 0, size)
       : new Uint8Array(size)
@@ -78,14 +88,17 @@ export class ValueSlabs {
   /** Returns a view, whose bytes are never overwritten. */
   read(offset: number, length: number): Uint8Array {
     if (length === 0) return noBytes
+
     const slab = present(this.slabs[Math.floor(offset / slabBytesMax)], 'a value lies in a slab')
     const from = offset % slabBytesMax
     return slab.subarray(from, from + length)
   }
 
+  /** Frees a value's own slab. The space in a shared slab is freed only by `rewrite`. */
   remove(offset: number, length: number): void {
     this.used -= length
     if (length <= sharedMax) return
+
     this.slabs[Math.floor(offset / slabBytesMax)] = undefined
     this.allocated -= length
   }
@@ -94,6 +107,7 @@ export class ValueSlabs {
   rewrite(each: (move: (offset: number, length: number) => number) => void): void {
     const next = new ValueSlabs(this.mayMap, this.used)
     each((offset, length) => next.add(this.read(offset, length)))
+
     this.slabs = next.slabs
     this.filling = next.filling
     this.taken = next.taken

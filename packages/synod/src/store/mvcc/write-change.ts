@@ -4,7 +4,11 @@ import type { LogReader } from './revisions.ts'
 /** Writes all 64 bits of an ID. */
 export function writeId(out: Writer, id: bigint): void {
   // Most keys have no lease, and arithmetic on a bigint allocates.
-  if (id === 0n) return out.u53(0)
+  if (id === 0n) {
+    out.u53(0)
+    return
+  }
+
   out.u32(Number(BigInt.asUintN(32, id)))
   out.u32(Number(BigInt.asUintN(32, id >> 32n)))
 }

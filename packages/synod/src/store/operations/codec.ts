@@ -4,17 +4,19 @@ import type { BareOperation, CallerOperation, Operation } from './operation-type
 import type { Code, OperationRow } from './row.ts'
 import { operationRows, rowOf } from './table.ts'
 
-// An operation is encoded as its code, and then the fields that its row in the table writes.
+// Converts store operations to and from the bytes in the replicated log. An operation is encoded as its code, and then
+// the fields that its row in `table.ts` writes. A code is a kind from 0 to 15, which for 14 and 15 has a subkind.
 
 /** From this kind on, a subkind byte follows. */
 const firstExtendedKind = 14
+/** A `caller` operation has no row. It wraps another operation, and names the user who requested it. */
 const callerCode = [14, 1] as const
 
 /** A put has call sites of its own, so that V8 can inline its row's functions. */
 const putRow = rowOf({ type: 'put' })
 const [putKind] = putRow.code
 
-/** Returns the index of a code in `byCode`. */
+/** Returns the index of a code in `byCode`. The kinds without a subkind come first, then 16 slots for each subkind. */
 function slotOf(kind: number, subkind = -1): number {
   return 16 * (subkind + 1) + kind
 }
@@ -33,14 +35,18 @@ for (const row of operationRows) {
 export function encodeOperation(out: Writer, operation: Operation): void {
   if (operation.type === 'put') {
     writeKind(out, putKind)
-    return putRow.write(out, operation)
+    putRow.write(out, operation)
+    return
   }
+
   if (operation.type === 'caller') {
     writeCode(out, callerCode)
     out.text(operation.user)
     out.u53(operation.revision)
-    return encodeOperation(out, operation.operation)
+    encodeOperation(out, operation.operation)
+    return
   }
+
   const row = rowOf(operation)
   writeCode(out, row.code)
   row.write(out, operation)
@@ -66,6 +72,7 @@ function readCaller(input: Reader): CallerOperation {
   const revision = input.u53()
   const row = readCode(input)
   if (row === 'caller') throw new Malformed('a caller operation is nested in another one')
+
   const operation = row.read(input)
   if (row.budget.forbidsCaller === true)
     throw new Malformed(`'${operation.type}' is not allowed inside a caller operation`)
@@ -75,10 +82,13 @@ function readCaller(input: Reader): CallerOperation {
 function readCode(input: Reader): OperationRow<BareOperation> | 'caller' {
   const kind = readKind(input)
   if (kind < firstExtendedKind) return byCode[kind] ?? throwUnknown(kind)
+
   const subkind = input.u8()
   if (kind === callerCode[0] && subkind === callerCode[1]) return 'caller'
+
   const row = byCode[slotOf(kind, subkind)]
   if (row !== undefined) return row
+
   // A row without a subkind covers the remaining subkinds of its kind, and reads that byte itself.
   input.at--
   return byCode[kind] ?? throwUnknown(kind, subkind)

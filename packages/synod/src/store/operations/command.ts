@@ -10,10 +10,16 @@ export function appendOperation(command: Writer, operation: Uint8Array): void {
 /** Receives a batch of decoded operations before the first of them is taken, for prefetching. */
 type Foresee = (operations: readonly (Operation | Malformed)[]) => void
 
+/** The size of the length that precedes each operation. */
+const lengthBytes = 4
+
 /** How many bytes of a command are decoded at once, unless a single operation is larger. */
 const aheadBytes = 16 * 1024
 
-/** Reads a command's operations in order. An invalid length ends the command, because the next boundary is unknown. */
+/**
+ * Reads the operations of a command, which is one entry of the replicated log, in order. It decodes a batch at a time,
+ * so that the store can prefetch their keys. An invalid length ends the command, because the next boundary is unknown.
+ */
 export class Operations {
   private readonly reader: Reader
   private readonly end: number
@@ -33,7 +39,8 @@ export class Operations {
 
   /** Copies the operations that have not been taken yet. */
   rest(): Operations {
-    return new Operations(this.reader.control.slice(this.starts[this.taken] ?? this.next, this.end), this.foresee)
+    const start = this.starts[this.taken] ?? this.next
+    return new Operations(this.reader.control.slice(start, this.end), this.foresee)
   }
 
   get done(): boolean {
@@ -51,35 +58,43 @@ export class Operations {
     this.starts = [this.next]
     this.ahead = [this.read()]
     this.taken = 0
+
     // Stop at an error. Errors are expensive to create, and `rest` would decode this one again after each long
     // operation that precedes it.
     while (!(this.ahead.at(-1) instanceof Malformed) && this.nextEndsBy(limit)) {
       this.starts.push(this.next)
       this.ahead.push(this.read())
     }
+
     this.foresee?.(this.ahead)
   }
 
+  /** Whether the next operation lies entirely before the offset `limit`. */
   private nextEndsBy(limit: number): boolean {
     const { reader, next } = this
-    if (next + 4 > limit) return false
+    if (next + lengthBytes > limit) return false
+
     reader.at = next
     reader.end = limit
-    return next + 4 + reader.u32() <= limit
+    return next + lengthBytes + reader.u32() <= limit
   }
 
   private read(): Operation | Malformed {
     const { reader } = this
     reader.at = this.next
     reader.end = this.end
+    // If the length turns out to be invalid, the command ends here.
     this.next = this.end
+
     try {
       const length = reader.u32()
       if (length > reader.end - reader.at) {
         throw new Malformed(`an operation claims ${length} bytes, but only ${reader.end - reader.at} are left`)
       }
+
       const end = reader.at + length
       this.next = end
+
       // Without this limit, each operation in a Byzantine member's command could read all the later ones.
       reader.end = end
       const operation = decodeOperation(reader)

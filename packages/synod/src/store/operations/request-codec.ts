@@ -12,7 +12,8 @@ import { compareResults, compareTargets, sortOrders, sortTargets } from '../../w
 import { txnDepthMax } from '../requests/checks.ts'
 import { readId, readKey, readKind, readLeaseId, readNumber, writeId, writeKind, writeNumber } from './fields.ts'
 
-// The fields of key requests, which are encoded in the same way as operations and inside transactions.
+// Encodes the fields of puts, deletions, ranges and transactions for the replicated log. A request has the same
+// encoding on its own and inside a transaction. This is Synod's format, not the protobuf that clients send.
 
 /** A range is valid only inside a transaction. */
 export const requestKinds = { put: 1, deleteRange: 2, txn: 3, range: 9 } as const
@@ -20,6 +21,9 @@ export const requestKinds = { put: 1, deleteRange: 2, txn: 3, range: 9 } as cons
 const flags = { prevKv: 1, ignoreValue: 2, ignoreLease: 4, lease: 8 } as const
 const rangeFlags = { serializable: 1, keysOnly: 2, countOnly: 4 } as const
 const operands = { none: 0, version: 1, createRevision: 2, modRevision: 3, value: 4, lease: 5 } as const
+
+/** A comparison takes at least this many bytes. `Reader.count` uses it to reject an impossible count. */
+const compareBytesMin = 12
 
 export function writePut(out: Writer, put: PutRequest): void {
   out.u8(
@@ -58,7 +62,11 @@ function writeRange(out: Writer, request: RangeRequest): void {
 }
 
 function writeOperand(out: Writer, operand: CompareOperand | undefined): void {
-  if (operand === undefined) return out.u8(operands.none)
+  if (operand === undefined) {
+    out.u8(operands.none)
+    return
+  }
+
   out.u8(operands[operand.field])
   if (operand.field === 'value') out.bytes(operand.bytes)
   else if (operand.field === 'lease') writeId(out, operand.id)
@@ -74,6 +82,7 @@ export function writeTxn(out: Writer, txn: TxnRequest): void {
     out.bytes(compare.rangeEnd)
     writeOperand(out, compare.operand)
   }
+
   for (const branch of [txn.success, txn.failure]) {
     out.u32(branch.length)
     for (const op of branch) writeOp(out, op)
@@ -82,7 +91,11 @@ export function writeTxn(out: Writer, txn: TxnRequest): void {
 
 function writeOp(out: Writer, op: RequestOp): void {
   // `checkTxn` rejects an empty operation. If one is encoded anyway, every decoder rejects it.
-  if (op === undefined) return writeKind(out, 0)
+  if (op === undefined) {
+    writeKind(out, 0)
+    return
+  }
+
   writeKind(out, requestKinds[op.type])
   if (op.type === 'put') writePut(out, op)
   else if (op.type === 'deleteRange') writeDeleteRange(out, op)
@@ -103,10 +116,12 @@ export function readPut(input: Reader): PutRequest {
   const lease = (given & flags.lease) === 0 ? 0n : readLeaseId(input)
   const key = readKey(input)
   const value = input.bytes()
+
   const ignoreValue = (given & flags.ignoreValue) !== 0
   const ignoreLease = (given & flags.ignoreLease) !== 0
   if (ignoreValue && value.length > 0) throw new Malformed('a put has both a value and ignore_value')
   if (ignoreLease && lease !== 0n) throw new Malformed('a put has both a lease and ignore_lease')
+
   return { type: 'put', key, value, lease, prevKv: (given & flags.prevKv) !== 0, ignoreValue, ignoreLease }
 }
 
@@ -162,8 +177,9 @@ function readOperand(input: Reader): CompareOperand | undefined {
 
 export function readTxn(input: Reader, depth = 0): TxnRequest {
   if (depth >= txnDepthMax) throw new Malformed(`transactions are nested more than ${txnDepthMax} deep`)
+
   const compare: Compare[] = []
-  for (let left = input.count(12); left > 0; left--) {
+  for (let left = input.count(compareBytesMin); left > 0; left--) {
     compare.push({
       result: oneOf(input.u8(), compareResults, 'compare result'),
       target: oneOf(input.u8(), compareTargets, 'compare target'),
@@ -172,6 +188,7 @@ export function readTxn(input: Reader, depth = 0): TxnRequest {
       operand: readOperand(input),
     })
   }
+
   return { type: 'txn', compare, success: readBranch(input, depth), failure: readBranch(input, depth) }
 }
 

@@ -20,6 +20,11 @@ import {
 import type { OperationRow } from './row.ts'
 import { readUsersChange, writeUsersChange } from './users-codec.ts'
 
+// This table declares each store operation once. The codec, the store and the budget look up an operation's row for its
+// encoding (`code`, `write`, `read`), the cluster level that it needs, and three checks that may reject it: the
+// caller's `permission`, an active `alarm`, and the work `budget` in Byzantine mode. The helpers below are common
+// values for those three columns.
+
 /** Permission: only members propose the operation, after their own checks. */
 const unchecked = (): undefined => undefined
 

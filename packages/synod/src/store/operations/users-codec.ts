@@ -2,7 +2,7 @@ import { Malformed, type Reader, type Writer } from '../../core/index.ts'
 import type { UsersChange } from './operation-types.ts'
 
 /** The subkinds of the operation `users`. 1 is `caller`, and 2 is `session`. A number is never reused. */
-const numbers = {
+const subkinds = {
   enable: 3,
   disable: 4,
   userAdd: 5,
@@ -16,48 +16,54 @@ const numbers = {
   permissionRemove: 13,
 } as const
 
+/** The permission types are read (0), write (1), and both (2). */
+const permissionTypeMax = 2
+
+/** Encodes a change to users or roles as its subkind, followed by the fields that it has, in a fixed order. */
 export function writeUsersChange(out: Writer, change: UsersChange): void {
-  out.u8(numbers[change.type])
+  out.u8(subkinds[change.type])
   if ('name' in change) out.text(change.name)
   if ('role' in change) out.text(change.role)
   if ('permission' in change) out.u8(change.permission)
   if ('password' in change) out.bytes(change.password)
   if ('noPassword' in change) out.flag(change.noPassword)
-  if (!('key' in change)) return
-  out.bytes(change.key)
-  out.bytes(change.rangeEnd)
+  if ('key' in change) {
+    out.bytes(change.key)
+    out.bytes(change.rangeEnd)
+  }
 }
 
 export function readUsersChange(input: Reader): UsersChange {
-  const number = input.u8()
-  switch (number) {
-    case numbers.enable:
+  const subkind = input.u8()
+  switch (subkind) {
+    case subkinds.enable:
       return { type: 'enable' }
-    case numbers.disable:
+    case subkinds.disable:
       return { type: 'disable' }
-    case numbers.userAdd:
+    case subkinds.userAdd:
       return { type: 'userAdd', name: readName(input), password: input.bytes(), noPassword: input.flag() }
-    case numbers.userDelete:
+    case subkinds.userDelete:
       return { type: 'userDelete', name: input.text() }
-    case numbers.userPassword:
+    case subkinds.userPassword:
       return { type: 'userPassword', name: input.text(), password: input.bytes() }
-    case numbers.userRoleAdd:
+    case subkinds.userRoleAdd:
       return { type: 'userRoleAdd', name: input.text(), role: input.text() }
-    case numbers.userRoleRemove:
+    case subkinds.userRoleRemove:
       return { type: 'userRoleRemove', name: input.text(), role: input.text() }
-    case numbers.roleAdd:
+    case subkinds.roleAdd:
       return { type: 'roleAdd', name: readName(input) }
-    case numbers.roleDelete:
+    case subkinds.roleDelete:
       return { type: 'roleDelete', name: input.text() }
-    case numbers.permissionAdd: {
-      const [role, permission] = [input.text(), input.u8()]
-      if (permission > 2) throw new Malformed(`unknown permission type ${permission}`)
+    case subkinds.permissionAdd: {
+      const role = input.text()
+      const permission = input.u8()
+      if (permission > permissionTypeMax) throw new Malformed(`unknown permission type ${permission}`)
       return { type: 'permissionAdd', role, permission, key: input.bytes(), rangeEnd: input.bytes() }
     }
-    case numbers.permissionRemove:
+    case subkinds.permissionRemove:
       return { type: 'permissionRemove', role: input.text(), key: input.bytes(), rangeEnd: input.bytes() }
     default:
-      throw new Malformed(`unknown kind of auth operation: ${number}`)
+      throw new Malformed(`unknown kind of auth operation: ${subkind}`)
   }
 }
 

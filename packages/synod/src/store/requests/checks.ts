@@ -32,7 +32,8 @@ export const txnKeysMax = 1_000_000
 /** In seconds. */
 export const leaseTtlMax = 9_000_000_000
 
-function known(value: number, numbers: Readonly<Record<string, number>>): boolean {
+/** Whether the value is one of an enum's numbers. */
+function isOneOf(value: number, numbers: Readonly<Record<string, number>>): boolean {
   for (const number of Object.values(numbers)) if (number === value) return true
   return false
 }
@@ -41,7 +42,8 @@ function known(value: number, numbers: Readonly<Record<string, number>>): boolea
 export function checkRange(request: RangeRequest): StoreError | undefined {
   if (request.key.length === 0) return errors.emptyKey
   if (request.sortOrder === 0 && request.sortTarget === 0) return undefined
-  const sortable = known(request.sortOrder, sortOrders) && known(request.sortTarget, sortTargets)
+
+  const sortable = isOneOf(request.sortOrder, sortOrders) && isOneOf(request.sortTarget, sortTargets)
   return sortable ? undefined : errors.invalidSortOption
 }
 
@@ -68,10 +70,12 @@ export function checkTxn(
   compacted = 0,
   operationsMax: number = txnOperationsMax,
 ): StoreError | undefined {
-  const refused = checkLevel(request, operationsMax, 0)
+  const refused = checkNestedTxn(request, operationsMax, 0)
   if (refused !== undefined) return refused
   if (overlaps(request)) return errors.duplicateKey
-  return readsBelow(request, compacted === 0 ? -1 : 0) ? errors.compacted : undefined
+
+  const oldestRevision = compacted === 0 ? -1 : 0
+  return readsBelow(request, oldestRevision) ? errors.compacted : undefined
 }
 
 /**
@@ -82,7 +86,8 @@ export function checkTxn(
  */
 function readsBelow(op: RequestOp, least: number): boolean {
   if (op?.type === 'range') return op.revision < least
-  return op?.type === 'txn' && [op.success, op.failure].some((branch) => branch.some((one) => readsBelow(one, least)))
+  if (op?.type !== 'txn') return false
+  return [op.success, op.failure].some((branch) => branch.some((nested) => readsBelow(nested, least)))
 }
 
 /**
@@ -101,17 +106,25 @@ function keysCompared({ compare, success, failure }: TxnRequest, tree: KeyTree):
     const { start, end } = interval(key, rangeEnd)
     keys += tree.countBetween(start, end)
   }
+
   for (const op of [...success, ...failure]) if (op?.type === 'txn') keys += keysCompared(op, tree)
   return keys
 }
 
-function checkLevel(request: TxnRequest, left: number, depth: number): StoreError | undefined {
+/**
+ * Checks a transaction at one depth of nesting, and those nested in it. As in etcd, each depth uses up as many of the
+ * `left` operations as its longest list has.
+ */
+function checkNestedTxn(request: TxnRequest, left: number, depth: number): StoreError | undefined {
   const spent = Math.max(request.compare.length, request.success.length, request.failure.length)
-  if (spent > (depth < txnDepthMax ? left : 0)) return errors.tooManyOperations
+  const allowed = depth < txnDepthMax ? left : 0
+  if (spent > allowed) return errors.tooManyOperations
+
   for (const compare of request.compare) {
     const error = checkCompare(compare)
     if (error !== undefined) return error
   }
+
   for (const branch of [request.success, request.failure]) {
     for (const op of branch) {
       const error = checkOp(op, left - spent, depth)
@@ -123,8 +136,8 @@ function checkLevel(request: TxnRequest, left: number, depth: number): StoreErro
 
 function checkCompare(compare: Compare): StoreError | undefined {
   if (compare.key.length === 0) return errors.emptyKey
-  if (!known(compare.result, compareResults)) return errors.invalidCompareResult
-  return known(compare.target, compareTargets) ? undefined : errors.invalidCompareTarget
+  if (!isOneOf(compare.result, compareResults)) return errors.invalidCompareResult
+  return isOneOf(compare.target, compareTargets) ? undefined : errors.invalidCompareTarget
 }
 
 function checkOp(op: RequestOp, left: number, depth: number): StoreError | undefined {
@@ -136,8 +149,9 @@ function checkOp(op: RequestOp, left: number, depth: number): StoreError | undef
     case 'deleteRange':
       return checkDeleteRange(op)
     case 'txn':
-      return checkLevel(op, left, depth + 1)
+      return checkNestedTxn(op, left, depth + 1)
     case undefined:
+      // etcd returns this error for an empty operation.
       return errors.keyNotFound
   }
 }

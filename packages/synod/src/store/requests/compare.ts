@@ -8,25 +8,32 @@ import type { RevisionLog } from '../mvcc/revisions.ts'
 import type { Place } from '../key.ts'
 import { costs, type Pace } from './pace.ts'
 
+// Evaluates the comparisons of a transaction, for `choosePath`. `end` is a place (a position in the revision log): a
+// comparison sees only the changes before it, so later writes cannot affect one that takes several steps.
+
 /** Whether a comparison of one key holds before the change at `end`. */
 export function holdsForKey(store: Ranged, compare: Compare, end: Place): boolean {
   const key = store.find(compare.key)
-  return holdsFor(compare, store.log, key === 0 ? 0 : store.log.before(key, end))
+  const place = key === 0 ? 0 : store.log.before(key, end)
+  return holdsFor(compare, store.log, place)
 }
 
 /** Whether a comparison holds for every key of its range. An empty range counts as one absent key. */
 export function* holdsForRange(store: Ranged, compare: Compare, end: Place, pace: Pace): Steps<boolean> {
   const scan = new RangeScan(store, interval(compare.key, compare.rangeEnd), end)
   const bytes = compare.operand?.field === 'value' ? compare.operand.bytes.length : 0
+
   const state = { isEmpty: true, holds: true }
   while (state.holds && !scan.isDone) {
     if (pace.endsStep()) yield
     scan.advance(pace, (place) => {
       pace.spend(costs.comparison + bytes * costs.byteCompared)
       state.isEmpty = false
-      return (state.holds = holdsFor(compare, store.log, place))
+      state.holds = holdsFor(compare, store.log, place)
+      return state.holds
     })
   }
+
   return state.isEmpty ? holdsFor(compare, store.log, 0) : state.holds
 }
 
@@ -34,6 +41,7 @@ export function* holdsForRange(store: Ranged, compare: Compare, end: Place, pace
 function holdsFor(compare: Compare, log: RevisionLog, place: Place): boolean {
   // An absent key has no value, so even "not equal" is false.
   if (compare.target === compareTargets.value && place === 0) return false
+
   const difference = differenceTo(compare, log, place)
   switch (compare.result) {
     case compareResults.equal:
@@ -64,7 +72,8 @@ function differenceTo({ target, operand }: Compare, log: RevisionLog, place: Pla
     case compareTargets.lease: {
       const lease = page?.lease(place) ?? 0n
       const id = operand?.field === 'lease' ? operand.id : 0n
-      return lease === id ? 0 : lease > id ? 1 : -1
+      if (lease === id) return 0
+      return lease > id ? 1 : -1
     }
     default:
       return NaN

@@ -5,6 +5,9 @@ import type { KeyId } from '../key.ts'
 import type { Ranged } from './range-scan.ts'
 import type { DeleteRangeRequest } from '../../wire/requests.ts'
 
+// A range deletion or the end of a lease may delete millions of keys. `RevisionWriter` deletes them in steps, and gets
+// the keys for each step from one of the two sources in this file.
+
 /** The keys that one operation deletes, delivered in batches in key order. */
 export interface KeysToDelete {
   /**
@@ -22,16 +25,20 @@ export function countKeysToDelete({ tree }: Ranged, { key, rangeEnd }: DeleteRan
 }
 
 /** The existing keys in the request's range. */
-export function keysNamed(store: Ranged, request: DeleteRangeRequest): KeysToDelete {
+export function keysInRange(store: Ranged, request: DeleteRangeRequest): KeysToDelete {
   return {
     next(most) {
       if (request.rangeEnd.length === 0) {
         const key = store.find(request.key)
         return store.table.current(key) === 0 ? [] : [key]
       }
+
       const { start, end } = interval(request.key, request.rangeEnd)
       const keys: KeyId[] = []
-      store.tree.scanExisting(start, end, (key) => keys.push(key) < most)
+      store.tree.scanExisting(start, end, (key) => {
+        keys.push(key)
+        return keys.length < most
+      })
       return keys
     },
   }
@@ -42,7 +49,12 @@ interface Entry {
   readonly text: KeyText
 }
 
-/** The keys of a set, in order. Sorting them all at once would block too long, so they are merged from sorted runs. */
+/**
+ * The keys of a set, in order. Sorting them all at once would block too long. So each call first sorts one batch into a
+ * run, and once all keys are in runs, each call merges the next batch from them.
+ *
+ * A run is in descending order, and so is the list of runs, so that the smallest key can always be popped off the end.
+ */
 export function keysInOrder(table: KeyTable, keys: ReadonlySet<KeyId>): KeysToDelete {
   const unsorted = keys.values()
   const runs: Entry[][] = []
@@ -51,36 +63,42 @@ export function keysInOrder(table: KeyTable, keys: ReadonlySet<KeyId>): KeysToDe
     next(most) {
       if (!isSorted) {
         const run: Entry[] = []
-        for (const key of unsorted) if (run.push({ key, text: table.text(key) }) === most) break
+        for (const key of unsorted) {
+          run.push({ key, text: table.text(key) })
+          if (run.length === most) break
+        }
         isSorted = run.length < most
-        insert(
-          runs,
-          run.toSorted((a, b) => (a.text < b.text ? 1 : -1)),
-        )
+
+        const descending = run.toSorted((a, b) => (a.text < b.text ? 1 : -1))
+        insertRun(runs, descending)
       }
-      return isSorted ? merged(runs, most) : undefined
+
+      return isSorted ? popSmallest(runs, most) : undefined
     },
   }
 }
 
 /** Pops the next keys off the ends of the runs. */
-function merged(runs: Entry[][], most: number): KeyId[] {
+function popSmallest(runs: Entry[][], most: number): KeyId[] {
   const keys: KeyId[] = []
   while (keys.length < most) {
     const run = runs.pop()
     const least = run?.pop()
     if (run === undefined || least === undefined) break
+
     keys.push(least.key)
-    insert(runs, run)
+    insertRun(runs, run)
   }
   return keys
 }
 
 /** Inserts a run, keeping the runs sorted by their smallest key in descending order. Drops an empty run. */
-function insert(runs: Entry[][], run: Entry[]): void {
+function insertRun(runs: Entry[][], run: Entry[]): void {
   const least = run.at(-1)
   if (least === undefined) return
-  let [low, high] = [0, runs.length]
+
+  let low = 0
+  let high = runs.length
   while (low < high) {
     const middle = (low + high) >>> 1
     if ((runs[middle]?.at(-1)?.text ?? '') > least.text) low = middle + 1

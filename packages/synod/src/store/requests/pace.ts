@@ -10,12 +10,14 @@ export class Pace {
 
   /** Returns false once the current step is full. */
   spend(work: number): boolean {
-    return (this.left -= work) > 0
+    this.left -= work
+    return this.left > 0
   }
 
   /** Returns true if the step is full and the caller must yield. The next step then begins. */
   endsStep(): boolean {
     if (this.left > 0) return false
+
     this.left = workPerStep
     return true
   }

@@ -11,11 +11,14 @@ export class Probe {
     this.member = member
   }
 
-  /** Does nothing while the previous probe is in flight. */
+  /** Calls `decided` if the write is applied. Does nothing while the previous probe is in flight. */
   send(decided: () => void = () => {}): void {
     if (this.isInFlight) return
     this.isInFlight = true
-    const done = (): void => void (this.isInFlight = false)
+
+    const done = (): void => {
+      this.isInFlight = false
+    }
     const applied = (): void => {
       done()
       decided()

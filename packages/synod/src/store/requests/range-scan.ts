@@ -14,7 +14,10 @@ export interface Ranged {
   readonly log: RevisionLog
 }
 
-/** Visits the keys of an interval as they were before the change at `end`. The store may change between steps. */
+/**
+ * Visits the keys of an interval in order, as they were before the change at `end`. A change is identified by its
+ * place, which is its position in the revision log. The store may change between steps without affecting the scan.
+ */
 export class RangeScan {
   private readonly store: Ranged
   private readonly end: Place
@@ -33,17 +36,23 @@ export class RangeScan {
   advance(pace: Pace, visit: (place: Place) => boolean): void {
     const { end } = this
     const { log, tree, table } = this.store
-    let last = 0
-    const look = (key: KeyId): boolean => {
+    let stoppedAt: KeyId = 0
+    const visitKey = (key: KeyId): boolean => {
       const place = log.before(key, end)
-      if ((place === 0 || visit(place)) && pace.spend(costs.key)) return true
-      last = key
+      const wantsMore = place === 0 || visit(place)
+      if (wantsMore && pace.spend(costs.key)) return true
+
+      stoppedAt = key
       return false
     }
-    if (end === log.end) tree.scanExisting(this.from, this.to, look)
-    else tree.scan(this.from, this.to, look)
-    this.isDone = last === 0
-    if (!this.isDone) this.from = `${table.text(last)}\0`
+
+    // In an earlier state, keys that are deleted now may still have existed.
+    if (end === log.end) tree.scanExisting(this.from, this.to, visitKey)
+    else tree.scan(this.from, this.to, visitKey)
+
+    // Appending a zero byte gives the next possible key.
+    this.isDone = stoppedAt === 0
+    if (!this.isDone) this.from = `${table.text(stoppedAt)}\0`
   }
 }
 
@@ -59,7 +68,9 @@ export function* countKeys(store: Ranged, keys: Interval, end: Place, pace: Pace
   const { log, tree } = store
   const newest = log.end
   let count = tree.countBetween(keys.start, keys.end)
-  if (newest - end > 2 * count + fewChanges) return yield* countOneByOne(new RangeScan(store, keys, end), pace)
+  const isScanCheaper = newest - end > 2 * count + fewChanges
+  if (isScanCheaper) return yield* countOneByOne(new RangeScan(store, keys, end), pace)
+
   for (let from = end; from < newest; from += fewChanges) {
     const to = Math.min(newest, from + fewChanges)
     count -= growth(store, keys, from, to)
@@ -72,7 +83,10 @@ export function* countKeys(store: Ranged, keys: Interval, end: Place, pace: Pace
 function* countOneByOne(scan: RangeScan, pace: Pace): Steps<number> {
   let count = 0
   while (!scan.isDone) {
-    scan.advance(pace, () => ++count > 0)
+    scan.advance(pace, () => {
+      count++
+      return true
+    })
     if (pace.endsStep()) yield
   }
   return count
@@ -82,10 +96,15 @@ function* countOneByOne(scan: RangeScan, pace: Pace): Steps<number> {
 function growth({ log, table }: Ranged, keys: Interval, from: Place, to: Place): number {
   let sum = 0
   for (let place = from; place < to; place++) {
+    // Version 1 creates a key, and version 0 deletes it. Other changes leave the count as it is.
     const page = log.find(place)
     if (page === undefined || page.version(place) > 1) continue
+
     const key = page.key(place)
-    if (table.compare(key, keys.start) < 0 || (keys.end !== undefined && table.compare(key, keys.end) >= 0)) continue
+    const isOutside =
+      table.compare(key, keys.start) < 0 || (keys.end !== undefined && table.compare(key, keys.end) >= 0)
+    if (isOutside) continue
+
     sum += page.version(place) === 0 ? -1 : 1
   }
   return sum

@@ -11,13 +11,29 @@ const batch = 256
 const rankedBytes = 6
 
 /** Whether the result needs sorting. Keys are already ascending. For other targets, the default order is ascending. */
-export function isSorted(request: RangeRequest): boolean {
+export function needsSorting(request: RangeRequest): boolean {
   return request.sortTarget !== sortTargets.key || request.sortOrder === sortOrders.descend
 }
 
+/** The progress of one pass of the merge sort, which can pause. All fields count array elements. */
+interface MergePass {
+  /** The length of the sorted runs that the pass merges in pairs. */
+  readonly width: number
+  /** The next position in the output, in the left run and in the right run. */
+  to: number
+  left: number
+  right: number
+}
+
 /**
- * Selects the first `most` entries of a range in the requested order, in steps, using memory proportional to `most`.
- * A candidate is two numbers: its rank, which is negated for descending order, and its place.
+ * Sorts the result of a range request, and selects its first `most` entries. It works in steps, and uses memory
+ * proportional to `most`.
+ *
+ * The caller offers each key of the range. Whenever enough candidates have piled up, it calls `cut`, which sorts them
+ * and drops all but the first `most`. At the end, `each` visits those that remain.
+ *
+ * A candidate takes two array elements: its rank and its place (the position of its change in the revision log). The
+ * rank is the number to sort by, negated for descending order.
  */
 export class Selection {
   private readonly log: RevisionLog
@@ -53,9 +69,13 @@ export class Selection {
       larger.set(this.candidates)
       this.candidates = larger
     }
+
     this.candidates[at] = this.direction * this.rankOf(place)
     this.candidates[at + 1] = place
-    if (!this.isCut || this.isBefore(this.candidates, at, 2 * this.most - 2)) this.length += 2
+
+    // After a cut, keep the candidate only if it sorts before the last one selected.
+    const lastSelected = 2 * this.most - 2
+    if (!this.isCut || this.isBefore(this.candidates, at, lastSelected)) this.length += 2
     return !this.isFull
   }
 
@@ -74,18 +94,25 @@ export class Selection {
     let spare: Float64Array = new Float64Array(this.candidates.length)
     for (let width = 2; width < length; width *= 2) {
       const pass = { width, to: 0, left: 0, right: width }
-      while (!this.merge(pass, spare)) if (this.pace.endsStep()) yield
-      ;[this.candidates, spare] = [spare, this.candidates]
+      while (!this.merge(pass, spare)) {
+        if (this.pace.endsStep()) yield
+      }
+
+      const merged = spare
+      spare = this.candidates
+      this.candidates = merged
     }
+
     this.length = Math.min(length, 2 * this.most)
     this.isCut = this.length === 2 * this.most
   }
 
   /** Merges neighboring runs into `merged`, from where the pass has stopped. Returns false if the step ended first. */
-  private merge(pass: { width: number; to: number; left: number; right: number }, merged: Float64Array): boolean {
+  private merge(pass: MergePass, merged: Float64Array): boolean {
     const { candidates, length, pace } = this
     const { width } = pass
     let { to, left, right } = pass
+
     for (let start = to - (to % (2 * width)); start < length; start += 2 * width) {
       const middle = Math.min(start + width, length)
       const end = Math.min(middle + width, length)
@@ -94,6 +121,7 @@ export class Selection {
           Object.assign(pass, { to, left, right })
           return false
         }
+
         const takesRight = left >= middle || (right < end && this.isBefore(candidates, right, left))
         const from = takesRight ? right : left
         if (takesRight) right += 2
@@ -101,17 +129,20 @@ export class Selection {
         merged[to] = candidates[from] ?? 0
         merged[to + 1] = candidates[from + 1] ?? 0
       }
+
       left = end
       right = end + width
     }
     return true
   }
 
-  private isBefore(candidates: Float64Array, one: number, other: number): boolean {
-    const difference = (candidates[one] ?? 0) - (candidates[other] ?? 0)
+  private isBefore(candidates: Float64Array, first: number, second: number): boolean {
+    const difference = (candidates[first] ?? 0) - (candidates[second] ?? 0)
     if (difference !== 0 || this.target !== sortTargets.value) return difference < 0
-    const a = this.valueAt(candidates[one + 1] ?? 0)
-    const b = this.valueAt(candidates[other + 1] ?? 0)
+
+    // A rank covers only the first bytes of a value, so break the tie with the whole values.
+    const a = this.valueAt(candidates[first + 1] ?? 0)
+    const b = this.valueAt(candidates[second + 1] ?? 0)
     this.pace.spend(2 * costs.key + Math.min(a.length, b.length) * costs.byteCompared)
     return this.direction * compareBytes(a, b) < 0
   }
@@ -132,6 +163,7 @@ export class Selection {
         this.pace.spend(costs.key)
         return rankOfValue(this.valueAt(place))
       default:
+        // Keys are offered in key order.
         return this.offered++
     }
   }

@@ -6,9 +6,13 @@ import { interval } from '../mvcc/key-text.ts'
 import type { Interval } from '../mvcc/key-text.ts'
 import type { RevisionLog } from '../mvcc/revisions.ts'
 import { countKeys, RangeScan, type Ranged } from './range-scan.ts'
-import { isSorted, Selection } from './range-selection.ts'
+import { needsSorting, Selection } from './range-selection.ts'
 import type { KeyValue, RangeRequest, RangeResult } from '../../wire/requests.ts'
 import { costs, Pace } from './pace.ts'
+
+// Evaluates range requests: reads of one key or of an interval, with etcd's limits, filters and sort orders.
+// `evaluateRange` returns the whole result at once. `UnreadRange` produces it in steps, so that a large read does not
+// block the event loop. A `Place` is the position of a change in the revision log, and a pair is a key with its value.
 
 /** The state that a read sees, however long it takes. */
 export interface Moment {
@@ -42,10 +46,12 @@ export function evaluateRange(
 ): RangeResult | StoreError {
   const error = checkRevision(request.revision, moment.revision, moment.compacted)
   if (error !== undefined) return error
-  if (request.rangeEnd.length === 0) return single(store, request, moment)
+  if (request.rangeEnd.length === 0) return readSingleKey(store, request, moment)
+
   const kvs: KeyValue[] = []
   const totals = finish(new UnreadRange(store, request, moment, pairsMax).read(kvs, new Pace()))
-  return 'type' in totals ? totals : { type: 'range', revision: moment.revision, kvs, ...totals }
+  if ('type' in totals) return totals
+  return { type: 'range', revision: moment.revision, kvs, ...totals }
 }
 
 /** A range at a readable revision. Only the constructor reads the request's bytes. */
@@ -76,35 +82,46 @@ export class UnreadRange implements UnreadPairs {
   *read(kvs: KeyValue[], pace: Pace): ReturnType<UnreadPairs['read']> {
     const { store, request, keys, end } = this
     if (request.countOnly) return { more: false, count: yield* countKeys(store, keys, end, pace) }
+
     const take = (place: Place): void => {
       const kv = store.log.pageOf(place).keyValue(place, !request.keysOnly)
       kvs.push(kv)
       pace.spend(costs.pair + kv.key.length * costs.byteCopied)
     }
-    const selection = isSorted(request) ? new Selection(store.log, request, this.limit, pace) : undefined
+
+    const selection = needsSorting(request) ? new Selection(store.log, request, this.limit, pace) : undefined
     const isComplete = yield* this.scan(pace, selection, take)
     if (this.found > this.pairsMax) return errors.tooManyPairs
     if (selection !== undefined) yield* selection.each(take)
-    return {
-      more: this.matching > this.limit,
-      count: isComplete ? this.seen : yield* countKeys(store, keys, end, pace),
-    }
+
+    // The count covers the whole interval, regardless of the limit and the filters.
+    const more = this.matching > this.limit
+    const count = isComplete ? this.seen : yield* countKeys(store, keys, end, pace)
+    return { more, count }
   }
 
   /** Passes the matching keys to `selection` if there is one, or else to `take`. Returns false if it stopped early. */
   private *scan(pace: Pace, selection: Selection | undefined, take: (place: Place) => void): Steps<boolean> {
     const { store, request, limit, pairsMax } = this
     const bounded = isBounded(request)
-    // One extra key shows that there are more. In any other sort order, every key is a candidate.
-    const most = limit > pairsMax ? pairsMax : selection === undefined ? limit : Infinity
+
+    // Stop at the first key beyond the limit, which shows that there are more. In any other sort order, every key is a
+    // candidate. A result that exceeds `pairsMax` is an error, so there is no need to read on.
+    let most = selection === undefined ? limit : Infinity
+    if (limit > pairsMax) most = pairsMax
+
     const visit = (place: Place): boolean => {
       this.seen++
-      if (bounded && !within(request, store.log, place)) return true
-      if (++this.matching > most) return false
+      if (bounded && !isWithinBounds(request, store.log, place)) return true
+
+      this.matching++
+      if (this.matching > most) return false
+
       if (selection !== undefined) return selection.offer(place)
       take(place)
       return true
     }
+
     const scan = new RangeScan(store, this.keys, this.end)
     while (!scan.isDone && this.matching <= most) {
       if (selection?.isFull === true) yield* selection.cut()
@@ -119,33 +136,38 @@ function isPast(request: RangeRequest, moment: Moment): boolean {
   return request.revision > 0 && request.revision < moment.revision
 }
 
+/** The first change that the request must not see. */
 function endFor({ log }: Ranged, request: RangeRequest, moment: Moment): Place {
   return isPast(request, moment) ? log.endOf(request.revision) : moment.end
 }
 
 /** Whether the result is simply the range's keys in key order. */
 export function isPlainRange(request: RangeRequest): boolean {
-  return !isSorted(request) && !isBounded(request)
+  return !needsSorting(request) && !isBounded(request)
 }
 
 /** How many keys the request must read: those that it returns, or the whole range if it filters or sorts. */
 export function* keysFor(store: Ranged, request: RangeRequest, moment: Moment, pace: Pace): Steps<number> {
   if (request.rangeEnd.length === 0) return 1
   if (request.countOnly) return 0
-  const all = yield* countKeys(store, interval(request.key, request.rangeEnd), endFor(store, request, moment), pace)
+
+  const keys = interval(request.key, request.rangeEnd)
+  const all = yield* countKeys(store, keys, endFor(store, request, moment), pace)
   return request.limit > 0 && isPlainRange(request) ? Math.min(request.limit, all) : all
 }
 
-function single(store: Ranged, request: RangeRequest, moment: Moment): RangeResult {
+function readSingleKey(store: Ranged, request: RangeRequest, moment: Moment): RangeResult {
   const { revision } = moment
   const key = store.find(request.key)
   const found = key === 0 ? 0 : store.log.before(key, endFor(store, request, moment))
   if (found === 0) return { type: 'range', revision, kvs: [], more: false, count: 0 }
-  const shown = !request.countOnly && within(request, store.log, found)
-  const kvs = shown ? [store.log.pageOf(found).keyValue(found, !request.keysOnly)] : []
+
+  const isReturned = !request.countOnly && isWithinBounds(request, store.log, found)
+  const kvs = isReturned ? [store.log.pageOf(found).keyValue(found, !request.keysOnly)] : []
   return { type: 'range', revision, kvs, more: false, count: 1 }
 }
 
+/** Whether the request filters keys by their revisions. */
 function isBounded(request: RangeRequest): boolean {
   return (
     request.minModRevision !== 0 ||
@@ -156,10 +178,11 @@ function isBounded(request: RangeRequest): boolean {
 }
 
 /** The bounds are inclusive, and 0 means no bound. */
-function within(request: RangeRequest, log: RevisionLog, place: Place): boolean {
+function isWithinBounds(request: RangeRequest, log: RevisionLog, place: Place): boolean {
   const page = log.pageOf(place)
   const modRevision = page.modRevision(place)
   const createRevision = page.createRevision(place)
+
   if (request.maxModRevision !== 0 && modRevision > request.maxModRevision) return false
   if (request.minModRevision !== 0 && modRevision < request.minModRevision) return false
   if (request.maxCreateRevision !== 0 && createRevision > request.maxCreateRevision) return false

@@ -5,7 +5,7 @@ import type { Change, KeyId, Place } from '../key.ts'
 import type { Leases } from '../leases/leases.ts'
 import type { PairBudget } from '../limits/pair-budget.ts'
 import type { RevisionLog } from '../mvcc/revisions.ts'
-import { keysNamed, type KeysToDelete } from './long-deletion.ts'
+import { keysInRange, type KeysToDelete } from './long-deletion.ts'
 import { costs, type Pace } from './pace.ts'
 import type { Ranged } from './range-scan.ts'
 import type { UnreadPairs } from './range.ts'
@@ -42,7 +42,12 @@ export interface Written extends Ranged {
 const noBytes = new Uint8Array(0)
 const noChanges: readonly KeyValue[] = []
 
-/** Writes the next revision: the puts and deletions of one operation, which `commit` makes visible together. */
+/**
+ * Writes the next revision: the puts and deletions of one operation, which `commit` makes visible together.
+ *
+ * The `Store` and its `Transactions` call `put` and `deleteRange`. Each appends changes to the revision log at once,
+ * but readers stop at `committedEnd`, so they see none of them before the commit. A `Place` is a position in that log.
+ */
 export class RevisionWriter {
   private readonly store: Written
   /** The number of changes in the revision so far, and the place of the first. */
@@ -73,13 +78,19 @@ export class RevisionWriter {
 
   /** Completes the revision if anything changed, and returns `result`. */
   commit<Result>(result: Result): Result {
-    const { changes, firstChange: first, store } = this
+    const { changes, firstChange, store } = this
     if (changes === 0) return result
+
     this.changes = 0
-    const revision = ++store.revision
-    const { observer } = store
-    if (changes > this.keysPerStep && observer?.changedMuch !== undefined) this.reportMany(first, changes)
-    else observer?.changed?.(revision, observer.ignoresChanges === true ? noChanges : this.changesFrom(first, changes))
+    store.revision++
+
+    const { observer, revision } = store
+    if (changes > this.keysPerStep && observer?.changedMuch !== undefined) {
+      this.reportMany(firstChange, changes)
+    } else if (observer?.changed !== undefined) {
+      const pairs = observer.ignoresChanges === true ? noChanges : this.changesFrom(firstChange, changes)
+      observer.changed(revision, pairs)
+    }
     return result
   }
 
@@ -100,20 +111,24 @@ export class RevisionWriter {
 
   checkPut({ key, lease, ignoreValue, ignoreLease }: PutRequest): StoreError | undefined {
     const { store } = this
-    if ((ignoreValue || ignoreLease) && store.table.current(store.find(key)) === 0) return errors.keyNotFound
-    return lease !== 0n && store.leases.get(lease) === undefined ? errors.leaseNotFound : undefined
+    const needsExistingKey = ignoreValue || ignoreLease
+    if (needsExistingKey && store.table.current(store.find(key)) === 0) return errors.keyNotFound
+    if (lease !== 0n && store.leases.get(lease) === undefined) return errors.leaseNotFound
+    return undefined
   }
 
   /** The request must have passed `checkPut`. */
   put(request: PutRequest): PutResult {
     const { store } = this
     store.tally.puts++
+
     const key = store.find(request.key)
     const before = store.table.current(key)
     const page = before === 0 ? undefined : store.log.pageOf(before)
     const modRevision = store.revision + 1
     const prevKv = request.prevKv ? page?.keyValue(before, true) : undefined
-    this.change({
+
+    this.append({
       bytes: request.key,
       key,
       modRevision,
@@ -129,29 +144,39 @@ export class RevisionWriter {
   *deleteRange(request: DeleteRangeRequest, pairBudget: PairBudget): Steps<DeleteRangeResult> {
     const { store } = this
     store.tally.deletes++
-    const before = this.changes
+    const changesBefore = this.changes
     const first = store.log.end
+
+    // If the client wants the deleted pairs, either collect them now, or leave them to a reader that runs afterward.
     const prevKvs: KeyValue[] = []
     const collect = (key: KeyId): void => {
       if (request.prevKv && pairBudget.take(1)) prevKvs.push(this.keyValue(store.table.newest(key)))
     }
     const reader = request.prevKv && request.rangeEnd.length > 0 ? pairBudget.reader : undefined
-    yield* this.deleteAll(keysNamed(store, request), reader === undefined ? collect : undefined)
-    const result = { type: 'deleteRange', revision: this.revision, deleted: this.changes - before, prevKvs } as const
+    yield* this.deleteAll(keysInRange(store, request), reader === undefined ? collect : undefined)
+
+    const result = {
+      type: 'deleteRange',
+      revision: this.revision,
+      deleted: this.changes - changesBefore,
+      prevKvs,
+    } as const
     reader?.readLater(result, new DeletedPairs(store.log, first, result.deleted))
     return result
   }
 
-  /** Yields whenever a step reaches its limit of deleted keys. */
-  *deleteAll(toDelete: KeysToDelete, before?: (key: KeyId) => void): Steps<void> {
+  /** Calls `beforeDelete` for each key, and deletes it. Yields whenever a step reaches its limit of deleted keys. */
+  *deleteAll(toDelete: KeysToDelete, beforeDelete?: (key: KeyId) => void): Steps<void> {
     for (;;) {
       const most = this.stepEnd - this.store.deletedKeys
       const keys = toDelete.next(most)
       for (const key of keys ?? []) {
-        before?.(key)
+        beforeDelete?.(key)
         this.delete(key)
       }
-      if (keys !== undefined && keys.length < most) return
+
+      const wasLastBatch = keys !== undefined && keys.length < most
+      if (wasLastBatch) return
       yield
     }
   }
@@ -159,8 +184,9 @@ export class RevisionWriter {
   private delete(key: KeyId): void {
     const { store } = this
     assert(store.table.exists(key), 'only existing keys are deleted')
+
     store.deletedKeys++
-    this.change({
+    this.append({
       bytes: store.table.view(key),
       key,
       modRevision: store.revision + 1,
@@ -172,9 +198,10 @@ export class RevisionWriter {
     })
   }
 
-  private change(change: Change): void {
+  private append(change: Change): void {
     const place = this.store.add(change)
-    if (this.changes++ === 0) this.firstChange = place
+    if (this.changes === 0) this.firstChange = place
+    this.changes++
   }
 }
 
@@ -194,6 +221,7 @@ class DeletedPairs implements UnreadPairs {
     const { log, first, found } = this
     for (let deletion = first; deletion < first + found; deletion++) {
       if (pace.endsStep()) yield
+
       const place = log.pageOf(deletion).older(deletion)
       const kv = log.pageOf(place).keyValue(place, true)
       kvs.push(kv)

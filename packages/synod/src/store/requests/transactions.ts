@@ -5,7 +5,7 @@ import { errors, type StoreError } from '../errors.ts'
 import type { PairBudget } from '../limits/pair-budget.ts'
 import { txnKeysMax } from './checks.ts'
 import { checkRevision, evaluateRange, keysFor, UnreadRange, type Moment } from './range.ts'
-import { isSorted } from './range-selection.ts'
+import { needsSorting } from './range-selection.ts'
 import type { RevisionWriter, Written } from './revision-writer.ts'
 import type { Pace } from './pace.ts'
 import { choosePath, operationsOf, type TxnPath } from './txn-path.ts'
@@ -18,6 +18,9 @@ export interface Transacted extends Written {
 /**
  * Runs a transaction in three phases: it evaluates the comparisons at all levels, checks every operation that will run,
  * and then runs the operations. Nothing ever has to be rolled back.
+ *
+ * The `Store` calls `choose` and then `run` for a write, and `read` for a read-only transaction. A path is the list of
+ * operations that the comparisons have selected. A pair budget limits the key-value pairs in the response.
  */
 export class Transactions {
   private readonly store: Transacted
@@ -31,16 +34,18 @@ export class Transactions {
   /** Runs the first two phases, which change nothing. */
   *choose(txn: TxnRequest, moment: Moment, pace: Pace): Steps<TxnPath | StoreError> {
     const path = yield* choosePath(this.store, txn, moment.end, pace)
-    let keys = 0
+
+    let keysRead = 0
     for (const op of operationsOf(path)) {
       if (op.type === 'deleteRange') continue
       const error =
         op.type === 'put' ? this.writer.checkPut(op) : checkRevision(op.revision, moment.revision, moment.compacted)
       if (error !== undefined) return error
-      if (op.type === 'range') keys += yield* keysFor(this.store, op, moment, pace)
+      if (op.type === 'range') keysRead += yield* keysFor(this.store, op, moment, pace)
     }
+
     // A request of a few hundred bytes must not be able to stop every member that applies it.
-    return keys > txnKeysMax ? errors.tooManyKeys : path
+    return keysRead > txnKeysMax ? errors.tooManyKeys : path
   }
 
   /** Runs the third phase for a path that `choose` returned. */
@@ -49,12 +54,14 @@ export class Transactions {
     for (const op of taken) {
       let response: ResponseOp | StoreError
       if (op.type === 'put') response = this.writer.put(op)
-      else if (op.type === 'range') response = this.range(op, this.soFar, pairBudget)
+      else if (op.type === 'range') response = this.range(op, this.uncommittedState, pairBudget)
       else if (op.type === 'deleteRange') response = yield* this.writer.deleteRange(op, pairBudget)
       else response = yield* this.run(op, pairBudget)
+
       // Only this member lacks the memory for the response, so the remaining operations must still run.
       if (response.type !== 'error') responses.push(response)
     }
+
     if (pairBudget.isExceeded) return errors.appliedWithoutAnswer
     return { type: 'txn', revision: this.writer.revision, succeeded, responses }
   }
@@ -70,22 +77,24 @@ export class Transactions {
   range(request: RangeRequest, moment: Moment, pairBudget: PairBudget): RangeResult | StoreError {
     const { store } = this
     store.tally.ranges++
+
     if (pairBudget.reader !== undefined && request.rangeEnd.length > 0) {
       const result = { type: 'range', revision: moment.revision, kvs: [], more: false, count: 0 } as const
       // Only a sort needs memory for all of its pairs at once.
-      pairBudget.reader.readLater(
-        result,
-        new UnreadRange(store, request, moment, isSorted(request) ? pairBudget.left : Infinity),
-      )
+      const pairsMax = needsSorting(request) ? pairBudget.left : Infinity
+      pairBudget.reader.readLater(result, new UnreadRange(store, request, moment, pairsMax))
       return result
     }
+
     const result = pairBudget.isExceeded ? errors.tooManyPairs : evaluateRange(store, request, moment, pairBudget.left)
     assert(result.type === 'range' || result === errors.tooManyPairs, 'a range that was checked can be read')
-    return pairBudget.take(result.type === 'range' ? result.kvs.length : Infinity) ? result : errors.tooManyPairs
+
+    const pairs = result.type === 'range' ? result.kvs.length : Infinity
+    return pairBudget.take(pairs) ? result : errors.tooManyPairs
   }
 
   /** The state with the changes of the transaction in progress. */
-  private get soFar(): Moment {
+  private get uncommittedState(): Moment {
     return { revision: this.writer.revision, compacted: this.store.compacted, end: this.store.log.end }
   }
 

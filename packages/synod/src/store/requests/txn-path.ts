@@ -22,14 +22,23 @@ export interface TxnPath {
   readonly taken: readonly (PlainOp | TxnPath)[]
 }
 
-/** Evaluates the comparisons against the state before the change at `end`. */
+/**
+ * Evaluates a transaction's comparisons, and those of the nested transactions that it selects. They all see the state
+ * before the change at `end`, a position in the revision log. This is the first phase in `Transactions`.
+ */
 export function* choosePath(store: Ranged, txn: TxnRequest, end: Place, pace: Pace): Steps<TxnPath> {
   let succeeded = true
-  for (const one of txn.compare)
-    succeeded &&= one.rangeEnd.length === 0 ? holdsForKey(store, one, end) : yield* holdsForRange(store, one, end, pace)
+  for (const compare of txn.compare) {
+    if (compare.rangeEnd.length === 0) succeeded = holdsForKey(store, compare, end)
+    else succeeded = yield* holdsForRange(store, compare, end, pace)
+    if (!succeeded) break
+  }
+
+  const branch = succeeded ? txn.success : txn.failure
   const taken: (PlainOp | TxnPath)[] = []
-  for (const op of succeeded ? txn.success : txn.failure) {
-    if (op !== undefined) taken.push(op.type === 'txn' ? yield* choosePath(store, op, end, pace) : op)
+  for (const op of branch) {
+    if (op?.type === 'txn') taken.push(yield* choosePath(store, op, end, pace))
+    else if (op !== undefined) taken.push(op)
   }
   return { type: 'path', succeeded, taken }
 }
@@ -44,18 +53,21 @@ export function operationsOf({ taken }: TxnPath, into: PlainOp[] = []): PlainOp[
 }
 
 /** Copies the transaction's bytes. A command's bytes are valid only during the tick in which it is decided. */
-export function keptTxn({ compare, success, failure }: TxnRequest): TxnRequest {
-  const kept = (op: RequestOp): RequestOp => op && (op.type === 'txn' ? keptTxn(op) : keptOp(op))
-  return { type: 'txn', compare: compare.map(keptCompare), success: success.map(kept), failure: failure.map(kept) }
+export function copyTxn({ compare, success, failure }: TxnRequest): TxnRequest {
+  const copy = (op: RequestOp): RequestOp => {
+    if (op === undefined) return undefined
+    return op.type === 'txn' ? copyTxn(op) : copyOp(op)
+  }
+  return { type: 'txn', compare: compare.map(copyCompare), success: success.map(copy), failure: failure.map(copy) }
 }
 
-function keptCompare({ key, rangeEnd, operand, ...rest }: Compare): Compare {
-  const kept = operand?.field === 'value' ? { ...operand, bytes: new Uint8Array(operand.bytes) } : operand
-  return { ...rest, key: new Uint8Array(key), rangeEnd: new Uint8Array(rangeEnd), operand: kept }
+function copyCompare({ key, rangeEnd, operand, ...rest }: Compare): Compare {
+  const copy = operand?.field === 'value' ? { ...operand, bytes: new Uint8Array(operand.bytes) } : operand
+  return { ...rest, key: new Uint8Array(key), rangeEnd: new Uint8Array(rangeEnd), operand: copy }
 }
 
-/** Like `keptTxn`, for one operation. */
-export function keptOp<Op extends PlainOp>(op: Op): Op {
+/** Like `copyTxn`, for one operation. */
+export function copyOp<Op extends PlainOp>(op: Op): Op {
   const key = new Uint8Array(op.key)
   if (op.type === 'put') return { ...op, key, value: new Uint8Array(op.value) }
   return { ...op, key, rangeEnd: new Uint8Array(op.rangeEnd) }

@@ -11,7 +11,11 @@ import { readUsers } from '../auth/users-snapshot.ts'
 
 /**
  * Parses a snapshot, and any incremental snapshots after it, as the bytes arrive. Calls `restored` with the store once
- * everything has arrived and is valid.
+ * everything has arrived and is valid. `snapshot.ts` describes the format: a header, and then parts in the order of
+ * their kinds.
+ *
+ * The member passes the bytes to `write`, calls `prepare` until it returns false, and then calls `finish`. The sink
+ * builds a new store, so an invalid snapshot leaves the current one untouched.
  */
 export class StoreSink implements SnapshotSink {
   private readonly checksum: Checksum
@@ -22,14 +26,16 @@ export class StoreSink implements SnapshotSink {
   private pending = new Uint8Array(4 * 1024)
   private view = new DataView(this.pending.buffer)
   private length = 0
+  /** The checksum of the current snapshot's bytes so far. */
   private sum = 0
   private state: 'head' | 'parts' | 'end' = 'head'
+  /** The kind of the last part. The next part must not be of an earlier kind. */
   private kind: number = partKinds.alarm
   /** The revision that was read last. */
   private last = { modRevision: 0, position: 0 }
   /** The number of keys whose latest change so far refers to an inactive lease. */
   private detached = 0
-  /** The leases as they were before the current incremental snapshot. */
+  /** The leases as they were before the current incremental snapshot. Undefined while the full snapshot is read. */
   private leasesBefore: ReadonlyMap<bigint, Lease> | undefined
   private failure: Malformed | Incompatible | undefined
   private readonly ordering: Iterator<void>
@@ -53,6 +59,7 @@ export class StoreSink implements SnapshotSink {
     }
   }
 
+  /** Runs one step of sorting the keys. Returns true if more steps remain. */
   prepare(): boolean {
     return this.failure === undefined && this.ordering.next().done !== true
   }
@@ -62,31 +69,36 @@ export class StoreSink implements SnapshotSink {
     if (this.state === 'head' && this.leasesBefore !== undefined)
       refuse(`there are ${this.length} extra bytes after its end`)
     if (this.state !== 'end') refuse(`it is truncated after ${this.counts.revisions} revisions`)
-    while (this.prepare());
+
+    while (this.prepare()) continue
     this.restored(this.store)
   }
 
+  /** Reads the parts that are now complete, and keeps the remaining bytes for the next call. */
   private read(bytes: Uint8Array): void {
-    this.hold(bytes)
+    this.buffer(bytes)
+
     const input = new Reader(this.pending)
-    let from = 0
-    for (let size = this.wholePart(0); size > 0; size = this.wholePart(input.at)) {
+    let summedTo = 0
+    for (let size = this.completePartSize(0); size > 0; size = this.completePartSize(input.at)) {
       input.end = input.at + size
-      if (this.part(input)) {
+      const isEndPart = this.readPart(input)
+      if (isEndPart) {
         // The checksum covers all earlier bytes and this part, except for its own four bytes.
-        const sum = this.checksum(this.pending.subarray(from, input.end - 4), this.sum)
+        const sum = this.checksum(this.pending.subarray(summedTo, input.end - 4), this.sum)
         if (input.u32() !== sum) refuse('checksum mismatch')
-        from = input.at
+        summedTo = input.at
         this.sum = 0
       }
       input.done()
     }
-    this.sum = this.checksum(this.pending.subarray(from, input.at), this.sum)
+
+    this.sum = this.checksum(this.pending.subarray(summedTo, input.at), this.sum)
     this.pending.copyWithin(0, input.at, this.length)
     this.length -= input.at
   }
 
-  private hold(bytes: Uint8Array): void {
+  private buffer(bytes: Uint8Array): void {
     const needed = this.length + bytes.length
     if (needed > this.pending.length) {
       const larger = new Uint8Array(Math.max(needed, 2 * this.pending.length))
@@ -99,21 +111,23 @@ export class StoreSink implements SnapshotSink {
   }
 
   /** The size of the part at this offset, or 0 if it has not arrived completely. */
-  private wholePart(at: number): number {
-    const here = this.length - at
-    if (this.state === 'end' && here > 0) this.beginIncrement()
-    if (this.state === 'head') return this.wholeHead(at, here)
-    if (here < partHeadBytes) return 0
+  private completePartSize(at: number): number {
+    const available = this.length - at
+    if (this.state === 'end' && available > 0) this.beginIncrement()
+    if (this.state === 'head') return this.completeHeadSize(at, available)
+
+    if (available < partHeadBytes) return 0
     const kind = this.pending[at] ?? 0
     if (kind < this.kind || kind > partKinds.end) refuse(`unexpected part of kind ${kind} after kind ${this.kind}`)
+
     const size = partHeadBytes + this.view.getUint32(at + 1, true)
-    return here >= size ? size : 0
+    return available >= size ? size : 0
   }
 
-  private wholeHead(at: number, here: number): number {
-    if (here < headBytesOf(snapshotFormat)) return 0
+  private completeHeadSize(at: number, available: number): number {
+    if (available < headBytesOf(snapshotFormat)) return 0
     const size = headBytesOf(this.view.getUint32(at + snapshotMagic.length, true))
-    return here >= size ? size : 0
+    return available >= size ? size : 0
   }
 
   /** An incremental snapshot has complete lists of users, alarms and leases, which replace the earlier ones. */
@@ -123,6 +137,7 @@ export class StoreSink implements SnapshotSink {
     this.kind = partKinds.alarm
     Object.assign(this.counts, { alarms: 0, leases: 0, revisions: 0 })
     this.last = { modRevision: store.revision, position: Infinity }
+
     store.users.clear()
     for (const alarm of store.alarms.list) store.alarms.clear(alarm)
     this.leasesBefore = store.leases.clear()
@@ -130,35 +145,38 @@ export class StoreSink implements SnapshotSink {
   }
 
   /** Reads one part. Returns true for the end part, whose checksum is left unread. */
-  private part(input: Reader): boolean {
+  private readPart(input: Reader): boolean {
     if (this.state === 'head') {
-      this.head(input)
+      this.readHead(input)
       this.state = 'parts'
       return false
     }
+
     this.kind = input.u8()
+    // Skip the length, which `completePartSize` has read.
     input.u32()
-    if (this.kind === partKinds.users) this.users(input)
-    else if (this.kind === partKinds.alarm) this.alarm(input)
-    else if (this.kind === partKinds.lease) this.lease(input)
-    else if (this.kind === partKinds.revision) this.revision(input)
-    else {
-      this.end(input)
-      return true
-    }
-    return false
+
+    if (this.kind === partKinds.users) this.readUsersPart(input)
+    else if (this.kind === partKinds.alarm) this.readAlarmPart(input)
+    else if (this.kind === partKinds.lease) this.readLeasePart(input)
+    else if (this.kind === partKinds.revision) this.readRevisionPart(input)
+    else this.readEndPart(input)
+    return this.state === 'end'
   }
 
-  private head(input: Reader): void {
+  private readHead(input: Reader): void {
     const from = input.at
     let magic = ''
     for (let i = 0; i < snapshotMagic.length; i++) magic += String.fromCharCode(input.u8())
     if (magic !== snapshotMagic) refuse('it does not start with the expected magic bytes')
+
     const format = input.u32()
     if (format < snapshotFormat || format > formatWithLevel)
       refuse(`it has format ${format}, but this version reads formats ${snapshotFormat} to ${formatWithLevel}`)
     const level = format === formatWithLevel ? input.u32() : format - snapshotFormat
     if (format >= formatWithUsers) this.kind = partKinds.users
+
+    // Remember the previous revisions, which an incremental snapshot must not take back.
     const { store } = this
     const { revision, compacted } = store
     store.revision = input.u53()
@@ -183,29 +201,31 @@ export class StoreSink implements SnapshotSink {
       refuse(`an increment to revision ${store.revision}, compacted at ${store.compacted}, does not follow ${revision}`)
   }
 
-  private users(input: Reader): void {
+  private readUsersPart(input: Reader): void {
     readUsers(input, this.store.users)
     this.kind = partKinds.alarm
   }
 
-  private alarm(input: Reader): void {
+  private readAlarmPart(input: Reader): void {
     const { alarms } = this.store
     const alarm: Alarm = { alarm: input.u8(), member: readId(input), quotaBytes: input.u53() }
     const last = alarms.list.at(-1)
     const name = `alarm ${alarm.alarm} of member ${alarm.member.toString(16)}`
     if (!isAlarmType(alarm.alarm)) refuse(`${name} has an unknown type`)
     if (last !== undefined && inOrder(last, alarm) >= 0) refuse(`${name} is out of order`)
+
     alarms.raise(alarm)
     this.counts.alarms++
   }
 
-  private lease(input: Reader): void {
+  private readLeasePart(input: Reader): void {
     const { leases } = this.store
     const id = BigInt.asIntN(64, readId(input))
     const ttlSeconds = input.u53()
     const grantedAt = input.u53()
     if (id === 0n || leases.get(id) !== undefined) refuse(`lease ID ${id} is zero or a duplicate`)
     if (grantedAt <= leases.lastGrantedAt || grantedAt > leases.clock) refuse(`lease ${id} is out of order`)
+
     const former = this.leasesBefore?.get(id)
     const lease = leases.restore(id, ttlSeconds, grantedAt, former)
     if (this.store.hasRule('lease-checkpoints')) lease.renewedBy = readMaybe(input)
@@ -213,7 +233,7 @@ export class StoreSink implements SnapshotSink {
     this.counts.leases++
   }
 
-  private revision(input: Reader): void {
+  private readRevisionPart(input: Reader): void {
     const { store } = this
     const modRevision = input.u53()
     const position = input.u32()
@@ -223,36 +243,48 @@ export class StoreSink implements SnapshotSink {
     const lease = id === 0n ? id : BigInt.asIntN(64, id)
     const bytes = input.bytes()
     const value = input.bytes()
+
     const { last } = this
-    const later = modRevision > last.modRevision || (modRevision === last.modRevision && position > last.position)
-    if (!later || modRevision > store.revision) refuse(`revision ${modRevision}.${position} is out of order`)
+    const isInOrder = modRevision > last.modRevision || (modRevision === last.modRevision && position > last.position)
+    if (!isInOrder || modRevision > store.revision) refuse(`revision ${modRevision}.${position} is out of order`)
+
     const key = store.find(bytes)
     const before = store.table.current(key)
     last.modRevision = modRevision
     last.position = position
     this.counts.revisions++
-    // The key was both created and deleted after the previous snapshot.
-    if (this.leasesBefore !== undefined && version === 0 && before === 0 && modRevision <= store.log.wholeAfter) return
+
+    // Skip the obsolete deletion of a key that was both created and deleted after the previous snapshot.
+    const deletesAbsentKey = version === 0 && before === 0
+    if (this.leasesBefore !== undefined && deletesAbsentKey && modRevision <= store.log.wholeAfter) return
+
     const change = { bytes, key, modRevision, position, createRevision, version, lease, value }
     if (bytes.length === 0 || !this.follows(change, before))
       refuse(`revision ${modRevision}.${position} does not follow from its key's previous revision`)
-    if (this.isDetached(before === 0 ? 0n : store.log.pageOf(before).lease(before))) this.detached--
+
+    const leaseBefore = before === 0 ? 0n : store.log.pageOf(before).lease(before)
+    if (this.isDetached(leaseBefore)) this.detached--
     if (this.isDetached(lease)) this.detached++
     store.add(change)
   }
 
   /** Whether the change is a valid successor of `before`. Up to the compacted revision, changes may be missing. */
   private follows({ key, modRevision, createRevision, version, lease }: Change, before: Place): boolean {
+    // A deletion needs an existing key, unless it is in the compacted revision, whose predecessors are gone.
     if (version === 0) {
       const isFirstKept = modRevision === this.store.compacted && this.store.hasCompactedRevision
       return (before !== 0 || isFirstKept) && lease === 0n && createRevision === 0
     }
-    const mayMiss = modRevision <= this.store.compacted && (key === 0 || this.leasesBefore !== undefined)
-    if (mayMiss) return createRevision <= modRevision
+
+    const mayLackPredecessor = modRevision <= this.store.compacted && (key === 0 || this.leasesBefore !== undefined)
+    if (mayLackPredecessor) return createRevision <= modRevision
+
     if (before !== 0) {
       const page = this.store.log.pageOf(before)
       return version === page.version(before) + 1 && createRevision === page.createRevision(before)
     }
+
+    // The change creates the key.
     return version === 1 && createRevision === modRevision
   }
 
@@ -260,10 +292,11 @@ export class StoreSink implements SnapshotSink {
     return lease !== 0n && this.store.leases.get(lease) === undefined
   }
 
-  private end(input: Reader): void {
+  private readEndPart(input: Reader): void {
     const { alarms, leases, revisions } = this.counts
     if (input.u53() !== alarms || input.u53() !== leases || input.u53() !== revisions) refuse('parts are missing')
     if (this.detached > 0) refuse(`${this.detached} keys refer to a lease that does not exist`)
+
     this.state = 'end'
     if (this.leasesBefore !== undefined) this.store.startReclaiming()
   }

@@ -9,6 +9,8 @@ import { writeChange, writeId } from '../mvcc/write-change.ts'
 import { writeUsers } from '../auth/users-snapshot.ts'
 
 /*
+ * This file writes the store's snapshots, and `snapshot-sink.ts` reads them.
+ *
  * A snapshot is one sequence of bytes: a header, then parts. Each part has a kind (u8), the length of its body (u32) and
  * the body. Numbers are little-endian. Equal states give equal bytes, regardless of their history and of how much has
  * been reclaimed.
@@ -40,11 +42,14 @@ export const formatWithUsers = 4
 export const upgradedFormat = 5
 /** The format of all later levels. It adds the level. */
 export const formatWithLevel = 6
+
+/** The kind and the length that precede a part's body. */
 export const partHeadBytes = 5
 
 /** The kinds of parts, in the order in which they appear. */
 export const partKinds = { users: 0, alarm: 1, lease: 2, revision: 3, end: 4 } as const
 
+/** The size of the pieces that `next` returns. A piece may end in the middle of a part. */
 const pieceBytes = 256 * 1024
 /** The maximum number of parts per call of `next`, including skipped changes. */
 const partsPerCall = 32_768
@@ -76,9 +81,10 @@ export class StoreSnapshot implements SnapshotSource {
   /** The checksum of all bytes before the offset `summed` in `out`. */
   private sum = 0
   private summed = 0
+  /** In the state `rest`, all parts are in `out`, and only remain to be returned. */
   private state: 'head' | 'parts' | 'rest' | 'done' = 'head'
 
-  private readonly writePresentChange = (out: Writer): void => writeChange(out, this.revisions)
+  private readonly writeCurrentChange = (out: Writer): void => writeChange(out, this.revisions)
 
   /** For an incremental snapshot, `after` is the newest revision in the previous snapshot. */
   constructor(store: Store, after = 0) {
@@ -95,16 +101,19 @@ export class StoreSnapshot implements SnapshotSource {
     this.head = snapshotHead(store)
   }
 
+  /** Returns the next piece, or undefined after the last. An empty piece means that the caller must call again. */
   next(isBorrowed = false): Uint8Array | undefined {
     if (this.state === 'head') {
       this.state = 'parts'
       this.sum = this.checksum(this.head)
       return this.head
     }
+
     if (this.state === 'parts' && !this.fill()) return new Uint8Array(0)
     if (this.state === 'done') return undefined
+
     // Allocating new memory for each piece would trigger full garbage collections again and again.
-    return isBorrowed ? this.piece() : this.piece()?.slice()
+    return isBorrowed ? this.takePiece() : this.takePiece()?.slice()
   }
 
   close(): void {
@@ -117,101 +126,117 @@ export class StoreSnapshot implements SnapshotSource {
     const { out } = this
     const left = out.length - this.yielded
     if (left >= pieceBytes) return true
+
     // Move the unsent rest to the front. Otherwise the buffer would grow to the size of the store.
     out.control.copyWithin(0, this.yielded, out.length)
     out.reset(left)
     this.yielded = 0
     this.summed = left
+
     for (let parts = 0; out.length - this.yielded < pieceBytes && parts < partsPerCall; parts++) {
-      if (this.part()) continue
-      this.end()
-      this.state = 'rest'
-      return true
+      if (!this.writeNextPart()) {
+        this.writeEndPart()
+        this.state = 'rest'
+        return true
+      }
     }
-    this.sumUp()
+
+    this.updateChecksum()
     return out.length - this.yielded >= pieceBytes
   }
 
-  private sumUp(): void {
+  private updateChecksum(): void {
     this.sum = this.checksum(this.out.control.subarray(this.summed, this.out.length), this.sum)
     this.summed = this.out.length
   }
 
-  private piece(): Uint8Array | undefined {
+  private takePiece(): Uint8Array | undefined {
     const end = Math.min(this.out.length, this.yielded + pieceBytes)
     if (end === this.yielded) {
       this.state = 'done'
       return undefined
     }
+
     const piece = this.out.control.subarray(this.yielded, end)
     this.yielded = end
     return piece
   }
 
-  private part(): boolean {
+  /** Writes the next part: the users, then each alarm, lease and change. Returns false if none is left. */
+  private writeNextPart(): boolean {
     const { users } = this
     if (users !== undefined) {
       this.users = undefined
-      this.write(partKinds.users, (out) => out.raw(users))
+      this.writePart(partKinds.users, (out) => out.raw(users))
       return true
     }
+
     const alarm = this.alarms.shift()
     if (alarm !== undefined) {
       this.counts.alarms++
-      this.write(partKinds.alarm, (out) => {
+      this.writePart(partKinds.alarm, (out) => {
         out.u8(alarm.alarm)
         writeId(out, alarm.member)
         out.u53(alarm.quotaBytes)
       })
       return true
     }
+
     const lease = this.leases.next()
     if (lease !== undefined) {
-      const number = this.counts.leases++
-      this.write(partKinds.lease, (out) => {
+      const leaseIndex = this.counts.leases++
+      this.writePart(partKinds.lease, (out) => {
         writeId(out, lease.id)
         out.u53(lease.ttlSeconds)
         out.u53(lease.grantedAt)
-        if (this.renewedBy !== undefined) writeMaybe(out, this.renewedBy[number])
+        if (this.renewedBy !== undefined) writeMaybe(out, this.renewedBy[leaseIndex])
       })
       return true
     }
-    return this.revisionPart()
+
+    return this.writeNextChange()
   }
 
-  private revisionPart(): boolean {
+  private writeNextChange(): boolean {
     const { revisions } = this
     if (!revisions.next()) return false
+
     // Skip changes that are obsolete but not yet reclaimed here, because another member may have reclaimed them.
     if (this.isNeedless(revisions)) return true
+
     this.counts.revisions++
-    this.write(partKinds.revision, this.writePresentChange)
+    this.writePart(partKinds.revision, this.writeCurrentChange)
     return true
   }
 
   private isNeedless({ page, place }: LogReader): boolean {
-    if (!page.obsolete(place, this.compacted) || page.modRevision(place) > this.wholeAfter) return false
+    const isReclaimable = page.obsolete(place, this.compacted) && page.modRevision(place) <= this.wholeAfter
+    if (!isReclaimable) return false
+
+    // An incremental snapshot needs even an obsolete deletion, because the previous snapshot still has the key.
     return !(this.isIncrement && page.version(place) === 0)
   }
 
-  private end(): void {
-    this.write(partKinds.end, (out) => {
+  private writeEndPart(): void {
+    this.writePart(partKinds.end, (out) => {
       out.u53(this.counts.alarms)
       out.u53(this.counts.leases)
       out.u53(this.counts.revisions)
     })
-    this.sumUp()
+    this.updateChecksum()
     this.out.u32(this.sum)
   }
 
-  private write(kind: number, body: (out: Writer) => void): void {
+  private writePart(kind: number, body: (out: Writer) => void): void {
     const { out } = this
     const start = out.length
     out.u8(kind)
     out.u32(0)
     body(out)
-    const trailer = kind === partKinds.end ? 4 : 0
-    out.view.setUint32(start + 1, out.length - start - partHeadBytes + trailer, true)
+
+    // Fill in the length. That of the end part includes the checksum, which is written afterward.
+    const checksumBytes = kind === partKinds.end ? 4 : 0
+    out.view.setUint32(start + 1, out.length - start - partHeadBytes + checksumBytes, true)
   }
 }
 
@@ -237,6 +262,7 @@ function formatOf({ level }: Store): number {
 
 /** The size of the header in a format. An unknown format has the smallest size, so that it is refused at once. */
 export function headBytesOf(format: number): number {
+  // The magic bytes, the format, four numbers and the checksum. Format 5 adds a flag, the lease time and a "maybe".
   const common = 8 + 4 + 4 * 8 + 4
   const leaseCheckpoints = 1 + 8 + 9
 
@@ -250,6 +276,7 @@ function snapshotHead(store: Store): Uint8Array {
   for (const character of snapshotMagic) out.u8(character.charCodeAt(0))
   out.u32(format)
   if (format === formatWithLevel) out.u32(store.level)
+
   out.u53(store.revision)
   out.u53(store.compacted)
   out.u53(store.leases.clock)
@@ -259,6 +286,7 @@ function snapshotHead(store: Store): Uint8Array {
     out.u53(store.leases.time)
     writeMaybe(out, store.leases.checkpointTerm)
   }
+
   out.u32(store.checksum(out.control.subarray(0, out.length)))
   return out.control.slice(0, out.length)
 }

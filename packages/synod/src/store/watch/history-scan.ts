@@ -14,8 +14,11 @@ const revisionsPerScan = 1000
 const bytesPerScan = 1024 * 1024
 
 /**
- * Collects the events of some complete revisions for watches that are behind. Most scans take one step, but a revision
- * that deletes a million keys takes many. Nothing is reclaimed until the scan is closed.
+ * Collects past events from the revision log, for watches that are behind. `Watches` runs one scan at a time, and
+ * delivers the events that it has added to each watch's `pending` list.
+ *
+ * A scan reads complete revisions, from `from` up to at most `through`. Most scans take one step, but a revision that
+ * deletes a million keys takes many. Nothing is reclaimed until the scan is closed.
  */
 export class HistoryScan {
   /** The watches that have been in the scan since its first step. A watch that is rewound must be removed. */
@@ -25,7 +28,7 @@ export class HistoryScan {
   private readonly through: number
   /** The revision that was read last. */
   private revision: number
-  private readonly sum = { changes: 0, events: 0, revisions: 0, bytes: 0 }
+  private readonly totals = { changes: 0, events: 0, revisions: 0, bytes: 0 }
 
   constructor(store: Store, from: number, through: number, watches: Set<Watch>) {
     this.store = store
@@ -37,13 +40,16 @@ export class HistoryScan {
 
   /** Returns the last revision that was read, or undefined if the scan is in the middle of a revision. */
   step(index: IntervalIndex<Watch>): number | undefined {
-    const eventsMax = this.sum.events + 2 * eventsPerScan
-    for (let left = 2 * changesPerStep; left > 0 && this.sum.events < eventsMax; left--) {
+    const eventsMax = this.totals.events + 2 * eventsPerScan
+    for (let left = 2 * changesPerStep; left > 0 && this.totals.events < eventsMax; left--) {
       if (!this.reader.next()) return this.through
-      const now = this.reader.page.modRevision(this.reader.place)
-      if (now !== this.revision && this.isEnough) return now - 1
-      this.tell(index, now)
-      this.revision = now
+
+      const revision = this.reader.page.modRevision(this.reader.place)
+      const startsRevision = revision !== this.revision
+      if (startsRevision && this.hasReachedLimit) return revision - 1
+
+      this.collectChange(index, revision)
+      this.revision = revision
     }
     return undefined
   }
@@ -52,28 +58,33 @@ export class HistoryScan {
     this.reader.close()
   }
 
-  private get isEnough(): boolean {
-    const { changes, events, revisions, bytes } = this.sum
+  private get hasReachedLimit(): boolean {
+    const { changes, events, revisions, bytes } = this.totals
     return (
       changes >= changesPerStep || events >= eventsPerScan || revisions >= revisionsPerScan || bytes >= bytesPerScan
     )
   }
 
-  private tell(index: IntervalIndex<Watch>, revision: number): void {
+  /** Adds the reader's current change to the pending events of the watches that want it. */
+  private collectChange(index: IntervalIndex<Watch>, revision: number): void {
     const { page, place } = this.reader
-    const { sum } = this
+    const { totals } = this
     const isDeletion = page.version(place) === 0
+
     let event: WatchEvent | undefined
     index.find(keyText(page.keyView(place)), (watch) => {
       if (watch.state !== 'behind' || watch.next > revision || !this.watches.has(watch)) return
-      if (!(isDeletion ? watch.deletions : watch.puts)) return
+      const isWanted = isDeletion ? watch.deletions : watch.puts
+      if (!isWanted) return
+
       event ??= new WatchEvent(page.keyValue(place, true), this.store)
       watch.pending.push(event)
-      sum.events++
+      totals.events++
     })
-    sum.changes++
+
+    totals.changes++
     if (event === undefined) return
-    sum.bytes += event.kv.key.length + event.kv.value.length
-    if (revision !== this.revision) sum.revisions++
+    totals.bytes += event.kv.key.length + event.kv.value.length
+    if (revision !== this.revision) totals.revisions++
   }
 }

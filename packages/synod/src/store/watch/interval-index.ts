@@ -19,9 +19,12 @@ class Node<Item> {
 }
 
 /**
- * Finds the items whose intervals contain a key. The time depends on the number of matches, and hardly on the total
- * number of items. Single-key intervals are in a map. The others are in a treap in which each node stores the greatest
- * end in its subtree.
+ * Finds the items whose intervals contain a key. `Watches` uses it to find the watches for each change. The time
+ * depends on the number of matches, and hardly on the total number of items.
+ *
+ * Single-key intervals are in a map. The others are in a treap: a binary search tree that stays balanced because each
+ * node has a random priority, and is rotated above any parent with a lower one. Each node also stores the greatest end
+ * in its subtree, so that a search can skip the subtrees that end before the key.
  */
 export class IntervalIndex<Item> {
   /** Most keys have one item, which needs no set. */
@@ -37,6 +40,7 @@ export class IntervalIndex<Item> {
       this.root = this.insert(this.root, interval, item)
       return
     }
+
     const items = this.keys.get(start)
     if (items === undefined) this.keys.set(start, item)
     else if (isInstance(items, Set)) items.add(item)
@@ -50,6 +54,7 @@ export class IntervalIndex<Item> {
       this.root = removeFrom(this.root, interval, item)
       return
     }
+
     const items = this.keys.get(interval.start)
     if (isInstance(items, Set)) items.delete(item)
     if (items === item || (isInstance(items, Set) && items.size === 0)) this.keys.delete(interval.start)
@@ -60,25 +65,29 @@ export class IntervalIndex<Item> {
     const items = this.keys.get(key)
     if (isInstance(items, Set)) for (const item of items) visit(item)
     else if (items !== undefined) visit(items)
+
     findIn(this.root, key, visit)
   }
 
   private insert(node: Node<Item> | undefined, interval: Interval, item: Item): Node<Item> {
     if (node === undefined) {
-      const made = new Node<Item>(interval, this.nextPriority())
-      made.items.add(item)
-      return made
+      const created = new Node<Item>(interval, this.nextPriority())
+      created.items.add(item)
+      return created
     }
+
     const order = compare(interval, node.interval)
     if (order === 0) {
       node.items.add(item)
       return node
     }
+
     const side = order < 0 ? 'left' : 'right'
     const child = this.insert(node[side], interval, item)
     node[side] = child
     if (child.priority > node.priority) return rotate(node, child, side)
-    measure(node)
+
+    updateGreatestEnd(node)
     return node
   }
 
@@ -89,6 +98,7 @@ export class IntervalIndex<Item> {
   }
 }
 
+/** The interval of a single key ends at the next possible key, which is the same key followed by a zero byte. */
 function isOneKey({ start, end }: Interval): boolean {
   return end?.length === start.length + 1 && end.endsWith('\0') && end.startsWith(start)
 }
@@ -99,11 +109,12 @@ function compare(a: Interval, b: Interval): number {
   return isLater(b.end, a.end) ? -1 : 1
 }
 
+/** Compares the ends of two intervals. An undefined end is unbounded, and so later than any other. */
 function isLater(end: KeyText | undefined, than: KeyText | undefined): boolean {
   return than !== undefined && (end === undefined || end > than)
 }
 
-function measure<Item>(node: Node<Item>): void {
+function updateGreatestEnd<Item>(node: Node<Item>): void {
   let { end } = node.interval
   for (const child of [node.left, node.right])
     if (child !== undefined && isLater(child.greatestEnd, end)) end = child.greatestEnd
@@ -115,42 +126,52 @@ function rotate<Item>(node: Node<Item>, child: Node<Item>, side: 'left' | 'right
   const other = side === 'left' ? 'right' : 'left'
   node[side] = child[other]
   child[other] = node
-  measure(node)
-  measure(child)
+  updateGreatestEnd(node)
+  updateGreatestEnd(child)
   return child
 }
 
 function removeFrom<Item>(node: Node<Item> | undefined, interval: Interval, item: Item): Node<Item> | undefined {
   if (node === undefined) return undefined
+
   const order = compare(interval, node.interval)
   if (order === 0) {
     node.items.delete(item)
     return node.items.size > 0 ? node : merge(node.left, node.right)
   }
+
   const side = order < 0 ? 'left' : 'right'
   node[side] = removeFrom(node[side], interval, item)
-  measure(node)
+  updateGreatestEnd(node)
   return node
 }
 
 /** All of `left` comes before all of `right`. */
 function merge<Item>(left: Node<Item> | undefined, right: Node<Item> | undefined): Node<Item> | undefined {
   if (left === undefined || right === undefined) return left ?? right
+
   if (left.priority >= right.priority) {
     left.right = merge(left.right, right)
-    measure(left)
+    updateGreatestEnd(left)
     return left
   }
+
   right.left = merge(left, right.left)
-  measure(right)
+  updateGreatestEnd(right)
   return right
 }
 
 function findIn<Item>(node: Node<Item> | undefined, key: KeyText, visit: (item: Item) => void): void {
-  if (node === undefined || !(node.greatestEnd === undefined || node.greatestEnd > key)) return
+  if (node === undefined) return
+  const endsAfterKey = node.greatestEnd === undefined || node.greatestEnd > key
+  if (!endsAfterKey) return
+
   findIn(node.left, key, visit)
+
+  // The intervals on the right start no earlier than this one.
   const { start, end } = node.interval
   if (start > key) return
+
   if (end === undefined || end > key) for (const item of node.items) visit(item)
   findIn(node.right, key, visit)
 }

@@ -22,9 +22,11 @@ export class WatchEvent {
   /** The pair that this change replaced, or undefined if the key did not exist or that revision is compacted. */
   get previous(): KeyValue | undefined {
     const { store, kv } = this
-    const before = kv.modRevision - 1
-    const key = before < store.compacted ? 0 : store.find(kv.key)
-    const place = key === 0 ? 0 : store.log.at(key, before)
+    const previousRevision = kv.modRevision - 1
+    if (previousRevision < store.compacted) return undefined
+
+    const key = store.find(kv.key)
+    const place = key === 0 ? 0 : store.log.at(key, previousRevision)
     return place === 0 ? undefined : store.log.pageOf(place).keyValue(place, true)
   }
 }

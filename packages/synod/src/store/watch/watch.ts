@@ -72,9 +72,11 @@ export class Watch {
     const { reader, pending, packed } = this
     const [first] = pending
     if (reader.pack === undefined || first === undefined || pending.length === 1) return
+
     const { from, count, parts } = packed ?? { from: first.kv.modRevision, count: 0, parts: [] }
     const added = reader.pack(pending.slice(0, -1), parts)
     if (this.state === 'over') return
+
     this.packed = { from, count: count + pending.length - 1, parts: [...parts, ...added] }
     this.pending = pending.slice(-1)
   }

@@ -35,7 +35,13 @@ const readersPerStep = 1000
 
 const noParts: readonly Uint8Array[] = []
 
-/** All watches of one member. */
+/**
+ * All watches of one member.
+ *
+ * The store reports each revision to `changed`, which queues its events for the `live` watches. `work` later delivers
+ * them to the readers. A watch that starts in the past, or has too many events queued, is `behind`: `work` reads its
+ * events from the store's history until it has caught up. A watch whose reader is not ready is `waiting`.
+ */
 export class Watches implements StoreObserver {
   private store: Store
   private readonly wake: () => void
@@ -75,6 +81,7 @@ export class Watches implements StoreObserver {
     const watch = new Watch(request, request.from > 0 ? request.from : this.revision + 1, reader)
     const { start, end } = watch.interval
     if (end !== undefined && end <= start) return undefined
+
     this.all.add(watch)
     this.index.add(watch.interval, watch)
     this.liveCount++
@@ -84,6 +91,7 @@ export class Watches implements StoreObserver {
 
   remove(watch: Watch): void {
     if (watch.state === 'over') return
+
     this.move(watch, 'over')
     this.all.delete(watch)
     this.index.remove(watch.interval, watch)
@@ -104,19 +112,23 @@ export class Watches implements StoreObserver {
     if (watch.state === 'live') this.liveCount--
     else if (watch.state === 'behind') this.behind.delete(watch)
     this.scan?.watches.delete(watch)
+
     if (state !== 'live') {
       this.removeFromDue(watch)
       watch.rewind()
     }
+
     watch.state = state
     if (state === 'live') this.liveCount++
-    if (state !== 'behind') return
-    this.behind.add(watch)
-    this.wake()
+    if (state === 'behind') {
+      this.behind.add(watch)
+      this.wake()
+    }
   }
 
   private removeFromDue(watch: Watch): void {
     if (!this.due.delete(watch)) return
+
     this.pendingEvents -= watch.pending.length
     if (watch.state === 'behind') this.dueBehind--
   }
@@ -130,7 +142,9 @@ export class Watches implements StoreObserver {
   changed(revision: number, changes: readonly KeyValue[]): void {
     this.revision = revision
     if (this.liveCount === 0) return
-    for (const kv of changes) this.tell(kv)
+
+    for (const kv of changes) this.queueEvent(kv)
+
     if (this.pendingEvents <= pendingMax) return
     for (const watch of this.due) if (watch.state === 'live') this.move(watch, 'behind')
   }
@@ -142,19 +156,25 @@ export class Watches implements StoreObserver {
     this.reread(seen)
   }
 
-  private tell(kv: KeyValue): void {
+  /** Queues an event for each live watch that wants this change. */
+  private queueEvent(kv: KeyValue): void {
     const isDeletion = kv.version === 0
     let event: WatchEvent | undefined
     this.index.find(keyText(kv.key), (watch) => {
       if (watch.state !== 'live' || kv.modRevision < watch.next) return
-      if (!(isDeletion ? watch.deletions : watch.puts)) return
+      const isWanted = isDeletion ? watch.deletions : watch.puts
+      if (!isWanted) return
+
       event ??= new WatchEvent(kv, this.store)
       this.pendingEvents++
+      watch.pending.push(event)
+
       // A watch with earlier pending events is already due.
-      if (watch.pending.push(event) > 1) return
+      if (watch.pending.length > 1) return
       if (this.due.size === 0) this.wake()
       this.due.add(watch)
     })
+
     if (event !== undefined) this.dueBytes += kv.key.length + kv.value.length
   }
 
@@ -163,6 +183,7 @@ export class Watches implements StoreObserver {
     const seen = this.revision
     for (const watch of this.scan?.watches ?? []) watch.rewind()
     this.endScan()
+
     this.store = store
     this.revision = store.revision
     this.reread(seen)
@@ -190,14 +211,16 @@ export class Watches implements StoreObserver {
 
   /** Delivers some pending events. Returns true if it should be called again, after yielding to other work. */
   work(): boolean {
-    this.tellReaders()
+    this.deliverEvents()
+
     const [first] = this.behind
     if (first !== undefined && this.dueBehind === 0 && this.scan === undefined) this.beginScan(first)
     if (this.scan !== undefined) this.readHistory(this.scan)
+
     return this.due.size > 0 || this.behind.size > 0 || this.scan !== undefined
   }
 
-  private tellReaders(): void {
+  private deliverEvents(): void {
     let left = readersPerStep
     for (const watch of this.due) {
       if (left-- === 0) return
@@ -209,25 +232,35 @@ export class Watches implements StoreObserver {
         this.move(watch, 'behind')
         continue
       }
+
       this.removeFromDue(watch)
       const { pending, packed } = watch
       watch.pending = []
       watch.packed = undefined
       this.eventsTotal += pending.length + (packed?.count ?? 0)
-      watch.reader.take(pending, watch.state === 'live' ? this.revision : watch.next - 1, packed?.parts ?? noParts)
+
+      const through = watch.state === 'live' ? this.revision : watch.next - 1
+      watch.reader.take(pending, through, packed?.parts ?? noParts)
     }
+
     this.dueBytes = 0
   }
 
   /** Starts a scan at this watch's position, for all watches that are at or beyond it. */
   private beginScan(first: Watch): void {
     const from = first.next
-    if (!first.reader.isReady) return this.move(first, 'waiting')
+    if (!first.reader.isReady) {
+      this.move(first, 'waiting')
+      return
+    }
+
     const oldest = this.oldest(from)
     if (from < oldest) {
       this.remove(first)
-      return first.reader.compacted(oldest)
+      first.reader.compacted(oldest)
+      return
     }
+
     const watches = new Set<Watch>()
     for (const watch of this.behind) {
       if (!watch.reader.isReady) this.move(watch, 'waiting')
@@ -241,19 +274,25 @@ export class Watches implements StoreObserver {
     this.scan = undefined
   }
 
+  /** Runs one step of the scan. When it ends, its watches move on, and those with events become due. */
   private readHistory(scan: HistoryScan): void {
     const through = scan.step(this.index)
     if (through === undefined) {
+      // The scan is in the middle of a large revision.
       for (const watch of scan.watches) watch.pack()
       return
     }
+
     this.endScan()
     for (const watch of scan.watches) {
-      if (watch.next > through && through < this.revision) continue
+      const startsAfterScan = watch.next > through && through < this.revision
+      if (startsAfterScan) continue
       if (!watch.reader.isReady) {
         this.move(watch, 'waiting')
         continue
       }
+
+      // A watch that is still behind goes to the back of the queue.
       watch.next = Math.max(watch.next, through + 1)
       this.behind.delete(watch)
       if (through === this.revision) {
@@ -262,6 +301,7 @@ export class Watches implements StoreObserver {
       } else {
         this.behind.add(watch)
       }
+
       if (watch.pending.length === 0) continue
       this.due.add(watch)
       this.pendingEvents += watch.pending.length
@@ -275,7 +315,8 @@ export class Watches implements StoreObserver {
    */
   private oldest(from: number): number {
     const { compacted, hasCompactedRevision } = this.store
-    return from === compacted && compacted > 1 && !hasCompactedRevision ? compacted + 1 : compacted
+    const mayLackDeletions = from === compacted && compacted > 1 && !hasCompactedRevision
+    return mayLackDeletions ? compacted + 1 : compacted
   }
 }
 
@@ -283,6 +324,7 @@ export class Watches implements StoreObserver {
 function isTooLong(events: readonly WatchEvent[], { compacted }: Store): boolean {
   const first = events[0]?.kv.modRevision ?? 0
   if (first <= compacted || first === events.at(-1)?.kv.modRevision) return false
+
   let bytes = 0
   for (const { kv } of events) bytes += kv.key.length + kv.value.length
   return bytes > pendingBytesMax
