@@ -7,7 +7,7 @@ import { scenarioHost } from './os/speeds.ts'
 import { faultNumber } from './random-faults.ts'
 import type { Call, CallMoment } from './timeline/timeline.ts'
 
-/** A way to hit a call. */
+/** A way to hit a call: which fault begins, at which moment of the call, and on which machine. */
 interface Shot {
   readonly type: FaultType
   readonly moment: CallMoment
@@ -34,6 +34,7 @@ const durations = [500, 2000, 5000, 25_000]
 /** A process's first calls of each method get faults of their own, because there may be no later ones. */
 const firstCalls = 3
 
+/** A fault that has been drawn, and waits for a call. */
 interface Aimed extends Shot {
   readonly number: number
   readonly duration: number
@@ -48,7 +49,7 @@ interface CallSite {
   next: Aimed | undefined
 }
 
-/** Where the faults go. */
+/** What the sources of random faults need from the `FaultInjector`. */
 export interface FaultSink {
   /** False for a fault that shrinking has left out, in a quiet period, and after the world is healed. */
   wants(number: number): boolean
@@ -57,16 +58,21 @@ export interface FaultSink {
 }
 
 /**
- * Aims random faults at calls in flight and at the instant after a call, which a random time rarely hits. Each method of
- * each process is equally likely, however rarely it is called. A fault that is left out still takes its turn, so that
- * the others keep their calls.
+ * Aims random faults at calls in flight and at the instant after a call, which a random time rarely hits. It learns of
+ * calls from the timeline. A few early faults are offered to the first calls of each call site, and later ones are
+ * assigned to a random call site from time to time. Each method of each process is thus equally likely, however rarely
+ * it is called.
+ *
+ * A fault that shrinking leaves out is still assigned to its call, so that the other faults keep theirs.
  */
 export class AimedFaults {
   private readonly site: Site
   private readonly sink: FaultSink
   private readonly shots: readonly Shot[]
   private readonly callSites = new Map<string, CallSite>()
+  /** The faults that have their call, and wait for their moment in it. */
   private readonly waiting = new WeakMap<Call, Aimed>()
+  /** The early faults that no call has taken yet. */
   private readonly early: Aimed[] = []
   private planned = 0
 
@@ -78,14 +84,19 @@ export class AimedFaults {
 
   start(): void {
     if (this.shots.length === 0) return
-    const swarm = this.site.draws.for('aimed faults')
+
+    const seedRandom = this.site.draws.for('aimed faults')
+
     // Only a lost response reliably shows how a program with a single write handles `Unknown`.
     const lost = this.shots.filter(({ type }) => type === 'lost-response')
-    if (lost.length > 0 && chance(swarm, 0.4)) this.early.push(this.plan(lost))
-    for (let left = pick(swarm, [0, 2, 3, 4]); left > 0; left--) this.early.push(this.plan())
-    this.planLater(pick(swarm, [2000, 5000, 15_000]))
+    if (lost.length > 0 && chance(seedRandom, 0.4)) this.early.push(this.plan(lost))
+    for (let left = pick(seedRandom, [0, 2, 3, 4]); left > 0; left--) this.early.push(this.plan())
+
+    this.planLater(pick(seedRandom, [2000, 5000, 15_000]))
+
     this.site.timeline.listeners.add((call, moment) => {
       if (moment === 'began' && call.source !== scenarioHost) this.assign(call)
+
       const aimed = this.waiting.get(call)
       if (aimed?.moment === moment && this.sink.wants(aimed.number)) this.fire(aimed, call)
     })
@@ -94,7 +105,9 @@ export class AimedFaults {
   private plan(choices: readonly Shot[] = this.shots): Aimed {
     const number = faultNumber('aimed', this.planned++)
     const random = this.site.draws.for(`fault ${number}`)
-    return { ...pick(random, choices), number, random, duration: between(random, 20, pick(random, durations)) }
+    const shot = pick(random, choices)
+    const duration = between(random, 20, pick(random, durations))
+    return { ...shot, number, random, duration }
   }
 
   /** The gaps grow, so that a program that starts over after each crash can still finish. */
@@ -107,20 +120,31 @@ export class AimedFaults {
     })
   }
 
+  /** Gives a call that has just begun its fault, if there is one for it. */
   private assign(call: Call): void {
     const { method, isWrite } = call.request
     const name = `${call.source} ${method} ${isWrite}`
     const callSite = this.callSites.get(name) ?? { isWrite, calls: 0, next: undefined }
+
     this.callSites.set(name, callSite)
-    const aimed = callSite.next ?? (++callSite.calls <= firstCalls ? this.takeEarly(isWrite) : undefined)
+
+    let aimed = callSite.next
     callSite.next = undefined
+    if (aimed === undefined) {
+      callSite.calls++
+      if (callSite.calls <= firstCalls) aimed = this.takeEarly(isWrite)
+    }
+
     if (aimed !== undefined) this.waiting.set(call, aimed)
   }
 
   private takeEarly(isWrite: boolean): Aimed | undefined {
-    const takes = (one: Aimed): boolean =>
-      (isWrite || !needsWrite(one)) && chance(one.random, needsWrite(one) ? 0.6 : 0.3)
-    const index = this.early.findIndex(takes)
+    const isTaken = (aimed: Aimed): boolean => {
+      if (needsWrite(aimed)) return isWrite && chance(aimed.random, 0.6)
+      return chance(aimed.random, 0.3)
+    }
+
+    const index = this.early.findIndex(isTaken)
     return index < 0 ? undefined : this.early.splice(index, 1)[0]
   }
 
@@ -131,10 +155,12 @@ export class AimedFaults {
       if (machine !== undefined && sink.wants(number))
         sink.begin(number, { type, target: machine, peer: undefined, call }, duration)
     }
+
     const { schedule } = this.site.loop
     // A delay lets the request leave, or lets the caller begin to act on the result.
     const isDelayed = moment === 'began' ? type !== 'lost-response' : moment === 'ended' && chance(random, 0.3)
     schedule.after(isDelayed ? between(random, 0, 1) : 0, begin)
+
     // Otherwise the caller would make its next call before the fault begins.
     if (moment === 'ended' && !isDelayed) schedule.after(0, call.process.pause())
   }

@@ -12,6 +12,7 @@ import { machineOf } from './os/machine.ts'
 import type { Process } from './os/process.ts'
 import { keysAt } from './timeline/store-history.ts'
 
+/** A backup of the store for the `restore` fault. The operator takes it, and each member's next process restores it. */
 export interface Backup {
   readonly state: ReplicatedStore
   /** Its keys, in the order in which they were written. */
@@ -20,8 +21,6 @@ export interface Backup {
 
 /** The state that `synod snapshot restore --bump-revision BUMP --mark-compacted` makes from a backup of the store. */
 export function backupOf(store: Store, bump: number): Backup {
-  const inOrder = (one: Store): KeyValue[] =>
-    present(keysAt(one, 0), 'the newest revision is readable').toSorted((a, b) => a.modRevision - b.modRevision)
   const state = new ReplicatedStore(nativeChecksum)
   const revision = store.revision + bump
   const head = {
@@ -31,11 +30,18 @@ export function backupOf(store: Store, bump: number): Backup {
     leases: store.leases.count,
     users: store.users,
   }
+
   const writer = new StateWriter(state.install(), nativeChecksum, head)
   for (const { id, ttlSeconds } of store.leases.values()) writer.lease(id, ttlSeconds)
-  for (const [position, kv] of inOrder(store).entries()) writer.change(kv, position)
+  for (const [position, kv] of keysInWriteOrder(store).entries()) writer.change(kv, position)
   writer.finish()
-  return { state, kvs: inOrder(state.store) }
+
+  return { state, kvs: keysInWriteOrder(state.store) }
+}
+
+function keysInWriteOrder(store: Store): KeyValue[] {
+  const kvs = present(keysAt(store, 0), 'the newest revision is readable')
+  return kvs.toSorted((a, b) => a.modRevision - b.modRevision)
 }
 
 /** Writes a member's data directory on the simulated disk. */
@@ -43,10 +49,12 @@ export async function restoreIn(process: Process, config: ServerConfig, { state 
   const { directory, engine } = config
   const cluster = restoredCluster(config.cluster, String(state.store.revision))
   const restored = { ...initialMemberIdentity(config), directory, engine, cluster, state }
+
   const lock = machineOf(process).storage.lock(directory, process)
   const disk = lock.openDisk((call) => call())
   const error = await new Promise<DiskError | undefined>((done) => writeRestoredFiles(restored, disk, done))
   await disk.close()
   lock.release()
+
   if (error !== undefined) throw error
 }

@@ -20,54 +20,71 @@ function messageOf(error: unknown): string {
   return isError(error) ? error.message : inspect(error)
 }
 
+function firstLineOf(error: unknown): string {
+  return messageOf(error).split('\n', 1).join()
+}
+
 /** Failures count as the same if their first lines differ only in numbers. */
 function kindOf({ failure }: Run): string | undefined {
-  return failure && messageOf(failure.error).split('\n', 1).join().replaceAll(/\d+/g, '0')
+  if (failure === undefined) return undefined
+
+  return firstLineOf(failure.error).replaceAll(/\d+/g, '0')
 }
 
 /** Names a failure at once, because shrinking it can take longer than the user or the test runner will wait. */
 export function shrinkingNotice({ seed, failure, randomFaults }: Run): string {
-  const [firstLine] = messageOf(failure?.error).split('\n', 1)
   const faults = counted(randomFaults.length, 'random fault')
-  return `simulateCluster: seed ${seed} failed: ${firstLine}\nShrinking its ${faults}…\n`
+  return `simulateCluster: seed ${seed} failed: ${firstLineOf(failure?.error)}\nShrinking its ${faults}…\n`
 }
 
-/** Repeats the failed run, and then removes as many of its random faults and bottlenecks as possible. */
+/**
+ * Repeats the failed run, and then removes as many of its random faults and bottlenecks as possible. A removal is kept
+ * if the seed still fails in the same way. Both `simulateCluster` and `synod simulate server` report the result.
+ */
 export async function shrinkFailure(setup: Setup, failed: Run): Promise<Failure> {
   const { seed, randomFaults } = failed
   const isAborted = (): boolean => setup.signal?.aborted === true
-  const stopped = (run: Run): Failure => ({
-    run,
-    remark:
-      shrunkText(failed, run) +
-      (run.randomFaults.length > 0 ? ' Shrinking stopped early, so fewer may be enough.' : ''),
-  })
+  const stopped = (run: Run): Failure => {
+    const caveat = run.randomFaults.length > 0 ? ' Shrinking stopped early, so fewer may be enough.' : ''
+    return { run, remark: shrunkText(failed, run) + caveat }
+  }
+
   let run = await runSeed(setup, seed, randomFaults)
   if (isAborted()) return stopped(failed)
+
   // Values may differ, such as IDs from a library's pool, as long as the same events lead to the same failure.
   if (kindOf(run) !== kindOf(failed) || run.checksum !== failed.checksum)
     return { run: failed, remark: differenceBetween(failed, run) ?? differenceCauses }
+
+  // Try to remove all faults at once, then each half, each quarter and so on, down to single faults.
   let spent = 0
   for (let size = randomFaults.length; size > 0; size = size === 1 ? 0 : Math.ceil(size / 2)) {
     for (let at = 0; at < run.randomFaults.length;) {
       if (spent > shrinkCallbacksMax || isAborted()) return stopped(run)
+
       const candidate = await runSeed(setup, seed, run.randomFaults.toSpliced(at, size))
       spent += candidate.callbacks
       if (kindOf(candidate) === kindOf(failed)) run = candidate
       else at += size
     }
   }
+
   let { bottlenecks = [] } = setup
-  for (const type of new Set(bottlenecks.map((one) => one.type))) {
-    const fewer = bottlenecks.filter((one) => one.type !== type)
+  for (const type of new Set(bottlenecks.map((bottleneck) => bottleneck.type))) {
+    const fewer = bottlenecks.filter((bottleneck) => bottleneck.type !== type)
     const candidate = await runSeed({ ...setup, bottlenecks: fewer }, seed, run.randomFaults)
-    if (kindOf(candidate) === kindOf(failed)) [run, bottlenecks] = [candidate, fewer]
+    if (kindOf(candidate) === kindOf(failed)) {
+      run = candidate
+      bottlenecks = fewer
+    }
   }
+
   return isAborted() ? stopped(run) : { run, remark: shrunkText(failed, run) }
 }
 
 function shrunkText({ randomFaults: before }: Run, { randomFaults: after }: Run): string {
   if (after.length === 0) return 'It fails without random faults.'
+
   const faults = counted(before.length, 'random fault')
   return after.length < before.length ? `Shrunk from ${faults} to ${after.length}.` : `It has ${faults}.`
 }
@@ -78,13 +95,16 @@ export const differenceCauses: string =
 
 /** Describes the first difference between two runs of one seed. */
 export function differenceBetween(first: Run, second: Run): string | undefined {
-  const [one, other] = [timelineLines(first), timelineLines(second)]
-  const at = [...one, undefined].findIndex((line, i) => line !== other[i])
+  const firstLines = timelineLines(first)
+  const secondLines = timelineLines(second)
+  // The extra element finds a second run that is longer than the first.
+  const at = [...firstLines, undefined].findIndex((line, i) => line !== secondLines[i])
   if (at < 0 && first.checksum === second.checksum) return undefined
+
   const evidence =
     at < 0
       ? ['The timelines are equal, but some timers or messages had other times.']
-      : [`  first run:  ${one[at] ?? 'ended'}`, `  second run: ${other[at] ?? 'ended'}`]
+      : [`  first run:  ${firstLines[at] ?? 'ended'}`, `  second run: ${secondLines[at] ?? 'ended'}`]
   return [`A second run of seed ${first.seed} was different.`, ...evidence, differenceCauses].join('\n')
 }
 

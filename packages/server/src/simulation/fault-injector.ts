@@ -17,13 +17,17 @@ export interface FaultRecord extends Fault {
   end: number
 }
 
-/** Begins and ends the faults of one run. */
+/**
+ * Begins and ends the faults of one run, and records them in the timeline. Scripted faults come from `world.inject`.
+ * Random ones come from `planFaults`, which draws their times, and from `AimedFaults`, which waits for calls.
+ */
 export class FaultInjector {
   readonly records: FaultRecord[] = []
   /** The numbers of the random faults that have begun. */
   readonly numbers: number[] = []
   private readonly site: Site
   private readonly operator: Operator
+  /** For each fault that has not been ended, the function that ends it. */
   private readonly endings = new Set<() => void>()
   private isHealed = false
 
@@ -43,26 +47,31 @@ export class FaultInjector {
       wants: (number) => !this.isHealed && timeLeft() > 0 && only?.includes(number) !== false,
       begin: (number, fault, duration) => {
         if (this.obstacleTo(fault.type, fault.target) !== undefined) return
+
         this.numbers.push(number)
         this.begin(fault, Math.min(duration, timeLeft()), `fault ${number}`, draws.for(`strength of fault ${number}`))
       },
     }
+
     for (const sequence of ['timed', 'extra'] as const) {
-      const own = types.filter((type) => (faultKinds[type].sequence ?? 'timed') === sequence)
-      if (own.length > 0) this.follow(planFaults(draws, sequence, own), sink)
+      const typesInSequence = types.filter((type) => (faultKinds[type].sequence ?? 'timed') === sequence)
+      if (typesInSequence.length > 0) this.follow(planFaults(draws, sequence, typesInSequence), sink)
     }
     new AimedFaults(this.site, types, sink).start()
   }
 
+  /** Schedules the plan's next fault, which in turn schedules the one after it. */
   private follow(plan: Generator<PlannedFault, never>, sink: FaultSink): void {
     const planned = plan.next().value
     this.site.loop.schedule.after(planned.after, () => {
       if (this.isHealed) return
       this.follow(plan, sink)
+
       if (!sink.wants(planned.number)) return
-      const targets = [...this.site.machines.values()].filter(
-        (one) => one.name !== scenarioHost && !one.isFinished && this.obstacleTo(planned.type, one) === undefined,
-      )
+
+      const canBeHit = (machine: Machine): boolean =>
+        machine.name !== scenarioHost && !machine.isFinished && this.obstacleTo(planned.type, machine) === undefined
+      const targets = [...this.site.machines.values()].filter(canBeHit)
       const fault = planned.aim(targets, sink.leader())
       if (fault !== undefined) sink.begin(planned.number, fault, planned.duration)
     })
@@ -73,19 +82,19 @@ export class FaultInjector {
     return faultKinds[type].obstacle?.(target, this.operator)
   }
 
-  /** Returns the function that ends the fault. */
+  /** Begins a fault, and returns the function that ends it. `source` labels its lines in the timeline. */
   begin(given: Fault, duration: number, source: string, random: RandomState): () => void {
     const { loop, timeline } = this.site
     const kind = faultKinds[given.type]
-    const record: FaultRecord = { ...(kind.complete?.(given, random) ?? given), start: loop.now, end: Infinity }
+    const fault = kind.complete?.(given, random) ?? given
+    const record: FaultRecord = { ...fault, start: loop.now, end: Infinity }
+    this.records.push(record)
+
     const { call, target } = record
     const when = call?.outcome === undefined ? 'during' : 'right after'
-    const aim = (): string =>
-      call === undefined
-        ? ''
-        : `, ${when} ${call.source === target.name ? '' : `${call.source}'s `}${shortened(textOf(call.request.text), 80)}`
-    this.records.push(record)
-    timeline.note(source, () => faultText(record) + aim(), 'fault', call?.source ?? target.name)
+    timeline.note(source, () => faultText(record) + aimText(record, when), 'fault', call?.source ?? target.name)
+
+    // A fault that lingers is over only some time after it has been ended.
     const over = (): void => {
       record.end = loop.now
       if (kind.isBrief !== true) timeline.note(source, () => `end of ${faultText(record)}`, 'fault', target.name)
@@ -95,8 +104,11 @@ export class FaultInjector {
       if (kind.lingers !== true) over()
       undo()
     }
+
     const undo = kind.begin(record, { random, operator: this.operator, end, over })
     this.endings.add(end)
+
+    // The connections that `half-open` has cut stay dead, so there is nothing to end later.
     if (record.type === 'half-open') end()
     else if (duration < Infinity) loop.schedule.after(duration, end)
     return end
@@ -109,7 +121,16 @@ export class FaultInjector {
   /** Ends all faults, and stops the random ones. Faults that linger stay active for a while. */
   heal(): void {
     if (this.endings.size > 0) this.site.timeline.note(scenarioHost, 'world.heal() ends all faults', 'fault')
+
     this.isHealed = true
     for (const end of this.endings) end()
   }
+}
+
+/** Names the call at which a fault is aimed, such as `, during worker's put("a", "1")`. */
+function aimText({ call, target }: Fault, when: string): string {
+  if (call === undefined) return ''
+
+  const caller = call.source === target.name ? '' : `${call.source}'s `
+  return `, ${when} ${caller}${shortened(textOf(call.request.text), 80)}`
 }

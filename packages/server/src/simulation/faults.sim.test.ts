@@ -6,6 +6,9 @@ import { faultNumber } from './random-faults.ts'
 import { simulateCluster } from './simulate-cluster.ts'
 import type { World } from './world.ts'
 
+// Each scripted fault has the effect that the manual describes, and random faults find the bugs that were planted in
+// small programs.
+
 const calm = { seeds: 1, faults: [], members: 1 } as const
 
 describe('scripted faults', () => {
@@ -13,7 +16,9 @@ describe('scripted faults', () => {
     await simulateCluster(calm, async (world) =>
       world.process('writer', async () => {
         const client = world.connect()
+
         world.inject('lost-response', 'writer')
+
         expect(await client.get('key')).toBeUndefined()
         await expect(client.put('key', '1')).rejects.toThrow(Unknown)
         expect(await client.put('key', '2', { previous: true })).toMatchObject({ previous: { value: '1' } })
@@ -25,9 +30,11 @@ describe('scripted faults', () => {
     await simulateCluster(calm, async (world) =>
       world.process('writer', async () => {
         const client = world.connect()
+
         world.inject('lost-response', 'writer')
         const update = client.transaction({ if: [{ key: 'key', exists: true }], do: [{ put: 'key', value: '1' }] })
         await expect(update).rejects.toThrow(Unknown)
+
         world.inject('lost-response', 'writer')
         await expect(client.delete('key')).rejects.toThrow(Unknown)
       }),
@@ -37,11 +44,17 @@ describe('scripted faults', () => {
   test("clock-jump moves one machine's wall clock, but not its timers", async () => {
     await simulateCluster({ ...calm, members: 0 }, async (world) =>
       world.process('worker', async () => {
-        const [wall, monotonic] = [Date.now(), performance.now()]
+        const wall = Date.now()
+        const monotonic = performance.now()
+
         const end = world.inject('clock-jump', 'worker', { offset: -60_000 })
         await sleep(1000)
-        expect([Date.now() - wall, Math.round(performance.now() - monotonic)]).toEqual([-59_000, 1000])
-        expect((await world.process('other', async () => Date.now())) - wall).toBe(1000)
+
+        const wallAtOtherMachine = await world.process('other', async () => Date.now())
+        expect(Date.now() - wall).toBe(-59_000)
+        expect(Math.round(performance.now() - monotonic)).toBe(1000)
+        expect(wallAtOtherMachine - wall).toBe(1000)
+
         end()
         expect(Date.now() - wall).toBe(1000)
       }),
@@ -53,12 +66,16 @@ describe('scripted faults', () => {
     const report = await simulateCluster({ ...calm, members: 0 }, async (world) => {
       const finished = world.process('worker', async () => sleep(100_000))
       const start = performance.now()
+
       world.inject('clock-drift', 'worker')
       await finished
+      // The percentage by which the worker's clock was fast.
       gain = 100 * (100_000 / (performance.now() - start) - 1)
+
       await world.heal()
       throw new Error('stop')
     }).then(() => 'passed', String)
+
     expect(report).toContain(`clock-drift at worker, ${Math.abs(gain).toFixed(2)}% ${gain < 0 ? 'slow' : 'fast'}`)
     expect(report).toMatch(/world\.heal\(\) ends all faults\n.*end of clock-drift/)
   })
@@ -70,9 +87,11 @@ describe('scripted faults', () => {
         expect(world.connect().watch('key').next()).rejects.toThrow(Compacted),
       )
       await sleep(100)
+
       world.inject('compaction', 'watcher', { duration: 1000 })
       for (const value of 'ab') await client.put('key', value)
       await watched
+
       const { revision } = await client.put('key', 'c')
       await world.compact()
       await expect(client.watch('key', { from: revision - 1 }).next()).rejects.toMatchObject({ oldest: revision })
@@ -83,9 +102,12 @@ describe('scripted faults', () => {
     await simulateCluster({ ...calm, members: 3 }, async (world) => {
       await world.connect().put('key', 'kept')
       const leader = await world.leader()
+
       world.inject('replace-member', leader, { duration: 1000 })
       await sleep(1000)
       await world.heal()
+
+      // The cluster now has a quorum only if the replacement votes.
       world.inject('crash', leader === 'm1' ? 'm2' : 'm1')
       expect(await retry(async () => world.connect().get('key'))).toMatchObject({ value: 'kept' })
     })
@@ -94,21 +116,29 @@ describe('scripted faults', () => {
   test('restore loses the writes since its backup, and clients notice', async () => {
     await simulateCluster(calm, async (world) => {
       const client = world.connect()
-      const [mirror, lock] = [await client.mirror('key'), await client.lock('job', { ttl: 3 })]
+      const mirror = await client.mirror('key')
+      const lock = await client.lock('job', { ttl: 3 })
       await client.put('key', 'saved')
+
       const restore = world.inject('restore', 'm1')
       const lost = await client.put('key', 'lost')
       restore()
       await sleep(5000)
-      expect([mirror.get('key')?.value, lock.signal.aborted]).toEqual(['saved', true])
-      expect((await client.lock('job')).token).toBeGreaterThan(lost.revision)
+
+      expect(mirror.get('key')?.value).toBe('saved')
+      expect(lock.signal.aborted).toBe(true)
+      const newLock = await client.lock('job')
+      expect(newLock.token).toBeGreaterThan(lost.revision)
     })
   })
 
+  test('a random fault that needs more members is refused', async () => {
+    const simulation = simulateCluster({ members: 0, extraFaults: ['compaction'] }, cache())
+
+    await expect(simulation).rejects.toThrow('at least 1, not 0')
+  })
+
   test('a fault that cannot apply is refused', async () => {
-    await expect(simulateCluster({ members: 0, extraFaults: ['compaction'] }, cache())).rejects.toThrow(
-      'at least 1, not 0',
-    )
     await simulateCluster(calm, async (world) => {
       world.inject('restore', 'm1')
       const cases: [Parameters<World['inject']>, string][] = [
@@ -119,6 +149,7 @@ describe('scripted faults', () => {
         [['crash', 'm1', { offset: 1 }], 'offset applies only to clock-jump'],
         [['clock-jump', 'm1', { offset: Number.NaN }], '`offset` must be an integer'],
       ]
+
       for (const [values, message] of cases) expect(() => world.inject(...values)).toThrow(message)
     })
   })
@@ -126,9 +157,10 @@ describe('scripted faults', () => {
 
 describe('random faults', () => {
   test('no two have the same number', () => {
-    const numbers = (['timed', 'aimed', 'extra'] as const).flatMap((one) =>
-      Array.from({ length: 2500 }, (_, i) => faultNumber(one, i)),
+    const numbers = (['timed', 'aimed', 'extra'] as const).flatMap((sequence) =>
+      Array.from({ length: 2500 }, (_, i) => faultNumber(sequence, i)),
     )
+
     expect(new Set(numbers).size).toBe(7500)
   })
 
@@ -157,17 +189,22 @@ describe('random faults', () => {
     'a blind retry of a single write is found, shrunk and replayed, from seed %i',
     async (first) => {
       const scenario = producer(1, 'blind retry')
+
       const report = await simulateCluster({ members: 1, seed: first, seeds: 20 }, scenario).then(
         () => 'passed',
         String,
       )
+
       expect(report).toMatch(/put\("queue\/1", "job-1"\) → Unknown.*it WAS APPLIED at revision 2/)
+
       const [, seed, fault] = /seed: (\d+), onlyFaults: \[(\d+)\]/.exec(report) ?? []
       const replay = simulateCluster({ members: 1, seed: Number(seed), onlyFaults: [Number(fault)] }, scenario)
-      await expect(replay).rejects.toThrow(report.split('\n\n')[1])
+      const timeline = report.split('\n\n')[1]
+      await expect(replay).rejects.toThrow(timeline)
     },
   )
 
+  // Each bug's name, its scenario, the options that it needs, and what the report must show.
   const bugs = [
     ['an acknowledgement in two calls', consumer('two calls'), {}, /a job was lost[^]*consumer +restarted/],
     ['a cursor from an earlier term', cron('old cursor'), {}, /ran twice[^]*expired[^]*taking over from/],
@@ -177,9 +214,9 @@ describe('random faults', () => {
   ] as const
   for (const [name, scenario, options, explanation] of bugs) {
     test(`the default seeds find ${name}`, async () => {
-      await expect(simulateCluster({ members: 1, ...options, determinism: 'off' }, scenario)).rejects.toThrow(
-        explanation,
-      )
+      const simulation = simulateCluster({ members: 1, ...options, determinism: 'off' }, scenario)
+
+      await expect(simulation).rejects.toThrow(explanation)
     })
   }
 
@@ -187,6 +224,7 @@ describe('random faults', () => {
     const extraFaults = ['clock-jump', 'compaction', 'replace-member'] as const
     for (const scenario of [producer(20), consumer(), cron()])
       await simulateCluster({ seeds: 1, extraFaults }, scenario)
+
     const options = { seeds: 2, extraFaults: [...extraFaults, 'restore'], determinism: 'fail' } as const
     await expect(simulateCluster(options, cache())).resolves.toMatchObject({ seeds: 2 })
   })

@@ -57,6 +57,7 @@ export type FaultType =
   | 'replace-member'
   | 'restore'
 
+/** One occurrence of a fault. */
 export interface Fault {
   readonly type: FaultType
   readonly target: Machine
@@ -82,15 +83,18 @@ interface FaultContext {
   readonly over: () => void
 }
 
+/** How a type of fault works. `faultKinds` below has one for each type, and the `FaultInjector` calls it. */
 interface FaultKind {
   readonly affects: 'process' | 'links' | 'disk' | 'cluster'
-  /** Default: `timed`. Many types of the other sequences are also aimed at calls. */
+  /**
+   * The sequence that draws it. Default: `timed`. `AimedFaults` also aims many types of the other sequences at calls.
+   */
   readonly sequence?: Sequence
   /** The number of members that it needs. */
   readonly membersMin?: number
   /** Its end is not worth a line in the timeline. */
   readonly isBrief?: boolean
-  /** Ending it takes time. */
+  /** Ending it takes time, so it reports through `over` when it has ended. */
   readonly lingers?: boolean
   /** Returns why the target cannot have this fault now. */
   obstacle?(target: Machine, operator: Operator): string | undefined
@@ -115,8 +119,10 @@ function onLinks(roles: readonly (keyof Route)[], delay: (random: RandomState) =
 }
 
 function severConnections({ target, peer }: Fault): () => void {
-  for (const handle of target.process.handles)
-    if (handle instanceof Socket && (peer === undefined || handle.remoteAddress === peer.address)) handle.sever()
+  for (const handle of target.process.handles) {
+    if (!(handle instanceof Socket)) continue
+    if (peer === undefined || handle.remoteAddress === peer.address) handle.sever()
+  }
   return () => undefined
 }
 
@@ -140,14 +146,16 @@ const clockDrift: FaultKind = {
   begin: ({ target, rate = 1 }) => target.drift(rate),
 }
 
+function drawClockOffset(random: RandomState): number {
+  const sign = pick(random, [-1, 1])
+  const longest = pick(random, [1000, 60_000, 3_600_000])
+  return sign * Math.round(between(random, 50, longest))
+}
+
 const clockJump: FaultKind = {
   affects: 'process',
   sequence: 'extra',
-  complete: (fault, random) => ({
-    ...fault,
-    offset:
-      fault.offset ?? pick(random, [-1, 1]) * Math.round(between(random, 50, pick(random, [1000, 60_000, 3_600_000]))),
-  }),
+  complete: (fault, random) => ({ ...fault, offset: fault.offset ?? drawClockOffset(random) }),
   begin: ({ target, offset = 0 }) => {
     target.wallOffset += offset
     return () => void (target.wallOffset -= offset)
@@ -164,17 +172,19 @@ const compaction: FaultKind = {
     const blocked = new WeakSet<Route>()
     const repair = network.disturb((route) => {
       const { from, to } = route
-      if ((from !== target && to !== target) || !operator.isMember(from) || operator.isMember(to)) return 0
+      const involvesTarget = from === target || to === target
+      const isToClient = operator.isMember(from) && !operator.isMember(to)
+      if (!involvesTarget || !isToClient) return 0
+
       blocked.add(route)
       return Infinity
     })
+
     return () =>
       operator.run(operator.compact(), () => {
         // Otherwise TCP would now deliver the changes that a watch has missed.
-        network.schedule.after(
-          retransmissionMs,
-          network.resetOn((route) => blocked.has(route)),
-        )
+        const stopResets = network.resetOn((route) => blocked.has(route))
+        network.schedule.after(retransmissionMs, stopResets)
         repair()
         over()
       })
@@ -183,9 +193,9 @@ const compaction: FaultKind = {
 
 function obstacleToOperation(target: Machine, operator: Operator): string | undefined {
   if (!operator.isMember(target)) return 'name a member'
-  return operator.isBusy || !operator.hasData(target)
-    ? 'a replacement or a restore is in progress. Wait for world.heal()'
-    : undefined
+  if (operator.isBusy || !operator.hasData(target))
+    return 'a replacement or a restore is in progress. Wait for world.heal()'
+  return undefined
 }
 
 const replaceMember: FaultKind = {
@@ -196,10 +206,8 @@ const replaceMember: FaultKind = {
   obstacle: obstacleToOperation,
   begin: ({ target }, { operator, random, over }) => {
     let mayReturn = false
-    operator.run(
-      operator.replace(target, () => mayReturn, random),
-      over,
-    )
+    const replacement = operator.replace(target, () => mayReturn, random)
+    operator.run(replacement, over)
     return () => void (mayReturn = true)
   },
 }
@@ -242,19 +250,23 @@ export const defaultFaultTypes: readonly FaultType[] = faultTypes.filter(
   (type) => faultKinds[type].sequence !== 'extra',
 )
 
-/** JavaScript callers may pass any value. */
+/** Throws if the type is unknown, as it may be for a JavaScript caller, or if the cluster is too small for it. */
 export function checkFaultType(type: FaultType, members: number): void {
   if (!faultTypes.includes(type))
     throw new TypeError(`unknown fault type "${type}": expected one of ${faultTypes.join(', ')}`)
+
   const { membersMin = 0 } = faultKinds[type]
   if (members < membersMin)
     throw new TypeError(`the fault ${type} needs \`members\` to be at least ${membersMin}, not ${members}`)
 }
 
 export function faultText({ type, target, peer, offset, rate }: Fault): string {
-  if (rate !== undefined)
-    return `${type} at ${target.name}, ${(100 * Math.abs(rate - 1)).toFixed(2)}% ${rate < 1 ? 'slow' : 'fast'}`
-  if (offset !== undefined)
-    return `${type} at ${target.name}, ${Math.abs(offset) / 1000} s ${offset < 0 ? 'back' : 'ahead'}`
-  return `${type} at ${target.name}${peer === undefined ? '' : `, on its link to ${peer.name}`}`
+  const name = `${type} at ${target.name}`
+
+  if (rate !== undefined) {
+    const percent = (100 * Math.abs(rate - 1)).toFixed(2)
+    return `${name}, ${percent}% ${rate < 1 ? 'slow' : 'fast'}`
+  }
+  if (offset !== undefined) return `${name}, ${Math.abs(offset) / 1000} s ${offset < 0 ? 'back' : 'ahead'}`
+  return peer === undefined ? name : `${name}, on its link to ${peer.name}`
 }

@@ -1,13 +1,14 @@
 import type { Operator } from './operator.ts'
 import type { Machine } from './os/machine.ts'
+import type { Route } from './os/network.ts'
 import type { Call, CallMoment } from './timeline/timeline.ts'
 
 /** A client that retries by itself gets through after this long. */
 const resetsMs = 1000
 
 /**
- * Resets the connection on which the response to the target's next write arrives, and then calls `lost`. `aimedAt` is a
- * write that has already begun. Returns the function that ends the fault.
+ * The `lost-response` fault. It resets the connection on which the response to the target's next write arrives, and
+ * then calls `lost`. `aimedAt` is a write that has already begun. Returns the function that ends the fault.
  */
 export function loseResponse(
   target: Machine,
@@ -16,31 +17,45 @@ export function loseResponse(
   lost: () => void,
 ): () => void {
   const { timeline, network, loop } = target.site
+
   /** The writes in flight, and whether a member has applied them. */
-  const writes = new Map<Call, boolean>(aimedAt === undefined ? [] : [[aimedAt, false]])
+  const writes = new Map<Call, boolean>()
+  if (aimedAt !== undefined) writes.set(aimedAt, false)
+  /** The first write whose response was lost. */
   let victim: Call | undefined
+
   const listener = (call: Call, moment: CallMoment): void => {
     if (call.process.host !== target || !call.request.isWrite) return
+
     if (moment !== 'ended') writes.set(call, moment === 'applied')
     else if (writes.delete(call) && call === victim) lost()
   }
   timeline.listeners.add(listener)
+
+  /** The write whose response would be the data that now arrives on this route. */
+  const findWriteOn = (route: Route): Call | undefined => {
+    for (const [call, isApplied] of writes) {
+      if (!call.process.isAlive || call.request.isAnsweredOn?.(route) === false) continue
+
+      // A member also sends handshakes and health checks. Data from any other server is taken to be the response,
+      // unless the write went to the members' store.
+      const isStoreWrite = call.effect !== undefined
+      if (operator.isMember(route.from) ? isApplied : !isStoreWrite) return call
+    }
+    return undefined
+  }
+
   const stop = network.resetOn((route) => {
-    const { from, to, opener } = route
-    if (to !== target || opener !== target) return false
-    // A member also sends handshakes and health checks. Data from any other server is taken to be the response.
-    const [call] =
-      [...writes].find(
-        ([one, isApplied]) =>
-          one.process.isAlive &&
-          one.request.isAnsweredOn?.(route) !== false &&
-          (operator.isMember(from) ? isApplied : one.effect === undefined),
-      ) ?? []
+    if (route.to !== target || route.opener !== target) return false
+
+    const call = findWriteOn(route)
     if (call === undefined) return false
+
     if (victim === undefined) loop.schedule.after(resetsMs, lost)
     victim ??= call
     return true
   })
+
   return () => {
     timeline.listeners.delete(listener)
     stop()

@@ -27,7 +27,7 @@ export const elected = 'became the leader'
 /** The line of a member that has caught up from a peer's snapshot. */
 export const installed = 'installed a snapshot'
 
-/** As in `synod start`. */
+/** How long a stopping member lets its calls finish, as in `synod start`. */
 const graceMs = 5000
 
 export function clientUrlOf(name: string): string {
@@ -65,7 +65,7 @@ function memberConfig(name: string, names: readonly string[], engine: EngineName
     advertiseClientUrls: clientUrlOf(name),
     listenPeerUrls: 'http://0.0.0.0:2380',
     initialAdvertisePeerUrls: `http://${name}:2380`,
-    initialCluster: names.map((one) => `${one}=http://${one}:2380`).join(),
+    initialCluster: names.map((peer) => `${peer}=http://${peer}:2380`).join(),
     initialClusterToken: 'simulation',
     initialClusterState: 'new',
     insecurePeers: true,
@@ -82,7 +82,10 @@ function memberConfig(name: string, names: readonly string[], engine: EngineName
   })
 }
 
-/** Runs the real server, as `synod start` does. */
+/**
+ * The program of a member's simulated machine. It runs the real server, as `synod start` does, and outlives the
+ * machine's processes. The world and the operator read the member's ID, leader and state from it.
+ */
 export class MemberProgram implements Program {
   /** The member's ID, once it has started. */
   id: string | undefined
@@ -95,7 +98,9 @@ export class MemberProgram implements Program {
   private readonly note: (text: string) => void
   /** The latest process that has completed its startup. Until then, a signal ends a process at once. */
   private started: Process | undefined
+  /** The server, from the end of its startup until it begins to stop. */
   private serving: { readonly process: Process; readonly server: RunningServer } | undefined
+  /** The leader that a process has logged last. */
   private followed: { readonly process: Process; readonly leader: unknown } | undefined
 
   /** `note` adds a line to the timeline. */
@@ -107,7 +112,9 @@ export class MemberProgram implements Program {
   /** The ID of the leader that the member last logged, if it is serving. */
   get leader(): unknown {
     const { serving, followed } = this
-    return serving?.process.isAlive === true && followed?.process === serving.process ? followed.leader : undefined
+    if (serving?.process.isAlive !== true || followed?.process !== serving.process) return undefined
+
+    return followed.leader
   }
 
   get peerUrl(): string {
@@ -116,7 +123,8 @@ export class MemberProgram implements Program {
 
   /** The next process starts from the backup. Without one, it joins the cluster with an empty directory. */
   reinstall(backup: Backup | undefined): void {
-    const directory = `${devNull}/${this.config.name}-${++this.directories}`
+    this.directories++
+    const directory = `${devNull}/${this.config.name}-${this.directories}`
     this.config = { ...this.config, directory, state: backup === undefined ? 'existing' : 'new' }
     this.backup = backup
     this.id = undefined
@@ -137,19 +145,23 @@ export class MemberProgram implements Program {
         await restoreIn(process, this.config, backup)
         this.backup = undefined
       }
+
       const server = await startServer(this.config, this.loggerOf(process), (member) => this.observe(process, member))
       this.id = server.identity.self
       this.started = process
       this.serving = { process, server }
+
       const halt = await server.halted
       if (halt.code === 'assertion' || halt.code === 'diverged') throw new Error(halt.message, { cause: halt.cause })
       await this.stop(process, 0)
     } catch (error) {
-      const isOfDisk = error instanceof MemberHalted ? error.code !== 'assertion' : /no space left/.test(String(error))
+      // A failed disk or join makes a real member exit and restart. Any other error is a bug, and fails the seed.
+      const isDiskFailure =
+        error instanceof MemberHalted ? error.code !== 'assertion' : /no space left/.test(String(error))
       // A joining member gives up if it reaches no peer that knows of it.
       const isUnjoined =
         error instanceof CommandError && /cannot get the membership|has no member at/.test(error.message)
-      if (!isOfDisk && !isUnjoined) throw error
+      if (!isDiskFailure && !isUnjoined) throw error
       machineOf(process).exit()
     }
   }
@@ -158,6 +170,7 @@ export class MemberProgram implements Program {
     const { name, site } = machineOf(process)
     const history = site.history.observe(member)
     this.member = member
+
     return {
       ...history,
       changed: (revision, changes) => {
@@ -177,15 +190,19 @@ export class MemberProgram implements Program {
   private async stop(process: Process, grace: number): Promise<void> {
     const { serving } = this
     if (serving?.process !== process) return
+
     this.serving = undefined
     await serving.server.stop(grace)
     await sleep(500)
+
     const open = [...process.handles].filter((handle) => handle.hasRef() || handle instanceof PasswordThread)
     if (open.length > 0)
-      throw new Error(`the member has stopped, but left open: ${open.map((one) => one.description).join(', ')}`)
+      throw new Error(`the member has stopped, but left open: ${open.map((handle) => handle.description).join(', ')}`)
+
     machineOf(process).exit()
   }
 
+  /** Follows the member's log, which tells who leads, and copies the important lines to the timeline. */
   private loggerOf(process: Process): Logger {
     return {
       debug: () => undefined,
@@ -193,12 +210,14 @@ export class MemberProgram implements Program {
         if (message === installed) this.note(message)
         if (/^lost (leader|primary) /.test(message)) this.followed = { process, leader: undefined }
         if (!/^(elected leader|(new )?primary) /.test(message)) return
+
         this.followed = { process, leader: fields.leader ?? fields.primary }
         if (this.leader === this.id) this.note(`${elected} in term ${String(fields.term ?? fields.view)}`)
       },
       warn: () => undefined,
       error: (message, fields: { error?: unknown } = {}) => {
         this.note(message)
+
         // A real member survives these exceptions, but they are bugs that a simulation must report.
         if (/^(a handler failed|internal error in)/.test(message))
           queueMicrotask(() => {

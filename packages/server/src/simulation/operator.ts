@@ -51,10 +51,11 @@ export class Operator {
 
   /** Discards the history before the newest revision. */
   *compact(): Procedure {
-    const all = [...this.programs.values()]
-    const revision = Math.max(...all.map(({ member }) => member?.store.revision ?? 1))
+    const programs = [...this.programs.values()]
+    const revision = Math.max(...programs.map(({ member }) => member?.store.revision ?? 1))
     const isDone = ({ store }: LocalMember): boolean => store.compacted >= revision
     const ignore = (): void => undefined
+
     yield* this.untilLeader(isDone, (leader) =>
       leader.submit(
         { type: 'compact', revision, physical: false },
@@ -62,29 +63,36 @@ export class Operator {
       ),
     )
     this.site.timeline.note(clusterSource, `compacted the history before revision ${revision}`)
+
     // Healthy followers learn of it with the next heartbeat.
-    const until = this.site.loop.now + retryMs
-    while (this.site.loop.now < until && all.some(({ member }) => member !== undefined && !isDone(member))) yield
+    const deadline = this.site.loop.now + retryMs
+    const isBehind = ({ member }: MemberProgram): boolean => member !== undefined && !isDone(member)
+    while (this.site.loop.now < deadline && programs.some(isBehind)) yield
   }
 
   /** Removes the member. Once `mayReturn`, adds a new one at the same address, with an empty disk. */
   *replace(machine: Machine, mayReturn: () => boolean, draws: RandomState): Procedure {
     this.isBusy = true
     const program = this.programOf(machine)
-    const has = ({ replica: { status } }: LocalMember, id: string): boolean[] =>
-      [status.membership, status.committedMembership].map((one) => membersOf(one).includes(id))
-    const ask = (change: MembershipChange) => (leader: LocalMember) => leader.replica.change([change], () => undefined)
+    const requestChange = (change: MembershipChange) => (leader: LocalMember) =>
+      leader.replica.change([change], () => undefined)
+
     while (program.id === undefined) yield
-    const old = program.id
-    yield* this.untilLeader((leader) => !has(leader, old).includes(true), ask({ type: 'remove', id: old }))
+    const oldId = program.id
+    const isRemoved = (leader: LocalMember): boolean => membershipsOf(leader).every((ids) => !ids.includes(oldId))
+    yield* this.untilLeader(isRemoved, requestChange({ type: 'remove', id: oldId }))
     this.site.timeline.note(clusterSource, `removed ${machine.name}`)
+
     while (!mayReturn()) yield
     const start = machine.crash()
     program.reinstall(undefined)
+
     const id = hexadecimal(BigInt(1 + Math.floor(random(draws) * 2 ** 52)))
     const contact = writeContact({ peerUrls: [program.peerUrl] })
-    yield* this.untilLeader((leader) => !has(leader, id).includes(false), ask({ type: 'addVoter', id, contact }))
+    const isAdded = (leader: LocalMember): boolean => membershipsOf(leader).every((ids) => ids.includes(id))
+    yield* this.untilLeader(isAdded, requestChange({ type: 'addVoter', id, contact }))
     this.site.timeline.note(clusterSource, `added ${machine.name} as a new member, with an empty disk`)
+
     start()
     yield* this.untilLeader(({ replica }) => replica.status.committedMembership.voters.includes(id))
     this.isBusy = false
@@ -96,16 +104,19 @@ export class Operator {
     const { store } = present(this.programOf(machine).member, 'the member has data')
     const backup = backupOf(store, revisionBump)
     const { revision } = store
+
     this.isBusy = true
     timeline.note(clusterSource, `took a backup of revision ${revision}`, 'fault')
+
     return () => {
       const text = `restored the backup: the writes after revision ${revision} are lost`
       timeline.note(clusterSource, `${text}, and the revision is now ${backup.state.store.revision}`, 'fault')
       history.restored(backup.kvs)
-      for (const one of machines.values()) {
-        if (!this.isMember(one)) continue
-        const start = one.crash()
-        this.programOf(one).reinstall(backup)
+
+      for (const member of machines.values()) {
+        if (!this.isMember(member)) continue
+        const start = member.crash()
+        this.programOf(member).reinstall(backup)
         start()
       }
       this.isBusy = false
@@ -116,18 +127,32 @@ export class Operator {
     return present(this.programs.get(name), 'the target is a member')
   }
 
-  /** Waits until a leader's state satisfies `isDone`. Meanwhile, `request` is called repeatedly in the leader's process. */
+  /**
+   * Waits until a leader's state satisfies `isDone`. Meanwhile, `request` is called repeatedly in the leader's process.
+   */
   private *untilLeader(isDone: (leader: LocalMember) => boolean, request?: (leader: LocalMember) => void): Procedure {
     const { loop, machines } = this.site
-    for (let askedAt = -Infinity; ; yield) {
-      const name = this.leader() ?? ''
-      const [program, process] = [this.programs.get(name), machines.get(name)?.process]
-      const member = program?.member
+    let askedAt = -Infinity
+
+    // Every iteration ends with a wait, also after `continue`.
+    for (; ; yield) {
+      const name = this.leader()
+      if (name === undefined) continue
+      const member = this.programs.get(name)?.member
       if (member === undefined) continue
       if (isDone(member)) return
+
+      const process = machines.get(name)?.process
       if (loop.now < askedAt + retryMs || process?.canRun !== true) continue
       askedAt = loop.now
-      process.post(() => this.leader() === name && request?.(member))
+      process.post(() => {
+        if (this.leader() === name) request?.(member)
+      })
     }
   }
+}
+
+/** The member IDs in the latest membership, and those in the committed one. */
+function membershipsOf({ replica: { status } }: LocalMember): (readonly string[])[] {
+  return [membersOf(status.membership), membersOf(status.committedMembership)]
 }

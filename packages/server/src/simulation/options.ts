@@ -13,7 +13,9 @@ import type { Setup } from './run.ts'
 export interface SimulateClusterOptions extends SpeedOptions {
   /** The number of members. Use 0 if the scenario runs only `replicate()`. Default: 3. */
   readonly members?: number
-  /** The members' consensus engine: `raft` or `multi-paxos`. PBFT needs TLS, which is not simulated. Default: `raft`. */
+  /**
+   * The members' consensus engine: `raft` or `multi-paxos`. PBFT needs TLS, which is not simulated. Default: `raft`.
+   */
   readonly engine?: EngineName
   /** The number of consecutive seeds to run. Default: 20, or 1 if `seed` is given. */
   readonly seeds?: number
@@ -64,6 +66,7 @@ const rules: Rules<SimulateClusterOptions> = {
 /** Throws a `TypeError` that says what to change. */
 export function checkSimulateOptions(options: SimulateClusterOptions): void {
   checkOptions('simulateCluster', options, rules)
+
   if (options.onlyFaults !== undefined && options.seed === undefined)
     throw new TypeError('onlyFaults needs the seed that the faults belong to')
   for (const type of randomFaultTypes(options)) checkFaultType(type, options.members ?? defaultMembers)
@@ -76,9 +79,11 @@ export function randomFaultTypes({
   return [...faults, ...extraFaults]
 }
 
+/** Applies the defaults to the options of `simulateCluster`. */
 export function setupOf(options: SimulateClusterOptions, scenario: Setup['scenario']): Setup {
   const { members = defaultMembers, engine = defaultEngine, timeLimit = 600_000, signal } = options
   const hasFullTimeline = options.timeline === 'full'
+
   return {
     configs: memberConfigs(members, engine),
     faults: randomFaultTypes(options),

@@ -4,6 +4,7 @@ import { runSeed } from './run.ts'
 import type { Run, Setup } from './run.ts'
 import { timelineText } from './timeline/text.ts'
 
+/** One seed to run. It may be sent to another thread. */
 export interface SeedTask {
   readonly seed: number
   /** Makes the task a replay, which runs exactly once. */
@@ -25,6 +26,7 @@ export async function playSeed(setup: Setup, { seed, onlyFaults, isRepeated }: S
     if (setup.signal?.aborted === true) throw abortedIn(seed, setup.signal, timelineText(run, 'aborted'))
     return run
   }
+
   const run = await play()
   if (run.failure !== undefined) {
     if (onlyFaults !== undefined) throw errorOf({ run, remark: 'This was a replay.' })
@@ -57,5 +59,6 @@ function errorOf(failure: Failure): Error {
 
 export function abortedIn(seed: number, signal: AbortSignal, ...details: string[]): Error {
   const headline = `simulateCluster was aborted in seed ${seed}. Run it alone with { seed: ${seed}, seeds: 1 }`
-  return Object.assign(new Error([headline, ...details].join('\n\n'), { cause: signal.reason }), { name: 'AbortError' })
+  const error = new Error([headline, ...details].join('\n\n'), { cause: signal.reason })
+  return Object.assign(error, { name: 'AbortError' })
 }

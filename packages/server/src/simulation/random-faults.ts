@@ -37,24 +37,30 @@ export function timeUntilQuiet(elapsed: number): number {
   return Math.max(0, periodMs - (elapsed % (2 * periodMs)))
 }
 
-const block = 1000
+const numbersPerBlock = 1000
 const sequences: readonly Sequence[] = ['timed', 'aimed', 'extra']
 
 /** The sequences count from 1, 1001 and 2001. In a very long run they take further blocks of numbers in turn. */
 export function faultNumber(sequence: Sequence, index: number): number {
-  return (Math.floor(index / block) * sequences.length + sequences.indexOf(sequence)) * block + (index % block) + 1
+  const round = Math.floor(index / numbersPerBlock)
+  const block = round * sequences.length + sequences.indexOf(sequence)
+  return block * numbersPerBlock + (index % numbersPerBlock) + 1
 }
 
-/** An endless sequence of a seed's faults. Each seed has its own rate, and uses only some of the types. */
+/**
+ * An endless sequence of a seed's faults, which the `FaultInjector` begins at their times. Each seed has its own rate,
+ * and uses only some of the types, so that a few types often occur together.
+ */
 export function* planFaults(
   draws: Draws,
   sequence: Sequence,
   allowed: readonly FaultType[],
 ): Generator<PlannedFault, never> {
-  const swarm = draws.for(sequence === 'timed' ? 'faults' : `${sequence} faults`)
-  const some = allowed.filter(() => chance(swarm, 0.4))
-  const types = some.length > 0 ? some : allowed
-  const longestGap = pick(swarm, sequence === 'timed' ? [4000, 10_000, 25_000] : [15_000, 40_000])
+  const seedRandom = draws.for(sequence === 'timed' ? 'faults' : `${sequence} faults`)
+  const subset = allowed.filter(() => chance(seedRandom, 0.4))
+  const types = subset.length > 0 ? subset : allowed
+  const longestGap = pick(seedRandom, sequence === 'timed' ? [4000, 10_000, 25_000] : [15_000, 40_000])
+
   for (let index = 0; ; index++) {
     const number = faultNumber(sequence, index)
     const random = draws.for(`fault ${number}`)
@@ -80,8 +86,10 @@ function aim(
   const { affects } = faultKinds[type]
   const candidates = affects === 'disk' ? machines.filter(({ storage }) => storage.isUsed) : machines
   if (candidates.length === 0) return undefined
-  const any = pick(random, candidates)
-  const target = chance(random, 0.2) ? (leader ?? any) : any
+
+  const randomMachine = pick(random, candidates)
+  const target = chance(random, 0.2) ? (leader ?? randomMachine) : randomMachine
+
   const others = machines.filter((machine) => machine !== target)
   const hasPeer = affects === 'links' && others.length > 0 && chance(random, 0.3)
   return { type, target, peer: hasPeer ? pick(random, others) : undefined }

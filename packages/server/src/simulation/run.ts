@@ -38,38 +38,45 @@ export interface Run {
   readonly duration: number
   /** Each host's first call that changed a real file or ran a real program. */
   readonly sideEffects: ReadonlyMap<string, string>
+  /** The number of callbacks that ran, as a measure of the run's cost. */
   readonly callbacks: number
+  /** Differs between two runs if a callback has moved in time. */
   readonly checksum: number
 }
 
+/** How long the members may take to elect their first leader. */
 const startupMs = 120_000
 
-/** Runs one seed, with only the given random faults if there is a list. Node.js must already be intercepted. */
+/**
+ * Runs one seed in a new world, with only the given random faults if there is a list. `simulateCluster`, the server's
+ * campaign and shrinking all run their seeds through here. Node.js must already be intercepted.
+ */
 export async function runSeed(setup: Setup, seed: number, only?: readonly number[]): Promise<Run> {
   const { configs, faults, timeLimit, scenario, hasFullTimeline } = setup
   const waits: string[] = []
   const world = new SimulatedWorld(seed, configs, setup.bottlenecks, setup.speeds)
   const { loop, machines, sideEffects } = world.site
-  const overdue = `the scenario did not finish within ${timeLimit} ms of simulated time: it hangs, or needs a higher timeLimit`
+
   void world.process(scenarioHost, async () => {
-    const slow = `the members elected no leader within ${startupMs} ms of simulated time: their links or disks are too slow`
-    const startup = setTimeout(() => loop.fail(new Error(slow)), startupMs)
-    await world.followedBy(configs.length)
-    clearTimeout(startup)
-    // The members publish their metadata after the first election, in fewer round trips and syncs than it took.
-    if (configs.length > 0) await sleep(Math.max(200, loop.now))
+    await waitForStartup(world)
+
+    const overdue = `the scenario did not finish within ${timeLimit} ms of simulated time: it hangs, or needs a higher timeLimit`
     loop.schedule.after(timeLimit, () => {
       waits.push(...world.waits())
       loop.fail(new Error(overdue))
     })
+
     await setup.prepare?.(world)
     if (faults.length > 0) world.startFaults(faults, only)
     await scenario(world)
+
     // One more event, so that Node.js first reports the rejections that the scenario left unhandled.
     loop.schedule.after(0, () => loop.stop())
   })
+
   await loop.run(setup.signal)
   for (const { process } of machines.values()) process.kill()
+
   const { numbers: randomFaults, records } = world.faults
   const timeline = world.site.timeline.entries
   const { failure, now: duration, callbacks, checksum } = loop
@@ -86,4 +93,16 @@ export async function runSeed(setup: Setup, seed: number, only?: readonly number
     callbacks,
     checksum,
   }
+}
+
+async function waitForStartup(world: SimulatedWorld): Promise<void> {
+  const { loop } = world.site
+  const tooSlow = `the members elected no leader within ${startupMs} ms of simulated time: their links or disks are too slow`
+
+  const deadline = setTimeout(() => loop.fail(new Error(tooSlow)), startupMs)
+  await world.followedBy(world.members.length)
+  clearTimeout(deadline)
+
+  // The members publish their metadata after the first election, in fewer round trips and syncs than it took.
+  if (world.members.length > 0) await sleep(Math.max(200, loop.now))
 }

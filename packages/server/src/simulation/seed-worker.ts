@@ -10,19 +10,22 @@ import type { SeedTask } from './play-seed.ts'
 import type { Setup } from './run.ts'
 import type { SeedReply, SeedWorkerData } from './seed-threads.ts'
 
-// A thread of `playInThreads`. `beats` changes for as long as no callback of the scenario hangs.
+// The program of a thread of `playInThreads`. It imports the scenario's module, and then runs one seed for each
+// message. `beats` changes for as long as no callback of the scenario hangs.
 
 const { options, module, beats } = workerData as SeedWorkerData & { readonly beats: Int32Array }
 setInterval(() => Atomics.add(beats, 0, 1), 1000)
 
 async function load(): Promise<Setup> {
   interceptSavedFunctions()
+
   const { default: scenario } = (await import(module).catch((cause: unknown) => {
     const remedy = 'Node.js must be able to import it without the test runner'
     throw new Error(`simulateCluster could not load ${module}: ${String(cause)}. ${remedy}.`, { cause })
   })) as { readonly default?: Setup['scenario'] }
   if (typeof scenario !== 'function')
     throw new TypeError(`simulateCluster: ${module} must export the scenario's function as its default`)
+
   await loadReplicate()
   await prepareFetch()
   intercept()
@@ -40,7 +43,9 @@ function transferable(error: Error): Error {
 let setup: Promise<Setup> | undefined
 
 async function serve(task: SeedTask): Promise<void> {
-  const reply: SeedReply = await (setup ??= load()).then(async (loaded) => playSeed(loaded, task)).catch(transferable)
+  setup ??= load()
+  const reply: SeedReply = await setup.then(async (loaded) => playSeed(loaded, task)).catch(transferable)
+
   // A thread's output is lost if it is terminated before its parent has received it.
   for (const stream of [process.stdout, process.stderr]) await new Promise((resolve) => stream.write('', resolve))
   parentPort?.postMessage(reply, [])

@@ -3,21 +3,28 @@ import { describe, expect, test, vi } from 'vitest'
 import type { SimulateClusterOptions } from './options.ts'
 import { simulateCluster } from './simulate-cluster.ts'
 
+// Which seeds `simulateCluster` runs, how often, and on which threads, and how a signal stops them.
+
 const alone = { members: 0, faults: [] } as const
 
 test.each<[SimulateClusterOptions, number[]]>([
+  // The first of several seeds runs twice, to check that it repeats.
   [{ seed: 500 }, [500]],
   [{ seed: 500, seeds: 3 }, [500, 500, 501, 502]],
   [{ seeds: 2, determinism: 'off' }, [1, 2]],
   [{ seed: 7, seeds: 3, onlyFaults: [] }, [7]],
 ])('%j runs the seeds %j', async (options, expected) => {
   const runs: number[] = []
+
   const { seeds } = await simulateCluster({ ...alone, ...options }, async ({ seed }) => runs.push(seed))
-  expect([runs, seeds]).toEqual([expected, new Set(expected).size])
+
+  expect(runs).toEqual(expected)
+  expect(seeds).toBe(new Set(expected).size)
 })
 
 test('a replay that fails runs once', async () => {
   const scenario = vi.fn<() => Promise<void>>().mockRejectedValue(new Error('wrong'))
+
   await expect(simulateCluster({ ...alone, seed: 3, onlyFaults: [] }, scenario)).rejects.toThrow('Seed 3 failed: wrong')
   expect(scenario).toHaveBeenCalledOnce()
 })
@@ -41,19 +48,23 @@ describe('a passing seed that does not repeat', () => {
   test('causes one warning, with the first line that differs', async () => {
     using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
     let runs = 0
+
     await simulateCluster({ ...alone, seeds: 51 }, async (world) => world.log(`run ${++runs}`))
+
     expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/seed 1 was different.\n.*run 1\n.*run 2\n/))
   })
 
   test('can fail the test, even if only a timer has moved', async () => {
     let delay = 1
     const scenario = async (): Promise<unknown> => Promise.all([sleep(delay++), sleep(100)])
+
     await expect(simulateCluster({ ...alone, determinism: 'fail' }, scenario)).rejects.toThrow('had other times')
   })
 
   test('always fails the test if its second run fails', async () => {
     let runs = 0
     const scenario = async (): Promise<void> => expect(++runs).not.toBe(2)
+
     await expect(simulateCluster(alone, scenario)).rejects.toThrow('failed when it was repeated')
   })
 })
@@ -62,9 +73,11 @@ describe('a signal', () => {
   test('stops an endless seed, and names it in the error and in a warning', async () => {
     using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
     const controller = new AbortController()
+
     const simulation = simulateCluster({ ...alone, timeLimit: 1e15, signal: controller.signal }, async ({ seed }) => {
       if (seed === 4) await new Promise(() => setInterval(() => controller.abort('timeout'), 1))
     })
+
     const message = expect.stringContaining('aborted in seed 4')
     await expect(simulation).rejects.toMatchObject({ name: 'AbortError', cause: 'timeout', message })
     expect(warn).toHaveBeenCalledWith(message)
@@ -74,17 +87,20 @@ describe('a signal', () => {
     using _ = vi.spyOn(process, 'emitWarning').mockReturnValue()
     const controller = new AbortController()
     let runs = 0
+
     const simulation = simulateCluster({ ...alone, signal: controller.signal }, async () => {
       if (++runs === 2) controller.abort()
       throw new Error('wrong')
     })
+
     await expect(simulation).rejects.toThrow(/Seed 1 failed: wrong.*It fails without random faults\.\n/s)
   })
 
   test('that interrupts the last run of shrinking is reported', async () => {
     using _ = vi.spyOn(process, 'emitWarning').mockReturnValue()
     const controller = new AbortController()
-    let [runs, lastRun] = [0, Infinity]
+    let runs = 0
+    let lastRun = Infinity
     const simulate = async (): Promise<unknown> =>
       simulateCluster({ members: 0, faults: ['crash'], signal: controller.signal }, async (world) => {
         if (++runs === lastRun) controller.abort()
@@ -94,8 +110,11 @@ describe('a signal', () => {
           await new Promise(() => setInterval(() => undefined, 100))
         })
       })
+
+    // The first simulation counts the runs that shrinking needs. The second is aborted in the last of them.
     await expect(simulate()).rejects.toThrow('restarted')
     lastRun = 2 * runs
+
     await expect(simulate()).rejects.toThrow('Shrinking stopped early')
   })
 })
@@ -108,14 +127,21 @@ describe('a scenario in a module', () => {
       await new Promise((resolve) => setTimeout(resolve, 5000 * Math.random()))
       if (world.seed >= 24) throw { uncloneable() {} }
     }`)
+
     const { default: scenario } = await import(url.href)
-    expect(await simulateCluster({ seeds: 2 }, url)).toEqual(await simulateCluster({ seeds: 2 }, scenario))
+
+    const inThreads = await simulateCluster({ seeds: 2 }, url)
+    const inThisThread = await simulateCluster({ seeds: 2 }, scenario)
+
+    expect(inThreads).toEqual(inThisThread)
+    // All later seeds fail too, and the lowest one is reported.
     await expect(simulateCluster({ ...alone, seeds: 1e9 }, url)).rejects.toThrow('Seed 24 failed')
   })
 
   test('can be aborted although it never yields', async () => {
     using _ = vi.spyOn(process, 'emitWarning').mockReturnValue()
     const options = { ...alone, seed: 9, signal: AbortSignal.timeout(2000) }
+
     await expect(simulateCluster(options, moduleOf('export default () => { for (;;); }'))).rejects.toThrow('in seed 9')
   })
 

@@ -17,10 +17,13 @@ import { simulateCluster } from './simulate-cluster.ts'
 import type { SimulateClusterOptions } from './options.ts'
 import type { World } from './world.ts'
 
+// `simulateCluster` as a user meets it: simulated time, repeatable seeds, the reports of failures, and scripted faults.
+
 const calm = { seeds: 1, faults: [] } as const
 const alone = { ...calm, members: 0 } as const
 const savedSetTimeout = setTimeout
 
+/** Returns the message with which the simulation rejects. */
 async function failureOf(
   options: SimulateClusterOptions,
   scenario: (world: World) => Promise<unknown>,
@@ -31,6 +34,7 @@ async function failureOf(
   )
 }
 
+/** Ignores the failures that faults may cause. */
 function tolerate(error: unknown): void {
   if (!(error instanceof Rejected || error instanceof Unknown)) throw error
 }
@@ -40,6 +44,8 @@ describe('time and randomness', () => {
     await simulateCluster(alone, async () => {
       const clocks = (): number[] => [Date.now(), +new Date(), performance.now(), Number(process.hrtime.bigint()) / 1e6]
       const before = clocks()
+
+      // These steps take 70 seconds in all.
       await new Promise((resolve) => setTimeout(resolve, 10_000))
       await sleep(10_000)
       await promisify(setTimeout)(10_000)
@@ -48,11 +54,19 @@ describe('time and randomness', () => {
         cause: { name: 'TimeoutError' },
       })
       let ticks = 0
-      for await (const step of every(10_000, 1)) if ((ticks += step) === 2) break
-      const interval = setInterval(() => ++ticks === 5 && clearInterval(Number(interval)), 1000)
+      for await (const step of every(10_000, 1)) {
+        ticks += step
+        if (ticks === 2) break
+      }
+      const interval = setInterval(() => {
+        ticks++
+        if (ticks === 5) clearInterval(Number(interval))
+      }, 1000)
       await sleep(10_000)
+
+      const elapsed = clocks().map((now, i) => Math.round(now - (before[i] ?? 0)))
       expect(ticks).toBe(5)
-      expect(clocks().map((now, i) => Math.round(now - (before[i] ?? 0)))).toEqual([70_000, 70_000, 70_000, 70_000])
+      expect(elapsed).toEqual([70_000, 70_000, 70_000, 70_000])
     })
   })
 
@@ -60,6 +74,7 @@ describe('time and randomness', () => {
     const request = new AsyncLocalStorage<string>()
     await simulateCluster(alone, async () => {
       const seen = request.run('mine', async () => new Promise((done) => setTimeout(() => done(request.getStore()), 5)))
+
       expect(await seen).toBe('mine')
     })
   })
@@ -80,8 +95,10 @@ describe('time and randomness', () => {
       })
       return trace
     }
+
     const first = await traceOf(1)
     const [again, other] = await Promise.all([traceOf(1), traceOf(2)])
+
     expect(first.length).toBeGreaterThan(6)
     expect(again).toEqual(first)
     expect(other).not.toEqual(first)
@@ -90,16 +107,19 @@ describe('time and randomness', () => {
   test('code outside the simulation keeps real time, and the globals are restored', async () => {
     const globals = (): unknown[] => [setTimeout, Date, Math.random, sleep, Object.hasOwn(performance, 'now')]
     const before = globals()
-    let outside: number | undefined
+    let realTime: number | undefined
     const simulation = simulateCluster({ ...alone, timeLimit: 1e12 }, async () => {
-      while (outside === undefined) await sleep(1)
+      while (realTime === undefined) await sleep(1)
     })
+
     const start = Date.now()
+    // Once the globals are replaced, this code outside the scenario must still see the real clock.
     await vi.waitUntil(() => setTimeout !== savedSetTimeout, { timeout: 60_000 })
     await sleep(1)
-    outside = Date.now()
+    realTime = Date.now()
     await simulation
-    expect(outside - start).toBeLessThan(3_600_000)
+
+    expect(realTime - start).toBeLessThan(3_600_000)
     expect(globals()).toEqual(before)
   })
 })
@@ -112,6 +132,7 @@ describe('failures', () => {
     ['crypto.subtle.digest(). Use the synchronous', async () => crypto.subtle.digest('SHA-256', Uint8Array.of(1))],
   ])('real I/O is reported with its caller: %s', async (what, call) => {
     const message = await failureOf(alone, call)
+
     expect(message).toContain(`real I/O in a simulation: ${what}`)
     expect(message).toMatch(/\n {4}at .*simulate-cluster\.system\.test\.ts\S*:\d+/)
   })
@@ -125,7 +146,9 @@ describe('failures', () => {
   ])('%s is refused before it has an effect', async (what, call) => {
     const folder = fs.mkdtempSync(join(tmpdir(), 'synod-real-io-'))
     onTestFinished(() => fs.rmSync(folder, { recursive: true }))
+
     const message = await failureOf(alone, async () => call(join(folder, 'inside')))
+
     expect(message).toContain(`real I/O in a simulation: ${what}`)
     await writeFile(join(folder, 'outside'), 'a')
     expect(fs.readdirSync(folder)).toEqual(['outside'])
@@ -143,6 +166,7 @@ describe('failures', () => {
         code: 'ECONNREFUSED',
         message: expect.stringContaining('in a simulation, localhost is the simulated machine "test"'),
       })
+
       createServer((socket) => socket.end('HTTP/1.1 204 No Content\r\n\r\n')).listen(8080)
       expect(await statusOf('http://localhost:8080')).toBe(204)
     })
@@ -156,29 +180,32 @@ describe('failures', () => {
       await world.process('careless', async () => start())
       await sleep(100)
     })
+
     expect(message).toMatch(/^Seed 1 failed: .*JSON[^]* careless +failed/)
   })
 
   test('waiting for a promise from outside the simulation fails the seed', async () => {
     let isWaiting = false
     const outside = vi.waitUntil(() => isWaiting, { interval: 1, timeout: 60_000 })
+
     const message = await failureOf({ ...alone, timeLimit: 1e12 }, async () => {
       setInterval(() => (isWaiting = true), 1)
       await outside
     })
+
     expect(message).toContain('from outside the simulation')
   })
 
   test('a replay whose fault does not occur is an error', async () => {
-    expect(await failureOf({ members: 0, seed: 1, onlyFaults: [9] }, async () => sleep(1))).toContain(
-      'fault 9 did not occur',
-    )
+    const message = await failureOf({ members: 0, seed: 1, onlyFaults: [9] }, async () => sleep(1))
+
+    expect(message).toContain('fault 9 did not occur')
   })
 
   test('a scenario that hangs reaches the time limit', async () => {
-    expect(await failureOf(alone, async () => new Promise(() => undefined))).toContain(
-      'did not finish within 600000 ms',
-    )
+    const message = await failureOf(alone, async () => new Promise(() => undefined))
+
+    expect(message).toContain('did not finish within 600000 ms')
   })
 
   test('a failure is shrunk, and replays with the options that it names', async () => {
@@ -191,24 +218,32 @@ describe('failures', () => {
       await sleep(120_000)
       if (starts > 1) throw new Error('the job ran twice')
     }
+
     const message = await failureOf({ members: 0 }, scenario)
     expect(message).toMatch(/Shrunk from \d+ random faults to 1\./)
+
     const [, seed, fault] = /\{ seed: (\d+), onlyFaults: \[(\d+)\] \}/.exec(message) ?? []
     const replayed = await failureOf({ members: 0, seed: Number(seed), onlyFaults: [Number(fault)] }, scenario)
+
     expect(replayed.split('This was a replay')[0]).toBe(message.split('Shrunk')[0])
     expect(replayed).toMatch(/ s {2}job +start 2/)
   })
 
   test('a scenario that keeps state between runs is reported as unrepeatable', async () => {
     let runs = 0
-    expect(await failureOf(alone, async () => expect(runs++).toBe(1))).toContain('A second run of seed 1 was different')
+
+    const message = await failureOf(alone, async () => expect(runs++).toBe(1))
+
+    expect(message).toContain('A second run of seed 1 was different')
   })
 
   test.each<SimulateClusterOptions>([{}, { faults: [], extraFaults: ['clock-jump'] }])(
     'there is a warning if no fault ever began: %j',
     async (options) => {
       using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+
       await simulateCluster({ members: 0, seeds: 2, ...options }, async (world) => world.heal())
+
       expect(warn).toHaveBeenCalledWith(expect.stringContaining('before its first fault'))
     },
   )
@@ -224,6 +259,7 @@ describe('failures', () => {
     [alone, 'no member or process is named m9'],
   ])('bad input is explained: %j', async (options, expected) => {
     const scenario = async (world: World): Promise<unknown> => world.inject('crash', 'm9')
+
     expect(await failureOf(options as SimulateClusterOptions, scenario)).toContain(expected)
   })
 })
@@ -245,9 +281,11 @@ describe('scripted faults', () => {
       const client = world.connect()
       await client.put('key', 'kept')
       const leader = await world.leader()
+
       world.inject(type, leader)
       await client.put('other', '').catch(tolerate)
       await sleep(10_000)
+
       expect(await world.leader()).not.toBe(leader)
       await world.heal()
       expect((await client.get('key'))?.value).toBe('kept')
@@ -257,8 +295,12 @@ describe('scripted faults', () => {
   test('a paused process loses its lock', async () => {
     await simulateCluster({ ...calm, engine: 'multi-paxos' }, async (world) => {
       const held = await world.process('holder', async () => world.connect().lock('job', { ttl: 2 }))
+
       world.inject('pause', 'holder')
-      expect((await world.connect().lock('job')).token).toBeGreaterThan(held.token)
+
+      const next = await world.connect().lock('job')
+
+      expect(next.token).toBeGreaterThan(held.token)
     })
   })
 
@@ -266,7 +308,9 @@ describe('scripted faults', () => {
     await simulateCluster({ ...calm, members: 1 }, async (world) => {
       const client = world.connect()
       await client.put('key', '1')
+
       world.inject('half-open', 'm1')
+
       await expect(client.put('key', '2')).rejects.toThrow(Unknown)
       await client.put('key', '3')
     })
@@ -284,8 +328,10 @@ describe('scripted faults', () => {
         })
       }
       await sleep(5000)
+
       for (const node of Object.keys(members)) world.inject('power-failure', node, { duration: 1000 })
       await sleep(8000)
+
       expect(sums.toSorted((a, b) => a - b)).toEqual([1, 2, 3, 4, 5, 6])
     })
   })

@@ -45,14 +45,16 @@ export async function simulateCluster(
     throw new TypeError("simulateCluster(options, scenario) needs a function, or a module's URL object")
   if (running.getStore() !== undefined) throw new TypeError('simulateCluster cannot be called inside a scenario')
   checkSimulateOptions(options)
+
   const { signal, seed = 1 } = options
   const tasks = tasksOf(options)
+
   try {
     if (signal?.aborted === true) throw abortedIn(seed, signal)
-    return await summarize(
-      scenario instanceof URL ? playInThreads(options, scenario, tasks) : playHere(setupOf(options, scenario), tasks),
-      options,
-    )
+
+    const passes =
+      scenario instanceof URL ? playInThreads(options, scenario, tasks) : playHere(setupOf(options, scenario), tasks)
+    return await summarize(passes, options)
   } catch (error) {
     // A test runner ignores the result of a test that has timed out.
     if (signal?.aborted === true && isError(error)) process.emitWarning(error.message)
@@ -60,18 +62,24 @@ export async function simulateCluster(
   }
 }
 
+const defaultSeeds = 20
+/** One in this many seeds is run twice, to check that the scenario is deterministic. */
 const seedsPerRepeat = 50
 
 function* tasksOf({ seed, seeds, onlyFaults, determinism }: SimulateClusterOptions): Generator<SeedTask> {
-  const count = onlyFaults === undefined ? (seeds ?? (seed === undefined ? 20 : 1)) : 1
+  const requested = seeds ?? (seed === undefined ? defaultSeeds : 1)
+  const count = onlyFaults === undefined ? requested : 1
   const repeats = count > 1 && determinism !== 'off'
+
   for (let i = 0; i < count; i++)
     yield { seed: (seed ?? 1) + i, onlyFaults, isRepeated: repeats && i % seedsPerRepeat === 0 }
 }
 
+/** Runs the seeds one after another in this thread. */
 async function* playHere(setup: Setup, tasks: Iterable<SeedTask>): AsyncGenerator<Pass> {
   await loadReplicate()
   await prepareFetch()
+
   const restore = intercept()
   try {
     checkNamedImports()
@@ -84,6 +92,7 @@ async function* playHere(setup: Setup, tasks: Iterable<SeedTask>): AsyncGenerato
 /** Jest gives each test file copies of the named exports of Node.js, so it would keep the real timers. */
 function checkNamedImports(): void {
   if (sleep === timerPromises.setTimeout) return
+
   throw new Error(
     'simulateCluster cannot run a function here, because this test runner does not let it replace the timers of ' +
       'Node.js. Under Jest, make the scenario the default export of a module, and pass its URL: ' +
@@ -95,11 +104,13 @@ async function summarize(passes: AsyncIterable<Pass>, options: SimulateClusterOp
   const summary = { seeds: 0, simulatedTime: 0, faults: 0 }
   let hasWarned = false
   let sideEffectWarning: string | undefined
+
   for await (const { duration, faults, sideEffects, difference } of passes) {
     sideEffectWarning ??= warningAbout(sideEffects)
     summary.seeds++
     summary.simulatedTime += duration
     summary.faults += faults
+
     if (difference === undefined || hasWarned) continue
     if (options.determinism === 'fail') throw new Error(difference)
     process.emitWarning(`simulateCluster: ${difference}`)

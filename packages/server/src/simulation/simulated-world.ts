@@ -35,7 +35,10 @@ const injectRules: Rules<InjectOptions> = {
   offset: { expected: 'an integer', accepts: Number.isSafeInteger },
 }
 
-/** The world of one seed. */
+/**
+ * The `World` that the scenario of one seed receives. It builds the simulation's machines, network and timeline, and
+ * starts a member for each configuration. The server's campaign also uses the methods that `World` does not have.
+ */
 export class SimulatedWorld implements World {
   readonly seed: number
   readonly members: readonly string[]
@@ -56,6 +59,7 @@ export class SimulatedWorld implements World {
     this.seed = seed
     this.members = configs.map(({ name }) => name)
     this.endpoints = this.members.map(clientUrlOf)
+
     const bottlenecks = new VirtualBottlenecks(planned, draws)
     const speeds = new Speeds(options, planned)
     const network = new Network(loop.schedule, draws.for('network'), speeds)
@@ -72,9 +76,11 @@ export class SimulatedWorld implements World {
       machines: new Map(),
       sideEffects: new Map(),
     }
+
     this.operator = new Operator(this.site, this.programs, () => this.leaderOf(this.majority))
     this.faults = new FaultInjector(this.site, this.operator)
-    for (const one of planned) timeline.note('bottleneck', bottleneckText(one), 'fault')
+
+    for (const bottleneck of planned) timeline.note('bottleneck', bottleneckText(bottleneck), 'fault')
     for (const config of configs) {
       const program = new MemberProgram(config, (text) => timeline.note(config.name, text))
       this.programs.set(config.name, program)
@@ -101,8 +107,10 @@ export class SimulatedWorld implements World {
     if (typeof name !== 'string' || !/^[a-z\d][a-z\d.-]*$/.test(name) || typeof main !== 'function')
       throw new TypeError('process(name, main) needs a host name in lowercase, such as "worker-1", and a function')
     if (this.site.machines.has(name)) throw new TypeError(`a member or process is already named ${name}`)
+
     const { promise, resolve } = withResolvers<Result>()
     let starts = 0
+
     const run = async (process: Process): Promise<void> => {
       process.runsUserCode = true
       process.onUncaught = (error) => raiseException(process, error)
@@ -118,14 +126,17 @@ export class SimulatedWorld implements World {
   inject(type: FaultType, target: string, options: InjectOptions = {}): () => void {
     if (typeof target !== 'string')
       throw new TypeError('world.inject needs the name of a member or process, such as "m1" or `await world.leader()`')
+
     checkOptions('world.inject', options, injectRules)
     const { duration = Infinity, peer, offset } = options
     checkFaultType(type, this.members.length)
+
     if (peer !== undefined && faultKinds[type].affects !== 'links')
       throw new TypeError(`peer applies only to network faults, not to ${type}`)
     if (offset !== undefined && type !== 'clock-jump')
       throw new TypeError(`offset applies only to clock-jump, not to ${type}`)
     if (target === scenarioHost) throw new TypeError('the scenario cannot have faults: use world.process')
+
     const fault = {
       type,
       offset,
@@ -134,6 +145,7 @@ export class SimulatedWorld implements World {
     }
     const obstacle = this.faults.obstacleTo(type, fault.target)
     if (obstacle !== undefined) throw new TypeError(`cannot inject ${type} at ${target}: ${obstacle}`)
+
     return this.faults.begin(fault, duration, 'fault', this.site.draws.for(`scripted fault at ${this.site.loop.now}`))
   }
 
@@ -146,21 +158,28 @@ export class SimulatedWorld implements World {
     const { machines } = this.site
     const machine = machines.get(name)
     if (machine !== undefined) return machine
+
     throw new TypeError(`no member or process is named ${name}: expected one of ${[...machines.keys()].join(', ')}`)
   }
 
   /** Starts the seed's random faults. If `only` is given, faults with other numbers are left out. */
   startFaults(types: readonly FaultType[], only: readonly number[] | undefined): void {
-    this.faults.start(types, only, () => this.site.machines.get(this.leaderOf(this.majority) ?? ''))
+    this.faults.start(types, only, () => {
+      const leader = this.leaderOf(this.majority)
+      return leader === undefined ? undefined : this.site.machines.get(leader)
+    })
   }
 
   async compact(): Promise<void> {
     if (this.members.length === 0) throw new TypeError('there is nothing to compact, because members is 0')
-    for (const procedure = this.operator.compact(); procedure.next().done !== true;) await sleep(pollMs)
+
+    const procedure = this.operator.compact()
+    while (procedure.next().done !== true) await sleep(pollMs)
   }
 
   async heal(): Promise<void> {
     this.faults.heal()
+
     const lingering = this.faults.active
     await sleep(retransmissionMs)
     while (lingering.some(({ end }) => end === Infinity)) await sleep(pollMs)
@@ -172,7 +191,7 @@ export class SimulatedWorld implements World {
     return this.followedBy(this.majority)
   }
 
-  /** Waits until this many members follow one leader. */
+  /** Waits until this many members follow one leader, and returns its name. With a count of 0, the name is empty. */
   async followedBy(count: number): Promise<string> {
     for (;;) {
       const leader = count === 0 ? '' : this.leaderOf(count)
@@ -186,6 +205,7 @@ export class SimulatedWorld implements World {
     const elections = this.members
       .flatMap((source) => this.site.timeline.timesOf(source, elected).map((at) => ({ source, at })))
       .toSorted((a, b) => a.at - b.at)
+
     const earlier = elections.findLastIndex(({ at }) => at < since)
     return elections.slice(Math.max(0, earlier)).some(({ source }) => source === name)
   }
@@ -194,10 +214,15 @@ export class SimulatedWorld implements World {
     return Math.floor(this.members.length / 2) + 1
   }
 
+  /** The member that leads, if at least this many members follow it, including itself. */
   private leaderOf(followers: number): string | undefined {
-    const all = [...this.programs.values()]
-    for (const [name, { id, leader }] of this.programs)
-      if (id !== undefined && leader === id && all.filter((one) => one.leader === id).length >= followers) return name
+    const programs = [...this.programs.values()]
+    for (const [name, { id, leader }] of this.programs) {
+      if (id === undefined || leader !== id) continue
+
+      const following = programs.filter((program) => program.leader === id)
+      if (following.length >= followers) return name
+    }
     return undefined
   }
 
@@ -205,10 +230,11 @@ export class SimulatedWorld implements World {
     this.site.timeline.note(running.getStore()?.host.name ?? scenarioHost, format('%s', text), 'log')
   }
 
-  /** Who waits for what, and what may be in the way. */
+  /** For the report at the time limit: what each process waits for, and what may be in the way. */
   waits(): string[] {
-    const processes = [...this.site.machines.values()].filter((one) => !this.operator.isMember(one))
+    const processes = [...this.site.machines.values()].filter((machine) => !this.operator.isMember(machine))
     const isLeaderless = this.members.length > 0 && this.leaderOf(this.majority) === undefined
+
     return [
       ...processes.flatMap(waitsOf),
       ...(isLeaderless ? ['the cluster has no leader'] : []),

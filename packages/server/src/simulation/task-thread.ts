@@ -16,7 +16,10 @@ interface Waiting<Reply> {
 /** The number of consecutive checks without an event after which a thread counts as hung. */
 const idleChecksMax = 10
 
-/** A worker thread with one task at a time. */
+/**
+ * A worker thread that runs one task at a time, and is terminated if it hangs. `simulateCluster` and `synod simulate`
+ * run their seeds in such threads. The thread shows that it is alive by incrementing `beats`, a shared counter.
+ */
 export class TaskThread<Task, Reply> {
   private readonly worker: Worker
   private readonly hangsAfter: number
@@ -29,6 +32,7 @@ export class TaskThread<Task, Reply> {
   constructor(program: URL, data: object, hangsAfter: number) {
     this.hangsAfter = hangsAfter
     this.worker = new Worker(program, { workerData: { ...data, beats: this.beats } })
+
     this.worker.on('message', (reply: Reply) => this.onReply(reply))
     this.worker.on('messageerror', (error) => this.died(error.message))
     this.worker.on('error', (error) => this.died(isError(error) ? (error.stack ?? error.message) : String(error)))
@@ -45,14 +49,16 @@ export class TaskThread<Task, Reply> {
   async ask(task: Task, isProgress?: (reply: Reply) => boolean): Promise<Reply | undefined> {
     if (this.stopped) return undefined
     if (this.death !== undefined) throw this.death
+
     const { promise, resolve, reject } = withResolvers<Reply | undefined>()
     this.waiting = { resolve, reject, isProgress }
     this.worker.postMessage(task, [])
-    const watch = this.watch()
+
+    const watchdog = this.startWatchdog()
     try {
       return await promise
     } finally {
-      clearInterval(watch)
+      clearInterval(watchdog)
     }
   }
 
@@ -60,23 +66,26 @@ export class TaskThread<Task, Reply> {
    * Detects a handler that never returns, which only another thread can do. It counts checks rather than time, so that
    * suspending the machine does not look like a hang.
    */
-  private watch(): NodeJS.Timeout {
-    let [seen, quiet] = [Atomics.load(this.beats, 0), 0]
+  private startWatchdog(): NodeJS.Timeout {
+    let lastBeats = Atomics.load(this.beats, 0)
+    let idleChecks = 0
+
     return setInterval(() => {
       const beats = Atomics.load(this.beats, 0)
-      quiet = beats === seen ? quiet + 1 : 0
-      seen = beats
-      if (quiet === idleChecksMax) this.hangs()
+      idleChecks = beats === lastBeats ? idleChecks + 1 : 0
+      lastBeats = beats
+      if (idleChecks === idleChecksMax) this.terminateAsHung()
     }, this.hangsAfter / idleChecksMax)
   }
 
-  private hangs(): void {
+  private terminateAsHung(): void {
     this.died(`it hung, with no event for ${this.hangsAfter / 1000} s`)
     void this.worker.terminate()
   }
 
   private onReply(reply: Reply): void {
     if (this.waiting?.isProgress?.(reply) === true) return
+
     const { waiting } = this
     this.waiting = undefined
     waiting?.resolve(reply)
@@ -86,6 +95,7 @@ export class TaskThread<Task, Reply> {
     this.death ??= new ThreadDied(how)
     const { waiting } = this
     this.waiting = undefined
+
     if (this.stopped) waiting?.resolve(undefined)
     else waiting?.reject(this.death)
   }

@@ -1,4 +1,5 @@
 import { present } from 'synod/internal/core'
+import type { Bottleneck } from 'synod/internal/simulator'
 import { describe, expect, test } from 'vitest'
 import { run, runHere } from '../../../test/fixtures/processes.ts'
 import { intercept } from '../node/interception.ts'
@@ -8,6 +9,9 @@ import { planOf } from './plan.ts'
 import type { Outage } from './plan.ts'
 import { campaignSetup } from './scenario.ts'
 
+// These tests run the whole campaign of `synod simulate server` with chosen plans. Besides the absence of a violation,
+// they check the campaign's counts, which show that the relevant checks were made.
+
 /** Runs the campaign's clients through one outage, without random faults. */
 async function expectNoViolation(type: Outage['type'], at: Outage['at'], hasUsers = false): Promise<void> {
   const counts = new Map<string, number>()
@@ -16,8 +20,10 @@ async function expectNoViolation(type: Outage['type'], at: Outage['at'], hasUser
     { members: 3, engine: 'raft', hasUsers, randomFaultsMs: 0, outage, bottlenecks: [] },
     counts,
   )
+
   const restore = intercept()
   const { failure } = await runSeed(setup, 1).finally(restore)
+
   expect(failure).toBeUndefined()
   expect(counts.get('calls that had to succeed')).toBeGreaterThan(100)
   expect(counts.get('responses to watches at one member')).toBeGreaterThan(50)
@@ -33,18 +39,22 @@ test('all guarantees hold with users, after the leader has crashed', async () =>
   expectNoViolation('crash', 'leader', true))
 
 test('all guarantees hold on links of 300 ms and 10 Mbit/s', async () => {
-  const slowest = Array.from({ length: 1000 }, (_, seed) => ({ seed, plan: planOf(seed) })).find(
+  const isSlowestLink = (bottleneck: Bottleneck): boolean =>
+    bottleneck.type === 'link' && bottleneck.roundTrip === 300 && bottleneck.megabits === 10
+  const candidates = Array.from({ length: 1000 }, (_, seed) => ({ seed, plan: planOf(seed) }))
+  const slowest = candidates.find(
     ({ plan }) =>
       plan.engine === 'raft' &&
       plan.largeValueBytes !== undefined &&
       plan.members === 3 &&
-      plan.bottlenecks.filter((one) => one.type === 'link' && one.roundTrip === 300 && one.megabits === 10).length ===
-        3,
+      plan.bottlenecks.filter(isSlowestLink).length === 3,
   )
   const { seed, plan } = present(slowest, 'some seed draws the slowest links')
+
   const counts = new Map<string, number>()
   const restore = intercept()
   const { failure } = await runSeed(campaignSetup(plan, counts), seed).finally(restore)
+
   expect(failure).toBeUndefined()
   expect(counts.get('bursts that crossed each link once')).toBe(1)
   expect(counts.get('calls that had to succeed')).toBeGreaterThan(50)
@@ -55,8 +65,10 @@ test('a value may cross a link twice if a member with a higher priority takes ov
   const counts = new Map<string, number>()
   // The burst is part of the preparation.
   const setup = { ...campaignSetup(planOf(seed), counts), scenario: async () => undefined }
+
   const restore = intercept()
   const { failure } = await runSeed(setup, seed).finally(restore)
+
   expect(failure).toBeUndefined()
   expect(counts.get('bursts during a handover')).toBe(1)
 })
@@ -64,8 +76,8 @@ test('a value may cross a link twice if a member with a higher priority takes ov
 test('every guarantee is in force in some run', { timeout: 300_000 }, async () => {
   const seeds = Array.from({ length: 200 }, (_, seed) => seed)
   const promising = seeds.filter((seed) => planOf(seed).hasUsers && planOf(seed).largeValueBytes !== undefined)
-  // These two are enough as long as the members behave as they do: one has an overload and a restore of the volumes, and
-  // the other a rejected write.
+  // These two are enough as long as the members behave as they do: one has an overload and a restore of the volumes,
+  // and the other a rejected write.
   const known = [23, 45]
   const inForce = new Set<Guarantee>()
 
@@ -81,12 +93,15 @@ test('every guarantee is in force in some run', { timeout: 300_000 }, async () =
 describe('synod simulate server', () => {
   test('prints the timeline of one seed, and what it has checked', async () => {
     const { code, stdout } = await run(['simulate', 'server', '--seed', '1'])
+
     expect(stdout).toMatch(/became the leader[^]*calls that had to succeed[^]*No violation in 1 run\./)
     expect(code).toBe(0)
   })
 
   test('refuses a flag that applies only to protocols', async () => {
     const { code, stderr } = await runHere(['simulate', 'server', '--svg', 'plot.svg'])
-    expect([code, stderr]).toEqual([2, expect.stringContaining('--svg cannot be used with server')])
+
+    expect(code).toBe(2)
+    expect(stderr).toContain('--svg cannot be used with server')
   })
 })

@@ -1,6 +1,6 @@
 /**
- * The checks of `synod simulate server`. Each calls `Trial.inForce` where its precondition holds, and throws `violation`
- * if it fails.
+ * The checks of `synod simulate server`. Each calls `Trial.inForce` where its precondition holds, and throws
+ * `violation` if it fails.
  */
 export const guarantees = [
   'a call ends within its timeout',

@@ -1,44 +1,66 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LeaseLost } from '@synod/client'
-import type { Lock } from '@synod/client'
+import type { Client, Lease, Lock } from '@synod/client'
 import { isFailure, think, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
 /** Long enough for the slowest failover between two renewals. */
 const leaseSeconds = 20
 
-/** Holds a lease with a key. The key must exist while the lease is valid, and a healthy majority must keep it valid. */
+/**
+ * A workload of the campaign that holds one lease after another, each with a key. The key must exist while the lease is
+ * valid, and a healthy majority must keep it valid.
+ */
 export async function holdLease(trial: Trial, name: string): Promise<void> {
   await using client = trial.connect()
+
   while (!trial.isEnding) {
     await think(500)
     const lease = await trial.call(name, 'lease grant', async () => client.lease(leaseSeconds))
     if (isFailure(lease)) continue
-    const key = `lease/${lease.id}`
+
     let lostAt: number | undefined
     lease.signal.addEventListener('abort', () => (lostAt = trial.now))
-    const put = await trial.call(name, 'put with a lease', async () => client.put(key, '', { lease: lease.id }))
-    while (!isFailure(put) && !trial.isEnding && !lease.signal.aborted) {
-      const entry = await trial.call(name, 'read', async () => client.get(key))
-      if (!isFailure(entry) && !lease.signal.aborted) trial.inForce('a lease does not expire before its holder is told')
-      if (entry === undefined && !lease.signal.aborted)
-        throw violation('a lease does not expire before its holder is told', `${key} is gone`)
-      await think(1500)
-    }
-    const since = (lostAt ?? trial.now) - 2000 * leaseSeconds
-    const recent = trial.world.faults.records.filter(
-      ({ start, target }) => start >= since && trial.world.members.includes(target.name),
-    )
-    const mustLast = trial.health.hasMajority(name, since) && new Set(recent.map(({ start }) => start)).size <= 1
-    if (mustLast) trial.inForce('a lease that is renewed at a healthy majority does not expire')
-    if (mustLast && lostAt !== undefined)
-      throw violation('a lease that is renewed at a healthy majority does not expire', String(lease.signal.reason))
+
+    await keepKey(trial, name, client, lease)
+    checkLeaseLasted(trial, name, lease, lostAt)
+
     trial.count(lostAt === undefined ? 'leases that were kept' : 'leases that were lost')
     await trial.call(name, 'lease release', async () => lease.release())
   }
 }
 
-/** Takes turns at one lock. A holder whose signal is not aborted must have the highest token so far. */
+/** Attaches a key to the lease, and reads it until the lease is lost or the run ends. */
+async function keepKey(trial: Trial, name: string, client: Client, { id, signal }: Lease): Promise<void> {
+  const key = `lease/${id}`
+  const put = await trial.call(name, 'put with a lease', async () => client.put(key, '', { lease: id }))
+  if (isFailure(put)) return
+
+  while (!trial.isEnding && !signal.aborted) {
+    const entry = await trial.call(name, 'read', async () => client.get(key))
+    if (!isFailure(entry) && !signal.aborted) trial.inForce('a lease does not expire before its holder is told')
+    if (entry === undefined && !signal.aborted)
+      throw violation('a lease does not expire before its holder is told', `${key} is gone`)
+    await think(1500)
+  }
+}
+
+/** A lease must last if, for twice its TTL, its holder had a healthy majority and the members had one fault at most. */
+function checkLeaseLasted(trial: Trial, name: string, { signal }: Lease, lostAt: number | undefined): void {
+  const since = (lostAt ?? trial.now) - 2 * 1000 * leaseSeconds
+  const memberFaults = trial.world.faults.records.filter(
+    ({ start, target }) => start >= since && trial.world.members.includes(target.name),
+  )
+  // Faults that begin at the same instant count as one.
+  const faultCount = new Set(memberFaults.map(({ start }) => start)).size
+  if (!trial.health.hasMajority(name, since) || faultCount > 1) return
+
+  trial.inForce('a lease that is renewed at a healthy majority does not expire')
+  if (lostAt !== undefined)
+    throw violation('a lease that is renewed at a healthy majority does not expire', String(signal.reason))
+}
+
+/** A workload that takes turns at one lock. A holder whose signal is not aborted must have the highest token so far. */
 export class Locks {
   private readonly trial: Trial
   private highestToken = 0
@@ -50,6 +72,7 @@ export class Locks {
   async run(name: string): Promise<void> {
     const { trial } = this
     await using client = trial.connect()
+
     while (!trial.isEnding) {
       try {
         const lock = await client.lock('lock', { ttl: 3 })
@@ -68,8 +91,10 @@ export class Locks {
       this.trial.inForce('each holder of a lock has its own token')
       this.trial.inForce('a lock has one holder at a time')
     }
+
     if (token === this.highestToken)
       throw violation('each holder of a lock has its own token', `${name} got ${token} again`)
+
     this.highestToken = Math.max(this.highestToken, token)
     for (let steps = 30 * Math.random(); steps > 0 && !signal.aborted; steps--) {
       if (token < this.highestToken)

@@ -5,9 +5,13 @@ import { writeBurst } from './registers.ts'
 import { isFailure, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
-/** It occupies the narrowest link for 1.6 seconds, and crosses two of them well within a request's timeout. */
+// The campaign's checks of replication: that values cross each link once, and that every member catches up.
+
+/**
+ * The size of a burst. It occupies the narrowest link for 1.6 s, and crosses two of them within a request's timeout.
+ */
 const burstBytes = 2_000_000
-/** Headers and heartbeats stay far below the excess. */
+/** How many times a link may carry a burst. Headers and heartbeats add far less than the excess over 1. */
 const copiesMax = 1.25
 /** The slowest state machine needs about half of this to replay its log and apply what it has missed. */
 const catchUpMs = 30_000
@@ -29,10 +33,12 @@ export async function checkCopies(trial: Trial, valueBytes: number, priorities: 
   const links = members.flatMap((from) =>
     members.map((to) => ({ from, to, before: site.network.link(from, to).carried })),
   )
+
   await writeLargeValues(trial, valueBytes)
   await checkEveryMember(trial)
   // Copies would be queued behind the values.
   await sleep(2000)
+
   trial.inForce('a link without faults carries a value once')
   const lastLeader = await trial.world.leader()
   const hadHandover = priorityOf(lastLeader) > priorityOf(firstLeader)
@@ -43,6 +49,7 @@ export async function checkCopies(trial: Trial, valueBytes: number, priorities: 
     if (copies > copiesMax + (mayCarryTwice ? 1 : 0))
       throw violation('a link without faults carries a value once', `${from} sent ${to} ${copies.toFixed(1)} copies`)
   }
+
   trial.count(hadHandover ? 'bursts during a handover' : 'bursts that crossed each link once')
 }
 
@@ -52,9 +59,11 @@ export async function checkCatchUp(trial: Trial): Promise<void> {
   const leader = await world.leader()
   const followers = world.members.filter((name) => name !== leader)
   const restart = world.inject('crash', pick(world.site.draws.for('catch-up'), followers))
+
   // Between distant members, it misses more appends than the leader may have in flight.
   await writeBurst(trial, world.site.bottlenecks.longestRoundTrip > 100 ? 300 : 1)
   await sleep(1000)
+
   restart()
   await checkEveryMember(trial)
 }
@@ -63,6 +72,7 @@ export async function checkCatchUp(trial: Trial): Promise<void> {
 export async function checkEveryMember(trial: Trial): Promise<void> {
   // Before the first fault, no read may fail.
   const deadline = trial.world.faults.records.length === 0 ? 0 : trial.now + catchUpMs
+
   const readAt = async (member: string): Promise<void> => {
     await using client = trial.connectTo(member)
     for (let served = 0; served < 3;) {
@@ -76,8 +86,10 @@ export async function checkEveryMember(trial: Trial): Promise<void> {
         await sleep(200)
       }
     }
+
     trial.count('members that had to serve reads')
     trial.inForce('every member catches up and serves reads')
   }
+
   await Promise.all(trial.world.members.map(readAt))
 }

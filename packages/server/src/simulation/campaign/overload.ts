@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect } from '@synod/client'
 import type { Client } from '@synod/client'
+import { present } from 'synod/internal/core'
 import { clientUrlOf } from '../member-program.ts'
 import { checkEveryMember } from './links.ts'
 import { isFailure, root, violation } from './trial.ts'
@@ -22,17 +23,21 @@ export interface Overload {
 const attemptsMax = 3
 const retryPauseMs = 100
 const measuredMs = 6000
+/** The share of its capacity that the cluster must spend on writes that succeed. */
 const goodputMin = 0.8
 /** A lease of this TTL expires if its renewals wait behind the writes. */
 const leaseSeconds = 5
 
-/** Checks that an idle, healthy cluster does useful work under overload, and recovers from it. */
+/**
+ * Checks that an idle, healthy cluster does useful work under overload, and recovers from it. Some seeds of the
+ * campaign end with this.
+ */
 export async function checkOverload(trial: Trial, overload: Overload): Promise<void> {
   const { capacity, timeoutMs } = overload
   await checkEveryMember(trial)
   const members = await membersFor(trial, overload)
   await using writers = new Writers(trial, members, overload)
-  await using bystander = trial.connectTo(members[0] ?? '')
+  await using bystander = trial.connectTo(present(members[0], 'the writers use a member'))
   const lease = await bystander.lease(leaseSeconds)
 
   await writers.writeSteadily(capacity / 2, 1000)
@@ -90,11 +95,13 @@ class Writers {
   /** Returns whether one of the attempts succeeded. */
   async write(): Promise<boolean> {
     const { hasDeadline, timeoutMs } = this.overload
-    const client = this.clients[this.started++ % this.clients.length]
+    const client = present(this.clients[this.started % this.clients.length], 'there is a client for each member')
+    this.started++
 
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       try {
-        await client?.put('overload', this.value, hasDeadline ? {} : { signal: AbortSignal.timeout(timeoutMs) })
+        const options = hasDeadline ? {} : { signal: AbortSignal.timeout(timeoutMs) }
+        await client.put('overload', this.value, options)
         this.succeeded++
         return true
       } catch (error) {
@@ -111,7 +118,8 @@ class Writers {
     const writes: Promise<boolean>[] = []
     while (performance.now() < start + durationMs) {
       writes.push(this.write())
-      await sleep(Math.max(0, start + (1000 * writes.length) / perSecond - performance.now()))
+      const nextStart = start + (1000 * writes.length) / perSecond
+      await sleep(Math.max(0, nextStart - performance.now()))
     }
     return { finished: Promise.all(writes) }
   }

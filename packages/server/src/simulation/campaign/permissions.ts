@@ -7,6 +7,8 @@ import type { Trial } from './trial.ts'
 
 const guest: Credentials = { name: 'guest', password: 'guest' }
 const guarantee = 'a revoked permission gives no further access'
+/** The value of `READWRITE` in etcd's `Permission.Type`. */
+const readWrite = 2
 
 const isDenied = (error: Error): boolean => error.message.includes('permission denied')
 const isNotGranted = (error: Error): boolean => error.message.includes('permission is not granted')
@@ -25,7 +27,10 @@ export async function enableAuthentication(trial: Trial): Promise<void> {
   admin.close()
 }
 
-/** An administrator grants a guest access to one key after another, and revokes it. The guest keeps trying. */
+/**
+ * Two workloads of the campaign, for seeds with authentication. An administrator grants a guest access to one key after
+ * another, and revokes it. The guest keeps trying, and must be denied once a revocation is acknowledged.
+ */
 export class Permissions {
   private readonly trial: Trial
   /** Each key is granted only once, because a grant with an unknown outcome may take effect later. */
@@ -40,19 +45,24 @@ export class Permissions {
     const { trial } = this
     const admin = trial.connectAdmin()
     await using client = trial.connect()
+
     while (!trial.isEnding) {
       const secret = `secret/${++this.round}`
       const key = Buffer.from(secret)
-      const grant = rpc('/etcdserverpb.Auth/RoleGrantPermission', { name: guest.name, perm: { type: 2, key } })
+      const grant = rpc('/etcdserverpb.Auth/RoleGrantPermission', { name: guest.name, perm: { type: readWrite, key } })
       const granted = await trial.call(name, 'grant', async () => admin.change(...grant))
       await think(2000)
       if (isFailure(granted)) continue
+
       const revoke = rpc('/etcdserverpb.Auth/RoleRevokePermission', { role: guest.name, key })
-      if (isFailure(await trial.call(name, 'revoke', async () => admin.change(...revoke), isNotGranted))) continue
+      const revoked = await trial.call(name, 'revoke', async () => admin.change(...revoke), isNotGranted)
+      if (isFailure(revoked)) continue
+
       this.revoked.add(secret)
       await trial.call(name, 'write', async () => client.put(secret, 'written after the revocation'))
       await think(2000)
     }
+
     admin.close()
   }
 
@@ -61,24 +71,30 @@ export class Permissions {
     await using client = trial.connect(guest)
     const stop = new AbortController()
     const watches = new Map<string, Promise<void>>()
+
     while (!trial.isEnding) {
       const key = `secret/${this.round}`
       const wasRevoked = this.revoked.has(key)
       const access = async (): Promise<unknown> => (Math.random() < 0.5 ? client.get(key) : client.put(key, 'guest'))
       const outcome = await trial.call(name, 'access as guest', access, isDenied)
-      if (wasRevoked) trial.count('calls after a revocation')
-      if (wasRevoked) trial.inForce(guarantee)
+
+      if (wasRevoked) {
+        trial.count('calls after a revocation')
+        trial.inForce(guarantee)
+      }
       if (!isFailure(outcome)) {
         if (wasRevoked) throw violation(guarantee, `a call for ${key} succeeded`)
         if (!watches.has(key)) watches.set(key, watchSecret(trial, client, key, stop.signal))
       }
       await think(500)
     }
+
     stop.abort()
     await Promise.all(watches.values())
   }
 }
 
+/** A watch that the guest has opened in time must not see what the administrator writes after the revocation. */
 async function watchSecret(trial: Trial, client: Client, key: string, signal: AbortSignal): Promise<void> {
   try {
     for await (const { changes } of client.watch(key, { signal }))

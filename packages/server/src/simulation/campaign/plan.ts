@@ -14,7 +14,7 @@ export interface Outage {
   readonly sparesClients: boolean
 }
 
-/** What one seed of the campaign does. */
+/** What one seed of the server's campaign does. `planOf` draws it from the seed, and `campaignSetup` carries it out. */
 export interface Plan {
   readonly members: number
   readonly engine: EngineName
@@ -98,6 +98,7 @@ export function planOf(seed: number): Plan {
   const members = chance(random, 0.1) ? 5 : 3
   const names = memberNames(members)
   const drawn = drawBottlenecks(draws, names, { limits: { apply: applyMax } })
+
   const links = draws.for('campaign: links')
   const isDistant = chance(links, 0.25)
   const priorities = draws.for('campaign: priorities')

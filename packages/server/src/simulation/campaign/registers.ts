@@ -9,7 +9,10 @@ import type { Trial } from './trial.ts'
 
 const keys = ['kv/a', 'kv/b', 'kv/c']
 
-/** Reads, writes and compare-and-sets a few keys, and checks that the history is linearizable. */
+/**
+ * A workload of the campaign that reads, writes and compare-and-sets a few keys. It records each key's history, and
+ * `check` verifies at the end that it is linearizable.
+ */
 export class Registers {
   private readonly trial: Trial
   private readonly recorders = keys.map((key) => ({
@@ -26,26 +29,30 @@ export class Registers {
   async run(name: string): Promise<void> {
     const { trial } = this
     await using client = trial.connect()
-    const session = `${name}/${++this.lastSession}`
+    // After a crash, the process is a new client, whose earlier call may still take effect.
+    this.lastSession++
+    const session = `${name}/${this.lastSession}`
     const seen = new Map<string, RegisterResult>()
+
     while (!trial.isEnding) {
       for (const { key, recorder } of this.recorders) {
-        const [value, dice] = [String(++this.lastValue), Math.random()]
-        const operation: RegisterOperation =
-          dice < 0.3
-            ? { type: 'write', value }
-            : dice < 0.5
-              ? { type: 'cas', from: seen.get(key) ?? null, to: value }
-              : { type: 'read' }
+        this.lastValue++
+        const value = String(this.lastValue)
+        const operation = drawOperation(value, seen.get(key) ?? null)
+
         recorder.invoke(session, trial.now, operation)
         const outcome = await trial.call(name, operation.type, async () => this.perform(client, key, operation))
+
         if (!isFailure(outcome)) {
           recorder.ok(session, trial.now, outcome)
           seen.set(key, operation.type === 'read' ? outcome : value)
         } else if (outcome instanceof Rejected) {
           recorder.rejected(session, trial.now, outcome.message)
           trial.rejectedValues.add(value)
-        } else recorder.unknown(session, trial.now, outcome.message)
+        } else {
+          recorder.unknown(session, trial.now, outcome.message)
+        }
+
         await think(400)
       }
     }
@@ -53,17 +60,20 @@ export class Registers {
 
   private async perform(client: Client, key: string, operation: RegisterOperation): Promise<RegisterResult> {
     if (operation.type === 'read') return (await client.get(key))?.value ?? null
+
     if (operation.type === 'write') {
-      this.acknowledged(await client.put(key, String(operation.value)))
+      this.recordWrite(await client.put(key, String(operation.value)))
       return null
     }
-    const holds: Condition = operation.from === null ? { key, exists: false } : { key, value: String(operation.from) }
-    const outcome = await client.transaction({ if: [holds], do: [{ put: key, value: String(operation.to) }] })
-    if (outcome.succeeded) this.acknowledged(outcome)
+
+    const condition: Condition =
+      operation.from === null ? { key, exists: false } : { key, value: String(operation.from) }
+    const outcome = await client.transaction({ if: [condition], do: [{ put: key, value: String(operation.to) }] })
+    if (outcome.succeeded) this.recordWrite(outcome)
     return outcome.succeeded
   }
 
-  private acknowledged({ revision }: Written): void {
+  private recordWrite({ revision }: Written): void {
     this.trial.writes.push({ revision, at: this.trial.now })
   }
 
@@ -75,6 +85,14 @@ export class Registers {
         throw violation('reads and writes are linearizable', `${key}: ${verdictText(verdict, register())}`)
     }
   }
+}
+
+/** `value` is new, and `lastSeen` is what this client believes the key to hold. */
+function drawOperation(value: string, lastSeen: RegisterResult): RegisterOperation {
+  const dice = Math.random()
+  if (dice < 0.3) return { type: 'write', value }
+  if (dice < 0.5) return { type: 'cas', from: lastSeen, to: value }
+  return { type: 'read' }
 }
 
 /**

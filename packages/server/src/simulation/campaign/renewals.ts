@@ -32,7 +32,9 @@ export async function checkRenewals(trial: Trial): Promise<void> {
 
   const renewals: Renewal[] = []
   let leader = await world.leader()
-  for (const id of granted.filter((one) => one !== undefined)) {
+  for (const id of granted) {
+    if (id === undefined) continue
+
     await sleep(pauseMs)
     leader = await world.leader()
     const sentAt = trial.now

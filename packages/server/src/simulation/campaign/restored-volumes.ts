@@ -7,14 +7,14 @@ import { isFailure, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
 /** Longer than a member takes to save its peers' watermarks. */
-const noticedMs = 6500
+const watermarksSavedMs = 6500
 /** Enough for two starts of the slowest state machine. */
 const recoveryMs = 90_000
 /** How long a client may take to reconnect, and to renew its lease. */
 const noticeMs = 30_000
 
-const continues = 'a cluster continues from restored volumes'
-const notices = 'clients notice that volumes were restored'
+const clusterContinues = 'a cluster continues from restored volumes'
+const clientsNotice = 'clients notice that volumes were restored'
 
 /**
  * Copies the members' volumes at different times, and later restores a majority of them or all, with
@@ -23,11 +23,11 @@ const notices = 'clients notice that volumes were restored'
 export async function checkRestoredVolumes(trial: Trial): Promise<void> {
   const { world } = trial
   await using client = trial.connect()
-  await putSurely(trial, client, 'volumes/kept')
+  await putUntilAcknowledged(trial, client, 'volumes/kept')
   const lease = await client.lease(60)
 
   const restoreCopies = await copyVolumes(trial, client)
-  const lostRevision = await putSurely(trial, client, 'volumes/lost')
+  const lostRevision = await putUntilAcknowledged(trial, client, 'volumes/lost')
   const watched = client.watch('volumes/never', { from: lostRevision + 1 }).next()
   const watchEnd = watched.catch((error: unknown) => error)
 
@@ -38,18 +38,23 @@ export async function checkRestoredVolumes(trial: Trial): Promise<void> {
 
   // The first client stays idle, so that its watch and its lease have to notice the recovery by themselves.
   await using newClient = trial.connect()
-  trial.inForce(continues)
-  const revision = await putSurely(trial, newClient, 'volumes/new')
+  trial.inForce(clusterContinues)
+  const revision = await putUntilAcknowledged(trial, newClient, 'volumes/new')
   await checkEveryMember(trial)
   if ((await newClient.get('volumes/kept')) === undefined)
-    throw violation(continues, 'a write from before the oldest copy is gone')
+    throw violation(clusterContinues, 'a write from before the oldest copy is gone')
 
-  trial.inForce(notices)
-  if (revision <= lostRevision) throw violation(notices, `revision ${revision} was used twice`)
-  for (const end = trial.now + noticeMs; !lease.signal.aborted; await sleep(500))
-    if (trial.now > end) throw violation(notices, 'the holder of a lease was not told')
+  trial.inForce(clientsNotice)
+  if (revision <= lostRevision) throw violation(clientsNotice, `revision ${revision} was used twice`)
+
+  const deadline = trial.now + noticeMs
+  while (!lease.signal.aborted) {
+    if (trial.now > deadline) throw violation(clientsNotice, 'the holder of a lease was not told')
+    await sleep(500)
+  }
+
   const outcome = await Promise.race([watchEnd, sleep(noticeMs)])
-  if (!(outcome instanceof Compacted)) throw violation(notices, 'a watch did not fail as Compacted')
+  if (!(outcome instanceof Compacted)) throw violation(clientsNotice, 'a watch did not fail as Compacted')
   trial.count('recoveries from restored volumes')
 }
 
@@ -62,24 +67,26 @@ async function copyVolumes(trial: Trial, client: Client): Promise<(() => void)[]
   const restoreCopies: (() => void)[] = []
   for (const name of world.members.filter((other) => other !== newest)) {
     restoreCopies.push(world.machine(name).storage.copy())
-    await putSurely(trial, client, 'volumes/between')
+    await putUntilAcknowledged(trial, client, 'volumes/between')
     await sleep(pick(draws, [0, 300, 2000]))
   }
 
-  await sleep(noticedMs)
+  await sleep(watermarksSavedMs)
   if (chance(draws, 0.7)) restoreCopies.push(world.machine(newest).storage.copy())
   return restoreCopies
 }
 
 /** Repeats a put until it is acknowledged, and returns its revision. */
-async function putSurely(trial: Trial, client: Client, key: string): Promise<number> {
-  for (const end = trial.now + recoveryMs; trial.now < end; await sleep(200)) {
+async function putUntilAcknowledged(trial: Trial, client: Client, key: string): Promise<number> {
+  const deadline = trial.now + recoveryMs
+  while (trial.now < deadline) {
     try {
       const { revision } = await client.put(key, 'value')
       return revision
     } catch (error) {
       if (!isFailure(error)) throw error
     }
+    await sleep(200)
   }
-  throw violation(continues, `no member has accepted ${key}`)
+  throw violation(clusterContinues, `no member has accepted ${key}`)
 }

@@ -52,31 +52,36 @@ async function prepare(trial: Trial, { largeValueBytes, leaderPriorities }: Plan
 async function play(trial: Trial, plan: Plan): Promise<void> {
   const { randomFaultsMs, outage, largeValueBytes, restoresVolumes, overload } = plan
   const { world } = trial
-  const [registers, follower] = [new Registers(trial), new Follower(trial)]
+  const registers = new Registers(trial)
+  const follower = new Follower(trial)
   const workloads = workloadsOf(trial, registers, follower)
   const finished = Object.entries(workloads).map(async ([name, run]) => world.process(name, async () => run(name)))
+
+  // Random faults hit the workloads and the members.
   await sleep(randomFaultsMs / 2)
   if (largeValueBytes !== undefined) finished.push(writeLargeValues(trial, largeValueBytes))
   await sleep(randomFaultsMs / 2)
   await world.heal()
   trial.isHealed = true
+
+  // One member has an outage that lasts long enough for the others to owe service without it.
   await sleep(settleMs / 2)
   await beginOutage(world, outage)
   // A follower that cannot respond still gets new entries, until the leader has too many appends in flight.
   await Promise.all([sleep(outageMs), outage.type === 'firewall' && writeBurst(trial, 300)])
   await world.heal()
   await checkEveryMember(trial)
+
+  // The workloads finish, and their histories are checked.
   trial.isEnding = true
   await Promise.all(finished)
   await sleep(closeMs)
-  trial.inForce('nothing is left open after close')
-  for (const name of Object.keys(workloads)) {
-    const open = [...world.machine(name).process.handles].map(({ description }) => description)
-    if (open.length > 0) throw violation('nothing is left open after close', `${name} has ${open.join(', ')}`)
-  }
+  checkNothingIsOpen(trial, Object.keys(workloads))
   // A lost or a rejected write also breaks linearizability, but the follower's checks name the cause.
   await follower.check()
   registers.check()
+
+  // The remaining checks each need a cluster without other faults or clients.
   await checkManyStreams(trial, await world.leader())
   await checkCatchUp(trial)
   await checkRenewals(trial)
@@ -86,12 +91,24 @@ async function play(trial: Trial, plan: Plan): Promise<void> {
   await stopMembers(trial)
 }
 
+function checkNothingIsOpen(trial: Trial, processes: readonly string[]): void {
+  trial.inForce('nothing is left open after close')
+
+  for (const name of processes) {
+    const open = [...trial.world.machine(name).process.handles].map(({ description }) => description)
+    if (open.length > 0) throw violation('nothing is left open after close', `${name} has ${open.join(', ')}`)
+  }
+}
+
+/** The function of each client process, by its host name. */
 function workloadsOf(
   trial: Trial,
   registers: Registers,
   follower: Follower,
 ): Record<string, (name: string) => Promise<unknown>> {
-  const [locks, permissions] = [new Locks(trial), new Permissions(trial)]
+  const locks = new Locks(trial)
+  const permissions = new Permissions(trial)
+
   return {
     'client-1': async (name) => registers.run(name),
     'client-2': async (name) => registers.run(name),
@@ -111,9 +128,12 @@ async function beginOutage(world: SimulatedWorld, { type, at, sparesClients }: O
   const leader = await world.leader()
   const followers = world.members.filter((name) => name !== leader)
   const target = at === 'leader' ? leader : pick(world.site.draws.for('outage'), followers)
+
   if (faultKinds[type].affects === 'links' && sparesClients) {
     for (const peer of world.members) if (peer !== target) world.inject(type, target, { peer })
-  } else world.inject(type, target)
+  } else {
+    world.inject(type, target)
+  }
 }
 
 /** Stops the members. One of them has a login in flight, which waits for its paused peers. */
@@ -122,15 +142,18 @@ async function stopMembers(trial: Trial): Promise<void> {
   const first = pick(world.site.draws.for('stop'), world.members)
   const others = world.members.filter((name) => name !== first)
   await using client = trial.connectTo(first)
+
   for (const name of others) world.inject('pause', name, { duration: 300 })
   const read = client.get('kv/a').catch((error: unknown) => {
     if (!isFailure(error)) throw error
   })
   await sleep(100)
+
   world.inject('shutdown', first)
   await read
   for (const name of others) world.inject('shutdown', name)
   await sleep(stopMs)
+
   trial.inForce('a member stops within its grace period')
   const late = world.members.find((name) => world.machine(name).process.isAlive)
   if (late !== undefined) throw violation('a member stops within its grace period', `${late} is still running`)

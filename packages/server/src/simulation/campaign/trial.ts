@@ -26,7 +26,10 @@ export async function think(meanMs: number): Promise<void> {
   await sleep(2 * meanMs * Math.random())
 }
 
-/** What the workloads of one seed share. */
+/**
+ * What the workloads and checks of one seed of the server's campaign share: the world, the ways to connect to it, the
+ * acknowledged writes, and the statistics on which checks were made.
+ */
 export class Trial {
   readonly world: SimulatedWorld
   readonly health: Health
@@ -64,6 +67,7 @@ export class Trial {
     return this.world.faults.records.some(({ type }) => type === 'compaction')
   }
 
+  /** Counts an event for the campaign's statistics. */
   count(what: string): void {
     this.counts.set(what, (this.counts.get(what) ?? 0) + 1)
   }
@@ -110,21 +114,27 @@ export class Trial {
     const overdue = setTimeout(() => {
       if (!this.health.wasPaused(client, start)) throw violation('a call ends within its timeout', `${client}: ${what}`)
     }, timeoutMs + 1000)
+
     const outcome = await call().catch((error: unknown) => {
       if (isFailure(error)) return error
       throw error
     })
     clearTimeout(overdue)
+
     if (!this.health.wasPaused(client, start)) this.inForce('a call ends within its timeout')
     const hasFailed = isFailure(outcome) && !isExpected(outcome)
     this.count(hasFailed ? `calls that failed as ${outcome.name}` : 'calls that got a response')
+
     if (!this.health.owesService(client, start)) return outcome
     this.count('calls that had to succeed')
     this.inForce('a call succeeds while a healthy majority is reachable')
     if (!hasFailed) return outcome
-    // A write cannot be sent again once a member has it.
+
+    // A write cannot be sent again once a member has it, so it may time out at a slow member.
     const slow = this.health.slowMembers(start - settleMs)
-    if (outcome instanceof Unknown && slow.some((name) => outcome.message.startsWith(clientUrlOf(name)))) return outcome
+    const wentToSlowMember = slow.some((name) => outcome.message.startsWith(clientUrlOf(name)))
+    if (outcome instanceof Unknown && wentToSlowMember) return outcome
+
     const details = `${client}: ${what}, sent at ${(start / 1000).toFixed(3)} s: ${outcome.message}`
     throw violation('a call succeeds while a healthy majority is reachable', details)
   }

@@ -6,7 +6,12 @@ import { runSeed, type Setup } from '../run.ts'
 import { Trial } from './trial.ts'
 import { Follower } from './watches.ts'
 
-/** Writes revisions 2 to 4, compacts them, and checks them against the outcomes that `record` claims. */
+// The campaign's check for lost and rejected writes must still work after the store has compacted them.
+
+/**
+ * Writes revisions 2 to 4, of which 3 is outside `kv/`, and compacts them. `record` then claims outcomes of writes.
+ * Returns the violation that the check finds, if any.
+ */
 async function checkAfterCompaction(record: (trial: Trial) => void): Promise<string | undefined> {
   let violation: string | undefined
   const scenario: Setup['scenario'] = async (world) => {
@@ -15,27 +20,37 @@ async function checkAfterCompaction(record: (trial: Trial) => void): Promise<str
     await client.put('kv/a', 'first')
     await client.put('other', '')
     await client.put('kv/a', 'last')
+
     world.inject('compaction', await world.leader(), { duration: 100 })
     await sleep(1000)
     await expect(client.watch('kv/a', { from: 3 }).next()).rejects.toThrow('compacted')
+
     record(trial)
     await new Follower(trial).check().catch((error: unknown) => (violation = String(error)))
   }
   const setup = { configs: memberConfigs(1, 'raft'), faults: [], bottlenecks: [], timeLimit: 60_000, scenario }
+
   const restore = intercept()
   const { failure } = await runSeed(setup, 1).finally(restore)
+
   expect(failure).toBeUndefined()
   return violation
 }
 
 test('a compacted write does not count as lost', async () => {
-  expect(await checkAfterCompaction(({ writes }) => writes.push({ revision: 2, at: 0 }))).toBeUndefined()
+  const violation = await checkAfterCompaction(({ writes }) => writes.push({ revision: 2, at: 0 }))
+
+  expect(violation).toBeUndefined()
 })
 
 test('a compaction does not hide a lost write', async () => {
-  expect(await checkAfterCompaction(({ writes }) => writes.push({ revision: 3, at: 0 }))).toContain('is never lost')
+  const violation = await checkAfterCompaction(({ writes }) => writes.push({ revision: 3, at: 0 }))
+
+  expect(violation).toContain('is never lost')
 })
 
 test('a compaction does not hide a rejected write that was applied', async () => {
-  expect(await checkAfterCompaction(({ rejectedValues }) => rejectedValues.add('first'))).toContain('is never applied')
+  const violation = await checkAfterCompaction(({ rejectedValues }) => rejectedValues.add('first'))
+
+  expect(violation).toContain('is never applied')
 })

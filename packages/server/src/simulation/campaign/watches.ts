@@ -32,7 +32,10 @@ function writeText({ revision, key, checksum }: Write): string {
   return `${key} at revision ${revision} with checksum ${checksum}`
 }
 
-/** Follows `kv/` with the client, across failovers and its own restarts, and checks that it sees each change once. */
+/**
+ * A workload of the campaign that watches `kv/` with the client, across failovers and its own restarts. At the end,
+ * `check` verifies that it has seen each change once, and that the store has kept exactly the right writes.
+ */
 export class Follower {
   private readonly trial: Trial
   private readonly seen: Write[] = []
@@ -48,15 +51,8 @@ export class Follower {
     const { trial } = this
     await using client = trial.connect()
     const stop = new AbortController()
-    const monitor = setInterval(() => {
-      const since = trial.now - settleMs
-      const isOwed = trial.health.owesService(name, since)
-      if (isOwed && trial.writes.some(({ at }) => at < since)) trial.inForce("a client's watch makes progress")
-      const next = trial.writes.find(({ revision }) => revision > this.revision)
-      if (next === undefined) return void (trial.isEnding && stop.abort())
-      if (next.at < since && isOwed)
-        throw violation("a client's watch makes progress", `${name} has not seen revision ${next.revision}`)
-    }, 1000)
+    const monitor = setInterval(() => this.checkProgress(name, stop), 1000)
+
     while (!stop.signal.aborted) {
       try {
         for await (const batch of client.watch({ prefix: 'kv/' }, { from: this.revision + 1, signal: stop.signal })) {
@@ -70,18 +66,38 @@ export class Follower {
         await think(500)
       }
     }
+
     clearInterval(monitor)
+  }
+
+  /** The watch must not lag behind the writes for long. Stops it once the run is ending and it has seen them all. */
+  private checkProgress(name: string, stop: AbortController): void {
+    const { trial } = this
+    const since = trial.now - settleMs
+    const isOwed = trial.health.owesService(name, since)
+    if (isOwed && trial.writes.some(({ at }) => at < since)) trial.inForce("a client's watch makes progress")
+
+    const next = trial.writes.find(({ revision }) => revision > this.revision)
+    if (next === undefined) {
+      if (trial.isEnding) stop.abort()
+    } else if (next.at < since && isOwed) {
+      throw violation("a client's watch makes progress", `${name} has not seen revision ${next.revision}`)
+    }
   }
 
   private skipTo({ oldest, message }: Compacted): void {
     if (!this.trial.mayBeCompacted || oldest <= this.revision)
       throw violation('a watch fails as Compacted only if its changes are gone', `after ${this.revision}: ${message}`)
+
     this.trial.count('watches that missed a compaction')
-    while (this.revision < oldest) this.skipped.add(++this.revision)
+    while (this.revision < oldest) {
+      this.revision++
+      this.skipped.add(this.revision)
+    }
   }
 
   /** The revision of the last compaction, or 0. */
-  private async compacted(client: Client): Promise<number> {
+  private async findCompactedRevision(client: Client): Promise<number> {
     const watch = client.watch({ prefix: 'kv/' }, { from: 1 })
     try {
       await watch.next()
@@ -94,15 +110,17 @@ export class Follower {
   }
 
   /** All writes under `kv/`. Those that the store has compacted come from the simulation's record. */
-  private async history(): Promise<readonly Write[]> {
+  private async readHistory(): Promise<readonly Write[]> {
     await using client = this.trial.connect()
     const last = await client.put('kv/end', '')
-    const from = (await this.compacted(client)) + 1
+    const from = (await this.findCompactedRevision(client)) + 1
+
     const history: Write[] = []
     for (let revision = 1; revision < from; revision++) {
       for (const { key, checksum } of this.trial.world.site.history.changesAt(revision))
         if (key.startsWith('kv/')) history.push({ revision, key, checksum })
     }
+
     for await (const { changes, revision } of client.watch({ prefix: 'kv/' }, { from })) {
       history.push(...changes.map(writeOf))
       if (revision >= last.revision) break
@@ -113,22 +131,26 @@ export class Follower {
   /** Compares what it saw with the store's history, and that history with the outcomes of the writes. */
   async check(): Promise<void> {
     const { trial } = this
-    const history = await this.history()
+    const history = await this.readHistory()
+
     for (const value of trial.rejectedValues) {
       trial.inForce('a rejected write is never applied')
       const rejected = checksumOf(value)
       const applied = history.find(({ checksum }) => checksum === rejected)
       if (applied !== undefined) throw violation('a rejected write is never applied', `${applied.key} = ${value}`)
     }
+
     const revisions = new Set(history.map(({ revision }) => revision))
     if (trial.writes.length > 0) trial.inForce('an acknowledged write is never lost')
     const lost = trial.writes.find(({ revision }) => !revisions.has(revision))
     if (lost !== undefined) throw violation('an acknowledged write is never lost', `revision ${lost.revision}`)
+
     const due = history
       .filter(({ revision }) => revision <= this.revision && !this.skipped.has(revision))
       .map(writeText)
     const seen = this.seen.map(writeText)
     if (due.length > 0) trial.inForce('a watch delivers each change once, in order')
+    // The extra element finds a watch that has seen more than was due.
     const at = [...due, undefined].findIndex((write, i) => write !== seen[i])
     if (at >= 0) throw violation('a watch delivers each change once, in order', `saw ${seen[at]}, not ${due[at]}`)
   }
@@ -137,6 +159,7 @@ export class Follower {
 /** The metadata of a call by root that requires a leader. */
 async function metadataAt(trial: Trial, channel: GrpcChannel): Promise<Record<string, string>> {
   if (!trial.hasUsers) return { hasleader: 'true' }
+
   const login = await channel.unary('/etcdserverpb.Auth/Authenticate', encode('AuthenticateRequest', root), {
     timeout: 5000,
   })
@@ -157,9 +180,11 @@ export async function watchAt(trial: Trial, name: string, member: string): Promi
   }
 }
 
+/** Returns when the watch ends, or when a fault between the process and the member excuses it from making progress. */
 async function watchOnce(trial: Trial, name: string, member: string, channel: GrpcChannel): Promise<void> {
   const opened = trial.now
   const metadata = await metadataAt(trial, channel)
+
   const { promise: over, resolve: end } = withResolvers<void>()
   let reached: { readonly revision: number; readonly at: number } | undefined
   const message = (bytes: Uint8Array): void => {
@@ -168,10 +193,15 @@ async function watchOnce(trial: Trial, name: string, member: string, channel: Gr
     if (events.length > 0) trial.count('responses to watches at one member')
     if (canceled) end()
   }
+
   channel.stream(watchPath, { message, ended: () => end() }, { metadata }).send(createRequest)
   const monitor = setInterval(() => {
-    if (trial.isEnding || !trial.health.areConnected(name, member, opened)) return end()
+    if (trial.isEnding || !trial.health.areConnected(name, member, opened)) {
+      end()
+      return
+    }
     if (reached === undefined) return
+
     if (trial.now - opened > settleMs) trial.inForce('a watch that requires a leader makes progress or ends')
     const next = trial.writes.find(({ revision }) => revision > (reached?.revision ?? 0))
     if (next !== undefined && trial.now - Math.max(next.at, reached.at) > settleMs)
@@ -180,6 +210,7 @@ async function watchOnce(trial: Trial, name: string, member: string, channel: Gr
         `${member} has not sent revision ${next.revision}`,
       )
   }, 1000)
+
   await over
   clearInterval(monitor)
 }
@@ -190,8 +221,10 @@ export async function checkManyStreams(trial: Trial, member: string): Promise<vo
   const metadata = await metadataAt(trial, channel)
   const handler = { message: () => undefined, ended: () => undefined }
   for (let i = 0; i < 300; i++) channel.stream(watchPath, handler, { metadata }).send(createRequest)
+
   const status = channel.unary('/etcdserverpb.Maintenance/Status', new Uint8Array(0), { metadata })
-  if ((await Promise.race([status, sleep(settleMs, undefined, { ref: false })])) === undefined)
+  const response = await Promise.race([status, sleep(settleMs, undefined, { ref: false })])
+  if (response === undefined)
     throw violation('a call succeeds while a healthy majority is reachable', 'a call waits behind 300 open watches')
   channel.close()
 }

@@ -7,9 +7,10 @@ import type { Original } from './redirect.ts'
 /** Every simulation starts at this wall-clock time. */
 const epoch = Date.UTC(2030, 0, 1)
 
-/** The functions that read a machine's wall clock or monotonic clock. */
+/** Makes the functions that read the wall clock or the monotonic clock return the time of the caller's machine. */
 export function redirectClocks(): void {
   const nanoseconds = ({ host }: Process): number => Math.round(host.clock.now() * 1e6)
+
   redirect(performance, 'now', ({ host }) => host.clock.now())
   for (const owner of [process, os]) redirect(owner, 'uptime', ({ host }) => host.clock.now() / 1000)
   redirect(process, 'hrtime', (process, [seconds, nanos]: readonly [number, number] = [0, 0]) => {
@@ -17,6 +18,7 @@ export function redirectClocks(): void {
     return [Math.floor(elapsed / 1e9), elapsed % 1e9]
   })
   redirect(process.hrtime, 'bigint', (process) => BigInt(nanoseconds(process)))
+
   redirect(Date, 'now', ({ host }) => epoch + host.wallOffset + Math.floor(host.clock.now()))
   redirectTemporal()
 }
@@ -32,13 +34,10 @@ export function redirectDefaultTimes(): void {
   replace(Date.prototype, 'constructor', () => Date)
 
   const formats = Intl.DateTimeFormat.prototype
-  redirectProperty(
-    formats,
-    'format',
-    (_, format: Original) =>
-      (date: unknown = Date.now()) =>
-        format(date),
-  )
+  const formatWithDefault = (_: Process, format: Original) => {
+    return (date: unknown = Date.now()) => format(date)
+  }
+  redirectProperty(formats, 'format', formatWithDefault)
   completeArguments(formats, 'formatToParts', (date: unknown = Date.now()) => [date])
 
   const origins = new WeakMap<Process, number>()
@@ -46,14 +45,16 @@ export function redirectDefaultTimes(): void {
     if (!origins.has(process)) origins.set(process, Date.now() - Math.floor(performance.now()))
     return origins.get(process)
   })
+
   completeArguments(performance, 'mark', (name: string, options?: { startTime?: number }) => [
     name,
     { ...options, startTime: options?.startTime ?? performance.now() },
   ])
   completeArguments(performance, 'measure', (name: string, from?: string | Measure, end?: string) => {
     const options = typeof from === 'object' ? from : { start: from }
-    const hasEnd = (end ?? options.end) !== undefined || (options.start !== undefined && options.duration !== undefined)
-    return hasEnd ? [name, from, end] : [name, { ...options, end: performance.now() }]
+    const hasExplicitEnd = (end ?? options.end) !== undefined
+    const hasImpliedEnd = options.start !== undefined && options.duration !== undefined
+    return hasExplicitEnd || hasImpliedEnd ? [name, from, end] : [name, { ...options, end: performance.now() }]
   })
 }
 
@@ -86,9 +87,11 @@ interface Temporal {
 function redirectTemporal(): void {
   const temporal = Reflect.get(globalThis, 'Temporal') as Temporal | undefined
   if (temporal === undefined) return
+
   const { Now } = temporal
   const instant = (): Instant => temporal.Instant.fromEpochMilliseconds(Date.now())
   const zoned = (zone = Now.timeZoneId()): ZonedDateTime => instant().toZonedDateTimeISO(zone)
+
   redirect(Now, 'instant', instant)
   redirect(Now, 'zonedDateTimeISO', (_, zone) => zoned(zone))
   redirect(Now, 'plainDateTimeISO', (_, zone) => zoned(zone).toPlainDateTime())

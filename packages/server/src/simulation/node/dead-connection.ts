@@ -26,7 +26,9 @@ export class DeadConnection {
     this.fail = fail
   }
 
-  /** Starts the keepalive timer. `delay` is the idle time before the first probe, or undefined to turn keepalive off. */
+  /**
+   * Starts the keepalive timer. `delay` is the idle time before the first probe, or undefined to turn keepalive off.
+   */
   setKeepAlive(delay: number | undefined): void {
     const version = ++this.keepAliveVersion
     if (delay === undefined) return

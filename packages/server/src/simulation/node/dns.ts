@@ -8,12 +8,16 @@ import { redirect } from './redirect.ts'
 import { systemError } from './system-error.ts'
 import { setImmediateIn } from './timers.ts'
 
-/** The name of a machine is its host name. Apart from loopback, it has one IPv4 address. */
+// Name resolution within a simulation. Only `localhost`, the members and the processes have names.
+
+/** Resolves a host name. A machine has one IPv4 address, apart from loopback. An unknown name has none. */
 export function addressesOf(process: Process, host: string): string[] {
   const name = host.toLowerCase().replace(/\.$/, '')
   if (name === 'localhost') return ['127.0.0.1', '::1']
+
   const machine = machineOf(process).site.machines.get(name)
   if (machine !== undefined) return [machine.address]
+
   return isIP(host) === 0 ? [] : [host]
 }
 
@@ -38,20 +42,24 @@ type Callback = (error: Error | null, address?: string | LookupAddress[], family
 
 function lookup(process: Process, host: string, options: Options, done: Callback): void {
   const { family = 0, all = false }: LookupOptions = typeof options === 'number' ? { family: options } : (options ?? {})
+
   setImmediateIn(process, () => {
     const found = addressesOf(process, host)
-      .filter((address) => [0, isIP(address), familyOf(address)].includes(family))
+      .filter((address) => family === 0 || family === isIP(address) || family === familyOf(address))
       .map((address) => ({ address, family: isIP(address) }))
+
     if (found[0] === undefined) done(unknownHost(host))
     else if (all) done(null, found)
     else done(null, found[0].address, found[0].family)
   })
 }
 
+/** Simulates `dns.lookup`, and refuses the functions that would query a real name server. */
 export function redirectDns(): void {
   redirect(dns, 'lookup', (process, host: string, options: Options | Callback, done: Callback) =>
     typeof options === 'function' ? lookup(process, host, {}, options) : lookup(process, host, options, done),
   )
+
   redirect(
     dns.promises,
     'lookup',
@@ -62,9 +70,10 @@ export function redirectDns(): void {
         )
       }),
   )
+
   const remedy = 'Use dns.lookup, which knows the simulated members and processes'
   for (const owner of [dns, dns.promises, dns.Resolver.prototype, dns.promises.Resolver.prototype]) {
-    for (const name of Object.getOwnPropertyNames(owner).filter((key) => /^(resolve|reverse|lookupService)/.test(key)))
-      redirect(owner, name, (process) => refuseRealIo(process, `dns.${name}()`, remedy))
+    const queries = Object.getOwnPropertyNames(owner).filter((key) => /^(resolve|reverse|lookupService)/.test(key))
+    for (const name of queries) redirect(owner, name, (process) => refuseRealIo(process, `dns.${name}()`, remedy))
   }
 }

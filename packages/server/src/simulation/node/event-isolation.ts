@@ -5,6 +5,10 @@ import type { Handle, Process } from '../os/process.ts'
 import { replace } from './redirect.ts'
 import type { Original } from './redirect.ts'
 
+// Simulated processes may share an `EventEmitter` or an `EventTarget`, such as a test's fake of an external service.
+// Left alone, a listener would run in whichever process emits the event, even if its own is paused or has crashed. So
+// each listener on a shared object is wrapped in a `Delivery`, which runs it in the process that added it.
+
 /** Members share no objects, so their listeners are left alone. */
 function userProcess(): Process | undefined {
   const process = running.getStore()
@@ -20,9 +24,14 @@ class Delivery {
   constructor(process: Process, listener: Original) {
     const scope = new AsyncResource('SimulatedListener')
     const isCanceled = (): boolean => this.isCanceled
+
     this.deliver = function (...values) {
       const call = (): unknown => listener.apply(this, values)
-      if (!process.canRun) return process.enter(() => isCanceled() || call(), scope)
+      if (!process.canRun) {
+        const callUnlessCanceled = (): unknown => isCanceled() || call()
+        process.enter(callUnlessCanceled, scope)
+        return undefined
+      }
       if (running.getStore() === process) return call()
 
       try {
@@ -53,6 +62,7 @@ const creators = new WeakMap<object, Process>()
 const subscriptions = new WeakMap<object, Set<Subscription>>()
 const wrappers = new WeakSet<object>()
 
+/** Wraps a listener only if its emitter is shared: if another process has created it, or emits its events. */
 export function isolateEmitters(): void {
   const { prototype } = EventEmitter
   replace(
@@ -65,6 +75,7 @@ export function isolateEmitters(): void {
         original.call(this, options)
       },
   )
+
   for (const name of ['on', 'addListener', 'prependListener']) {
     replace(
       prototype,
@@ -77,6 +88,7 @@ export function isolateEmitters(): void {
         },
     )
   }
+
   for (const name of ['off', 'removeListener']) {
     replace(
       prototype,
@@ -84,33 +96,43 @@ export function isolateEmitters(): void {
       (original) =>
         function (this: EventEmitter, event: string, listener: Listener) {
           // Processes that run the same code may have added the same function.
-          const own = [...(subscriptions.get(this) ?? [])].findLast(
-            (one) => one.process === running.getStore() && one.event === event && one.wrapper.listener === listener,
+          const subscription = [...(subscriptions.get(this) ?? [])].findLast(
+            (candidate) =>
+              candidate.process === running.getStore() &&
+              candidate.event === event &&
+              candidate.wrapper.listener === listener,
           )
-          own?.cancel()
-          return original.call(this, event, own?.wrapper ?? listener)
+          subscription?.cancel()
+          return original.call(this, event, subscription?.wrapper ?? listener)
         },
     )
   }
+
   replace(
     prototype,
     'emit',
     (original) =>
       function (this: EventEmitter, ...values: unknown[]) {
         const creator = creators.get(this)
-        if (creator !== undefined && (userProcess() ?? creator) !== creator) share(creator, this, values[0] as string)
+        if (creator !== undefined) {
+          const isFromAnotherProcess = (userProcess() ?? creator) !== creator
+          if (isFromAnotherProcess) share(creator, this, values[0] as string)
+        }
         return original.apply(this, values)
       },
   )
 }
 
-/** Another process emits an event, so the emitter is not private after all: a fake may have created it for its caller. */
+/**
+ * Another process emits an event, so the emitter is not private after all: a fake may have created it for its caller.
+ */
 function share(creator: Process, emitter: EventEmitter, event: string): void {
   // Removing and adding the listeners would emit events of its own.
   const events = Reflect.get(emitter, '_events') as Record<string, Listener | Listener[] | undefined>
   const listeners = events[event]
+  if (listeners === undefined || [listeners].flat().every((listener) => wrappers.has(listener))) return
+
   const wrap = (listener: Listener): Listener => running.run(creator, subscribe, creator, emitter, event, listener)
-  if (listeners === undefined || [listeners].flat().every((one) => wrappers.has(one))) return
   if (Array.isArray(listeners)) Object.assign(listeners, listeners.map(wrap))
   else events[event] = wrap(listeners)
 }
@@ -118,9 +140,11 @@ function share(creator: Process, emitter: EventEmitter, event: string): void {
 /** Returns the listener to register. It is removed when the process ends, as a closed connection would be. */
 function subscribe(process: Process, emitter: EventEmitter, event: string, listener: Listener): Listener {
   if (typeof listener !== 'function' || wrappers.has(listener)) return listener
+
   const isOnce = listener.listener !== undefined
-  const all = subscriptions.get(emitter) ?? new Set()
+  const emitterSubscriptions = subscriptions.get(emitter) ?? new Set()
   const remove = (): unknown => EventEmitter.prototype.removeListener.call(emitter, event, wrapper)
+
   const delivery = new Delivery(process, function (...values) {
     if (isOnce) subscription.cancel()
     return listener.apply(this, values)
@@ -130,6 +154,7 @@ function subscribe(process: Process, emitter: EventEmitter, event: string, liste
     return delivery.deliver.apply(this, values)
   }
   wrapper.listener = listener.listener ?? listener
+
   const subscription: Subscription = {
     process,
     event,
@@ -139,7 +164,7 @@ function subscribe(process: Process, emitter: EventEmitter, event: string, liste
     hasRef: () => (creators.get(emitter) ?? process) !== process && emitter.rawListeners(event).includes(wrapper),
     cancel() {
       delivery.isCanceled = true
-      all.delete(subscription)
+      emitterSubscriptions.delete(subscription)
       process.handles.delete(subscription)
     },
     abandon() {
@@ -147,8 +172,9 @@ function subscribe(process: Process, emitter: EventEmitter, event: string, liste
       remove()
     },
   }
+
   wrappers.add(wrapper)
-  subscriptions.set(emitter, all.add(subscription))
+  subscriptions.set(emitter, emitterSubscriptions.add(subscription))
   process.handles.add(subscription)
   return wrapper
 }
@@ -161,7 +187,8 @@ type Deliveries = Map<Process | undefined, Delivery>
 const registered = new WeakMap<object, WeakMap<EventListener, Map<string, Deliveries>>>()
 
 function keyOf(type: string, options: EventOptions): string {
-  return `${type} ${(typeof options === 'object' ? options?.capture : options) === true}`
+  const capture = typeof options === 'object' ? options?.capture : options
+  return `${type} ${capture === true}`
 }
 
 function deliveryOf(process: Process, target: object, key: string, listener: EventListener): Delivery {
@@ -170,14 +197,22 @@ function deliveryOf(process: Process, target: object, key: string, listener: Eve
   const deliveries = types.get(key) ?? new Map<Process, Delivery>()
   const existing = deliveries.get(process)
   if (existing?.isCanceled === false) return existing
+
   const delivery = new Delivery(
     process,
     typeof listener === 'function' ? listener : (event) => listener.handleEvent(event),
   )
-  registered.set(target, listeners.set(listener, types.set(key, deliveries.set(process, delivery))))
+
+  deliveries.set(process, delivery)
+  types.set(key, deliveries)
+  listeners.set(listener, types)
+  registered.set(target, listeners)
   return delivery
 }
 
+/**
+ * Wraps every listener that the scenario or one of its processes adds to an `EventTarget`, such as an `AbortSignal`.
+ */
 export function isolateEventTargets(): void {
   replace(
     EventTarget.prototype,
@@ -190,19 +225,22 @@ export function isolateEventTargets(): void {
         original.call(this, type, added, options)
       },
   )
+
   replace(
     EventTarget.prototype,
     'removeEventListener',
     (original) =>
       function (this: object, type: string, listener: EventListener, options: EventOptions) {
         const deliveries = registered.get(this)?.get(listener)?.get(keyOf(type, options))
-        const own = deliveries?.get(running.getStore())
-        if (own === undefined) {
+        const delivery = deliveries?.get(running.getStore())
+
+        if (delivery === undefined) {
+          // The caller has not added this listener itself, so it is removed for every process that has.
           original.call(this, type, listener, options)
           for (const { deliver } of deliveries?.values() ?? []) original.call(this, type, deliver, options)
         } else {
-          own.isCanceled = true
-          original.call(this, type, own.deliver, options)
+          delivery.isCanceled = true
+          original.call(this, type, delivery.deliver, options)
         }
       },
   )

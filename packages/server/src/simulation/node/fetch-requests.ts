@@ -31,7 +31,10 @@ export function timeoutError(phase: 'Connect' | 'Headers' | 'Body'): Error {
   return Object.assign(new Error(`${phase} Timeout Error`), fields)
 }
 
-/** A request of `fetch`. It takes over the timeouts, which undici would run on one timer for all processes and seeds. */
+/**
+ * A request of `fetch`, which Node.js implements with the library undici. Besides recording the request in the
+ * timeline, this takes over its timeouts, which undici would run on one timer for all processes and seeds.
+ */
 class FetchCall extends HttpCall {
   private readonly process: Process
   private readonly timeouts: Record<'Headers' | 'Body', number | undefined>
@@ -47,21 +50,25 @@ class FetchCall extends HttpCall {
   override uses(socket: Duplex): void {
     super.uses(socket)
     this.socket = socket
-    this.waitFor('Headers')
+    this.startTimeout('Headers')
   }
 
   responded(status: number): void {
+    // An informational response is followed by the real one.
     if (status < 200) return
+
     this.status = status
-    this.waitFor('Body')
+    this.startTimeout('Body')
   }
 
-  private waitFor(phase: 'Headers' | 'Body'): void {
+  private startTimeout(phase: 'Headers' | 'Body'): void {
     const { socket } = this
     this.timer?.close()
     if (socket === undefined) return
+
     const client = hiddenField(socket, 'client') as object
     const delay = this.timeouts[phase] ?? (hiddenField(client, `${phase.toLowerCase()} timeout`) as number)
+
     // Unread data means that the program is slow, not the server.
     const expire = (): unknown =>
       socket.readableLength > 0 ? this.timer?.refresh() : socket.destroy(timeoutError(phase))
@@ -84,6 +91,7 @@ class FetchCall extends HttpCall {
   }
 }
 
+/** Follows each `fetch` of a simulated process through the diagnostics channels of undici. */
 export function observeFetches(): void {
   const calls = new WeakMap<UndiciRequest, FetchCall>()
   const on = (channel: string, handle: (report: Report) => void): void => {
@@ -91,14 +99,19 @@ export function observeFetches(): void {
     subscribe(`undici:${channel}`, listener)
     onRestore(() => unsubscribe(`undici:${channel}`, listener))
   }
+
   on('request:create', ({ request }) => {
     const process = running.getStore()
     if (process === undefined) return
+
     // undici does not report the end of a WebSocket's handshake.
     if (request.upgrade === null) calls.set(request, new FetchCall(process, request))
+
+    // The `FetchCall` has read the timeouts, so undici's own are turned off.
     request.headersTimeout = 0
     request.bodyTimeout = 0
   })
+
   on('client:sendHeaders', ({ request, socket }) => calls.get(request)?.uses(socket))
   on('request:headers', ({ request, response }) => calls.get(request)?.responded(response.statusCode))
   on('request:trailers', ({ request }) => calls.get(request)?.completed())

@@ -26,32 +26,43 @@ const keepAliveMs = 60_000
 function globalAgents(): Set<Agent> {
   // Node.js loads undici, which creates the agent, when one of its classes is first used.
   Reflect.get(globalThis, 'Headers')
-  const all = [2, 1].map(
-    (api) => Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${api}`)) as Agent | undefined,
-  )
-  return new Set(all.filter((one): one is Agent => /^(EnvHttpProxy)?Agent$/.test(one?.constructor.name ?? '')))
+
+  const agents = new Set<Agent>()
+  for (const apiVersion of [2, 1]) {
+    const agent = Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${apiVersion}`)) as Agent | undefined
+    if (agent !== undefined && /^(EnvHttpProxy)?Agent$/.test(agent.constructor.name)) agents.add(agent)
+  }
+  return agents
 }
 
+/** Creates an agent with the same options and an empty pool, which opens its connections with `connect`. */
 function copyOf(agent: Agent, connect: (target: Target, done: Connected) => void): Agent {
   const options = agent.constructor.name === 'Agent' ? (hiddenField(agent, 'options') as object) : { noProxy: '*' }
   return Reflect.construct(agent.constructor, [{ ...options, connect }]) as Agent
 }
 
-/** `fetch` runs Node.js's own code, with an agent for each process. A saved reference to `fetch` therefore works too. */
+/**
+ * `fetch` runs Node.js's own code, with an agent for each process. A saved reference to `fetch` therefore works too.
+ */
 export function redirectFetch(): void {
   for (const agent of globalAgents()) {
     const agentOf = perProcess((process) => copyOf(agent, (target, done) => dial(process, target, done)))
     redirectMethod(agent, 'dispatch', ({ process }, ...values) => agentOf(process).dispatch(...values))
   }
+
   observeFetches()
+
   // undici cancels an unread response when it is garbage-collected, at a moment that no seed determines.
   redirect(FinalizationRegistry.prototype, 'register', () => undefined)
 }
 
+/** Opens a simulated connection for an agent. */
 function dial(process: Process, { protocol, hostname, port }: Target, done: Connected): void {
   if (protocol === 'https:') refuseTls(process)
+
   const socket = connectIn(process, { host: hostname, port: port || 80 }).setKeepAlive(true, keepAliveMs)
   const timer = setTimeoutIn(process, () => socket.destroy(timeoutError('Connect')), connectTimeoutMs).unref()
+
   let isSettled = false
   const settle = (error: Error | null = null): void => {
     if (isSettled) return
@@ -62,6 +73,7 @@ function dial(process: Process, { protocol, hostname, port }: Target, done: Conn
   socket.on('error', settle).on('connect', settle)
 }
 
+/** The classes of agents that `prepareFetch` has dealt with. */
 const prepared = new WeakSet<object>()
 
 /**
@@ -72,10 +84,12 @@ export async function prepareFetch(): Promise<void> {
   for (const agent of globalAgents()) {
     const isCurrent = agent === Reflect.get(globalThis, Symbol.for('undici.globalDispatcher.2'))
     if (isCurrent || prepared.has(agent.constructor)) continue
+
     const { promise: written, resolve, reject } = withResolvers<void>()
     const ignore = (): void => undefined
     const socket = new Duplex({ read: ignore, write: () => resolve() })
     const copy = copyOf(agent, (_, done) => queueMicrotask(() => done(null, socket)))
+
     copy.dispatch(
       { origin: 'http://localhost', path: '/', method: 'GET', headersTimeout: 0 },
       { onConnect: ignore, onHeaders: ignore, onData: ignore, onComplete: ignore, onError: reject },

@@ -10,7 +10,10 @@ import type { Tap } from './socket.ts'
 const recordedBytes = 2048
 const shownCharacters = 60
 
-/** An HTTP request and its response, in the timeline. The bodies are read from the connection, whatever the client. */
+/**
+ * An HTTP request and its response, as a call in the timeline. Both `fetch` and `http.request` create one. It taps the
+ * simulated socket for the bodies, so it does not depend on how the client sends or reads them.
+ */
 export class HttpCall implements Tap {
   status = 0
   private readonly call: Call
@@ -23,6 +26,7 @@ export class HttpCall implements Tap {
     const text = (): string => `${method} ${url} ${bodyOf(this.messages.sent)}`.trimEnd()
     const partialResult = (): string | undefined =>
       this.status === 0 ? undefined : `${this.status}, with the body still in progress`
+
     this.call = machineOf(process).site.timeline.call(process, {
       method,
       isWrite,
@@ -33,6 +37,7 @@ export class HttpCall implements Tap {
     })
   }
 
+  /** Call this when the request gets its connection. */
   uses(socket: unknown): void {
     this.connection = socket
     if (socket instanceof Socket) socket.tap = this
@@ -45,13 +50,16 @@ export class HttpCall implements Tap {
   }
 
   record(direction: 'sent' | 'received', data: Buffer): void {
-    if (!this.isOver)
-      this.messages[direction] += data.toString('latin1', 0, recordedBytes - this.messages[direction].length)
+    if (this.isOver) return
+
+    const bytesLeft = recordedBytes - this.messages[direction].length
+    this.messages[direction] += data.toString('latin1', 0, bytesLeft)
   }
 
   completed(): void {
     const { status } = this
     const text = (): string => `${status} ${bodyOf(this.messages.received) || (STATUS_CODES[status] ?? '')}`
+
     this.isOver = true
     if (status >= 500) this.call.failed(text())
     else this.call.returned(text)
@@ -65,10 +73,16 @@ export class HttpCall implements Tap {
 
 /** The start of a message's body. It is empty for compressed and binary data, and for pages and forms. */
 function bodyOf(message: string): string {
+  // Informational responses, such as 100 Continue, may precede the head.
   const [, head = '', rest = ''] = /^(?:HTTP\/1\.1 1.*?\r\n\r\n)*(.*?)\r\n\r\n(.*)/s.exec(message) ?? []
   if (/^content-(encoding:|type: *(text\/html|multipart))/im.test(head)) return ''
-  const bytes = /^transfer-encoding: *chunked/im.test(head) ? rest.replaceAll(/(^|\r\n)[\da-f]+\r\n/gi, '') : rest
+
+  const isChunked = /^transfer-encoding: *chunked/im.test(head)
+  const chunkSizes = /(^|\r\n)[\da-f]+\r\n/gi
+  const bytes = isChunked ? rest.replaceAll(chunkSizes, '') : rest
+
   const text = Buffer.from(bytes, 'latin1').toString().replaceAll(/\s+/g, ' ').trim()
   const shown = text.length > shownCharacters ? `${text.slice(0, shownCharacters)}…` : text
-  return /[\p{Cc}\uFFFD]/u.test(shown) ? '' : shown
+  const isBinary = /[\p{Cc}\uFFFD]/u.test(shown)
+  return isBinary ? '' : shown
 }

@@ -6,6 +6,7 @@ interface HttpSocket {
   parser?: { remove(): void; close(): void } | null
 }
 
+/** The HTTP sockets of each process. A handle frees their parsers when the process ends. */
 const socketsOf = perProcess((process) => {
   const sockets = new Set<HttpSocket>()
   const free = (): void => {
@@ -15,6 +16,7 @@ const socketsOf = perProcess((process) => {
       socket.parser = null
     }
   }
+
   // A parser may be on the stack when its process ends.
   const abandon = (): void => void outside(() => setImmediate(free))
   process.handles.add({ description: 'HTTP parsers', hasRef: () => false, abandon })

@@ -11,35 +11,45 @@ type Connections = Record<'all' | 'idle', () => { readonly socket: unknown }[]>
 export function redirectHttpServer(): void {
   redirectMethod(http.Server.prototype, 'emit', ({ process, self, original }, event: string, ...values: object[]) => {
     if (event === 'connection' && values[0] !== undefined) freeParsersAtExit(process, values[0])
+
     try {
       return original(event, ...values)
     } finally {
       if (event === 'listening') adoptConnections(process, self)
     }
   })
+
   // Node.js caches the Date header, and refreshes it with a real timer.
   redirectMethod(http.OutgoingMessage.prototype, '_storeHeader', ({ self, original }, ...values) => {
     const { sendDate } = self
     self.sendDate = false
     original(...values)
     self.sendDate = sendDate
+
     const header = Reflect.get(self, '_header') as string
-    if (sendDate && !/^date:/im.test(header))
-      Reflect.set(self, '_header', `${header.slice(0, -2)}Date: ${new Date().toUTCString()}\r\n\r\n`)
+    if (!sendDate || /^date:/im.test(header)) return
+
+    const withoutBlankLine = header.slice(0, -2)
+    Reflect.set(self, '_header', `${withoutBlankLine}Date: ${new Date().toUTCString()}\r\n\r\n`)
   })
 }
 
+/** Removes the two sources of nondeterminism from a server that has begun to listen. */
 function adoptConnections(process: Process, server: http.Server): void {
-  // It would enforce `headersTimeout` and `requestTimeout` by the real clock.
+  // This timer would enforce `headersTimeout` and `requestTimeout` by the real clock.
   clearInterval(hiddenField(server, 'http.server.connectionsCheckingInterval') as NodeJS.Timeout)
+
   const connections = hiddenField(server, 'http.server.connections') as Connections
   const native = Object.getPrototypeOf(connections) as Connections
   // The native list is sorted by memory address, and `close` destroys the sockets in that order.
   for (const name of ['all', 'idle'] as const) {
     connections[name] = () => {
       const parsers = native[name].call(connections)
+      if (!process.isAlive) return parsers
+
+      // The process's handles are in the order in which they were opened.
       const bySocket = new Map(parsers.map((parser) => [parser.socket, parser]))
-      return process.isAlive ? [...process.handles].flatMap((handle) => bySocket.get(handle) ?? []) : parsers
+      return [...process.handles].flatMap((handle) => bySocket.get(handle) ?? [])
     }
   }
 }

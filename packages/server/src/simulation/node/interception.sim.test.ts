@@ -5,7 +5,11 @@ import { replicate } from 'synod'
 import { expect, test, vi } from 'vitest'
 import { simulateCluster } from '../simulate-cluster.ts'
 
+// Inside a scenario, the clocks, timers and random functions of Node.js follow the simulation, which starts on 1
+// January 2030.
+
 const alone = { members: 0, seed: 1, faults: [] } as const
+/** References that are taken when a module is loaded, before any simulation. */
 const saved = { random: Math.random, now: Date.now, bytes: crypto.randomFillSync, delay: promisify(setTimeout) }
 const years = new Intl.DateTimeFormat('en', { year: 'numeric', timeZone: 'UTC' })
 
@@ -13,7 +17,9 @@ test('Temporal, Intl and performance read the simulated clocks', async () => {
   await simulateCluster(alone, async () => {
     const { Now } = Reflect.get(globalThis, 'Temporal')
     performance.mark('start')
+
     await sleep(60_000)
+
     expect(Now.instant().epochMilliseconds).toBe(Date.now())
     expect(String(Now.plainDateTimeISO('Asia/Tokyo'))).toBe('2030-01-01T09:01:00')
     expect([years.format(), years.formatToParts()[0]?.value, years.format(0)]).toEqual(['2030', '2030', '1970'])
@@ -34,11 +40,16 @@ test('functions that a module has saved follow the seed', async () => {
     })
     return values.map(String)
   }
+
   const first = await valuesOf(1)
-  expect(first[1]).toMatch(/^0,\d{4,},0$/)
-  expect(first[3]).toMatch(/^01b8.{4}-.{4}-7.{3}-8.{3}-.{12}$/)
-  expect(await valuesOf(1)).toEqual(first)
-  expect((await valuesOf(2)).filter((value) => first.includes(value))).toEqual([])
+  const repeated = await valuesOf(1)
+  const otherSeed = await valuesOf(2)
+
+  const [, partlyFilled, , uuid] = first
+  expect(partlyFilled).toMatch(/^0,\d{4,},0$/)
+  expect(uuid).toMatch(/^01b8.{4}-.{4}-7.{3}-8.{3}-.{12}$/)
+  expect(repeated).toEqual(first)
+  expect(otherSeed.filter((value) => first.includes(value))).toEqual([])
 })
 
 test('a timer is the receiver of its callback, and has the same number in every run', async () => {
@@ -46,14 +57,18 @@ test('a timer is the receiver of its callback, and has the same number in every 
     const callback = vi.fn<(value: string) => void>()
     const timer = setTimeout(callback, 1, 'value')
     world.log(`timer ${Number(timer)}`)
+
     await sleep(2)
+
     expect(callback.mock.contexts[0]).toBe(timer)
   })
 })
 
 test('a mock that is removed during a simulation stays removed', async () => {
   const mock = vi.spyOn(Math, 'random').mockReturnValue(7)
+
   await simulateCluster(alone, async () => mock.mockRestore())
+
   expect(Math.random).toBe(saved.random)
 })
 
@@ -63,20 +78,26 @@ test('redirected functions keep their names and lengths', () => {
 
 test('an error in a microtask fails the seed', async () => {
   const scenario = async (): Promise<void> => queueMicrotask(() => expect.unreachable('broken'))
+
   await expect(simulateCluster(alone, scenario)).rejects.toThrow(/^Seed 1 failed: .*broken/)
 })
 
 test('the members of replicate() agree on the random values that a command draws', async () => {
   const members = { a: 'a:7000', b: 'b:7000' }
+  // The first command stores the random values, and each command returns what its member has stored.
   const apply = (ids: string): string =>
     ids || `${globalThis.crypto.randomUUID()} ${crypto.randomUUID()} ${Math.random()}`
   const machine = { initial: () => '', apply }
+
   await simulateCluster(alone, async (world) => {
     const draw = async (node: string): Promise<unknown> =>
-      world.process(node, async () =>
-        (await replicate({ node, members, machine, data: 'data', insecure: true })).propose(1),
-      )
-    const [one, other] = await Promise.all([draw('a'), draw('b')])
-    expect(one).toBe(other)
+      world.process(node, async () => {
+        const replica = await replicate({ node, members, machine, data: 'data', insecure: true })
+        return replica.propose(1)
+      })
+
+    const [atA, atB] = await Promise.all([draw('a'), draw('b')])
+
+    expect(atA).toBe(atB)
   })
 })

@@ -17,6 +17,7 @@ import { keepReplacements, redirect, redirectMethod, replace, restoreOriginals }
 import { redirectSideEffects } from './side-effects.ts'
 import * as simulated from './timers.ts'
 
+/** The number of simulations that are running. They share the replacements. */
 let simulations = 0
 
 /**
@@ -24,7 +25,8 @@ let simulations = 0
  * is called. All other code, such as the test runner, still reaches the original functions.
  */
 export function intercept(): () => void {
-  if (simulations++ === 0) {
+  simulations++
+  if (simulations === 1) {
     // A test's mocks may have replaced the functions that `interceptSavedFunctions` installed.
     redirectFunctions()
     redirectDefaultTimes()
@@ -36,8 +38,11 @@ export function intercept(): () => void {
     realIoDetector.enable()
     syncBuiltinESMExports()
   }
+
   return () => {
-    if (--simulations > 0) return
+    simulations--
+    if (simulations > 0) return
+
     restoreOriginals()
     realIoDetector.disable()
     running.disable()
@@ -51,6 +56,7 @@ export function intercept(): () => void {
  */
 export function interceptSavedFunctions(): void {
   if (simulations > 0) return
+
   redirectFunctions()
   keepReplacements()
   syncBuiltinESMExports()
@@ -76,6 +82,7 @@ function redirectTimers(): void {
       })
     }
   }
+
   redirect(timerPromises, 'setTimeout', simulated.sleepIn)
   redirect(timerPromises, 'setImmediate', simulated.yieldIn)
   redirect(timerPromises, 'setInterval', simulated.ticksIn)
@@ -84,6 +91,7 @@ function redirectTimers(): void {
     simulated.sleepIn(process, ms, undefined, options),
   )
   redirect(AbortSignal, 'timeout', simulated.timeoutSignalIn)
+
   // Node.js 20 leaves a microtask's context before it reports the error, which then would not fail the seed.
   redirectMethod(globalThis, 'queueMicrotask', ({ process, original }, callback: () => void) =>
     original(() => {
@@ -104,6 +112,7 @@ function redirectRandomness(): void {
   redirect(crypto, 'randomInt', randomIntIn)
   redirect(crypto, 'randomUUID', randomUuidIn)
   if ('randomUUIDv7' in crypto) redirect(crypto, 'randomUUIDv7', timedUuidIn)
+
   // `replicate()` wraps these on the prototype, where a property of the object itself would hide its wrappers.
   const web = Object.getPrototypeOf(crypto.webcrypto) as object
   redirect(web, 'randomUUID', randomUuidIn)

@@ -16,7 +16,7 @@ import { refuseRealOperations } from './refusals.ts'
 import { startThreadIn } from './threads.ts'
 import { redirectZlib } from './zlib.ts'
 
-/** Simulates or refuses the I/O of simulated processes. */
+/** Simulates or refuses the I/O of simulated processes. `intercept` calls this before the first seed. */
 export function redirectIo(): void {
   refuseRealOperations()
   redirectOutput()
@@ -27,10 +27,14 @@ export function redirectIo(): void {
   redirectHttpClient()
   redirectFetch()
   redirectZlib()
+
+  // Members and `replicate()` keep their data on the machine's simulated disk.
   redirect(dataDirectories, 'lock', async (process, path: string) => machineOf(process).storage.lock(path, process))
   redirect(dataDirectories, 'nativePath', () => undefined)
+
   // The client then renews its leases on the event loop, as it does in a bundled application.
   redirect(renewalProgram, 'find', () => undefined)
+
   const workers: ProxyHandler<Original> = {
     construct: (original, values: [unknown], target) => {
       const process = running.getStore()

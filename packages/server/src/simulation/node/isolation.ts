@@ -7,7 +7,8 @@ import type { Original } from './redirect.ts'
 
 /**
  * Simulated processes share one heap, so one can wake another through a promise or an event of a shared fake. This
- * ties such callbacks to the process that registered them: they wait while it is paused, and are dropped if it has ended.
+ * ties such callbacks to the process that registered them: they wait while it is paused, and are dropped if it has
+ * ended.
  */
 export function isolateProcesses(): void {
   isolatePromises()
@@ -23,6 +24,7 @@ const PromiseAlias = function Promise(executor: unknown): unknown {
 }
 PromiseAlias.prototype = NativePromise.prototype
 Object.setPrototypeOf(PromiseAlias, NativePromise)
+
 // `then` is much faster with the native constructor.
 Object.defineProperty(PromiseAlias, Symbol.species, {
   get(this: unknown): unknown {
@@ -37,25 +39,30 @@ function isolatePromises(): void {
     process.isUserProcess && original === NativePromise ? PromiseAlias : original
   redirectProperty(NativePromise.prototype, 'constructor', alias)
   redirectProperty(globalThis, 'Promise', alias)
+
   replace(
     NativePromise.prototype,
     'then',
     (original) =>
       function (this: unknown, fulfilled: unknown, rejected: unknown) {
         const process = running.getStore()
-        return process?.isUserProcess === true
-          ? original.call(this, reactionIn(process, fulfilled), reactionIn(process, rejected))
-          : original.call(this, fulfilled, rejected)
+        if (process?.isUserProcess !== true) return original.call(this, fulfilled, rejected)
+
+        return original.call(this, reactionIn(process, fulfilled), reactionIn(process, rejected))
       },
   )
 }
 
+/** Wraps a callback of `then`, so that it runs only when its process can. */
 function reactionIn(process: Process, reaction: unknown): unknown {
   if (typeof reaction !== 'function') return reaction
   const react = reaction as Original
-  // A test runner's module loader may wait for real I/O on behalf of a process, and would hang if that were dropped.
-  return (value: unknown) =>
-    process.canRun || EventLoop.current === undefined
-      ? react(value)
-      : new NativePromise<void>((resolve) => process.enter(resolve)).then(() => react(value))
+
+  return (value: unknown) => {
+    // A test runner's module loader may wait for real I/O on behalf of a process, and would hang if that were dropped.
+    if (process.canRun || EventLoop.current === undefined) return react(value)
+
+    const resumed = new NativePromise<void>((resolve) => process.enter(resolve))
+    return resumed.then(() => react(value))
+  }
 }

@@ -15,13 +15,13 @@ const idlePollMs = 10
  * The events of `process` that each simulated process has for itself. The simulation emits no `exit` event: a
  * library such as pino adds one listener for all its instances, which would close those of other processes too.
  */
-const ownEvents = /^(SIG[A-Z\d]+|exit|beforeExit|uncaughtException|unhandledRejection)$/
+const perProcessEvents = /^(SIG[A-Z\d]+|exit|beforeExit|uncaughtException|unhandledRejection)$/
 
 const eventsOf = perProcess(() => new EventEmitter())
 /** The processes whose grace period has begun. */
 const terminated = new WeakSet<Process>()
 
-/** Gives each process its own identity, signals and exit. */
+/** Gives each simulated process its own host name, process ID, signals and exit. */
 export function redirectLifecycle(): void {
   redirect(os, 'hostname', ({ host }) => host.name)
   redirect(os, 'networkInterfaces', ({ host }) => ({
@@ -29,16 +29,19 @@ export function redirectLifecycle(): void {
     eth0: [networkInterface(host.address, false)],
   }))
   redirectProperty(process, 'pid', (process) => machineOf(process).pid)
+
   const adders = ['on', 'once', 'addListener', 'prependListener', 'prependOnceListener'] as const
   const others = ['off', 'removeListener', 'removeAllListeners', 'listeners', 'rawListeners', 'listenerCount'] as const
   for (const name of [...adders, ...others, 'emit'] as const) {
     redirectMethod(process, name, ({ process, self, original }, ...values: unknown[]) => {
-      if (!ownEvents.test(String(values[0]))) return original(...values)
+      if (!perProcessEvents.test(String(values[0]))) return original(...values)
+
       const events = eventsOf(process)
       const result: unknown = Reflect.apply(events[name], events, values)
       return result === events ? self : result
     })
   }
+
   redirect(process, 'kill', killIn)
   redirect(process, 'exit', exitIn)
 }
@@ -50,24 +53,34 @@ function networkInterface(address: string, internal: boolean): os.NetworkInterfa
 /** Sends SIGTERM. The process then ends when it exits, has nothing left to do, or has used up its grace period. */
 export function terminate(process: Process): void {
   if (!process.isAlive || terminated.has(process)) return
+
   terminated.add(process)
-  if (eventsOf(process).listenerCount('SIGTERM') === 0) return process.kill()
+  if (eventsOf(process).listenerCount('SIGTERM') === 0) {
+    process.kill()
+    return
+  }
+
   process.loop.schedule.after(graceMs, () => {
-    const open = new Set([...process.handles].filter((handle) => handle.hasRef()).map((one) => one.description))
+    const handles = [...process.handles].filter((handle) => handle.hasRef())
+    const open = new Set(handles.map((handle) => handle.description))
     end(process, `was killed ${graceMs / 1000} s after SIGTERM. Still open: ${[...open].join(', ') || 'nothing'}`)
   })
-  send(process, 'SIGTERM')
+  sendSignal(process, 'SIGTERM')
 }
 
-function send(process: Process, signal: string): void {
+function sendSignal(process: Process, signal: string): void {
   const exitIfIdle = (): void => (process.isHeld ? process.post(exitIfIdle, idlePollMs) : exit(process))
-  const stops = signal === 'SIGTERM' || signal === 'SIGINT'
-  machineOf(process).isStopping ||= stops
+  const asksToStop = signal === 'SIGTERM' || signal === 'SIGINT'
+  machineOf(process).isStopping ||= asksToStop
+
   process.post(() => {
-    if (signal === 'SIGKILL' || eventsOf(process).listenerCount(signal) === 0)
-      return end(process, `was killed by ${signal}`)
+    if (signal === 'SIGKILL' || eventsOf(process).listenerCount(signal) === 0) {
+      end(process, `was killed by ${signal}`)
+      return
+    }
+
     machineOf(process).site.timeline.note(process.host.name, `received ${signal}`)
-    if (stops) process.post(exitIfIdle, idlePollMs)
+    if (asksToStop) process.post(exitIfIdle, idlePollMs)
     eventsOf(process).emit(signal, signal, Reflect.get(os.constants.signals, signal))
   })
 }
@@ -76,10 +89,13 @@ function send(process: Process, signal: string): void {
 function killIn(process: Process, pid: number, signal: string | number = 'SIGTERM'): true {
   if (pid !== machineOf(process).pid) throw systemError('kill', 'ESRCH')
   if (signal === 0) return true
+
+  // The signal may be given by its name or its number.
   const [name] = Object.entries(os.constants.signals).find((entry) => entry.includes(signal)) ?? []
   if (name === undefined) throw systemError('kill', 'EINVAL')
   if (process.host.name === scenarioHost) throw new TypeError('the scenario cannot receive signals: use world.process')
-  send(process, name)
+
+  sendSignal(process, name)
   return true
 }
 
@@ -96,7 +112,9 @@ function exitIn(process: Process, code?: number): never {
   throw error
 }
 
-/** Passes an unhandled rejection to the process's handler. As in Node.js, it is an uncaught exception if there is none. */
+/**
+ * Passes an unhandled rejection to the process's handler. As in Node.js, it is an uncaught exception if there is none.
+ */
 export function raiseRejection(process: Process, reason: unknown, promise: unknown): void {
   if (!hasHandler(process, 'unhandledRejection')) {
     raiseException(process, reason, 'unhandledRejection')
@@ -133,8 +151,10 @@ function exit(process: Process, code = globalThis.process.exitCode ?? 0): void {
   end(process, `exited with code ${code}`)
 }
 
+/** Ends the process, and tells the timeline how it ended. Its machine restarts it. */
 function end(process: Process, how: string): void {
   if (!process.isAlive) return
+
   const machine = machineOf(process)
   machine.site.timeline.note(machine.name, how)
   machine.exit()

@@ -22,9 +22,12 @@ interface NodeServer extends Server {
 }
 
 /** The process that last listened with each server. A server at module level outlives its processes. */
-const users = new WeakMap<Server, Process>()
+const lastProcesses = new WeakMap<Server, Process>()
 
-/** A listening socket. It is the handle of a real `net.Server`, so that subclasses such as `http.Server` work. */
+/**
+ * A simulated listening socket. It takes the place of the native handle of a real `net.Server`, so that subclasses such
+ * as `http.Server` work.
+ */
 export class Listener extends ReferencedObject implements Handle {
   readonly address: string
   readonly port: number
@@ -56,11 +59,17 @@ export class Listener extends ReferencedObject implements Handle {
     socket.setKeepAlive(server.keepAlive, 1000 * server.keepAliveInitialDelay)
     socket.localAddress = address
     if (isLoopback(address)) client.localAddress = address
+
     socket.join(client, client.process.host)
     client.join(socket, client.process.host)
+
     process.post(() => {
       const isFull = typeof server.maxConnections === 'number' && server._connections >= server.maxConnections
-      if (server._handle !== this || isFull) return void socket.destroy()
+      if (server._handle !== this || isFull) {
+        socket.destroy()
+        return
+      }
+
       server._connections++
       socket.once('close', () => {
         server._connections--
@@ -81,7 +90,8 @@ export class Listener extends ReferencedObject implements Handle {
 }
 
 export function listenersAt(process: Process, port: number): Listener[] {
-  return [...process.handles].filter((handle) => handle instanceof Listener).filter((one) => one.port === port)
+  const listeners = [...process.handles].filter((handle) => handle instanceof Listener)
+  return listeners.filter((listener) => listener.port === port)
 }
 
 /** Whether a socket that is bound to `bound` receives the connections to `address`. */
@@ -89,16 +99,20 @@ export function covers(bound: string, address: string): boolean {
   return bound === address || bound === '::' || (bound === '0.0.0.0' && familyOf(address) === 'IPv4')
 }
 
+/** Returns the new listener, or the error that the server must emit. Port 0 selects a free port. */
 function bind(process: Process, server: NodeServer, host: string, port: number): Listener | Error {
   const [address] = addressesOf(process, host)
   if (address === undefined) return unknownHost(host)
+
   const failure = (code: string, reason: string): Error =>
     systemError('listen', code, `: ${reason} ${address}:${port}`, { address, port })
   if (!isWildcard(address) && !isLoopback(address) && address !== process.host.address)
     return failure('EADDRNOTAVAIL', 'address not available')
+
   const chosen = port === 0 ? machineOf(process).freePort() : port
-  if (!listenersAt(process, chosen).some((one) => covers(one.address, address) || covers(address, one.address)))
-    return new Listener(process, server, address, chosen)
+  const overlaps = (other: Listener): boolean => covers(other.address, address) || covers(address, other.address)
+  if (!listenersAt(process, chosen).some(overlaps)) return new Listener(process, server, address, chosen)
+
   return port === 0 ? bind(process, server, host, 0) : failure('EADDRINUSE', 'address already in use')
 }
 
@@ -110,14 +124,21 @@ export function listenIn(process: Process, given: Server, values: readonly unkno
     const error = new Error('the server is already listening. In a simulation, each process must create its own')
     throw Object.assign(error, { code: 'ERR_SERVER_ALREADY_LISTEN' })
   }
-  if (users.get(server) !== process) server._connections = 0
-  users.set(server, process)
+
+  if (lastProcesses.get(server) !== process) server._connections = 0
+  lastProcesses.set(server, process)
   if (listener !== undefined) server.once('listening', listener)
+
   const bound = bind(process, server, host, port)
   if (bound instanceof Listener) {
     server._handle = bound
-    process.post(() => server._handle === bound && server.emit('listening'))
-  } else process.post(() => server.emit('error', bound))
+    process.post(() => {
+      if (server._handle === bound) server.emit('listening')
+    })
+  } else {
+    process.post(() => server.emit('error', bound))
+  }
+
   if (signal?.aborted === true) server.close()
   else signal?.addEventListener('abort', () => server.close(), { once: true })
   return server

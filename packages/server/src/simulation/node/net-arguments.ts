@@ -22,13 +22,16 @@ export function readArguments(process: Process, values: readonly unknown[]): Net
   const [first, second] = given.filter((value) => typeof value !== 'function')
   const options: Options & Partial<Record<'host' | 'port' | 'path' | 'fd', unknown>> =
     typeof first === 'object' && first !== null ? first : { port: first, host: second }
+
   const port = Number(options.port ?? 0)
-  if (Boolean(options.path) || options.fd !== undefined || (typeof first === 'string' && Number.isNaN(port)))
+  const isPath = Boolean(options.path) || (typeof first === 'string' && Number.isNaN(port))
+  if (isPath || options.fd !== undefined)
     refuseRealIo(process, 'a Unix domain socket or a file descriptor', 'Use a TCP port')
   if (!Number.isInteger(port) || port < 0 || port > 65_535) {
     const error = new RangeError(`a port must be an integer from 0 to 65535, but got ${port}`)
     throw Object.assign(error, { code: 'ERR_SOCKET_BAD_PORT' })
   }
+
   return {
     ...options,
     host: typeof options.host === 'string' && options.host !== '' ? options.host : undefined,

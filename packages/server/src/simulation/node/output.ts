@@ -9,8 +9,8 @@ import { redirectMethod } from './redirect.ts'
 type Data = string | Uint8Array
 
 /**
- * What a process logs goes to the timeline. The console also prints, for debugging, but loggers do not: they would print
- * every line of every seed. The scenario's own output is only printed.
+ * What a process logs goes to the timeline. The console also prints, for debugging, but loggers do not: they would
+ * print every line of every seed. The scenario's own output is only printed.
  */
 export function redirectOutput(): void {
   for (const name of ['log', 'info', 'warn', 'error', 'debug', 'trace', 'dir', 'table']) {
@@ -20,6 +20,7 @@ export function redirectOutput(): void {
       outside(() => original(...values))
     })
   }
+
   for (const stream of [process.stdout, process.stderr]) {
     redirectMethod(stream, 'write', ({ process }, data: Data, ...rest) => {
       write(process, stream, data)
@@ -31,18 +32,25 @@ export function redirectOutput(): void {
 
 /** Loggers such as pino write to the file descriptors of standard output and standard error. */
 export function redirectOutputDescriptors(): void {
-  const streams = new Map<unknown, NodeJS.WriteStream>().set(1, process.stdout).set(2, process.stderr)
+  const streams = new Map<unknown, NodeJS.WriteStream>([
+    [1, process.stdout],
+    [2, process.stderr],
+  ])
+
   for (const name of ['write', 'writeSync', 'writeFileSync']) {
     redirectMethod(fs, name, ({ process, original }, fd: unknown, data: Data, ...rest: unknown[]) => {
       const stream = streams.get(fd)
       if (stream === undefined) return original(fd, data, ...rest)
+
       const [offset, length] = rest.filter((value) => typeof value === 'number')
       const part = typeof data === 'string' ? data : data.subarray(offset).subarray(0, length)
+
       write(process, stream, part)
       complete(rest.at(-1), Buffer.byteLength(part), data)
       return Buffer.byteLength(part)
     })
   }
+
   redirectMethod(fs, 'fsync', ({ original }, fd: unknown, done) =>
     streams.has(fd) ? complete(done) : original(fd, done),
   )
@@ -58,11 +66,15 @@ function write(process: Process, stream: NodeJS.WriteStream, data: Data): void {
   else for (const line of Buffer.from(data).toString().split('\n')) log(process, line)
 }
 
-/** The timeline has the time and the host, and pino read the real host name and process ID when it was loaded. */
+/**
+ * The top-level fields of a JSON log line that are left out. The timeline has the time and the host, and pino read the
+ * real host name and process ID when it was loaded.
+ */
 const redundantFields = /"(?:time|pid|hostname)":(?:\d+|"[^"]*"),(?<=^\{[^{]*)/g
 
 function log(process: Process, line: string): void {
   if (line === '') return
+
   const text = (): string => stripVTControlCharacters(line).replaceAll(redundantFields, '')
   machineOf(process).site.timeline.note(process.host.name, text, 'output')
 }

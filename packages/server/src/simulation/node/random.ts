@@ -1,6 +1,8 @@
 import { choose } from 'synod/internal/core'
 import type { Process } from '../os/process.ts'
 
+// Replacements for the random functions of `node:crypto`. They draw from the process's seeded generator.
+
 /** `crypto.getRandomValues`. */
 export function fillIn<View extends ArrayBufferView>(process: Process, view: View): View {
   const bytes = new Uint8Array(view.buffer, view.byteOffset, view.byteLength)
@@ -10,14 +12,16 @@ export function fillIn<View extends ArrayBufferView>(process: Process, view: Vie
 
 type Done<Value> = (error: null, value: Value) => void
 
-function returned<Value>(process: Process, value: Value, done: Done<Value> | undefined): Value | undefined {
+/** Returns the value, or passes it to the callback in a later event if there is one. */
+function returnOrCallBack<Value>(process: Process, value: Value, done: Done<Value> | undefined): Value | undefined {
   if (done === undefined) return value
+
   process.post(() => done(null, value))
   return undefined
 }
 
 export function randomBytesIn(process: Process, size: number, done?: Done<Buffer>): Buffer | undefined {
-  return returned(process, fillIn(process, Buffer.alloc(size)), done)
+  return returnOrCallBack(process, fillIn(process, Buffer.alloc(size)), done)
 }
 
 /** `crypto.randomFill` and `randomFillSync`. The offset and size count elements. */
@@ -29,23 +33,28 @@ export function randomFillIn(
   const view = ArrayBuffer.isView(target) ? target : new Uint8Array(target)
   const width = 'BYTES_PER_ELEMENT' in view ? view.BYTES_PER_ELEMENT : 1
   const length = view.byteLength / width
+
   const [offset = 0, size = length - offset] = values.filter((value) => typeof value !== 'function')
   if (!(offset >= 0 && size >= 0 && offset + size <= length))
     throw new RangeError(`An offset of ${offset} and a size of ${size} do not fit into ${length} elements`)
+
   fillIn(process, new Uint8Array(view.buffer, view.byteOffset + offset * width, size * width))
   const done = values.find((value) => typeof value === 'function')
-  return returned(process, target, done)
+  return returnOrCallBack(process, target, done)
 }
 
 export function randomIntIn(process: Process, ...values: (number | Done<number>)[]): number | undefined {
+  // The arguments are `max`, or `min` and `max`.
   const [max = 0, min = 0] = values.filter((value) => typeof value === 'number').toReversed()
   if (!(max > min)) throw new RangeError(`The value of "max" must be greater than ${min}. Received ${max}`)
+
   const done = values.find((value) => typeof value === 'function')
-  return returned(process, min + choose(process.random, max - min), done)
+  return returnOrCallBack(process, min + choose(process.random, max - min), done)
 }
 
 export function randomUuidIn(process: Process): string {
   const digits = fillIn(process, Buffer.alloc(15)).toString('hex')
+  // The two fixed digits are the version and the variant.
   return digits.replace(/^(.{8})(.{4})(.{3})(.{3})/, '$1-$2-4$3-8$4-')
 }
 

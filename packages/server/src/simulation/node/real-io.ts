@@ -19,10 +19,13 @@ export class RealIo extends Error {
     Error.stackTraceLimit = 30
     super(`real I/O in a simulation: ${what}. ${remedy}.`)
     Error.stackTraceLimit = stackTraceLimit
+
     const frames = (this.stack ?? '').split('\n').filter((line) => line.startsWith('    at '))
-    // Its first real operation, such as a DNS query, is not the reason why it cannot run.
+    // The first real operation of a gRPC client, such as a DNS query, is not the reason why it cannot run.
     if (frames.some((line) => /@grpc[/\\]grpc-js/.test(line))) this.message = grpcMessage
-    const caller = frames.find((line) => !/node:|<anonymous>\)|[/\\]simulation[/\\](?:node|os)[/\\]/.test(line))
+
+    const internalFrame = /node:|<anonymous>\)|[/\\]simulation[/\\](?:node|os)[/\\]/
+    const caller = frames.find((line) => !internalFrame.test(line))
     if (caller !== undefined) this.message += `\n${caller}`
   }
 }
@@ -40,7 +43,7 @@ export function checkTurn(process: Process): void {
     process.fail(new RealIo('waiting for a promise or an event from outside the simulation'))
 }
 
-/** By the type of the asynchronous resource that Node.js creates. */
+/** Descriptions of real operations, by the type of the asynchronous resource that Node.js creates for them. */
 const operations: Readonly<Record<string, string>> = {
   FSREQCALLBACK: 'a file operation, which was not prevented',
   FSREQPROMISE: 'a file operation or an import(), which was not prevented',
@@ -60,26 +63,36 @@ function isHousekeeping(): boolean {
   return functions.test(new RealIo('a timer').stack ?? '')
 }
 
-/** Reports the real operations that simulated processes start. */
+/** Fails the seed if a simulated process starts a real operation that no replacement has caught. */
 export const realIoDetector: AsyncHook = createHook({
   // Where Node.js has this option, promises then run at their usual speed.
   trackPromises: false,
   init(_id, type, _trigger, resource) {
     if (type === 'PROMISE' || type === 'SimulatedTimer' || type === 'TickObject') return
+
     const process = running.getStore()
     if (process === undefined) return
+
     if ((type === 'Timeout' || type === 'Immediate') && isHousekeeping()) return
-    if (type === 'Immediate') return adoptImmediate(process, resource)
+    if (type === 'Immediate') {
+      adoptImmediate(process, resource)
+      return
+    }
     if (type === 'MESSAGEPORT') {
       const remedy = 'Use an EventEmitter within a process, and a socket between processes'
-      return process.fail(new RealIo('a MessageChannel or BroadcastChannel, which delivers in real time', remedy))
+      process.fail(new RealIo('a MessageChannel or BroadcastChannel, which delivers in real time', remedy))
+      return
     }
+
     const operation = operations[type]
-    if (operation !== undefined) process.fail(new RealIo(operation))
-    else if (type.endsWith('REQUEST')) {
+    if (operation !== undefined) {
+      process.fail(new RealIo(operation))
+    } else if (type.endsWith('REQUEST')) {
       // Synchronous cryptography creates the same resources, but gives them no callback.
       const error = new RealIo('asynchronous cryptography, which runs in a thread pool')
-      queueMicrotask(() => 'ondone' in resource && process.fail(error))
+      queueMicrotask(() => {
+        if ('ondone' in resource) process.fail(error)
+      })
     }
   },
 })

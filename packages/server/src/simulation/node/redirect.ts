@@ -2,6 +2,9 @@ import { running } from '../os/process.ts'
 import type { Process } from '../os/process.ts'
 import { checkTurn } from './real-io.ts'
 
+// The tools with which a simulation patches Node.js. `replace` wraps a function for every caller. The `redirect`
+// functions change only what a simulated process sees, so the test runner and other tests keep the originals.
+
 export type Original = (this: unknown, ...values: unknown[]) => unknown
 
 const restorers: (() => void)[] = []
@@ -21,18 +24,22 @@ export function keepReplacements(): void {
   restorers.length = 0
 }
 
+/** Defines a property, and remembers how to undo that. */
 function define(owner: object, name: string, descriptor: PropertyDescriptor): void {
   const before = Object.getOwnPropertyDescriptor(owner, name)
   Object.defineProperty(owner, name, { ...descriptor, configurable: true, enumerable: before?.enumerable === true })
+
   restorers.push(() => {
-    const now = Object.getOwnPropertyDescriptor(owner, name)
+    const current = Object.getOwnPropertyDescriptor(owner, name)
     // `before` may be a mock that the test has removed in the meantime, as its hooks do after a timeout.
-    if (now?.value !== descriptor.value) return
+    if (current?.value !== descriptor.value) return
+
     if (before === undefined) Reflect.deleteProperty(owner, name)
     else Object.defineProperty(owner, name, before)
   })
 }
 
+/** Replaces a function with what `wrap` makes of it. */
 export function replace(owner: object, name: string, wrap: (original: Original) => object): void {
   define(owner, name, { value: wrap(Reflect.get(owner, name) as Original), writable: true })
 }
@@ -66,9 +73,11 @@ export function redirect(
     function redirected(this: unknown, ...values: never[]): unknown {
       const process = running.getStore()
       if (process === undefined) return original.apply(this, values)
+
       checkTurn(process)
       return substitute(process, ...values)
     }
+
     return withPropertiesOf(original, redirected)
   })
 }
@@ -85,6 +94,7 @@ export function redirectMethod<Owner extends object>(
       if (process === undefined) return original.apply(this, values)
       return substitute({ process, self: this, original: original.bind(this) }, ...values)
     }
+
     return withPropertiesOf(original, redirected)
   })
 }

@@ -10,6 +10,7 @@ export function refuseTls(process: Process): never {
   return refuseRealIo(process, 'TLS, which is not simulated', 'Use http:// or plain TCP in the test')
 }
 
+/** Makes a call of this function fail the seed. `what` and `remedy` go into the error message. */
 function refuse(owner: object, name: string, what: string, remedy?: string): void {
   redirect(owner, name, (process) => refuseRealIo(process, what, remedy))
 }
@@ -19,8 +20,10 @@ export function refuseRealOperations(): void {
   redirect(tls, 'connect', refuseTls)
   redirect(tls.TLSSocket.prototype, 'connect', refuseTls)
   redirect(tls.Server.prototype, 'listen', refuseTls)
+
   for (const name of ['connect', 'createServer']) refuse(http2, name, `http2.${name}()`, 'Use HTTP/1.1 in the test')
   refuse(childProcess.ChildProcess.prototype, 'spawn', 'a child process')
+
   // On recent versions of Node.js, the detector cannot tell these from synchronous cryptography.
   const { subtle } = crypto.webcrypto
   for (const name of Object.keys(Object.getPrototypeOf(subtle) as object))

@@ -20,11 +20,12 @@ export function adoptImmediate(process: Process, resource: object): void {
     timer.close()
     return true
   }
-  // By then it is in Node.js's queue, but cannot have run.
+
+  // In the next tick, the real immediate is in Node.js's queue, but cannot have run yet.
   globalThis.process.nextTick(() => {
     if (real._destroyed) cancel()
     clearImmediate(real)
-    // From now on, only `clearImmediate` reads these fields.
+    // From now on, only `clearImmediate` reads these fields, so a read of `_destroyed` means that it was called.
     real._onImmediate = callback
     Object.defineProperty(real, '_destroyed', { get: cancel, enumerable: false })
   })

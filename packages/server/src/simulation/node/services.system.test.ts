@@ -18,8 +18,13 @@ import { describe, expect, test } from 'vitest'
 import { simulateCluster } from '../simulate-cluster.ts'
 import type { World } from '../world.ts'
 
+// Ordinary services run unchanged in a simulation: plain HTTP, Express, Hono and pino. The tests cover their requests,
+// machines and shutdown, and the I/O that is refused.
+
 const alone = { members: 0, seeds: 1, faults: [], determinism: 'fail' } as const
-// The prototype of a redirected function is the original.
+/**
+ * References as a library would save them when it is loaded. The prototype of a redirected function is the original.
+ */
 const saved = {
   fetch,
   setImmediate: Object.getPrototypeOf(setImmediate) as typeof setImmediate,
@@ -28,6 +33,7 @@ const saved = {
 }
 const sharedLog = pino()
 
+/** Returns the message with which the simulation rejects. */
 async function failureOf(scenario: (world: World) => Promise<unknown>): Promise<string> {
   return simulateCluster(alone, scenario).then(
     () => 'no failure',
@@ -35,6 +41,7 @@ async function failureOf(scenario: (world: World) => Promise<unknown>): Promise<
   )
 }
 
+/** Fails the scenario at its end, and returns the report with the timeline. */
 async function timelineOf(scenario: (world: World) => Promise<unknown>): Promise<string> {
   const message = await failureOf(async (world) => {
     await scenario(world)
@@ -60,6 +67,7 @@ async function fetchText(url: string, init?: RequestInit): Promise<string> {
   return (await saved.fetch(url, init)).text()
 }
 
+/** The fields of an error that must be the same in a simulation as for real. */
 function shapeOf({ name, code, errno, syscall, cause }: NodeJS.ErrnoException): object {
   return { name, code, errno, syscall, cause: cause instanceof Error && shapeOf(cause) }
 }
@@ -80,7 +88,9 @@ function plainServer(): http.Server {
   return http.createServer((request, response) => routes[request.url ?? '']?.(request, response))
 }
 
-/** Runs both in a simulation and for real. */
+/**
+ * Makes requests that succeed and fail in many ways, and returns their outcomes. It runs in a simulation and for real.
+ */
 async function observeHttp(): Promise<unknown[]> {
   const server = plainServer()
   const port = await listen(server, 0, '127.0.0.1')
@@ -89,6 +99,7 @@ async function observeHttp(): Promise<unknown[]> {
     fetchText(url + path, { method: 'POST', body, duplex: 'half' })
   const form = new FormData()
   form.set('file', new Blob(['content']))
+
   const steps: (() => Promise<unknown>)[] = [
     async () => post('/moved', 'kept'),
     async () => post('/echo', new Blob(['a', 'b']).stream()),
@@ -113,6 +124,7 @@ async function observeHttp(): Promise<unknown[]> {
       return get(url, { agent: false })
     },
   ]
+
   const results = []
   for (const step of steps) results.push(await step().catch(shapeOf))
   return results
@@ -148,7 +160,9 @@ async function order(host: string, value: unknown): Promise<unknown> {
 describe('HTTP', () => {
   test('results and errors are those of real HTTP, which still works afterwards', async () => {
     let simulated: unknown[] = []
+
     await simulateCluster(alone, async (world) => (simulated = await world.process('api', observeHttp)))
+
     expect(simulated.slice(0, 4)).toEqual(['kept', 'ab', true, 600_000])
     expect(simulated).toEqual(await observeHttp())
   })
@@ -163,11 +177,15 @@ describe('HTTP', () => {
         )
         return [code, Math.round((Date.now() - start) / 1000)]
       }
+
+      // During the two timeouts, the first connection is idle for so long that it is closed.
       const port = await get('http://api/port')
       expect(await timeoutOf('/hang')).toEqual(['UND_ERR_HEADERS_TIMEOUT', 300])
       expect(await timeoutOf('/stall')).toEqual(['UND_ERR_BODY_TIMEOUT', 300])
       expect(await get('http://api/port')).not.toBe(port)
+
       expect((await fetch('http://api/port')).headers.get('date')).toBe('Tue, 01 Jan 2030 00:10:00 GMT')
+
       await sleep(10_000)
       world.inject('partition', 'api')
       expect(await timeoutOf('/port')).toEqual(['UND_ERR_CONNECT_TIMEOUT', 10])
@@ -177,12 +195,14 @@ describe('HTTP', () => {
   test('processes share no connections, even through an agent or a server at module level', async () => {
     const agent = new http.Agent({ keepAlive: true, maxSockets: 1 })
     const server = http.createServer((request, response) => response.end(request.socket.remoteAddress))
+
     await simulateCluster({ ...alone, seeds: 2 }, async (world) => {
       await world.process('api', async () => listen(server, 80))
       for (const name of ['a', 'b']) {
         const seen = await world.process(name, async () =>
           Promise.all([get('http://api'), get('http://api', { agent }), fetchText('http://api')]),
         )
+
         expect(new Set(seen)).toEqual(new Set([(await dns.promises.lookup(name)).address]))
       }
     })
@@ -196,6 +216,7 @@ describe('HTTP', () => {
         await get('http://express/missing')
       })
     })
+
     expect(timeline).toMatch(/user +POST http:\/\/hono\/ \{"n":1\}[^]*200 \{"host":"express","got":\{"n":1\}\}/)
     expect(timeline).toMatch(/hono +\{"level":30,"msg":"forwarding"\}/)
     expect(timeline).toMatch(/express +\{"level":30,"n":1,"msg":"order"\}/)
@@ -221,8 +242,11 @@ describe('HTTP', () => {
       })
       return trace
     }
+
     const traces = new Map<number, unknown[]>()
     for (let seed = 1; seed <= 5; seed++) traces.set(seed, await traceOf(seed))
+
+    // Each seed must give the same trace when the seeds run in the opposite order.
     expect([...traces.values()].flat()).toContainEqual({ host: 'express', got: { n: 1 } })
     for (const [seed, trace] of [...traces].toReversed()) expect(await traceOf(seed)).toEqual(trace)
   })
@@ -231,13 +255,17 @@ describe('HTTP', () => {
 describe('machines', () => {
   test('each process has its own host name and process ID', async () => {
     const real = [hostname(), process.pid]
+
     await simulateCluster(alone, async (world) => {
       const hosts = new Map<number, string>()
       for (const name of ['a', 'b'])
         await world.process(name, async () => setInterval(() => hosts.set(process.pid, hostname()), 10))
+
       await sleep(100)
       world.inject('crash', 'a')()
       await sleep(100)
+
+      // The restarted process has a new ID.
       expect([...hosts.values()]).toEqual(['a', 'b', 'a'])
       for (const pid of hosts.keys()) expect(() => process.kill(pid, 0)).toThrow('ESRCH')
     })
@@ -246,14 +274,17 @@ describe('machines', () => {
 
   test.each([['crash'], ['shutdown']] as const)('after a %s, a finished process runs no more code', async (type) => {
     await simulateCluster(alone, async (world) => {
-      const [shared, seen] = [sleep(100), [] as string[]]
+      const shared = sleep(100)
+      const seen: string[] = []
       await world.process('job', async () => {
         seen.push('started')
         void shared.then(() => seen.push('woken'))
       })
+
       await sleep(10)
       world.inject(type, 'job')()
       await sleep(5000)
+
       expect(seen).toEqual(['started'])
     })
   })
@@ -263,10 +294,12 @@ describe('machines', () => {
       await world.process('api', async () => {
         await listen(plainServer(), 80, 'localhost')
         const port = await get('http://localhost/port')
+
         const ends = (['partition', 'half-open', 'slow-network'] as const).map((type) => world.inject(type, 'api'))
         expect(await get('http://localhost/port', { signal: AbortSignal.timeout(15) })).toBe(port)
         for (const end of ends) end()
       })
+
       await expect(get('http://api')).rejects.toThrow(/ECONNREFUSED.*"api" listens only on 127.0.0.1/)
       await expect(fetch('http://localhost')).rejects.toMatchObject({ cause: { code: 'ECONNREFUSED', port: 80 } })
       await expect(listen(plainServer(), 80, 'api')).rejects.toMatchObject({ code: 'EADDRNOTAVAIL' })
@@ -278,6 +311,7 @@ describe('machines', () => {
     await simulateCluster(alone, async (world) => {
       await expect(dns.promises.lookup('api.invalid')).rejects.toMatchObject(cause)
       await expect(fetch('http://api.invalid')).rejects.toMatchObject({ message: 'fetch failed', cause })
+
       await world.process('api.invalid', async () => undefined)
       expect(await promisify(dns.lookup)('api.invalid')).toEqual({ address: '10.0.0.2', family: 4 })
     })
@@ -287,12 +321,14 @@ describe('machines', () => {
     await simulateCluster(alone, async (world) => {
       await world.process('echo', async () => net.createServer((socket) => socket.pipe(socket)).listen(7))
       const socket = new net.Socket().setTimeout(1000).setEncoding('utf8')
+
       for (const word of ['first', 'second']) {
         socket.connect(7, 'echo').write(word)
         expect(await once(socket, 'data')).toEqual([word])
         await once(socket, 'timeout')
         expect(await once(socket.end(), 'close')).toEqual([false])
       }
+
       expect(await text(saved.connect(7, 'echo').end('x'.repeat(1e6)))).toHaveLength(1e6)
       await expect(once(new net.Socket().connect(8, 'echo'), 'connect')).rejects.toThrow('ECONNREFUSED')
     })
@@ -306,6 +342,7 @@ test('a lost response hits the write, and not a request that is answered sooner'
         .createServer(({ method }, response) => setTimeout(() => response.end(), method === 'POST' ? 2000 : 0))
         .listen(80),
     )
+
     await world.process('caller', async () => {
       world.inject('lost-response', 'caller')
       const results = await Promise.allSettled([fetch('http://api', { method: 'POST' }), fetch('http://api')])
@@ -318,6 +355,7 @@ describe('shutdown', () => {
   test("process.emit calls the process's own signal handlers", async () => {
     await simulateCluster(alone, async (world) => {
       let calls = 0
+
       await world.process('api', async () => process.on('SIGHUP', () => calls++).emit('SIGHUP', 'SIGHUP'))
       expect(calls).toBe(1)
     })
@@ -329,9 +367,11 @@ describe('shutdown', () => {
         net.createServer().listen(80)
         process.on('SIGTERM', () => undefined).kill(process.pid)
       })
+
       world.inject('shutdown', 'api')
       await sleep(11_000)
     })
+
     expect(timeline).toContain('was killed 10 s after SIGTERM')
   })
 
@@ -339,13 +379,16 @@ describe('shutdown', () => {
     const listeners = process.listenerCount('SIGTERM')
     const timeline = await timelineOf(async (world) => {
       await Promise.all([world.process('express', startExpress), world.process('hono', startHono)])
+
       const response = order('express', {})
       await sleep(10)
+
       world.inject('shutdown', 'express')()
       expect(await response).toMatchObject({ host: 'express' })
       await sleep(8000)
       expect(await order('hono', {})).toMatchObject({ host: 'express' })
     })
+
     expect(timeline).toMatch(/express +received SIGTERM[^]*express +exited with code 0/)
     expect(timeline).not.toMatch(/hono +received/)
     expect(process.listenerCount('SIGTERM')).toBe(listeners)
@@ -364,10 +407,13 @@ describe('shutdown', () => {
         const server = net.createServer().listen(80)
         process.once('SIGTERM', () => handler(server))
       })
+
       world.inject('shutdown', 'api')()
       await sleep(30_000)
+
       expect(starts).toBe(2)
     })
+
     expect(timeline).toContain(outcome)
   })
 })
@@ -376,6 +422,7 @@ describe('other I/O', () => {
   test('asynchronous compression works, and reports bad data', async () => {
     await simulateCluster(alone, async () => {
       const packed = await promisify(zlib.brotliCompress)('text')
+
       expect(String(await promisify(zlib.brotliDecompress)(packed))).toBe('text')
       await expect(promisify(zlib.gunzip)(packed)).rejects.toMatchObject({ code: 'Z_DATA_ERROR' })
     })
@@ -385,11 +432,14 @@ describe('other I/O', () => {
     await simulateCluster(alone, async () => {
       const seen: string[] = []
       const start = (name: string): NodeJS.Immediate => saved.setImmediate((value) => seen.push(value), name)
+
       setImmediate(() => clearImmediate(late))
       const late = start('cleared later')
       clearImmediate(start('cleared at once'))
       start('kept')
+
       await sleep(1)
+
       expect(seen).toEqual(['kept'])
     })
   })
@@ -402,9 +452,11 @@ describe('other I/O', () => {
     ['a MessageChannel', () => new MessageChannel()],
   ])('is refused with a reason: %s', async (what, call) => {
     const folder = fs.mkdtempSync(join(tmpdir(), 'synod-real-io-'))
+
     const message = await failureOf(async () => call(join(folder, 'file')))
     const files = fs.readdirSync(folder)
     fs.rmSync(folder, { recursive: true })
+
     expect(message).toContain(`real I/O in a simulation: ${what}`)
     expect(files).toEqual([])
   })
@@ -415,12 +467,16 @@ describe('other I/O', () => {
     const server = net.createServer(() => connections++).unref()
     const port = await listen(server, 0, '127.0.0.1')
     const hosts = `127.0.0.1:${port}`
-    expect(await failureOf(async () => fetch(`https://${hosts}`))).toContain('TLS, which is not simulated. Use http://')
+
+    const tlsFailure = await failureOf(async () => fetch(`https://${hosts}`))
+    expect(tlsFailure).toContain('TLS, which is not simulated. Use http://')
+
     const useEtcd3 = async (): Promise<unknown> => {
       net.createServer().listen(port)
       return new Etcd3({ hosts }).get('key').string()
     }
     expect(await failureOf(useEtcd3)).toContain('Use world.connect()')
+
     server.close()
     expect(connections).toBe(0)
   })
@@ -432,6 +488,7 @@ describe('other I/O', () => {
       socket.write('a')
       await sleep(100)
     })
+
     await expect(run).rejects.toThrow('from an earlier seed was used again')
   })
 })
@@ -441,6 +498,7 @@ test('the timeline shows the status of an unfinished response, and output throug
     await world.process('web', async () => plainServer().listen(80, () => saved.fs.writeSync(1, 'ready')))
     await fetch('http://web/stall')
   })
+
   expect(timeline).toMatch(/web +ready/)
   expect(timeline).toContain('GET http://web/stall → 200, with the body still in progress')
 })

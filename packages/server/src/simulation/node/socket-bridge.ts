@@ -5,6 +5,7 @@ import type { Socket } from './socket.ts'
 
 type Done = (error?: Error | null) => void
 
+/** The properties that the real socket takes from the simulated one. */
 const fields = [
   'pending',
   'bytesRead',
@@ -16,14 +17,19 @@ const fields = [
   'remotePort',
 ] as const
 
-/** Makes a real `net.Socket`, which a program has constructed itself, send and receive through a simulated one. */
+/**
+ * Makes `outer`, a real `net.Socket` that a program has constructed itself, send and receive through `inner`, a
+ * simulated one. Writes and settings go from `outer` to `inner`, and data and events go the other way.
+ */
 export function bridge(outer: net.Socket, inner: Socket): void {
   // A socket that has closed may connect again.
   if (outer.destroyed) (outer as net.Socket & { _undestroy(): void })._undestroy()
   // Node.js overrides `write` when the peer ends the previous connection.
   Reflect.deleteProperty(outer, 'write')
+
   for (const name of fields) Object.defineProperty(outer, name, { get: () => inner[name], configurable: true })
   copyKeepAlive(outer, inner)
+
   const chained = (call: () => unknown) => (): net.Socket => {
     call()
     return outer
@@ -54,13 +60,20 @@ export function bridge(outer: net.Socket, inner: Socket): void {
     },
     setTimeout(timeout: number, listener?: () => void) {
       inner.setTimeout(timeout)
-      if (listener !== undefined) outer[timeout > 0 ? 'once' : 'off']('timeout', listener)
+      if (listener !== undefined) {
+        if (timeout > 0) outer.once('timeout', listener)
+        else outer.off('timeout', listener)
+      }
       return Object.assign(outer, { timeout })
     },
   })
+
   inner.on('connect', () => Object.assign(outer, { connecting: false }))
   for (const event of ['connect', 'ready', 'timeout']) inner.on(event, () => outer.emit(event))
-  inner.on('data', (data) => outer.push(data) || inner.pause())
+  inner.on('data', (data) => {
+    const wantsMore = outer.push(data)
+    if (!wantsMore) inner.pause()
+  })
   inner.on('error', (error) => outer.destroy(error))
   inner.on('end', () => {
     outer.push(null)

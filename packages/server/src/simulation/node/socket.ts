@@ -33,7 +33,13 @@ interface KeepAliveOptions {
 
 const ReferencedDuplex: Referenced<typeof Duplex> = referenced(Duplex)
 
-/** One end of a simulated TCP connection, in place of a `net.Socket`. */
+/**
+ * One end of a simulated TCP connection, in place of a `net.Socket`. `connectIn` creates the client's end, and a
+ * `Listener` the server's.
+ *
+ * A write goes into this end's `Pipe`, which delivers it to the peer's inbox after the network's delay. The peer's
+ * process reads the inbox in an event of its own. A writer has to wait once it is too far ahead of the reader.
+ */
 export class Socket extends ReferencedDuplex implements Handle {
   readonly process: Process
   localAddress: string
@@ -45,6 +51,7 @@ export class Socket extends ReferencedDuplex implements Handle {
   connecting = false
   timeout: number | undefined
   tap: Tap | undefined
+  /** Set once the handshake is complete. `out` carries this end's data to the peer. */
   private link: { readonly peer: Socket; readonly out: Pipe } | undefined
   /** Segments that have arrived, and that the process has not read yet. */
   private readonly inbox: Segment[] = []
@@ -52,6 +59,7 @@ export class Socket extends ReferencedDuplex implements Handle {
   private wantsData = true
   /** Continues a write that waits for the connection, or for the peer to read. */
   private blocked: (() => void) | undefined
+  /** Set once the socket is destroyed, or its process has ended. */
   private isGone = false
   private hasLostPower = false
   private idleTimer: Timer | undefined
@@ -103,9 +111,9 @@ export class Socket extends ReferencedDuplex implements Handle {
   /** Completes the handshake for this end. */
   join(peer: Socket, opener: Host): void {
     const { network } = machineOf(this.process).site
-    const out = new Pipe(network, { from: this.process.host, to: peer.process.host, opener }, (segment) =>
-      peer.arrived(segment),
-    )
+    const route = { from: this.process.host, to: peer.process.host, opener }
+    const out = new Pipe(network, route, (segment) => peer.arrived(segment))
+
     this.link = { peer, out }
     this.remoteAddress = peer.localAddress
     this.remotePort = peer.localPort
@@ -114,6 +122,7 @@ export class Socket extends ReferencedDuplex implements Handle {
   /** Tells the process that its connection attempt has succeeded. */
   connected(): void {
     if (this.isGone) return
+
     this.connecting = false
     this.unblock()
     this.emit('connect')
@@ -122,13 +131,16 @@ export class Socket extends ReferencedDuplex implements Handle {
 
   /** Makes the connection half-open: it carries nothing more, and neither end is told. */
   sever(): void {
-    const ends = this.link === undefined || this.link.peer.process === this.process ? [] : [this, this.link.peer]
-    for (const end of ends) {
+    // A connection within one process does not cross the network.
+    if (this.link === undefined || this.link.peer.process === this.process) return
+
+    for (const end of [this, this.link.peer]) {
       end.link?.out.cut()
       end.losePeer()
     }
   }
 
+  /** Nothing will arrive from the peer any more. Starts the timers through which TCP may find that out. */
   private losePeer(): void {
     if (this.link === undefined || this.dead !== undefined || !this.isOpen) return
 
@@ -147,9 +159,11 @@ export class Socket extends ReferencedDuplex implements Handle {
     this.send(chunk, done)
   }
 
+  /** Fails the seed whose process writes to this socket, if the socket is left over from an earlier seed. */
   private reportReuse(): void {
     const writer = running.getStore()
     if (writer === undefined || writer.loop === this.process.loop) return
+
     const remedy = 'Create clients and connection pools inside the process that uses them, not at module level'
     writer.fail(new Error(`${this.description} from an earlier seed was used again. ${remedy}.`))
   }
@@ -164,21 +178,25 @@ export class Socket extends ReferencedDuplex implements Handle {
       this.blocked = () => this.send(segment, done)
       return
     }
+
     if (segment !== 'fin') this.bytesWritten += segment.length
     this.idleTimer?.refresh()
     if (this.isOpen && segment.length > 0) link.out.send(segment === 'fin' ? segment : Buffer.from(segment))
     this.dead?.checkUnacknowledged()
+
     if (this.hasWindow) done()
     else this.blocked = done
   }
 
   private get hasWindow(): boolean {
-    return this.bytesWritten - (this.link?.peer.bytesRead ?? 0) <= windowBytes + (this.link?.out.capacity ?? 0)
+    const unreadBytes = this.bytesWritten - (this.link?.peer.bytesRead ?? 0)
+    return unreadBytes <= windowBytes + (this.link?.out.capacity ?? 0)
   }
 
   private unblock(): void {
     const { blocked } = this
     if (blocked === undefined || !this.hasWindow) return
+
     this.blocked = undefined
     blocked()
   }
@@ -190,6 +208,7 @@ export class Socket extends ReferencedDuplex implements Handle {
       if (isUnexpected) this.link?.out.send('rst')
       return
     }
+
     this.inbox.push(segment)
     this.postRead()
   }
@@ -199,8 +218,10 @@ export class Socket extends ReferencedDuplex implements Handle {
     this.postRead()
   }
 
+  /** Schedules a read of the inbox, unless one is pending or the process has paused the stream. */
   private postRead(): void {
     if (this.isReadPosted || !this.wantsData || this.inbox.length === 0) return
+
     this.isReadPosted = true
     this.process.post(() => this.readInbox(), this.process.host.slowReads > 0 ? slowRead.delayMs : 0)
   }
@@ -208,20 +229,35 @@ export class Socket extends ReferencedDuplex implements Handle {
   private readInbox(): void {
     this.isReadPosted = false
     if (this.isGone) return
+
     const data = this.takeData(this.process.host.slowReads > 0 ? slowRead.bytes : readBytes)
-    if (data !== undefined) {
-      this.bytesRead += data.length
-      this.idleTimer?.refresh()
-      const peer = this.link?.peer
-      if (peer?.blocked !== undefined) peer.process.post(() => peer.unblock())
-      this.tap?.record('received', data)
-      this.deliver(data)
-    } else if (this.inbox.shift() === 'rst') this.destroy(systemError('read', 'ECONNRESET'))
-    else {
-      this.push(null)
-      this.read(0)
-    }
+    if (data === undefined) this.readEnd()
+    else this.readData(data)
+
     this.postRead()
+  }
+
+  private readData(data: Buffer): void {
+    this.bytesRead += data.length
+    this.idleTimer?.refresh()
+
+    const peer = this.link?.peer
+    if (peer?.blocked !== undefined) peer.process.post(() => peer.unblock())
+
+    this.tap?.record('received', data)
+    this.deliver(data)
+  }
+
+  /** Handles the FIN or the reset that is next in the inbox. */
+  private readEnd(): void {
+    const segment = this.inbox.shift()
+    if (segment === 'rst') {
+      this.destroy(systemError('read', 'ECONNRESET'))
+      return
+    }
+
+    this.push(null)
+    this.read(0)
   }
 
   private deliver(data: Buffer): void {
@@ -236,12 +272,18 @@ export class Socket extends ReferencedDuplex implements Handle {
     const { inbox } = this
     const parts: Buffer[] = []
     let left = bytesMax
+
     for (let next = inbox[0]; typeof next === 'object' && left > 0; next = inbox[0]) {
-      if (next.length > left) inbox[0] = next.subarray(left)
-      else inbox.shift()
-      parts.push(next.length > left ? next.subarray(0, left) : next)
+      if (next.length > left) {
+        parts.push(next.subarray(0, left))
+        inbox[0] = next.subarray(left)
+      } else {
+        parts.push(next)
+        inbox.shift()
+      }
       left -= next.length
     }
+
     return parts.length > 1 ? Buffer.concat(parts) : parts[0]
   }
 
@@ -254,16 +296,22 @@ export class Socket extends ReferencedDuplex implements Handle {
     this.process.post(() => done(error))
   }
 
+  /** Does what the kernel does when a socket is closed or its process ends. */
   abandon(): void {
     if (this.isGone) return
     this.isGone = true
+
     const out = this.link?.out
     if (this.process.host.powerFailures > 0) {
       this.hasLostPower = true
       out?.clear()
       this.link?.peer.losePeer()
-    } else if (this.inbox.some((segment) => typeof segment !== 'string')) out?.send('rst')
-    else if (!this.writableFinished) out?.send('fin')
+    } else if (this.inbox.some((segment) => typeof segment !== 'string')) {
+      // TCP resets a connection that is closed with unread data.
+      out?.send('rst')
+    } else if (!this.writableFinished) {
+      out?.send('fin')
+    }
   }
 
   resetAndDestroy(): this {

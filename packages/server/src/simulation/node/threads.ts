@@ -25,15 +25,19 @@ export class PasswordThread extends ReferencedEventEmitter implements Handle {
   }
 
   postMessage(task: PasswordTask): void {
-    this.process.post(() => this.process.handles.has(this) && this.emit('message', this.run(task)), hashMs)
+    this.process.post(() => {
+      const isRunning = this.process.handles.has(this)
+      if (isRunning) this.emit('message', this.run(task))
+    }, hashMs)
   }
 
   private run(task: PasswordTask): PasswordAnswer {
     if (task.hash === undefined) return runPasswordTask(task)
+
     const pair = `${task.hash} ${task.password}`
-    const answer = this.comparisons.get(pair) ?? runPasswordTask(task)
-    this.comparisons.set(pair, answer)
-    return answer
+    const result = this.comparisons.get(pair) ?? runPasswordTask(task)
+    this.comparisons.set(pair, result)
+    return result
   }
 
   async terminate(): Promise<void> {

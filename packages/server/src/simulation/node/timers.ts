@@ -9,7 +9,9 @@ const immediateMs = 0.01
 /** The numbers that stand for timers. Like those of Node.js, they are assigned only when a program asks. */
 const lastIds = new WeakMap<EventLoop, number>()
 
-/** What `setTimeout`, `setInterval` and `setImmediate` return in a simulated process. It follows its machine's clock. */
+/**
+ * What `setTimeout`, `setInterval` and `setImmediate` return in a simulated process. It follows its machine's clock.
+ */
 export class Timer extends ReferencedObject implements Handle {
   id: number | undefined
   /** The caller's asynchronous context. Members have none of their own, and set most of the timers. */
@@ -18,6 +20,7 @@ export class Timer extends ReferencedObject implements Handle {
   private readonly callback: () => void
   private readonly delay: number
   private readonly repeats: boolean
+  /** The time on the machine's clock at which it fires. */
   private due = 0
   /** Identifies the latest scheduled event, so that earlier ones are ignored. */
   private arming = 0
@@ -39,23 +42,28 @@ export class Timer extends ReferencedObject implements Handle {
 
   refresh(): this {
     if (this.isCleared) return this
+
     this.due = this.process.host.clock.now() + this.delay
     this.process.handles.add(this)
     this.clockChanged()
     return this
   }
 
+  /** Schedules the timer for its due time, at the clock's current speed. */
   clockChanged(): void {
     const { process } = this
     const { clock, rate } = process.host
     const arming = ++this.arming
-    process.loop.schedule.at(clock.worldTime + (this.due - clock.now()) / rate, () => {
+
+    const worldDelay = (this.due - clock.now()) / rate
+    process.loop.schedule.at(clock.worldTime + worldDelay, () => {
       if (arming === this.arming) process.enter(() => this.fire(arming), this.scope)
     })
   }
 
   private fire(arming: number): void {
     if (arming !== this.arming) return
+
     if (this.repeats) this.refresh()
     else this.process.handles.delete(this)
     this.callback()
@@ -70,6 +78,7 @@ export class Timer extends ReferencedObject implements Handle {
 
   [Symbol.toPrimitive](): number {
     if (this.id !== undefined) return this.id
+
     const { loop } = this.process
     this.id = (lastIds.get(loop) ?? 0) + 1
     lastIds.set(loop, this.id)
@@ -83,7 +92,7 @@ export class Timer extends ReferencedObject implements Handle {
 
 type Callback = (...values: unknown[]) => void
 
-function bound(callback: Callback, values: unknown[]): () => void {
+function withArguments(callback: Callback, values: unknown[]): () => void {
   if (typeof callback !== 'function') throw new TypeError('The "callback" argument must be of type function')
   if (values.length === 0) return callback
   return function (this: Timer) {
@@ -98,25 +107,28 @@ function delayOf(given: unknown): number {
 }
 
 export function setTimeoutIn(process: Process, callback: Callback, delay?: number, ...values: unknown[]): Timer {
-  return new Timer(process, bound(callback, values), delayOf(delay))
+  return new Timer(process, withArguments(callback, values), delayOf(delay))
 }
 
 export function setIntervalIn(process: Process, callback: Callback, delay?: number, ...values: unknown[]): Timer {
-  return new Timer(process, bound(callback, values), delayOf(delay), true)
+  return new Timer(process, withArguments(callback, values), delayOf(delay), true)
 }
 
 export function setImmediateIn(process: Process, callback: Callback, ...values: unknown[]): Timer {
-  return new Timer(process, bound(callback, values), immediateMs)
+  return new Timer(process, withArguments(callback, values), immediateMs)
 }
 
 /** Returns false if `timer` is neither a simulated timer nor the number of one. */
 export function clearTimer(process: Process | undefined, timer: unknown): boolean {
-  const isNumber = typeof timer === 'number' || typeof timer === 'string'
-  const found = isNumber
-    ? [...(process?.handles ?? [])].find((handle) => handle instanceof Timer && handle.id === Number(timer))
-    : timer
-  if (found instanceof Timer) found.close()
-  return found instanceof Timer
+  let found = timer
+  if (typeof timer === 'number' || typeof timer === 'string') {
+    const handles = [...(process?.handles ?? [])]
+    found = handles.find((handle) => handle instanceof Timer && handle.id === Number(timer))
+  }
+  if (!(found instanceof Timer)) return false
+
+  found.close()
+  return true
 }
 
 interface WaitOptions {
@@ -124,6 +136,7 @@ interface WaitOptions {
   readonly ref?: boolean | undefined
 }
 
+/** Resolves with the value after the delay, or rejects as Node.js does if the signal is aborted. */
 async function wait<Value>(process: Process, delay: number, value: Value, options: WaitOptions = {}): Promise<Value> {
   const { signal, ref = true } = options
   return new Promise((resolve, reject) => {
@@ -132,12 +145,15 @@ async function wait<Value>(process: Process, delay: number, value: Value, option
       const error = new Error('The operation was aborted', { cause: signal?.reason })
       reject(Object.assign(error, { name: 'AbortError', code: 'ABORT_ERR' }))
     }
+
     const fire = (): void => {
       signal?.removeEventListener('abort', abort)
       resolve(value)
     }
+
     const timer = new Timer(process, fire, delay)
     if (!ref) timer.unref()
+
     if (signal?.aborted === true) abort()
     else signal?.addEventListener('abort', abort, { once: true })
   })

@@ -11,10 +11,12 @@ interface Codec {
 /** One for each native class. Node.js 20 has no Zstandard. */
 const factories = ['Gunzip', 'BrotliCompress', 'BrotliDecompress', 'ZstdCompress', 'ZstdDecompress']
 
+/** Node.js does not export the native classes, so this creates a stream of each kind to find their prototypes. */
 function codecPrototypes(): Codec[] {
   return factories.flatMap((name) => {
     const stream = (Reflect.get(zlib, `create${name}`) as (() => zlib.Gzip) | undefined)?.()
     if (stream === undefined) return []
+
     const prototype = Object.getPrototypeOf(Reflect.get(stream, '_handle')) as Codec
     stream.destroy()
     return [prototype]
@@ -29,10 +31,12 @@ export function redirectZlib(): void {
       callbacks.set(self, values.find((value) => typeof value === 'function') as () => void)
       return original(...values)
     })
+
     redirectMethod(prototype, 'write', ({ process, self }, ...values) => {
       const callback =
         callbacks.get(self) ??
         refuseRealIo(process, 'a zlib stream from outside the simulation', 'Create it in the process that uses it')
+
       self.writeSync(...values)
       setImmediateIn(process, callback.bind(self))
     })

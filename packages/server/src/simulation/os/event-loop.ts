@@ -6,11 +6,14 @@ import { restoreExitCode } from './exit-code.ts'
 const realSetImmediate = setImmediate
 
 /** The number of callbacks that run before the real event loop, and with it the test runner, gets a turn. */
-const batch = 256
+const callbacksPerBatch = 256
 
 /**
- * Runs the events of one simulation in order. Each callback gets a real immediate of its own, because Node.js runs all
- * pending promise reactions and `nextTick` callbacks between two immediates.
+ * Runs the events of one simulation in the order of their world times. World time is the simulation's true clock, in
+ * milliseconds since its start. It jumps from one event to the next, and each machine's own clock may drift from it.
+ *
+ * Each callback gets a real immediate of its own, because Node.js runs all pending promise reactions and `nextTick`
+ * callbacks between two immediates.
  */
 export class EventLoop {
   /** The simulation whose events are running. It is undefined while the real event loop has its turn. */
@@ -40,8 +43,9 @@ export class EventLoop {
   /** Resolves after `stop` or `fail`. The signal makes it fail. */
   async run(signal?: AbortSignal): Promise<void> {
     while (!this.isOver) {
-      for (let i = 0; i < batch; i++) realSetImmediate(this.step)
+      for (let i = 0; i < callbacksPerBatch; i++) realSetImmediate(this.step)
       await new Promise((resolve) => realSetImmediate(resolve))
+
       EventLoop.current = undefined
       restoreExitCode()
       if (signal?.aborted === true) this.fail(signal.reason)
@@ -52,8 +56,12 @@ export class EventLoop {
   private readonly step = (): void => {
     const { callbacks } = this
     EventLoop.current = this
+
     try {
-      while (!this.isOver && this.callbacks === callbacks) if (!this.schedule.step(Infinity)) this.stop()
+      while (!this.isOver && this.callbacks === callbacks) {
+        const hadEvent = this.schedule.step(Infinity)
+        if (!hadEvent) this.stop()
+      }
       this.checksum += this.now
     } catch (error) {
       this.fail(error)

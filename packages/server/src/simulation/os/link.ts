@@ -18,10 +18,10 @@ const turn = { ms: 0.5, bytesMin: 4096 }
  */
 export class Link extends ScheduledEvent {
   readonly speed: LinkSpeed
-  /** The number of bytes so far. */
+  /** The number of bytes that it has carried so far. */
   carried = 0
   private readonly schedule: Schedule
-  /** In the order of their turns. */
+  /** The senders that have data, in the order of their turns. */
   private readonly waiting = new Set<Sender>()
   private current: Sender | undefined
 
@@ -34,18 +34,23 @@ export class Link extends ScheduledEvent {
   /** Gives the sender turns until it has sent everything. A link without a bandwidth limit needs no turns. */
   serve(sender: Sender): void {
     if (sender === this.current) return
+
     this.waiting.add(sender)
     if (this.current === undefined) this.happen()
   }
 
+  /** Ends the current sender's turn, and begins that of the next. The schedule calls this when a turn is over. */
   happen(): void {
     const { schedule, waiting, speed } = this
     if (this.current?.hasUnsent === true) waiting.add(this.current)
+
     const [next] = waiting
     this.current = next
     if (next === undefined) return
+
     waiting.delete(next)
-    const bytes = next.transmit(Math.max(turn.bytesMin, Math.floor(turn.ms * speed.bytesPerMs)))
+    const bytesPerTurn = Math.max(turn.bytesMin, Math.floor(turn.ms * speed.bytesPerMs))
+    const bytes = next.transmit(bytesPerTurn)
     this.carried += bytes
     schedule.add(schedule.now + bytes / speed.bytesPerMs, this)
   }

@@ -34,7 +34,14 @@ export interface Program {
 /** How long the supervisor waits before it restarts a program that has exited, in milliseconds. */
 const restartMs = 1000
 
-/** A machine that runs one program under a supervisor. */
+/** Ephemeral ports are assigned in rising order, from just above this one. */
+const ephemeralPortBase = 32_767
+const portMax = 65_535
+
+/**
+ * A simulated machine with its own address, clock and disk. Each member, each `world.process` and the scenario has one.
+ * It runs one program under a supervisor, which starts a new `Process` after every crash or exit.
+ */
 export class Machine implements Host {
   readonly site: Site
   readonly name: string
@@ -56,7 +63,8 @@ export class Machine implements Host {
   private hasMainReturned = false
   /** The program had finished before a crash, so it is not started again. */
   private isRetired = false
-  private lastPort = 32_767
+  private lastPort = ephemeralPortBase
+  /** The clock drifts that are active. The latest one applies. */
   private readonly drifts: { readonly rate: number }[] = []
 
   constructor(site: Site, name: string, program: Program) {
@@ -72,9 +80,12 @@ export class Machine implements Host {
   }
 
   private start(): Process {
-    const process = new Process(this.site.loop, this, this.site.draws.for(`process ${++this.starts} of ${this.name}`))
+    this.starts++
+    const random = this.site.draws.for(`process ${this.starts} of ${this.name}`)
+    const process = new Process(this.site.loop, this, random)
     this.hasMainReturned = false
     this.isStopping = false
+
     const returned = (): void => {
       if (process.isAlive) this.hasMainReturned = true
     }
@@ -84,7 +95,9 @@ export class Machine implements Host {
 
   /** Whether the program has run to its end, and left nothing open that would keep Node.js running. */
   get isFinished(): boolean {
-    return this.isRetired || (this.hasMainReturned && !this.isStopping && this.process.isAlive && !this.process.isHeld)
+    if (this.isRetired) return true
+
+    return this.hasMainReturned && !this.isStopping && this.process.isAlive && !this.process.isHeld
   }
 
   /** The ID of the latest process. It is above Linux's maximum, so it never names a real process. */
@@ -93,7 +106,7 @@ export class Machine implements Host {
   }
 
   freePort(): number {
-    if (this.lastPort === 65_535) this.lastPort = 32_767
+    if (this.lastPort === portMax) this.lastPort = ephemeralPortBase
     return ++this.lastPort
   }
 
@@ -103,7 +116,7 @@ export class Machine implements Host {
     this.site.loop.schedule.after(restartMs, this.keepDown())
   }
 
-  /** Like the following methods, returns the function that ends the fault. */
+  /** Kills the process. Like `terminate`, `losePower` and `drift`, it returns the function that ends the fault. */
   crash(): () => void {
     // Even a finished process may have code that waits for a shared promise.
     this.isRetired = this.isFinished
@@ -113,6 +126,7 @@ export class Machine implements Host {
 
   terminate(): () => void {
     if (this.isFinished) return this.crash()
+
     this.program.terminate(this.process)
     return this.keepDown()
   }
@@ -121,6 +135,7 @@ export class Machine implements Host {
     this.powerFailures++
     const restart = this.crash()
     this.storage.losePower()
+
     return () => {
       this.powerFailures--
       this.site.network.retransmit()
@@ -134,8 +149,10 @@ export class Machine implements Host {
       this.clock.drift(this.rate)
       for (const handle of this.process.handles) handle.clockChanged?.()
     }
+
     this.drifts.push(drift)
     apply()
+
     return () => {
       this.drifts.splice(this.drifts.indexOf(drift), 1)
       apply()
@@ -146,10 +163,13 @@ export class Machine implements Host {
     return this.drifts.at(-1)?.rate ?? 1
   }
 
+  /** Keeps the program from starting until the returned function is called, and all other outages have ended too. */
   private keepDown(): () => void {
     this.outages++
+
     return () => {
-      if (--this.outages === 0 && !this.process.isAlive && !this.isRetired) this.process = this.start()
+      this.outages--
+      if (this.outages === 0 && !this.process.isAlive && !this.isRetired) this.process = this.start()
     }
   }
 }

@@ -19,7 +19,10 @@ export type LinkFault = (route: Route) => number
 /** The longest time until TCP retransmits over a link that works again, in milliseconds. */
 export const retransmissionMs = 400
 
-/** The links between the machines. */
+/**
+ * The links between the machines of one simulation, and the faults on them. A `Pipe` asks it how long each segment
+ * takes, and whether it gets through.
+ */
 export class Network {
   readonly schedule: Schedule
   private readonly random: RandomState
@@ -38,6 +41,7 @@ export class Network {
     this.latency = between(random, 0.1, 2)
   }
 
+  /** The link from one machine to another. It is created at its first use. */
   link(from: string, to: string): Link {
     const name = `${from}>${to}`
     const link = this.links.get(name) ?? new Link(this.schedule, this.speeds.ofLink(from, to))
@@ -47,23 +51,29 @@ export class Network {
 
   /** Draws the time from a packet's departure to its arrival, if it is not dropped. */
   delay(route: Route, { speed }: Link = this.link(route.from.name, route.to.name)): number {
-    const steady = speed.isExact ? speed.latency * between(this.random, 1, 1.01) : speed.latency
-    let delay = speed.isExact ? 0 : this.latency
+    const fixedDelay = speed.isExact ? speed.latency * between(this.random, 1, 1.01) : speed.latency
+
+    let variableDelay = speed.isExact ? 0 : this.latency
     for (const fault of this.faults) {
       const extra = route.from === route.to ? 0 : fault(route)
-      if (extra < Infinity) delay += extra
+      if (extra < Infinity) variableDelay += extra
     }
-    return steady + delay * between(this.random, 0.5, 1.5)
+
+    return fixedDelay + variableDelay * between(this.random, 0.5, 1.5)
   }
 
+  /** Whether the route loses all packets at the moment. */
   drops(route: Route): boolean {
     const { from, to } = route
     if (to.powerFailures > 0 || from.powerFailures > 0) return true
-    if (from !== to) for (const fault of this.faults) if (fault(route) === Infinity) return true
+    // No fault affects the loopback interface.
+    if (from === to) return false
+
+    for (const fault of this.faults) if (fault(route) === Infinity) return true
     return false
   }
 
-  /** Returns the function that ends the fault. */
+  /** Adds a fault, and returns the function that ends it. */
   disturb(fault: LinkFault): () => void {
     this.faults.add(fault)
     return () => {
@@ -87,6 +97,7 @@ export class Network {
     this.retries.push(retry)
   }
 
+  /** Lets the connections that have waited for a repair try again. */
   retransmit(): void {
     for (const retry of this.retries.splice(0)) this.schedule.after(between(this.random, 0, retransmissionMs), retry)
   }

@@ -8,7 +8,11 @@ export type Segment = Buffer | 'fin' | 'rst'
 /** On a link without a limit, TCP's buffers are sized for 1 Gbit/s. */
 const assumedBytesPerMs = 125_000
 
-/** One direction of a TCP connection. Segments arrive in order, and wait while the link drops packets. */
+/**
+ * One direction of a TCP connection between two simulated sockets. A segment first waits for its turn on the link, if
+ * that has a bandwidth limit. It is then in flight until its arrival time. Segments arrive in order, and wait while the
+ * link drops packets.
+ */
 export class Pipe extends ScheduledEvent implements Sender {
   private readonly network: Network
   readonly route: Route
@@ -50,10 +54,13 @@ export class Pipe extends ScheduledEvent implements Sender {
   send(segment: Segment): void {
     const { link } = this
     const written = this.route.from.clock.worldTime
+
     if (link.speed.bytesPerMs === Infinity) {
       if (typeof segment !== 'string') link.carried += segment.length
-      return this.depart(segment, written, 0)
+      this.depart(segment, written, 0)
+      return
     }
+
     this.unsent.push({ segment, written })
     link.serve(this)
   }
@@ -61,21 +68,30 @@ export class Pipe extends ScheduledEvent implements Sender {
   private depart(segment: Segment, written: number, transmissionMs: number): void {
     const { network } = this
     const arrival = Math.max(network.schedule.now, written) + transmissionMs + network.delay(this.route, this.link)
-    if (this.inFlight.push({ segment, arrival }) === 1) network.schedule.add(arrival, this)
+
+    // Only the first segment needs an event, because `happen` schedules the next.
+    this.inFlight.push({ segment, arrival })
+    if (this.inFlight.length === 1) network.schedule.add(arrival, this)
   }
 
   transmit(bytesMax: number): number {
     const { link, unsent } = this
     let bytes = 0
+
     for (let next = unsent[0]; next !== undefined && bytes < bytesMax; next = unsent[0]) {
       let { segment } = next
-      if (typeof segment !== 'string' && segment.length > bytesMax - bytes) {
-        next.segment = segment.subarray(bytesMax - bytes)
-        segment = segment.subarray(0, bytesMax - bytes)
-      } else unsent.shift()
+      const bytesLeft = bytesMax - bytes
+      if (typeof segment !== 'string' && segment.length > bytesLeft) {
+        next.segment = segment.subarray(bytesLeft)
+        segment = segment.subarray(0, bytesLeft)
+      } else {
+        unsent.shift()
+      }
+
       if (typeof segment !== 'string') bytes += segment.length
       this.depart(segment, next.written, bytes / link.speed.bytesPerMs)
     }
+
     return bytes
   }
 
@@ -85,22 +101,34 @@ export class Pipe extends ScheduledEvent implements Sender {
     this.inFlight.length = 0
   }
 
-  /** Nothing arrives any more. */
+  /** Stops all deliveries for good. */
   cut(): void {
     this.isCut = true
   }
 
+  /** Delivers the segments that are due. The schedule calls this at the arrival time of the first one. */
   happen(): void {
     const { network, inFlight } = this
     if (this.isCut) return
-    if (network.drops(this.route)) return network.afterRepair(() => this.happen())
+    if (network.drops(this.route)) {
+      network.afterRepair(() => this.happen())
+      return
+    }
+
     for (let next = inFlight[0]; next !== undefined; next = inFlight[0]) {
-      if (next.arrival > network.schedule.now) return network.schedule.add(next.arrival, this)
+      if (next.arrival > network.schedule.now) {
+        network.schedule.add(next.arrival, this)
+        return
+      }
+
       inFlight.shift()
+
       if (typeof next.segment !== 'string' && network.resets(this.route)) {
         this.cut()
-        return this.deliver('rst')
+        this.deliver('rst')
+        return
       }
+
       this.deliver(next.segment)
     }
   }

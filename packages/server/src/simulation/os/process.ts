@@ -35,7 +35,11 @@ export interface Handle {
 /** The simulated process whose code is running. It is empty in the test runner and in other tests. */
 export const running: AsyncLocalStorage<Process> = new AsyncLocalStorage()
 
-/** One run of a program, from its start until it exits or is killed. Every callback into its code goes through here. */
+/**
+ * One run of a program on a simulated machine, from its start until it exits or is killed. All simulated processes
+ * share one real thread. Every callback into a program's code goes through here, so that it waits while the process is
+ * paused, is dropped once the process has ended, and finds its process in `running`.
+ */
 export class Process {
   readonly loop: EventLoop
   readonly host: Host
@@ -53,6 +57,7 @@ export class Process {
   private pauses = 0
   /** The number of its latest callback since it was last paused. */
   private lastCallback: number | undefined
+  /** The callbacks that became due during a pause, oldest first. */
   private readonly deferred: (() => void)[] = []
 
   constructor(loop: EventLoop, host: Host, random: RandomState) {
@@ -71,18 +76,23 @@ export class Process {
     this.loop.schedule.after(delay, () => this.enter(callback))
   }
 
-  /** Runs the callback now, or when the process resumes. While it `canRun`, only an event may call this, once. */
+  /**
+   * Runs the callback now, or when the process resumes. While the process `canRun`, only an event of the loop may call
+   * this, and only once, so that each callback's promise reactions run before the next callback.
+   */
   enter(callback: () => void, scope: AsyncResource = this.scope): void {
     if (!this.isAlive) return
+
     if (this.pauses > 0 || this.deferred.length > 0) this.deferred.push(() => this.call(callback, scope))
     else this.call(callback, scope)
   }
 
   /** Whether its code may run now. After a pause, new callbacks queue behind those that it has missed. */
   get canRun(): boolean {
-    return (
-      this.isAlive && this.pauses === 0 && (this.deferred.length === 0 || this.lastCallback === this.loop.callbacks)
-    )
+    if (!this.isAlive || this.pauses > 0) return false
+
+    const isInOwnCallback = this.lastCallback === this.loop.callbacks
+    return this.deferred.length === 0 || isInOwnCallback
   }
 
   private call(callback: () => void, scope: AsyncResource): void {
@@ -105,6 +115,7 @@ export class Process {
   pause(): () => void {
     this.pauses++
     this.lastCallback = undefined
+
     return () => {
       this.pauses--
       this.catchUp()
@@ -114,15 +125,18 @@ export class Process {
   /** Lets the current callback take this long. The process runs no other in the meantime. */
   spend(time: number): void {
     if (time === 0) return
+
     const { clock } = this.host
     clock.spend(time)
     this.loop.schedule.at(clock.worldTime, this.pause())
   }
 
+  /** Runs the deferred callbacks, one per event. */
   private catchUp(): void {
     this.loop.schedule.after(0, () => {
       const call = this.isAlive && this.pauses === 0 ? this.deferred.shift() : undefined
       if (call === undefined) return
+
       call()
       this.catchUp()
     })

@@ -5,14 +5,18 @@ import { expect, test } from 'vitest'
 import { simulateCluster } from '../simulate-cluster.ts'
 import type { SpeedOptions } from './speeds.ts'
 
-// All times are simulated.
+// The options `latency`, `bandwidth` and `syncTime` determine when data arrives. All times are simulated milliseconds.
 
 const calm = { seeds: 1, faults: [] } as const
 
-/** Sends each size on a connection of its own, in writes of 100 KB. Returns when its first and last bytes arrived. */
+/**
+ * Sends each size on a connection of its own, in writes of 100 KB. Returns when the first and last bytes of each
+ * arrived, rounded down to 10 ms.
+ */
 async function arrivals(speeds: SpeedOptions, sizes: readonly number[]): Promise<{ first: number; last: number }[]> {
   const flows = sizes.map((size, i) => ({ size, port: 7000 + i, received: 0, first: Infinity, last: 0 }))
   let began = 0
+
   await simulateCluster({ ...calm, members: 0, ...speeds }, async (world) => {
     await world.process('sink', async () => {
       for (const flow of flows) {
@@ -24,6 +28,7 @@ async function arrivals(speeds: SpeedOptions, sizes: readonly number[]): Promise
         createServer((socket) => socket.on('data', count)).listen(flow.port)
       }
     })
+
     await world.process('source', async () => {
       const sources = flows.map(({ size, port }) => ({ size, socket: connect(port, 'sink') }))
       await Promise.all(sources.map(async ({ socket }) => once(socket, 'connect')))
@@ -31,24 +36,29 @@ async function arrivals(speeds: SpeedOptions, sizes: readonly number[]): Promise
       for (const { size, socket } of sources)
         for (let left = size; left > 0; left -= 100_000) socket.write(Buffer.alloc(Math.min(left, 100_000)))
     })
+
     await sleep(10_000)
   })
+
   expect(flows.map(({ received }) => received)).toEqual(sizes)
   return flows.map(({ first, last }) => ({ first: Math.floor(first / 10) * 10, last: Math.floor(last / 10) * 10 }))
 }
 
 test('a large write arrives gradually, and a small one on another connection overtakes it', async () => {
-  expect(await arrivals({ latency: 50, bandwidth: 8 }, [1_000_000, 10])).toEqual([
+  // At 8 Mbit/s, a megabyte takes a second.
+  const times = await arrivals({ latency: 50, bandwidth: 8 }, [1_000_000, 10])
+
+  expect(times).toEqual([
     { first: 50, last: 1050 },
     { first: 50, last: 50 },
   ])
 })
 
 test('connections share the bandwidth equally', async () => {
-  expect(await arrivals({ latency: 0, bandwidth: 80 }, [3_000_000, 1_000_000])).toMatchObject([
-    { last: 400 },
-    { last: 200 },
-  ])
+  // At 80 Mbit/s, the first two megabytes take 200 ms, and the larger flow then has the link to itself.
+  const times = await arrivals({ latency: 0, bandwidth: 80 }, [3_000_000, 1_000_000])
+
+  expect(times).toMatchObject([{ last: 400 }, { last: 200 }])
 })
 
 test('one connection fills a long link, and each direction has its own speed', async () => {
@@ -56,6 +66,7 @@ test('one connection fills a long link, and each direction has its own speed', a
     latency: (from) => (from === 'source' ? 150 : 1),
     bandwidth: (_from, to) => (to === 'sink' ? 80 : 1),
   }
+
   expect(await arrivals(speeds, [5_000_000])).toEqual([{ first: 150, last: 650 }])
 })
 
@@ -63,10 +74,13 @@ test('a write from the scenario to the leader takes one round trip and one sync'
   await simulateCluster({ ...calm, latency: 30, syncTime: () => 20 }, async (world) => {
     const client = world.connect()
     expect(await world.leader()).toBe('m1')
+    // The first write opens the connection.
     await client.put('key', '')
     await sleep(1000)
+
     const began = performance.now()
     await client.put('key', '')
+
     expect(performance.now() - began).toBeCloseTo(80, -1)
   })
 })
@@ -77,6 +91,6 @@ test.each<[SpeedOptions, string]>([
   [{ syncTime: Infinity }, '`syncTime` must be a finite number'],
   [{ latency: () => NaN }, 'the result of latency("m1", "m2") must be a finite number'],
   [{ syncTime: 1e6 }, 'their links or disks are too slow'],
-])('%o is reported', async (speeds, message) => {
+])('the unusable speeds %o are reported', async (speeds, message) => {
   await expect(simulateCluster({ ...calm, ...speeds }, async () => undefined)).rejects.toThrow(message)
 })

@@ -13,7 +13,9 @@ export interface SpeedOptions {
    * itself are not delayed. Default: random, up to 3.
    */
   readonly latency?: number | ((from: string, to: string) => number)
-  /** The megabits per second from one member or process to another, shared by their connections. Default: `Infinity`. */
+  /**
+   * The megabits per second from one member or process to another, shared by their connections. Default: `Infinity`.
+   */
   readonly bandwidth?: number | ((from: string, to: string) => number)
   /** The duration of a disk sync, in milliseconds. Default: random, up to 3. */
   readonly syncTime?: number | ((name: string) => number)
@@ -45,8 +47,13 @@ export const speedRules: Rules<SpeedOptions> = {
 
 /** Every packet takes some time, or a loop of calls would stop the clock. */
 const latencyMin = 0.005
+/** One megabit per second, in bytes per millisecond. */
+const bytesPerMsPerMegabit = 125
 
-/** The speeds that a user's options or a campaign's bottlenecks ask for. */
+/**
+ * The speeds of the links and disks of one run. They come from the options of `simulateCluster`, or from the
+ * bottlenecks that the server's campaign has drawn.
+ */
 export class Speeds {
   private readonly options: SpeedOptions
   private readonly bottlenecks: readonly Bottleneck[]
@@ -58,27 +65,33 @@ export class Speeds {
 
   ofLink(from: string, to: string): LinkSpeed {
     const isExact = this.options.latency !== undefined
-    const least = isExact ? latencyMin : 0
-    if (from === to || [from, to].includes(scenarioHost)) return { latency: least, isExact, bytesPerMs: Infinity }
+    const latencyFloor = isExact ? latencyMin : 0
+    if (from === to || [from, to].includes(scenarioHost))
+      return { latency: latencyFloor, isExact, bytesPerMs: Infinity }
+
     const planned = this.bottlenecks
-      .filter((one) => one.type === 'link')
+      .filter((bottleneck) => bottleneck.type === 'link')
       .find((link) => link.between.includes(from) && link.between.includes(to))
     const latency = this.option('latency', from, to) ?? (planned?.roundTrip ?? 0) / 2
     const megabits = this.option('bandwidth', from, to) ?? planned?.megabits ?? Infinity
-    return { latency: Math.max(least, latency), isExact, bytesPerMs: 125 * megabits }
+    return { latency: Math.max(latencyFloor, latency), isExact, bytesPerMs: bytesPerMsPerMegabit * megabits }
   }
 
   /** Returns the function that draws the duration of a sync. */
   ofDisk(name: string): (random: RandomState) => number {
     const exact = name === scenarioHost ? undefined : this.option('syncTime', name)
+
     let extra = 0
-    for (const one of this.bottlenecks) if (one.type === 'sync' && one.node === name) extra += one.time
+    for (const bottleneck of this.bottlenecks)
+      if (bottleneck.type === 'sync' && bottleneck.node === name) extra += bottleneck.time
+
     return (random) => exact ?? between(random, 0.2, 3) + extra
   }
 
   private option(name: keyof SpeedOptions, ...hosts: string[]): number | undefined {
     const given: number | ((...hosts: string[]) => number) | undefined = this.options[name]
     if (typeof given !== 'function') return given
+
     const value = given(...hosts)
     checkValue(`simulateCluster: the result of ${name}("${hosts.join('", "')}")`, value, valueRules[name])
     return value

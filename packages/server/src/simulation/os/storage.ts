@@ -5,15 +5,24 @@ import { chance, VirtualDisk } from 'synod/internal/simulator'
 import type { DiskFaults, DiskOperation, DiskWorld } from 'synod/internal/simulator'
 import type { Process } from './process.ts'
 
-/** The data directories of one machine. They outlive its processes. */
+/** The duration of every disk operation other than a sync, in milliseconds. */
+const quickOperationMs = 0.05
+
+/**
+ * The simulated disk of one machine, with a `VirtualDisk` for each data directory. The directories outlive the
+ * machine's processes. Members and `replicate()` reach them through `lock`, in place of the real file system.
+ */
 export class Storage {
   private readonly random: RandomState
   private readonly drawSyncTime: (random: RandomState) => number
   private readonly faults: DiskFaults = {}
   private readonly disks = new Map<string, VirtualDisk>()
   private readonly locks = new Map<string, Process>()
+  /** The number of active `full-disk` faults. */
   private fillings = 0
+  /** The number of active `hanging-disk` faults. */
   private hangs = 0
+  /** The operations that continue when the disk no longer hangs. */
   private readonly afterHang: (() => void)[] = []
   /** Operations complete in order. This is the world time of the last completion. */
   private busyUntil = 0
@@ -30,6 +39,7 @@ export class Storage {
   lock(directory: string, process: Process): DataDirectory {
     if (this.locks.get(directory)?.isAlive === true)
       throw new StartFailed(`the directory ${directory} is in use`, { code: 'directory', directory })
+
     this.locks.set(directory, process)
     return {
       openDisk: (enter, mayBlock = () => true) => this.open(directory, process, enter, mayBlock),
@@ -55,10 +65,13 @@ export class Storage {
       happened: () => undefined,
       fault: () => undefined,
     }
+
     const disk = this.disks.get(directory) ?? new VirtualDisk(world, this.faults)
     this.disks.set(directory, disk)
     disk.world = world
+
     const close = async (): Promise<void> => {
+      // Operations complete in order, so this one completes after all that are pending.
       const idle = withResolvers<void>()
       this.perform('list', process, idle.resolve)
       return idle.promise
@@ -67,9 +80,13 @@ export class Storage {
   }
 
   private perform(operation: DiskOperation, process: Process, done: () => void): void {
-    if (this.hangs > 0) return void this.afterHang.push(() => this.perform(operation, process, done))
+    if (this.hangs > 0) {
+      this.afterHang.push(() => this.perform(operation, process, done))
+      return
+    }
+
     const { schedule } = process.loop
-    const duration = operation.startsWith('sync') ? this.drawSyncTime(this.random) : 0.05
+    const duration = operation.startsWith('sync') ? this.drawSyncTime(this.random) : quickOperationMs
     this.busyUntil = Math.max(this.busyUntil, process.host.clock.worldTime) + duration
     schedule.at(this.busyUntil, () => process.enter(done))
   }
@@ -91,16 +108,20 @@ export class Storage {
   fill(): () => void {
     this.fillings++
     this.faults.capacity = 0
+
     return () => {
-      if (--this.fillings === 0) this.faults.capacity = undefined
+      this.fillings--
+      if (this.fillings === 0) this.faults.capacity = undefined
     }
   }
 
   /** No operation completes until the returned function is called. */
   hang(): () => void {
     this.hangs++
+
     return () => {
-      if (--this.hangs === 0) for (const proceed of this.afterHang.splice(0)) proceed()
+      this.hangs--
+      if (this.hangs === 0) for (const proceed of this.afterHang.splice(0)) proceed()
     }
   }
 }

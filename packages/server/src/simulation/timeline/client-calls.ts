@@ -19,51 +19,46 @@ import type { Call, Text } from './timeline.ts'
 
 type ClientCall = Invocation<Client>
 
-/** Records the calls of every `@synod/client` in a simulation, however it was created. */
+/**
+ * Records the calls of every `@synod/client` in the timeline, however the client was created. It wraps the methods on
+ * the prototypes, so the client itself knows nothing of the simulation.
+ */
 export function recordClientCalls(): void {
   const { prototype } = Client
-  const unary = (method: keyof Client & string, describe: (result: never, invocation: ClientCall) => Text): void =>
-    record(prototype, method, (one) => settle(begin(one), one.proceed(), (result) => describe(result, one)))
-  unary('get', entryText)
-  unary('list', resultText)
-  unary('count', (count: number) => sketch(count))
-  unary(
-    'mirror',
-    ({ revision }: Mirror) =>
-      () =>
-        `loaded at revision ${revision}`,
-  )
-  unary('lease', (lease: Lease, invocation) => {
+
+  recordUnary('get', entryText)
+  recordUnary('list', resultText)
+  recordUnary('count', (count: number) => sketch(count))
+  recordUnary('mirror', ({ revision }: Mirror) => `loaded at revision ${revision}`)
+  recordUnary('lease', (lease: Lease, invocation) => {
     const name = (): string => leaseText(lease.id)
     recordHolding(invocation, lease, name)
     return name
   })
-  unary('register', (registration: Registration, invocation) => {
+  recordUnary('register', (registration: Registration, invocation) => {
     const key = sketch(invocation.values[0])
     recordHolding(invocation, registration, () => `registration ${key()}`)
     return 'registered'
   })
-  for (const method of ['put', 'delete', 'transaction'] as const) record(prototype, method, write)
-  for (const method of ['watch', 'pages'] as const) record(prototype, method, (one) => stream(one, resultText))
-  record(prototype, 'leaders', (one) => stream(one, sketch))
-  for (const method of ['lock', 'tryLock', 'campaign'] as const) {
-    record(prototype, method, (one) =>
-      settle(beginWait(one), one.proceed(), (lock: Lock | undefined) =>
-        lock === undefined ? 'not acquired' : acquired(one, lock),
-      ),
-    )
-  }
-  record(prototype, 'lead', lead)
-  record(Mirror.prototype, 'apply', (one) => {
-    const batch = one.values[0] as Changes
-    if (batch.changes.length > 0) yielded({ ...one, method: 'mirror' }, resultText(batch))
-    return one.proceed()
+
+  for (const method of ['put', 'delete', 'transaction'] as const) record(prototype, method, recordWrite)
+  for (const method of ['watch', 'pages'] as const)
+    record(prototype, method, (invocation) => recordStream(invocation, resultText))
+  record(prototype, 'leaders', (invocation) => recordStream(invocation, sketch))
+  for (const method of ['lock', 'tryLock', 'campaign'] as const) record(prototype, method, recordLock)
+  record(prototype, 'lead', recordLeadership)
+
+  record(Mirror.prototype, 'apply', (invocation) => {
+    const batch = invocation.values[0] as Changes
+    if (batch.changes.length > 0) recordItem({ ...invocation, method: 'mirror' }, resultText(batch))
+    return invocation.proceed()
   })
   record(Leases.prototype, 'grant', async ({ site, process, proceed }) => {
     const lease = (await proceed()) as Lease
     site.history.leaseOwners.set(lease.id, process.host.name)
     return lease
   })
+
   // A write that changes nothing creates no revision, so only the member that responds to it knows of it.
   redirectMethod(WriteCall.prototype, 'applied', ({ process, self, original }, result: OperationResult) => {
     const { history } = machineOf(process).site
@@ -73,12 +68,21 @@ export function recordClientCalls(): void {
   })
 }
 
-function write(invocation: ClientCall): unknown {
+/** Records the calls of a method that has one result. `describe` formats that result. */
+function recordUnary(method: keyof Client & string, describe: (result: never, invocation: ClientCall) => Text): void {
+  record(Client.prototype, method, (invocation) =>
+    settle(begin(invocation), invocation.proceed(), (result) => describe(result, invocation)),
+  )
+}
+
+/** Also tells the store's history of the write, which can then find out what became of it if its outcome is unknown. */
+function recordWrite(invocation: ClientCall): unknown {
   const { history } = invocation.site
   const branches = branchesOf(invocation)
   const isWrite = branches.some(({ length }) => length > 0)
   const call = begin(invocation, { isWrite })
   if (isWrite) history.writeBegan(call, branches)
+
   const describe = (result: StoreResult): Text => {
     history.writeSettled(call, hasWritten(result) ? result.revision : undefined)
     return resultText(result)
@@ -92,10 +96,13 @@ function write(invocation: ClientCall): unknown {
 function branchesOf({ self, method, values: [first, value] }: ClientCall): Mutation[][] {
   const mutationsOf = (operation: Operation): Mutation[] => {
     if ('get' in operation) return []
+
     const { key, rangeEnd } = self.namespace.range('put' in operation ? operation.put : operation.delete)
     const checksum = 'put' in operation ? nativeChecksum(Buffer.from(operation.value)) : undefined
     return [{ keys: interval(key, rangeEnd), checksum }]
   }
+
+  // A single put or delete is treated as a transaction without conditions.
   const given = method === 'transaction' ? first : { do: [{ [method]: first, value }] }
   try {
     const { do: then = [], else: otherwise = [] } = given as Transaction<Operation[], Operation[]>
@@ -107,12 +114,12 @@ function branchesOf({ self, method, values: [first, value] }: ClientCall): Mutat
   }
 }
 
-function stream(invocation: ClientCall, describe: (item: never) => Text): AsyncGenerator<unknown, void, void> {
+function recordStream(invocation: ClientCall, describe: (item: never) => Text): AsyncGenerator<unknown, void, void> {
   const items = invocation.proceed() as AsyncGenerator<never, void, void>
-  return interruptible(recorded(invocation, items, describe), () => void items.return())
+  return interruptible(recordedItems(invocation, items, describe), () => void items.return())
 }
 
-async function* recorded(
+async function* recordedItems(
   invocation: ClientCall,
   items: AsyncIterable<never>,
   describe: (item: never) => Text,
@@ -120,7 +127,7 @@ async function* recorded(
   const call = begin(invocation, { isStream: true })
   try {
     for await (const item of items) {
-      yielded(invocation, describe(item))
+      recordItem(invocation, describe(item))
       yield item
     }
   } catch (error) {
@@ -132,8 +139,9 @@ async function* recorded(
 }
 
 /** Each item counts as a call, so that faults are also aimed at the code that handles it. */
-function yielded({ site, process, method }: Invocation<unknown>, item: Text): void {
+function recordItem({ site, process, method }: Invocation<unknown>, item: Text): void {
   const text = `${method} event`
+
   site.timeline.call(process, { method: text, isWrite: false, text }).returned(item)
 }
 
@@ -141,6 +149,13 @@ function lockNameOf({ self, values }: ClientCall): string {
   return self.namespace.name(String(values[0]))
 }
 
+function recordLock(invocation: ClientCall): unknown {
+  const describe = (lock: Lock | undefined): Text =>
+    lock === undefined ? 'not acquired' : recordAcquisition(invocation, lock)
+  return settle(beginWait(invocation), invocation.proceed(), describe)
+}
+
+/** Begins a call that waits for a lock. If it never returns, the report names the lock's holder. */
 function beginWait(invocation: ClientCall): Call {
   const waitsFor = (): string | undefined => {
     const holder = invocation.site.history.holderOf(lockNameOf(invocation))
@@ -149,29 +164,35 @@ function beginWait(invocation: ClientCall): Call {
   return begin(invocation, { waitsFor })
 }
 
-function acquired(invocation: ClientCall, lock: Lock): Text {
+function recordAcquisition(invocation: ClientCall, lock: Lock): Text {
   const { lastHolders } = invocation.site.history
-  const [name, holder, { token }] = [lockNameOf(invocation), invocation.process.host.name, lock]
+  const name = lockNameOf(invocation)
+  const holder = invocation.process.host.name
+  const { token } = lock
   const previous = lastHolders.get(name) ?? holder
   lastHolders.set(name, holder)
+
   recordHolding(invocation, lock, () => `lock ${quoted(name)} with token ${token}`)
-  return () => `acquired with token ${token}${previous === holder ? '' : `, taking over from ${previous}`}`
+  const handover = previous === holder ? '' : `, taking over from ${previous}`
+  return () => `acquired with token ${token}${handover}`
 }
 
 /** Each term of leadership is recorded as one wait for the lock. */
-function lead(invocation: ClientCall): unknown {
+function recordLeadership(invocation: ClientCall): unknown {
   const { values, proceed } = invocation
   const work = values[2] as (lock: Lock) => unknown
   if (typeof work !== 'function') return proceed()
+
   let call = beginWait(invocation)
   values[2] = async (lock: Lock): Promise<unknown> => {
-    call.returned(acquired(invocation, lock))
+    call.returned(recordAcquisition(invocation, lock))
     try {
       return await work(lock)
     } finally {
       call = beginWait(invocation)
     }
   }
+
   const done = proceed() as Promise<void>
   const end = async (): Promise<unknown> => settle(call, done, () => 'resigned')
   return done.then(end, end)
@@ -182,7 +203,8 @@ function recordHolding({ site, process }: ClientCall, held: Lease | Lock | Regis
   const { signal } = held
   const release = held.release.bind(held)
   let isReleased = false
-  const value = async (): Promise<unknown> => {
+
+  const recordedRelease = async (): Promise<unknown> => {
     isReleased = true
     const call = site.timeline.call(process, {
       method: 'release',
@@ -191,13 +213,14 @@ function recordHolding({ site, process }: ClientCall, held: Lease | Lock | Regis
     })
     return settle(call, release(), () => 'released')
   }
-  Object.defineProperty(held, 'release', { value, writable: true, configurable: true })
+
+  Object.defineProperty(held, 'release', { value: recordedRelease, writable: true, configurable: true })
+
   signal.addEventListener('abort', () => {
     const { message } = signal.reason as Error
-    if (!isReleased)
-      site.timeline.note(
-        process.host.name,
-        () => `no longer holds ${textOf(name)}: ${message.replace('the lease was lost: ', '')}`,
-      )
+    if (isReleased) return
+
+    const text = (): string => `no longer holds ${textOf(name)}: ${message.replace('the lease was lost: ', '')}`
+    site.timeline.note(process.host.name, text)
   })
 }

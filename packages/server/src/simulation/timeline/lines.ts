@@ -18,8 +18,8 @@ export function seconds(ms: number): string {
 
 /** Keeps a user's text on its line, and keeps it from controlling the terminal. */
 export function escaped(text: string): string {
-  return text.replaceAll(/\p{Cc}/gu, (one) =>
-    one === '\n' ? '\\n' : `\\x${one.charCodeAt(0).toString(16).padStart(2, '0')}`,
+  return text.replaceAll(/\p{Cc}/gu, (character) =>
+    character === '\n' ? '\\n' : `\\x${character.charCodeAt(0).toString(16).padStart(2, '0')}`,
   )
 }
 
@@ -27,24 +27,37 @@ export function shortened(text: string, length: number = charactersMax): string 
   return text.length > length ? `${text.slice(0, length)}…` : text
 }
 
+/**
+ * Turns the timeline's entries into lines. A call has two entries, for its beginning and its end, and one or two lines.
+ */
 export function linesOf(entries: readonly TimelineEntry[]): Line[] {
   const begun = new Set<Call>()
+
   return entries.flatMap((entry, i) => {
     if (!(entry instanceof Call)) return { ...entry, text: textOf(entry.text) }
+
     const isEnd = begun.delete(entry)
     if (!isEnd) begun.add(entry)
-    return callLine(entry, isEnd, entry.request.isServedByUser === true && entries[i + 1] !== entry) ?? []
+
+    // What a user's server does for a request comes between the request's two entries.
+    const enclosesLines = entry.request.isServedByUser === true && entries[i + 1] !== entry
+    return callLine(entry, isEnd, enclosesLines) ?? []
   })
 }
 
+/** Returns undefined for the beginning of a call that needs no line of its own. */
 function callLine(call: Call, isEnd: boolean, enclosesLines: boolean): Line | undefined {
   const { source, outcome, request } = call
   const isSlow = request.isStream === true || (outcome?.at ?? Infinity) - call.at >= slowCallMs
   if (!isEnd && !isSlow && !enclosesLines) return undefined
-  const [asked, effect] = [shortened(textOf(request.text)), call.effect?.()]
+
+  const requestText = shortened(textOf(request.text))
+  const effect = call.effect?.()
   const line = { at: call.at, source, subject: source }
-  if (request.isStream === true && !isEnd) return { ...line, text: `${asked} begins`, importance: 'incident' }
-  if (outcome !== undefined && !isEnd) return { ...line, text: `${asked} begins`, importance: 'routine' }
+  if (request.isStream === true && !isEnd) return { ...line, text: `${requestText} begins`, importance: 'incident' }
+  if (outcome !== undefined && !isEnd) return { ...line, text: `${requestText} begins`, importance: 'routine' }
+
+  // This is the end of a call, or the beginning of one that never returned.
   const result =
     outcome === undefined ? (request.partialResult?.() ?? 'never returned') : shortened(textOf(outcome.text))
   const duration = outcome !== undefined && isSlow ? ` (after ${seconds(outcome.at - call.at)})` : ''
@@ -52,7 +65,7 @@ function callLine(call: Call, isEnd: boolean, enclosesLines: boolean): Line | un
     ...line,
     at: outcome?.at ?? call.at,
     method: request.method,
-    text: `${asked} → ${result}${duration}${effect === undefined ? '' : `; ${effect}`}`,
+    text: `${requestText} → ${result}${duration}${effect === undefined ? '' : `; ${effect}`}`,
     importance: outcome?.hasFailed === false ? 'routine' : 'incident',
   }
 }

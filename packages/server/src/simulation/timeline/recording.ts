@@ -6,6 +6,8 @@ import type { Process } from '../os/process.ts'
 import { sketch } from './sketch.ts'
 import type { Call, Request, Text } from './timeline.ts'
 
+// The tools with which the calls of the client and of `replicate()` are recorded in the timeline.
+
 /** A call of a recorded method. */
 export interface Invocation<Self> {
   readonly self: Self
@@ -32,17 +34,20 @@ export function record<Self extends object>(
         const process = running.getStore()
         const proceed = (): unknown => original.apply(this, values)
         if (process?.runsUserCode !== true) return proceed()
+
         return recorder({ self: this, method, values, process, site: machineOf(process).site, proceed })
       },
   )
 }
 
-/** The call as it would appear in source code. */
+/** The call as it would appear in source code, without trailing undefined arguments. */
 export function callText(method: string, values: readonly unknown[]): () => string {
-  const given = sketch(...values.slice(0, values.findLastIndex((value) => value !== undefined) + 1))
+  const count = values.findLastIndex((value) => value !== undefined) + 1
+  const given = sketch(...values.slice(0, count))
   return () => `${method}(${given()})`
 }
 
+/** Adds the call to the timeline. It counts as a read, unless `request` says otherwise. */
 export function begin({ site, process, method, values }: Invocation<unknown>, request?: Partial<Request>): Call {
   return site.timeline.call(process, { method, isWrite: false, text: callText(method, values), ...request })
 }

@@ -2,10 +2,17 @@ import { Calls, Dispatcher, readValue, Replicated } from 'synod/internal/replica
 import { begin, callText, record, settle } from './recording.ts'
 import { sketch } from './sketch.ts'
 
-/** Records the commands and reads of `replicate()` and of its clients. */
+/** Records the commands and reads of `replicate()` and of its clients in the timeline. */
 export function recordReplicateCalls(): void {
+  recordMemberCalls()
+  recordRemoteCalls()
+}
+
+/** The calls that a program makes on its own member. */
+function recordMemberCalls(): void {
   // A named command or query goes on to `propose` or `read`, which must not be recorded again.
   let isNested = false
+
   for (const [name, group] of [
     ['command', 'commands'],
     ['query', 'queries'],
@@ -14,22 +21,31 @@ export function recordReplicateCalls(): void {
       const [handler, input, options, caller] = invocation.values
       const named = { ...invocation, method: `${group}.${String(handler)}`, values: [input, options] }
       const call = caller === 'member' ? begin(named, { isWrite: name === 'command' }) : undefined
+
       isNested = true
       const promise = invocation.proceed()
       isNested = false
+
       return call === undefined ? promise : settle(call, promise, sketch)
     })
   }
+
   for (const name of ['propose', 'read', 'addMember', 'promoteMember', 'removeMember', 'transferLeadership'] as const) {
-    record(Replicated.prototype, name, (invocation) =>
-      isNested
-        ? invocation.proceed()
-        : settle(begin(invocation, { isWrite: name !== 'read' }), invocation.proceed(), sketch),
-    )
+    record(Replicated.prototype, name, (invocation) => {
+      if (isNested) return invocation.proceed()
+
+      const call = begin(invocation, { isWrite: name !== 'read' })
+      return settle(call, invocation.proceed(), sketch)
+    })
   }
+}
+
+/** The calls of a client from `connect()`. They report their outcome through callbacks, which are wrapped. */
+function recordRemoteCalls(): void {
   record(Dispatcher.prototype, 'start', ({ values, site, process, proceed }) => {
     const [intent, input, resolve, reject] = values as Parameters<Dispatcher['start']>
     if (intent.type === 'position') return proceed()
+
     const isWrite = intent.type === 'command'
     const method = `${isWrite ? 'commands' : 'queries'}.${intent.name}`
     const options = isWrite && intent.key !== undefined ? { key: intent.key } : undefined
@@ -38,6 +54,7 @@ export function recordReplicateCalls(): void {
       isWrite,
       text: () => callText(method, [readValue(input), options])(),
     })
+
     const resolved: typeof resolve = (result) => {
       call.returned(sketch(result))
       resolve(result)
@@ -46,6 +63,7 @@ export function recordReplicateCalls(): void {
       call.failed(error)
       reject(error)
     }
+
     values.splice(2, 2, resolved, rejected)
     return proceed()
   })

@@ -2,6 +2,7 @@ import { types } from 'node:util'
 import { Lease } from '@synod/client/internal/cluster'
 import { isDirectInstance, isInstance } from 'synod/internal/core'
 
+// Limits for one sketch: the items of a collection, the nesting, the objects in all, and the length of a string.
 const itemsMax = 6
 const depthMax = 4
 const partsMax = 40
@@ -18,8 +19,8 @@ interface Group {
 type Copy = Group | (() => string) | string | number | bigint | boolean | symbol | null | undefined
 
 /**
- * Copies a bounded part of the values now, because the program may change them, and returns the function that formats
- * the copy. It runs none of the values' getters.
+ * Describes arguments and results for the timeline. It copies a bounded part of the values now, because the program may
+ * change them, and returns the function that formats the copy. It runs none of the values' getters.
  */
 export function sketch(...values: readonly unknown[]): () => string {
   const budget = { parts: partsMax }
@@ -38,7 +39,8 @@ export function leaseText(id: bigint): string {
 /** Lists some of `size` items. */
 export function someOf(texts: readonly string[], size: number = texts.length): string {
   const shown = texts.slice(0, itemsMax)
-  return [...shown, ...(size > shown.length ? [`… ${size - shown.length} more`] : [])].join(', ')
+  if (size > shown.length) shown.push(`… ${size - shown.length} more`)
+  return shown.join(', ')
 }
 
 const elided = (): string => '…'
@@ -46,33 +48,47 @@ const elided = (): string => '…'
 function copyOf(value: unknown, depth: number, budget: { parts: number }): Copy {
   if (typeof value === 'function') return elided
   if (typeof value !== 'object' || value === null) return value as Copy
-  if (types.isProxy(value) || depth === 0 || budget.parts-- <= 0) return elided
+  if (types.isProxy(value) || depth === 0 || budget.parts <= 0) return elided
+  budget.parts--
+
   if (isInstance(value, Uint8Array)) return bytesCopy(value)
   if (value instanceof Lease) return leaseText.bind(undefined, value.id)
   if (isInstance(value, Date)) return value.toJSON()
+
   const items: [string | undefined, Copy][] = []
   if (Array.isArray(value) || isInstance(value, Set) || isInstance(value, Map)) {
-    for (const item of value) if (items.push([undefined, copyOf(item, depth - 1, budget)]) === itemsMax) break
+    for (const item of value) {
+      items.push([undefined, copyOf(item, depth - 1, budget)])
+      if (items.length === itemsMax) break
+    }
     return { brackets: '[]', items, size: Array.isArray(value) ? value.length : value.size }
   }
+
   const names = Object.keys(value)
   if (names.length === 0 && !isDirectInstance(value, Object)) return elided
   for (const name of names.slice(0, itemsMax)) {
-    const { value: item, writable } = Object.getOwnPropertyDescriptor(value, name) ?? {}
-    items.push([name, writable === undefined ? elided : copyOf(item, depth - 1, budget)])
+    const descriptor = Object.getOwnPropertyDescriptor(value, name)
+    const isAccessor = descriptor?.writable === undefined
+    items.push([name, isAccessor ? elided : copyOf(descriptor.value, depth - 1, budget)])
   }
   return { brackets: '{}', items, size: names.length }
 }
 
 function bytesCopy(bytes: Uint8Array): Copy {
-  const [start, length] = [Buffer.from(bytes.subarray(0, charactersMax + 1)), bytes.length]
-  return () => (start.every((byte) => byte >= 32 && byte < 127) ? quoted(start.toString()) : `<${length} bytes>`)
+  const start = Buffer.from(bytes.subarray(0, charactersMax + 1))
+  const { length } = bytes
+
+  return () => {
+    const isPrintable = start.every((byte) => byte >= 32 && byte < 127)
+    return isPrintable ? quoted(start.toString()) : `<${length} bytes>`
+  }
 }
 
 function format(copy: Copy): string {
   if (typeof copy === 'string') return quoted(copy)
   if (typeof copy === 'function') return copy()
   if (typeof copy !== 'object' || copy === null) return String(copy)
+
   const items = copy.items.map(([label, item]) => (label === undefined ? format(item) : `${label}: ${format(item)}`))
   if (copy.size === 0) return copy.brackets
   return copy.brackets === '[]' ? `[${someOf(items, copy.size)}]` : `{ ${someOf(items, copy.size)} }`

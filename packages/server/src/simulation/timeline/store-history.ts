@@ -29,7 +29,11 @@ export function keysAt(store: Store, revision: number): readonly KeyValue[] | un
   return result.type === 'error' ? undefined : result.kvs
 }
 
-/** What the members have applied. It tells what no client knows: the fate of a write without a response. */
+/**
+ * A record of every revision that the members have applied in one run. The timeline uses it to tell what no client
+ * knows: whether a write without a response was applied, who holds a lock, and what an expired lease has deleted.
+ * It also announces the moment at which a write is applied, so that a fault can be aimed at it.
+ */
 export class StoreHistory {
   /** The process that asked for each lease. */
   readonly leaseOwners: Map<bigint, string> = new Map()
@@ -45,7 +49,9 @@ export class StoreHistory {
   private readonly endedLeases = new Set<bigint>()
   /** The writes without a definite outcome, oldest first, with the mutations of each branch. */
   private readonly inDoubt = new Map<Call, readonly (readonly Mutation[])[]>()
+  /** The writes that have not been announced as applied. */
   private readonly unapplied = new Set<Call>()
+  /** What each write in doubt did. It is computed once, when the timeline is printed. */
   private effects: Map<Call, string> | undefined
 
   constructor(loop: EventLoop, timeline: Timeline) {
@@ -66,9 +72,12 @@ export class StoreHistory {
   private catchUp(store: Store): void {
     for (let revision = Math.max(2, store.compacted + 1); revision <= store.revision; revision++) {
       if (this.revisions.has(revision)) continue
-      const [before = [], after = []] = [keysAt(store, revision - 1), keysAt(store, revision)]
+
+      const before = keysAt(store, revision - 1) ?? []
+      const after = keysAt(store, revision) ?? []
       const kept = new Set(after.map(({ key }) => keyText(key)))
       const changes = after.filter(({ modRevision }) => modRevision === revision)
+      // As in a watch event, version 0 marks a deletion.
       for (const kv of before)
         if (!kept.has(keyText(kv.key))) changes.push({ ...kv, value: noBytes, version: 0, lease: 0n })
       this.changed(revision, changes)
@@ -77,6 +86,7 @@ export class StoreHistory {
 
   private changed(number: number, kvs: readonly KeyValue[]): void {
     if (this.revisions.has(number)) return
+
     const changes = kvs.map((kv) => {
       const key = keyText(kv.key)
       const lease = this.leasedKeys.get(key)
@@ -85,29 +95,38 @@ export class StoreHistory {
       else this.leasedKeys.set(key, kv.lease)
       return { key, checksum: kv.version === 0 ? undefined : nativeChecksum(kv.value) }
     })
+
     const revision = { at: this.loop.now, changes, isExplained: false }
     this.revisions.set(number, revision)
+
     for (const call of this.unapplied) {
-      if (call.outcome !== undefined || !call.process.isAlive) this.unapplied.delete(call)
-      else if (this.mayHaveWritten(call, revision)) {
+      if (call.outcome !== undefined || !call.process.isAlive) {
         this.unapplied.delete(call)
-        return this.timeline.announce(call, 'applied')
+      } else if (this.mayHaveWritten(call, revision)) {
+        this.unapplied.delete(call)
+        this.timeline.announce(call, 'applied')
+        return
       }
     }
   }
 
   private leaseEnded(id: bigint, hasExpired: boolean, number: number): void {
     if (this.endedLeases.has(id)) return
+
     this.endedLeases.add(id)
-    const last = this.deletions.get(id) === number ? this.revisions.get(number) : undefined
-    const deletion = last?.at === this.loop.now ? last : undefined
+
+    // The store's current revision is the lease's doing only if it has just deleted keys of that lease.
+    const latest = this.deletions.get(id) === number ? this.revisions.get(number) : undefined
+    const deletion = latest?.at === this.loop.now ? latest : undefined
     if (deletion !== undefined) deletion.isExplained = true
     if (!hasExpired) return
+
     const owner = this.leaseOwners.get(id)
     const text = (): string => {
       const keys = deletion?.changes.map(({ key }) => quoted(Buffer.from(keyBytes(key)).toString()))
       const deleted = keys === undefined ? '' : `, which deleted ${someOf(keys)} at revision ${number}`
-      return `${owner === undefined ? '' : `${owner}'s `}${leaseText(id)} expired${deleted}`
+      const whose = owner === undefined ? '' : `${owner}'s `
+      return `${whose}${leaseText(id)} expired${deleted}`
     }
     this.timeline.note(clusterSource, text, deletion === undefined ? 'routine' : 'incident', owner)
   }
@@ -131,20 +150,26 @@ export class StoreHistory {
     return undefined
   }
 
+  /** A client has begun a write. `branches` has its mutations if its conditions hold, and those if they do not. */
   writeBegan(call: Call, branches: readonly (readonly Mutation[])[]): void {
     this.inDoubt.set(call, branches)
     this.unapplied.add(call)
-    call.effect = () => (this.effects ??= this.findEffects()).get(call)
+    call.effect = () => {
+      this.effects ??= this.findEffects()
+      return this.effects.get(call)
+    }
   }
 
   /** A member is about to respond to a write from this address and port. The oldest such call is taken to be it. */
   responding(method: string, peer: string): void {
     for (const call of this.unapplied) {
       const { outcome, process, request } = call
-      if (outcome !== undefined || !process.isAlive) this.unapplied.delete(call)
-      else if (request.method === method && peer.startsWith(`${process.host.address}:`)) {
+      if (outcome !== undefined || !process.isAlive) {
         this.unapplied.delete(call)
-        return this.timeline.announce(call, 'applied')
+      } else if (request.method === method && peer.startsWith(`${process.host.address}:`)) {
+        this.unapplied.delete(call)
+        this.timeline.announce(call, 'applied')
+        return
       }
     }
   }
@@ -156,24 +181,30 @@ export class StoreHistory {
     if (revision !== undefined) revision.isExplained = true
   }
 
+  /** Whether one branch of the write explains all of the revision's changes, and the revision has all of its puts. */
   private mayHaveWritten(call: Call, { at, changes }: Revision): boolean {
     const causes = ({ keys, checksum }: Mutation, change: Revision['changes'][number]): boolean =>
       checksum === change.checksum && change.key >= keys.start && (keys.end === undefined || change.key < keys.end)
     const fits = (branch: readonly Mutation[]): boolean =>
-      changes.every((change) => branch.some((one) => causes(one, change))) &&
-      branch.every((one) => one.checksum === undefined || changes.some((change) => causes(one, change)))
+      changes.every((change) => branch.some((mutation) => causes(mutation, change))) &&
+      branch.every((mutation) => mutation.checksum === undefined || changes.some((change) => causes(mutation, change)))
+
     return call.at <= at && this.inDoubt.get(call)?.some(fits) === true
   }
 
   /** Requests have no IDs, so each unexplained revision is matched with a write by its keys and values. */
   private findEffects(): Map<Call, string> {
-    const left = new Set(this.inDoubt.keys())
-    const effects = new Map([...left].map((call) => [call, 'it changed nothing']))
+    const unmatched = new Set(this.inDoubt.keys())
+    const effects = new Map([...unmatched].map((call) => [call, 'it changed nothing']))
+
     for (const [number, revision] of this.revisions) {
-      const candidates = revision.isExplained ? [] : [...left].filter((call) => this.mayHaveWritten(call, revision))
+      const candidates = revision.isExplained
+        ? []
+        : [...unmatched].filter((call) => this.mayHaveWritten(call, revision))
       const latest = candidates.at(-1)
       if (latest === undefined) continue
-      left.delete(latest)
+
+      unmatched.delete(latest)
       const which = candidates.length === 1 ? 'it' : 'it or an identical write'
       for (const call of candidates)
         effects.set(call, `${which} WAS APPLIED at revision ${number}, at ${(revision.at / 1000).toFixed(3)} s`)

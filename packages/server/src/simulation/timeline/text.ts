@@ -13,6 +13,7 @@ function allLines({ timeline, failure, duration }: Run, ending = 'failed'): Line
   return lines
 }
 
+/** Returns a function that formats a line in columns that are wide enough for all of the lines. */
 function formatterOf(lines: readonly Line[]): (line: Line) => string {
   const width = lines.reduce((widest, { source }) => Math.max(widest, source.length), 0)
   return ({ at, source, text }) => `${seconds(at).padStart(11)}  ${source.padEnd(width)}  ${escaped(text)}`
@@ -24,34 +25,46 @@ export function timelineLines(run: Run): string[] {
   return lines.map(formatterOf(lines))
 }
 
-/** The timeline for a reader, with its heading. `ending` replaces the last line of a failed run. */
+/**
+ * The timeline for a reader, with its heading, as a failure's report shows it. Each run of more than two unimportant
+ * lines is folded into one that counts them. `ending` replaces the last line of a failed run.
+ */
 export function timelineText(run: Run, ending?: string): string {
   const lines = allLines(run, ending)
   const format = formatterOf(lines)
   const shown = run.hasFullTimeline === true ? new Set(lines) : linesToShow(lines, run.failure?.error)
+
   const texts: string[] = []
   const gap: Line[] = []
   let folded = 0
   for (const line of lines) {
-    if (!shown.has(line)) gap.push(line)
-    else if (gap.length <= 2) texts.push(...gap.splice(0).map(format), format(line))
-    else {
+    if (!shown.has(line)) {
+      gap.push(line)
+    } else if (gap.length <= 2) {
+      texts.push(...gap.splice(0).map(format), format(line))
+    } else {
       folded += gap.length
       texts.push(`${'…'.padStart(11)}  ${summaryOf(gap.splice(0))}`, format(line))
     }
   }
+
   const hint = run.hasFullTimeline === false ? "; the option timeline: 'full' shows all" : ''
   const heading = folded === 0 ? 'Timeline:' : `Timeline (${folded} of ${lines.length} lines are folded${hint}):`
-  const waits = run.waits.length === 0 ? [] : ['', 'At the time limit:', ...run.waits.map((one) => `  ${escaped(one)}`)]
+  const waits =
+    run.waits.length === 0 ? [] : ['', 'At the time limit:', ...run.waits.map((wait) => `  ${escaped(wait)}`)]
   return [heading, ...texts, ...waits].join('\n')
 }
 
 /** Counts the calls among folded lines. */
 function summaryOf(lines: readonly Line[]): string {
   const calls = lines.filter(({ method }) => method !== undefined)
+
   const counts = groupBy(calls, ({ source, method }) => `${source} ${method}`).map((same) => {
     const failed = same.filter(({ importance }) => importance === 'incident').length
-    return `${same[0]?.source} ${same[0]?.method} ×${same.length}${failed > 0 ? ` (${failed} failed)` : ''}`
+    const failures = failed > 0 ? ` (${failed} failed)` : ''
+    return `${same[0]?.source} ${same[0]?.method} ×${same.length}${failures}`
   })
-  return escaped(`${counted(lines.length, 'line')}${counts.length > 0 ? `: ${someOf(counts)}` : ''}`)
+
+  const callCounts = counts.length > 0 ? `: ${someOf(counts)}` : ''
+  return escaped(`${counted(lines.length, 'line')}${callCounts}`)
 }

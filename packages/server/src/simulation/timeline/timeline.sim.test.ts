@@ -8,7 +8,9 @@ import { simulateCluster } from '../simulate-cluster.ts'
 import type { World } from '../world.ts'
 import { sketch } from './sketch.ts'
 
-/** Runs the scenario once, and fails it. */
+// Each test runs a scenario with scripted faults, fails it on purpose, and reads the timeline in the failure's report.
+
+/** Runs the scenario once, fails it with an error that names `job-77`, and returns the report. */
 async function reportOf(
   scenario: (world: World) => Promise<unknown>,
   options?: SimulateClusterOptions,
@@ -29,7 +31,9 @@ test('of two identical writes that failed as Unknown, only the applied one is ma
       }
     }),
   )
-  expect(report.match(/it WAS APPLIED at revision \d+|it changed nothing|written at revision \d+/g)).toEqual([
+
+  const outcomes = report.match(/it WAS APPLIED at revision \d+|it changed nothing|written at revision \d+/g)
+  expect(outcomes).toEqual([
     'it WAS APPLIED at revision 2',
     'written at revision 3',
     'it changed nothing',
@@ -40,25 +44,32 @@ test('of two identical writes that failed as Unknown, only the applied one is ma
 test('a write that is first applied after a restart is marked too', async () => {
   const scenario = async (world: World): Promise<void> => {
     const client = world.connect()
+    // The crash comes during the write's sync.
     setTimeout(() => world.inject('crash', 'm1', { duration: 100 }), 30)
     await expect(client.put('key', 'value')).rejects.toThrow('unknown')
     await retry(async () => client.get('key'))
   }
-  expect(await reportOf(scenario, { syncTime: 50 })).toMatch(
-    /WAS APPLIED at revision 2[^]*"value", written at revision 2/,
-  )
+
+  const report = await reportOf(scenario, { syncTime: 50 })
+
+  expect(report).toMatch(/WAS APPLIED at revision 2[^]*"value", written at revision 2/)
 })
 
-test('it shows expiries and handovers, and who waits for whom at the time limit', async () => {
+test('the timeline shows expiries and handovers, and who waits for whom at the time limit', async () => {
   const scenario = async (world: World): Promise<void> => {
     const lock = async (): Promise<unknown> => world.connect().lock('job', { ttl: 2 })
-    await (await world.connect().lock('job')).release()
+    const released = await world.connect().lock('job')
+    await released.release()
+
+    // The lease of a expires during its pause, b takes over, and c waits forever.
     await world.process('a', lock)
     world.inject('pause', 'a')
     await world.process('b', lock)
     await world.process('c', lock)
   }
+
   const report = await reportOf(scenario, { timeLimit: 8000 })
+
   expect(report).toContain('release lock "job" with token 2 → released')
   expect(report.match(/\w+'s lease(?= \w+ expired, which deleted "job\/)/g)).toEqual(["a's lease"])
   expect(report).toMatch(/ b +lock.* acquired with token \d+, taking over from a/)
@@ -76,10 +87,13 @@ test('folding keeps an early failure and the calls that the error names', async 
         await retry(async () => client.put(`key/${i}`, `job-${i}`))
       }
     })
+
   const report = await reportOf(scenario)
+  const fullReport = await reportOf(scenario, { timeline: 'full' })
+
   expect(report).toMatch(/"job-30"\) → Unknown[^]*writer put ×\d+\n.*"job-77"\)/)
   expect(report.split('\n').length).toBeLessThan(40)
-  expect((await reportOf(scenario, { timeline: 'full' })).match(/ put\(/g)).toHaveLength(201)
+  expect(fullReport.match(/ put\(/g)).toHaveLength(201)
 })
 
 test('an HTTP request comes before its effects, and its response can be lost', async () => {
@@ -95,7 +109,10 @@ test('an HTTP request comes before its effects, and its response can be lost', a
       await expect(fetch('http://api/', { method: 'POST' })).rejects.toThrow('fetch failed')
     })
   }
-  expect(await reportOf(scenario, { members: 0 })).toMatch(/POST \S+ begins\n.*ordered\n.*POST .*ECONNRESET/)
+
+  const report = await reportOf(scenario, { members: 0 })
+
+  expect(report).toMatch(/POST \S+ begins\n.*ordered\n.*POST .*ECONNRESET/)
 })
 
 test('each call of a replica or of its client has one line', async () => {
@@ -125,7 +142,11 @@ test('each call of a replica or of its client has one line', async () => {
     await commands.add(2, { key: 'k' })
     await queries.count()
   }
-  expect((await reportOf(scenario, { members: 0 })).match(/\S+\(.*/g)).toEqual([
+
+  const report = await reportOf(scenario, { members: 0 })
+
+  const calls = report.match(/\S+\(.*/g)
+  expect(calls).toEqual([
     'commands.add(1) → undefined',
     'read(…) → { size: 1 }',
     'commands.add(2, { key: "k" }) → undefined',
@@ -134,7 +155,9 @@ test('each call of a replica or of its client has one line', async () => {
 })
 
 test("a user's text cannot forge lines or control the terminal", async () => {
-  expect(await reportOf(async (world) => world.log('a\nb\u001B[2J'), { members: 0 })).toContain('a\\nb\\x1b[2J')
+  const report = await reportOf(async (world) => world.log('a\nb\u001B[2J'), { members: 0 })
+
+  expect(report).toContain('a\\nb\\x1b[2J')
 })
 
 test('a sketch is bounded, ignores later changes, and runs no getter', () => {
@@ -145,7 +168,9 @@ test('a sketch is bounded, ignores later changes, and runs no getter', () => {
       throw new Error('called')
     },
   }
+
   const text = sketch(value)
   value.list.length = 0
+
   expect(text()).toBe('{ list: [1, 2, 3, 4, 5, 6, … 2 more], bytes: <1000 bytes>, trap: … }')
 })

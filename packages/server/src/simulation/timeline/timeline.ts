@@ -4,7 +4,9 @@ import type { Route } from '../os/network.ts'
 import type { Process } from '../os/process.ts'
 import { sketch } from './sketch.ts'
 
-/** A function is called only if the timeline is printed or compared. It must not read anything that may have changed. */
+/**
+ * A function is called only if the timeline is printed or compared. It must not read anything that may have changed.
+ */
 export type Text = string | (() => string)
 
 export function textOf(text: Text): string {
@@ -85,6 +87,7 @@ export class Call {
 
   private end(text: Text, hasFailed: boolean): void {
     if (this.outcome !== undefined || !this.process.isAlive) return
+
     this.outcome = { at: this.process.loop.now, text, hasFailed }
     this.timeline.entries.push(this)
     this.timeline.announce(this, 'ended')
@@ -93,11 +96,15 @@ export class Call {
 
 function errorText(error: unknown): Text {
   if (!isError(error)) return typeof error === 'string' ? error : sketch(error)
+
   const { name, message } = error
   return () => `${name}: ${message.split('\n', 1).join()}`
 }
 
-/** What has happened in one run. */
+/**
+ * What has happened in one run: the calls of its processes, and notes about faults, elections and restarts. A failure's
+ * report prints it. Its listeners hear of each call as it happens, which is how faults are aimed at calls.
+ */
 export class Timeline {
   readonly entries: TimelineEntry[] = []
   readonly listeners: Set<(call: Call, moment: CallMoment) => void> = new Set()
@@ -127,7 +134,7 @@ export class Timeline {
   timesOf(source: string, start: string): number[] {
     const matches = (note: Note): boolean => typeof note.text === 'string' && note.text.startsWith(start)
     return this.entries
-      .filter((one) => !(one instanceof Call) && one.source === source && matches(one))
+      .filter((entry) => !(entry instanceof Call) && entry.source === source && matches(entry))
       .map(({ at }) => at)
   }
 }

@@ -1,25 +1,39 @@
 import { counted } from 'synod/internal/simulator'
 import type { Machine } from '../os/machine.ts'
+import type { Process } from '../os/process.ts'
 import { seconds, shortened } from './lines.ts'
 import { someOf } from './sketch.ts'
 import { Call, textOf } from './timeline.ts'
 
 const callsMax = 5
 
-/** What a user's process is waiting for, one line for each call. */
+/** What a user's process is waiting for, one line for each call, for the report at the time limit. */
 export function waitsOf({ name, process, site, isFinished }: Machine): string[] {
   if (isFinished) return [`${name} has finished`]
   if (!process.isAlive) return [`${name} is down`]
-  const calls = site.timeline.entries.filter((one): one is Call => one instanceof Call && one.process === process)
+
+  const calls = site.timeline.entries.filter(
+    (entry): entry is Call => entry instanceof Call && entry.process === process,
+  )
   const open = calls.filter(({ outcome }) => outcome === undefined)
+  if (open.length === 0) return [idleText(process, calls.at(-1))]
+
   const lines = open.slice(0, callsMax).map(({ request, at }) => {
     const reason = request.waitsFor?.()
-    return `${name} waits for ${shortened(textOf(request.text))} since ${seconds(at)}${reason === undefined ? '' : `: ${reason}`}`
+    const wait = `${name} waits for ${shortened(textOf(request.text))} since ${seconds(at)}`
+    return reason === undefined ? wait : `${wait}: ${reason}`
   })
   if (open.length > callsMax) lines.push(`${name} waits for ${counted(open.length - callsMax, 'more call')}`)
-  if (lines.length > 0) return lines
-  const handles = new Set([...process.handles].filter((one) => one.hasRef()).map(({ description }) => description))
-  const since = calls.at(-1)?.outcome?.at
-  const idle = `${name} has made no call${since === undefined ? '' : ` since ${seconds(since)}`}`
-  return [handles.size > 0 ? `${idle}, and has ${someOf([...handles])}` : `${idle}, and waits for a promise`]
+  return lines
+}
+
+/** Describes a process that has no call in flight. */
+function idleText(process: Process, lastCall: Call | undefined): string {
+  const lastEnd = lastCall?.outcome?.at
+  const since = lastEnd === undefined ? '' : ` since ${seconds(lastEnd)}`
+  const idle = `${process.host.name} has made no call${since}`
+
+  const handles = [...process.handles].filter((handle) => handle.hasRef())
+  const descriptions = new Set(handles.map(({ description }) => description))
+  return descriptions.size > 0 ? `${idle}, and has ${someOf([...descriptions])}` : `${idle}, and waits for a promise`
 }
