@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { Reader, Writer } from '../core/index.ts'
+import { present, Reader, Writer } from '../core/index.ts'
 import {
   checkDeleteRange,
   checkLeaseGrant,
@@ -30,9 +30,13 @@ import {
   type TxnRequest,
 } from './index.ts'
 
-// Replays transcripts from a real etcd (testdata/etcd-api/README.md) against the store. Each request goes through its
-// check, the codec and the state machine, and a restart goes through a snapshot. The server's tests cover streams, HTTP
-// and the calls that do not involve the store.
+// Replays transcripts from a real etcd (testdata/etcd-api/README.md) against the store. A transcript has one JSON
+// object per line: the start of a scenario, or a request with etcd's response. Each request goes through its check,
+// the codec and the state machine, and a restart goes through a snapshot. The server's tests cover streams, HTTP and
+// the calls that do not involve the store.
+//
+// The helpers convert a transcript's JSON to requests, and results back to JSON. `expectResponses`, at the end, runs
+// one scenario.
 
 const folder = join(import.meta.dirname, '../../../server/testdata/etcd-api')
 
@@ -49,31 +53,37 @@ interface Line {
   readonly note?: string
 }
 
+/** The lines of one scenario in a transcript. */
 function scenario(file: string, name: string): readonly Line[] {
   const lines = readFileSync(join(folder, file), 'utf8').trimEnd().split('\n')
   const parsed = lines.map((line) => JSON.parse(line) as Line)
   const start = parsed.findIndex((line) => line.scenario === name)
   expect(start, `${file} has the scenario ${name}`).toBeGreaterThanOrEqual(0)
-  const length = parsed.slice(start + 1).findIndex((line) => line.scenario !== undefined)
-  return parsed.slice(start + 1, length < 0 ? undefined : start + 1 + length)
+
+  const rest = parsed.slice(start + 1)
+  const nextScenario = rest.findIndex((line) => line.scenario !== undefined)
+  return nextScenario < 0 ? rest : rest.slice(0, nextScenario)
 }
 
-/** `$repeat:3:{…<i>…}` is an array of copies, in which keys and values are plain text. */
+// From JSON to requests
+
+/** Reads an array. `$repeat:3:{…<i>…}` stands for three copies of a template, with their index in place of `<i>`. */
 function array(value: Json | undefined): readonly Fields[] {
-  if (typeof value === 'string') {
-    const [, count, copy] = /^\$repeat:(\d+):(.*)$/.exec(value) ?? []
-    return Array.from({ length: Number(count) }, (_, i) => {
-      const plain = JSON.parse((copy ?? '').replaceAll('<i>', String(i))) as Fields
-      return JSON.parse(JSON.stringify(plain), (name, inner: unknown) =>
-        (name === 'key' || name === 'value') && typeof inner === 'string'
-          ? Buffer.from(inner).toString('base64')
-          : inner,
-      ) as Fields
-    })
-  }
-  return (value ?? []) as readonly Fields[]
+  if (typeof value !== 'string') return (value ?? []) as readonly Fields[]
+
+  const [, count, template = ''] = /^\$repeat:(\d+):(.*)$/.exec(value) ?? []
+  return Array.from({ length: Number(count) }, (_, i) => {
+    return JSON.parse(template.replaceAll('<i>', String(i)), encodePlainText) as Fields
+  })
 }
 
+/** Keys and values are plain text in a template, and base64 everywhere else. */
+function encodePlainText(name: string, value: unknown): unknown {
+  const isPlainText = (name === 'key' || name === 'value') && typeof value === 'string'
+  return isPlainText ? Buffer.from(value).toString('base64') : value
+}
+
+/** Reads base64. `$bytes:100` stands for 100 times the letter v. */
 function bytes(value: Json | undefined): Uint8Array {
   const text = (value ?? '') as string
   const filled = /^\$bytes:(\d+)$/.exec(text)
@@ -177,18 +187,26 @@ function txnOf(request: Fields): TxnRequest {
   }
 }
 
+// From results to JSON
+
 /** proto3 JSON omits fields that are 0, empty or false, and writes 64-bit numbers as strings. */
 function message(fields: Record<string, unknown>): Fields {
-  const kept = Object.entries(fields).map(([name, value]): [string, unknown] => {
-    if (value instanceof Uint8Array) return [name, Buffer.from(value).toString('base64')]
-    return [name, typeof value === 'number' || typeof value === 'bigint' ? String(value) : value]
-  })
-  return Object.fromEntries(
-    kept.filter(
-      ([, value]) =>
-        !['', '0', false, undefined].includes(value as never) && !(Array.isArray(value) && value.length === 0),
-    ),
-  ) as Fields
+  const json: Record<string, unknown> = {}
+  for (const [name, value] of Object.entries(fields)) {
+    const encoded = jsonValueOf(value)
+    if (!isDefault(encoded)) json[name] = encoded
+  }
+  return json as Fields
+}
+
+function jsonValueOf(value: unknown): unknown {
+  if (value instanceof Uint8Array) return Buffer.from(value).toString('base64')
+  return typeof value === 'number' || typeof value === 'bigint' ? String(value) : value
+}
+
+function isDefault(value: unknown): boolean {
+  if (Array.isArray(value)) return value.length === 0
+  return value === '' || value === '0' || value === false || value === undefined
 }
 
 const kvOf = (kv: KeyValue): Fields => message({ ...kv })
@@ -210,10 +228,15 @@ function resultFields(result: ResponseOp): Record<string, unknown> {
   }
 }
 
+const responseNames = {
+  range: 'responseRange',
+  put: 'responsePut',
+  deleteRange: 'responseDeleteRange',
+  txn: 'responseTxn',
+}
+
 function responseOf(result: ResponseOp): Fields {
-  const name = { range: 'responseRange', put: 'responsePut', deleteRange: 'responseDeleteRange', txn: 'responseTxn' }[
-    result.type
-  ]
+  const name = responseNames[result.type]
   const header = result.type === 'txn' ? {} : message({ revision: result.revision })
   return { [name]: { header, ...message(resultFields(result)) } as Json }
 }
@@ -237,14 +260,14 @@ class Server {
     encodeOperation(out, operation)
     const encoded = out.control.slice(0, out.length)
     expectDecoded(encoded, operation)
+
     const command = new Writer()
     command.bytes(encoded)
-    const answers: OperationResult[] = []
-    const context = { applied: (result: OperationResult) => answers.push(result), readable: () => {}, failed: () => {} }
-    this.machine.apply(++this.index, command.control.slice(0, command.length), [context])
-    const [answer] = answers
-    if (answer === undefined) throw new Error('an operation is answered')
-    return answer
+    const applied: OperationResult[] = []
+    const context = { applied: (result: OperationResult) => applied.push(result), readable: () => {}, failed: () => {} }
+    this.index++
+    this.machine.apply(this.index, command.control.slice(0, command.length), [context])
+    return present(applied[0], 'an operation has a result')
   }
 
   restart(): void {
@@ -256,24 +279,25 @@ class Server {
     sink.finish()
   }
 
+  /** Returns the response as JSON, or undefined for a call that does not involve the store. */
   call(op: string, request: Fields): Fields | undefined {
     switch (op) {
       case 'KV/Range':
-        return this.answer(this.range(rangeOf(request)))
+        return this.respond(this.range(rangeOf(request)))
       case 'KV/Put':
-        return this.answer(checkPut(putOf(request)) ?? this.apply(putOf(request)))
+        return this.respond(checkPut(putOf(request)) ?? this.apply(putOf(request)))
       case 'KV/DeleteRange':
-        return this.answer(checkDeleteRange(deleteOf(request)) ?? this.apply(deleteOf(request)))
+        return this.respond(checkDeleteRange(deleteOf(request)) ?? this.apply(deleteOf(request)))
       case 'KV/Txn':
-        return this.answer(this.txn(txnOf(request)))
+        return this.respond(this.txn(txnOf(request)))
       case 'KV/Compact':
-        return this.answer(
+        return this.respond(
           this.apply({ type: 'compact', revision: number(request['revision']), physical: flag(request['physical']) }),
         )
       case 'Lease/LeaseGrant':
         return this.grant(id(request['ID']), number(request['TTL']))
       case 'Lease/LeaseRevoke':
-        return this.answer(this.apply({ type: 'leaseRevoke', id: id(request['ID']) }))
+        return this.respond(this.apply({ type: 'leaseRevoke', id: id(request['ID']) }))
       case 'Lease/LeaseLeases':
         return this.leases()
       case 'Lease/LeaseTimeToLive':
@@ -294,9 +318,10 @@ class Server {
   }
 
   private grant(wanted: bigint, ttl: number): Fields {
+    // Like etcd, choose an ID if the client gave none, and raise the TTL to the minimum.
     const chosen = wanted === 0n ? 7_587_883_112_005_661_441n : wanted
     const result = checkLeaseGrant(ttl) ?? this.apply({ type: 'leaseGrant', id: chosen, ttlSeconds: Math.max(ttl, 2) })
-    return result.type === 'leaseGrant' ? this.header({ ID: result.id, TTL: result.ttlSeconds }) : this.answer(result)
+    return result.type === 'leaseGrant' ? this.header({ ID: result.id, TTL: result.ttlSeconds }) : this.respond(result)
   }
 
   private leases(): Fields {
@@ -304,19 +329,21 @@ class Server {
     return this.header({ leases: byExpiry.map((lease) => message({ ID: lease.id })) })
   }
 
-  private timeToLive(asked: bigint, keys: boolean): Fields {
-    const lease = this.store.leases.get(asked)
-    if (lease === undefined) return this.header({ ID: asked, TTL: -1 })
+  private timeToLive(leaseId: bigint, keys: boolean): Fields {
+    const lease = this.store.leases.get(leaseId)
+    if (lease === undefined) return this.header({ ID: leaseId, TTL: -1 })
+
     const attached = keys ? lease.sortedKeys().map((key) => Buffer.from(key.text, 'latin1').toString('base64')) : []
-    return this.header({ ID: asked, TTL: lease.ttlSeconds, grantedTTL: lease.ttlSeconds, keys: attached })
+    return this.header({ ID: leaseId, TTL: lease.ttlSeconds, grantedTTL: lease.ttlSeconds, keys: attached })
   }
 
-  private answer(result: OperationResult | RangeResult): Fields {
+  private respond(result: OperationResult | RangeResult): Fields {
     if (result.type === 'error') return { error: { code: result.code, message: result.message } }
-    const known =
+
+    const isKeyResult =
       result.type === 'range' || result.type === 'put' || result.type === 'deleteRange' || result.type === 'txn'
     expectSame(result.revision, this.store.revision, 'the revision of an answer is the one after it')
-    return this.header(known ? resultFields(result) : {})
+    return this.header(isKeyResult ? resultFields(result) : {})
   }
 
   private header(fields: Record<string, unknown>): Fields {
@@ -330,15 +357,10 @@ class Server {
   }
 }
 
-/** Placeholders match the values that they stand for. Everything else must be equal. */
+/** Placeholders such as `$cluster` match the values that they stand for. Everything else must be equal. */
 function expectSame(actual: Json | undefined, wanted: Json | undefined, where: string): void {
   if (typeof wanted === 'string' && wanted.startsWith('$')) {
-    const [, kind, first, second] = /^\$([a-z]+)(?::(-?\d+)(?::(-?\d+))?)?/i.exec(wanted) ?? []
-    if (kind === 'array') expect(actual, where).toHaveLength(Number(first))
-    else if (kind === 'range') {
-      expect(Number(actual), where).toBeGreaterThanOrEqual(Number(first))
-      expect(Number(actual), where).toBeLessThanOrEqual(Number(second))
-    } else expect(actual, where).toBeDefined()
+    expectPlaceholder(actual, wanted, where)
   } else if (Array.isArray(wanted)) {
     expect(actual, where).toHaveLength(wanted.length)
     for (const [i, inner] of wanted.entries())
@@ -346,7 +368,22 @@ function expectSame(actual: Json | undefined, wanted: Json | undefined, where: s
   } else if (typeof wanted === 'object' && wanted !== null) {
     expect(Object.keys(actual ?? {}).toSorted(), where).toEqual(Object.keys(wanted).toSorted())
     for (const [name, inner] of Object.entries(wanted)) expectSame((actual as Fields)[name], inner, `${where}.${name}`)
-  } else expect(actual, where).toEqual(wanted)
+  } else {
+    expect(actual, where).toEqual(wanted)
+  }
+}
+
+/** `$array:3` is any array of three elements, and `$range:1:5` any number from 1 to 5. Others match any value. */
+function expectPlaceholder(actual: Json | undefined, placeholder: string, where: string): void {
+  const [, kind, first, second] = /^\$([a-z]+)(?::(-?\d+)(?::(-?\d+))?)?/i.exec(placeholder) ?? []
+  if (kind === 'array') {
+    expect(actual, where).toHaveLength(Number(first))
+  } else if (kind === 'range') {
+    expect(Number(actual), where).toBeGreaterThanOrEqual(Number(first))
+    expect(Number(actual), where).toBeLessThanOrEqual(Number(second))
+  } else {
+    expect(actual, where).toBeDefined()
+  }
 }
 
 /** Where Synod deliberately differs from etcd, keyed by the note on the transcript's line. */
@@ -355,46 +392,51 @@ const deviations: Readonly<Record<string, string>> = {
   'an unknown result': 'etcdserver: invalid compare result',
 }
 
-function expectAnswers(file: string, name: string): void {
+/** Replays a scenario on a new store, and compares each response with etcd's. */
+function expectResponses(file: string, name: string): void {
   const server = new Server()
-  let asked = 0
+  let calls = 0
+
   for (const [i, line] of scenario(file, name).entries()) {
     const where = `${file}, ${name}, line ${i + 1}: ${line.op ?? ''} ${line.note ?? ''}`
     if (line.op === '@restart') server.restart()
     if (line.op === undefined || line.request === undefined || line.response === undefined) continue
+
     const actual = server.call(line.op, line.request)
     if (actual === undefined) continue
-    asked++
-    const better = deviations[line.note ?? '']
-    const wanted = better === undefined ? line.response : { error: { code: 3, message: better } }
+
+    calls++
+    const deviation = deviations[line.note ?? '']
+    const wanted = deviation === undefined ? line.response : { error: { code: 3, message: deviation } }
     expectSame(actual as Json, wanted, where)
   }
-  expect(asked, 'a scenario asks something of the store').toBeGreaterThan(0)
+
+  expect(calls, 'a scenario asks something of the store').toBeGreaterThan(0)
 }
 
 test.each(['put-get', 'put-options', 'range-options', 'delete'])('keys are read and written as in etcd: %s', (name) => {
-  expectAnswers('kv.jsonl', name)
+  expectResponses('kv.jsonl', name)
 })
 
 test.each(['compare', 'operations', 'duplicates', 'nested', 'limits'])('transactions run as in etcd: %s', (name) => {
-  expectAnswers('txn.jsonl', name)
+  expectResponses('txn.jsonl', name)
 })
 
 test('compaction behaves as in etcd', () => {
-  expectAnswers('compaction.jsonl', 'compact')
+  expectResponses('compaction.jsonl', 'compact')
 })
 
 test.each(['kubernetes', 'go-concurrency'])(
   'calls from well-known clients get the same responses as from etcd: %s',
   (name) => {
-    expectAnswers('clients.jsonl', name)
+    expectResponses('clients.jsonl', name)
   },
 )
 
 test.each(['grant', 'list', 'keys', 'restart'])('leases are granted and revoked as in etcd: %s', (name) => {
-  expectAnswers('lease.jsonl', name)
+  expectResponses('lease.jsonl', name)
 })
 
 test('an unknown sort target is rejected without affecting other calls', () => {
-  expectAnswers('limits.jsonl', 'sort-target')
+  expectResponses('limits.jsonl', 'sort-target')
 })

@@ -3,6 +3,7 @@ import { crc32, Incompatible, Malformed, present, Writer } from '../core/index.t
 import { Budget, encodeOperation, newestLevel, putOf, ReplicatedStore, type Operation } from './index.ts'
 import { formatWithLevel, headBytesOf } from './snapshot/snapshot.ts'
 
+// Checks how a store reaches a cluster level, and how it treats a level that this release does not know.
 // packages/server/test/etcd/cluster-level.system.test.ts runs this release together with one that has a further level.
 
 const put = putOf(Uint8Array.of(1), Uint8Array.of(2))
@@ -39,6 +40,8 @@ function restore(snapshot: Uint8Array): ReplicatedStore {
 function headerAt(level: number): Uint8Array {
   const header = new Uint8Array(headBytesOf(formatWithLevel))
   const view = new DataView(header.buffer)
+
+  // The magic bytes, the format, the level, revision 1, and at the end the checksum.
   header.set(snapshotOf(new ReplicatedStore()).subarray(0, 8))
   view.setUint32(8, formatWithLevel, true)
   view.setUint32(12, level, true)
@@ -98,7 +101,7 @@ test('a snapshot of an unknown level is incompatible, whatever follows its heade
   )
 })
 
-test('a damaged level is damage, which peers can repair', () => {
+test('a header with a damaged level is malformed, not incompatible, so that peers can repair it', () => {
   const header = headerAt(unknownLevel)
   header[13] = present(header[13], 'the header has a level') ^ 1
 

@@ -5,6 +5,7 @@ import {
   checkTxn,
   errors,
   rangeOf,
+  sortOrders,
   type Compare,
   type CompareOperand,
   type DeleteRangeRequest,
@@ -23,7 +24,7 @@ import {
 import { restored, snapshotOf } from '../../test/fixtures/store/snapshot-pieces.ts'
 
 // Compares the store with a model that is too simple to be wrong: it keeps all changes forever, and computes each state
-// by replaying them from the start.
+// by replaying them from the start. The file has the model, then generators of random requests, and then the tests.
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))
 const text = (value: Uint8Array): string => String.fromCharCode(...value)
@@ -44,6 +45,18 @@ interface ModelChange {
   readonly put: { readonly value: string; readonly lease: bigint } | undefined
 }
 
+/** The field of a pair for each of etcd's sort targets, and for each of its compare targets. */
+const sortFields = ['key', 'version', 'createRevision', 'modRevision', 'value'] as const
+const compareFields = ['version', 'createRevision', 'modRevision', 'value', 'lease'] as const
+
+/** An empty end selects one key, and the end `\0` means no upper bound. */
+function isInRange(candidate: string, key: Uint8Array, rangeEnd: Uint8Array): boolean {
+  const start = text(key)
+  const end = text(rangeEnd)
+  if (end === '') return candidate === start
+  return candidate >= start && (end === '\0' || candidate < end)
+}
+
 class Model {
   revision = 1
   compacted = 0
@@ -53,10 +66,12 @@ class Model {
   /** The changes of the transaction in progress. */
   private pending: ModelChange[] = []
 
-  private get soFar(): number {
+  /** The newest revision, including the transaction in progress. */
+  private get newestRevision(): number {
     return this.revision + (this.pending.length > 0 ? 1 : 0)
   }
 
+  /** The pairs that exist at a revision, in key order. */
   state(revision: number): ModelKv[] {
     const keys = new Map<string, ModelKv>()
     for (const change of [...this.changes, ...this.pending]) {
@@ -77,18 +92,18 @@ class Model {
   }
 
   within(revision: number, key: Uint8Array, rangeEnd: Uint8Array): ModelKv[] {
-    const start = text(key)
-    const end = text(rangeEnd)
-    return this.state(revision).filter((kv) => {
-      if (end === '') return kv.key === start
-      return kv.key >= start && (end === '\0' || kv.key < end)
-    })
+    return this.state(revision).filter((kv) => isInRange(kv.key, key, rangeEnd))
   }
 
   range(request: RangeRequest): RangeResult | StoreError {
-    if (request.revision > this.soFar) return errors.futureRevision
+    if (request.revision > this.newestRevision) return errors.futureRevision
     if (request.revision > 0 && request.revision < this.compacted) return errors.compacted
-    const all = this.within(request.revision > 0 ? request.revision : this.soFar, request.key, request.rangeEnd)
+
+    const all = this.within(
+      request.revision > 0 ? request.revision : this.newestRevision,
+      request.key,
+      request.rangeEnd,
+    )
     let kvs = all.filter(
       (kv) =>
         (request.minModRevision === 0 || kv.modRevision >= request.minModRevision) &&
@@ -96,14 +111,20 @@ class Model {
         (request.minCreateRevision === 0 || kv.createRevision >= request.minCreateRevision) &&
         (request.maxCreateRevision === 0 || kv.createRevision <= request.maxCreateRevision),
     )
-    const field = (['key', 'version', 'createRevision', 'modRevision', 'value'] as const)[request.sortTarget] ?? 'key'
-    const sign = request.sortOrder === 2 ? -1 : 1
-    kvs = kvs.toSorted((a, b) => (a[field] === b[field] ? 0 : a[field] < b[field] ? -sign : sign))
+
+    const field = sortFields[request.sortTarget] ?? 'key'
+    const direction = request.sortOrder === sortOrders.descend ? -1 : 1
+    kvs = kvs.toSorted((a, b) => {
+      if (a[field] === b[field]) return 0
+      return a[field] < b[field] ? -direction : direction
+    })
+
     const more = !request.countOnly && request.limit > 0 && kvs.length > request.limit
     if (request.countOnly) kvs = []
     else if (more) kvs = kvs.slice(0, request.limit)
-    const answered = kvs.map((kv) => shown(kv, !request.keysOnly))
-    return { type: 'range', revision: this.soFar, kvs: answered, more, count: all.length }
+
+    const returned = kvs.map((kv) => keyValueOf(kv, !request.keysOnly))
+    return { type: 'range', revision: this.newestRevision, kvs: returned, more, count: all.length }
   }
 
   apply(operation: Operation): OperationResult {
@@ -140,7 +161,7 @@ class Model {
         if (!this.leases.delete(operation.id)) return errors.leaseNotFound
         const toDelete = this.state(this.revision).filter((kv) => kv.lease === operation.id)
         for (const { key } of toDelete) this.pending.push({ revision: this.revision + 1, key, put: undefined })
-        return { type: 'leaseRevoke', revision: this.soFar }
+        return { type: 'leaseRevoke', revision: this.newestRevision }
       }
       default:
         throw new Error('not of this model')
@@ -148,21 +169,23 @@ class Model {
   }
 
   private put(request: PutRequest): OperationResult & ({ type: 'put' } | StoreError) {
-    const [before] = this.within(this.soFar, request.key, bytes(''))
+    const [before] = this.within(this.newestRevision, request.key, bytes(''))
     if (before === undefined && (request.ignoreValue || request.ignoreLease)) return errors.keyNotFound
     if (request.lease !== 0n && !this.leases.has(request.lease)) return errors.leaseNotFound
+
     const value = request.ignoreValue ? (before?.value ?? '') : text(request.value)
     const lease = request.ignoreLease ? (before?.lease ?? 0n) : request.lease
     this.pending.push({ revision: this.revision + 1, key: text(request.key), put: { value, lease } })
-    const prevKv = request.prevKv && before !== undefined ? shown(before) : undefined
-    return { type: 'put', revision: this.soFar, prevKv }
+
+    const prevKv = request.prevKv && before !== undefined ? keyValueOf(before) : undefined
+    return { type: 'put', revision: this.newestRevision, prevKv }
   }
 
   private delete(request: DeleteRangeRequest): ResponseOp & { type: 'deleteRange' } {
-    const toDelete = this.within(this.soFar, request.key, request.rangeEnd)
+    const toDelete = this.within(this.newestRevision, request.key, request.rangeEnd)
     for (const { key } of toDelete) this.pending.push({ revision: this.revision + 1, key, put: undefined })
-    const prevKvs = request.prevKv ? toDelete.map((kv) => shown(kv)) : []
-    return { type: 'deleteRange', revision: this.soFar, deleted: toDelete.length, prevKvs }
+    const prevKvs = request.prevKv ? toDelete.map((kv) => keyValueOf(kv)) : []
+    return { type: 'deleteRange', revision: this.newestRevision, deleted: toDelete.length, prevKvs }
   }
 
   private txn(request: TxnRequest): OperationResult {
@@ -175,7 +198,7 @@ class Model {
         if (response.type === 'error') return response
         responses.push(response)
       }
-      return { type: 'txn', revision: this.soFar, succeeded, responses }
+      return { type: 'txn', revision: this.newestRevision, succeeded, responses }
     }
     const result = run(request)
     return result.type === 'txn' || result.type === 'error' ? result : errors.keyNotFound
@@ -191,34 +214,35 @@ class Model {
   }
 }
 
-const shown = (kv: ModelKv, withValue = true): KeyValue => ({
+const keyValueOf = (kv: ModelKv, withValue = true): KeyValue => ({
   ...kv,
   key: bytes(kv.key),
   value: bytes(withValue ? kv.value : ''),
 })
 
 function modelHolds(state: readonly ModelKv[], compare: Compare): boolean {
-  const end = text(compare.rangeEnd)
-  const start = text(compare.key)
-  const kvs = state.filter((kv) => (end === '' ? kv.key === start : kv.key >= start && (end === '\0' || kv.key < end)))
+  const kvs = state.filter((kv) => isInRange(kv.key, compare.key, compare.rangeEnd))
   return kvs.length === 0 ? modelHoldsFor(undefined, compare) : kvs.every((kv) => modelHoldsFor(kv, compare))
 }
 
 function modelHoldsFor(kv: ModelKv | undefined, { target, operand, result }: Compare): boolean {
-  const field = (['version', 'createRevision', 'modRevision', 'value', 'lease'] as const)[target]
+  const field = compareFields[target]
   if (field === undefined || (field === 'value' && kv === undefined)) return false
+
+  // Both an absent key and an operand for another field count as zero.
   const zero = field === 'value' ? '' : 0n
-  const sent =
-    operand?.field !== field
-      ? zero
-      : 'number' in operand
-        ? BigInt(operand.number)
-        : 'id' in operand
-          ? operand.id
-          : text(operand.bytes)
-  const held = kv?.[field] ?? zero
-  const mine = typeof held === 'number' ? BigInt(held) : held
-  return [mine === sent, mine > sent, mine < sent, mine !== sent][result] === true
+  const expected = operand?.field === field ? valueOfOperand(operand) : zero
+  const stored = kv?.[field] ?? zero
+  const actual = typeof stored === 'number' ? BigInt(stored) : stored
+
+  // etcd numbers the results equal, greater, less and not equal.
+  const outcomes = [actual === expected, actual > expected, actual < expected, actual !== expected]
+  return outcomes[result] === true
+}
+
+function valueOfOperand(operand: CompareOperand): bigint | string {
+  if ('number' in operand) return BigInt(operand.number)
+  return 'id' in operand ? operand.id : text(operand.bytes)
 }
 
 // Generators
@@ -239,6 +263,7 @@ const aPut: fc.Arbitrary<PutRequest> = fc
     value: fc.constantFrom('', 'm', 'n', '\xff', 'long value').map(bytes),
     lease: aLease,
     prevKv: fc.boolean(),
+    // One put in ten ignores its value, and one in ten its lease.
     ignore: fc.integer({ min: 0, max: 9 }),
   })
   .map(({ key, value, lease, prevKv, ignore }) => ({
@@ -322,6 +347,7 @@ const anOperation: fc.Arbitrary<Operation> = fc.oneof(
     arbitrary: fc.record({ type: fc.constant('leaseRevoke' as const), id: aLease.filter((id) => id !== 0n) }),
   },
 )
+
 type Step =
   | { readonly operation: Operation }
   | { readonly range: RangeRequest }
@@ -346,6 +372,7 @@ test('the store matches a simple model for any sequence of requests', () => {
       let store = new Store()
       /** Applies the same operations, but never reclaims and is never restored. */
       const twin = new Store()
+
       for (const step of steps) {
         if ('operation' in step) {
           const wanted = model.apply(step.operation)
@@ -360,12 +387,16 @@ test('the store matches a simple model for any sequence of requests', () => {
           store = restored(snapshotOf(store))
         }
       }
+
+      // At the end, the leases and the number of keys must match the model.
       expect([...store.leases.values()].map((lease) => lease.id)).toEqual([...model.leases.keys()])
       for (const lease of store.leases.values()) {
         const attached = model.state(model.revision).filter((kv) => kv.lease === lease.id)
         expect(lease.sortedKeys().map((key) => key.text)).toEqual(attached.map((kv) => kv.key))
       }
       expect(store.tree.count).toBe(model.state(model.revision).length)
+
+      // Reclaiming and restoring must not have affected any hash, or the snapshot.
       for (let revision = 0; revision <= model.revision + 1; revision++)
         expect(hash(store, revision)).toEqual(hash(twin, revision))
       expect(Buffer.concat(snapshotOf(store)).equals(Buffer.concat(snapshotOf(twin)))).toBe(true)
@@ -377,18 +408,20 @@ test('the store matches a simple model for any sequence of requests', () => {
 test('the hash distinguishes states that differ in one value, one lease or one deletion', () => {
   const put = (value: string, lease = 0n): Operation => putOf(bytes('k'), bytes(value), { lease })
   const grant: Operation = { type: 'leaseGrant', id: 1n, ttlSeconds: 60 }
-  const gone: Operation = { type: 'deleteRange', key: bytes('k'), rangeEnd: bytes(''), prevKv: false }
+  const deletion: Operation = { type: 'deleteRange', key: bytes('k'), rangeEnd: bytes(''), prevKv: false }
   const histories = [
     [put('1'), put('2')],
     [put('1'), put('3')],
     [grant, put('1'), put('2', 1n)],
-    [put('1'), gone],
+    [put('1'), deletion],
   ]
+
   const hashes = histories.map((history) => {
     const store = new Store()
     for (const operation of history) store.apply(operation)
     return hash(store, 0)
   })
+
   expect(new Set(hashes).size).toBe(histories.length)
 })
 
@@ -401,6 +434,7 @@ test('the hash is the same as in earlier releases, before and after a compaction
   store.apply({ type: 'deleteRange', key: bytes('a'), rangeEnd: bytes(''), prevKv: false })
   store.apply(putOf(bytes('b'), bytes('3')))
   expect([hash(store, 4), hash(store, 5)]).toEqual([1_961_147_105, 2_789_703_018])
+
   store.apply({ type: 'compact', revision: 4, physical: false })
   expect([hash(store, 4), hash(store, 5)]).toEqual([2_274_592_102, 1_980_660_441])
 })
@@ -410,16 +444,21 @@ test('paging at one revision gives exact counts and misses nothing while others 
   const put = (key: string): OperationResult => store.apply(putOf(bytes(key), bytes('v')))
   for (let i = 0; i < 2000; i++) put(`key${String(i).padStart(5, '0')}`)
   const revision = store.revision
+
   const seen: string[] = []
   for (let from = 'key'; from !== '';) {
     const page = store.range(rangeOf(bytes(from), { rangeEnd: bytes('kez'), limit: 300, revision, keysOnly: true }))
     if (page.type === 'error') throw new Error(page.message)
+
     expect(page.count).toBe(2000 - seen.length)
     seen.push(...page.kvs.map((kv) => text(kv.key)))
     from = page.more ? `${seen.at(-1)}\0` : ''
+
+    // Between the pages, other clients add keys and delete many of those that are still to be read.
     for (let i = 0; i < 100; i++) put(`key${String(i * 7).padStart(5, '0')}x${seen.length}`)
     store.apply({ type: 'deleteRange', key: bytes(`key00${seen.length}`), rangeEnd: bytes('kez'), prevKv: false })
   }
+
   expect(seen).toHaveLength(2000)
   expect(new Set(seen).size).toBe(2000)
 })

@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { finish } from '../../core/index.ts'
 import { hashOf } from './key-cache.ts'
 import { KeyIndex } from './key-index.ts'
 import { keysPerSortStep } from './key-sort.ts'
@@ -9,7 +10,8 @@ import { keyBytes, keyText } from './key-text.ts'
 // Goal: an index finds every key while its ordering is deferred, and afterward equals one built key by key. Method:
 // compare with a sorted list, using keys with long common prefixes, short keys, and keys that collide in the cache.
 
-function loaded(keys: readonly string[], isDeleted: (key: string) => boolean = () => false) {
+/** Adds keys to an index whose ordering is deferred, as a restore does. `index.order()` then builds the tree. */
+function loadIndex(keys: readonly string[], isDeleted: (key: string) => boolean = () => false) {
   const table = new KeyTable()
   const index = new KeyIndex(table)
   index.deferOrder()
@@ -23,13 +25,18 @@ function loaded(keys: readonly string[], isDeleted: (key: string) => boolean = (
     }
     return id
   })
-  const lost = () => keys.filter((key, i) => index.find(keyBytes(key)) !== ids[i])
-  const inOrder = () => {
+
+  /** The keys that the index does not find. */
+  const lostKeys = () => keys.filter((key, i) => index.find(keyBytes(key)) !== ids[i])
+  const keysInTree = () => {
     const texts: string[] = []
-    index.tree.scan('', undefined, (id) => texts.push(table.text(id)) > 0)
+    index.tree.scan('', undefined, (id) => {
+      texts.push(table.text(id))
+      return true
+    })
     return texts
   }
-  return { table, index, lost, inOrder }
+  return { table, index, lostKeys, keysInTree }
 }
 
 const aKey = fc
@@ -43,10 +50,12 @@ test('keys are ordered bytewise, and only those that exist are counted', () => {
   fc.assert(
     fc.property(fc.uniqueArray(aKey, { maxLength: 150, size: 'max' }), aKey, (keys, bound) => {
       const isDeleted = (key: string) => key.endsWith('a')
-      const { index, lost, inOrder } = loaded(keys, isDeleted)
-      Array.from(index.order())
-      expect(lost()).toEqual([])
-      expect(inOrder()).toEqual(keys.toSorted())
+      const { index, lostKeys, keysInTree } = loadIndex(keys, isDeleted)
+
+      finish(index.order())
+
+      expect(lostKeys()).toEqual([])
+      expect(keysInTree()).toEqual(keys.toSorted())
       expect(index.tree.countBetween('', bound)).toBe(keys.filter((key) => key < bound && !isDeleted(key)).length)
     }),
     { numRuns: 30 },
@@ -55,18 +64,24 @@ test('keys are ordered bytewise, and only those that exist are counted', () => {
 
 test('keys that the cache evicted are found while ordering is deferred', () => {
   const all = Array.from({ length: 10_000 }, (_, i) => `key${i}`)
+  // These keys share the low bits of their hash, and so overflow the same few buckets.
   const crowded = all.filter((key) => hashOf(keyBytes(key)) % 64 === 0)
-  const { lost } = loaded(crowded)
+  const { lostKeys } = loadIndex(crowded)
+
   expect(crowded.length).toBeGreaterThan(100)
-  expect(lost()).toEqual([])
-  expect(lost()).toEqual([])
+  expect(lostKeys()).toEqual([])
+  // Those lookups put keys back into the cache, and so evicted others.
+  expect(lostKeys()).toEqual([])
 })
 
 test('many keys are sorted in steps, and the tree supports inserts and removals afterward', () => {
   const keys = Array.from({ length: keysPerSortStep + 5000 }, (_, i) => String(Math.imul(i, 2_654_435_761) >>> 0))
   const isDeleted = (key: string) => key < '2'
-  const { table, index, inOrder } = loaded(keys, isDeleted)
-  expect(Array.from(index.order()).length).toBeGreaterThan(5)
+  const { table, index, keysInTree } = loadIndex(keys, isDeleted)
+
+  const steps = Array.from(index.order()).length
+  expect(steps).toBeGreaterThan(5)
+
   for (const key of keys.filter(isDeleted)) index.remove(index.find(keyBytes(key)))
   const added = Array.from({ length: 500 }, (_, i) => `3000.${i}`)
   for (const key of added) {
@@ -74,7 +89,8 @@ test('many keys are sorted in steps, and the tree supports inserts and removals 
     table.push(id, 1, true)
     index.add(id, keyBytes(key))
   }
+
   const expected = [...keys.filter((key) => !isDeleted(key)), ...added].toSorted()
-  expect(inOrder().join()).toBe(expected.join())
+  expect(keysInTree().join()).toBe(expected.join())
   expect(index.tree.count).toBe(expected.length)
 })

@@ -4,6 +4,9 @@ import { keyBytes } from './key-text.ts'
 import { KeyTable } from './key-table.ts'
 import { KeyTree } from './key-tree.ts'
 
+// Compares the B+ tree of keys with a sorted array. A deleted key stays in the tree, and only stops being counted. A
+// removed key is gone.
+
 interface Key {
   readonly id: number
   readonly text: string
@@ -28,7 +31,8 @@ const aStep = fc.oneof(
   { weight: 2, arbitrary: fc.record({ count: aText, to: aBound, most: fc.integer({ min: 1, max: 50 }) }) },
 )
 
-class Checked {
+/** A tree, and a map with the same keys as its model. Each method changes both. */
+class ModeledTree {
   readonly table = new KeyTable()
   readonly tree = new KeyTree(this.table)
   readonly keys = new Map<string, Key>()
@@ -68,34 +72,49 @@ class Checked {
   }
 }
 
-function expectOrdered(checked: Checked, start: string, end: string | undefined, most: number): void {
-  const { tree, table } = checked
-  const wanted = checked.within(start, end)
+/** Checks the count of an interval, and scans of at most `most` keys, against the model. */
+function expectOrdered(subject: ModeledTree, start: string, end: string | undefined, most: number): void {
+  const { tree, table } = subject
+  const wanted = subject.within(start, end)
+
   const found: number[] = []
   tree.scan(start, end, (key) => found.push(key) < most)
   expect(found.map((key) => table.text(key))).toEqual(wanted.slice(0, most).map((key) => key.text))
+
   const existing = wanted.filter((key) => key.exists)
   expect(tree.countBetween(start, end)).toBe(existing.length)
+
   const foundExisting: number[] = []
   tree.scanExisting(start, end, (key) => foundExisting.push(key) < most)
   expect(foundExisting.map((key) => table.text(key))).toEqual(existing.slice(0, most).map((key) => key.text))
 }
 
+type Step = typeof aStep extends fc.Arbitrary<infer Value> ? Value : never
+
+function runStep(subject: ModeledTree, step: Step): void {
+  if ('add' in step) {
+    for (const text of step.add) subject.put(text)
+  } else if ('addRun' in step) {
+    for (let i = 0; i < step.length; i++) subject.put(`key${String(step.addRun + i).padStart(4, '0')}`)
+  } else if ('delete' in step) {
+    for (const key of subject.within(step.delete ?? '', step.to)) subject.delete(key.text)
+  } else if ('remove' in step) {
+    for (const key of subject.within(step.remove ?? '', step.to)) subject.remove(key.text)
+  } else {
+    expectOrdered(subject, step.count, step.to, step.most)
+  }
+}
+
 test('the tree orders and counts keys like a sorted array', () => {
   fc.assert(
     fc.property(fc.array(aStep, { minLength: 1, maxLength: 14 }), (steps) => {
-      const checked = new Checked()
+      const subject = new ModeledTree()
       for (const step of steps) {
-        if ('add' in step) for (const text of step.add) checked.put(text)
-        else if ('addRun' in step)
-          for (let i = 0; i < step.length; i++) checked.put(`key${String(step.addRun + i).padStart(4, '0')}`)
-        else if ('delete' in step)
-          for (const key of checked.within(step.delete ?? '', step.to)) checked.delete(key.text)
-        else if ('remove' in step)
-          for (const key of checked.within(step.remove ?? '', step.to)) checked.remove(key.text)
-        else expectOrdered(checked, step.count, step.to, step.most)
-        expectOrdered(checked, '', undefined, Infinity)
-        expect(checked.tree.count).toBe(checked.within('', undefined).filter((key) => key.exists).length)
+        runStep(subject, step)
+
+        expectOrdered(subject, '', undefined, Infinity)
+        const existing = subject.within('', undefined).filter((key) => key.exists)
+        expect(subject.tree.count).toBe(existing.length)
       }
     }),
     { numRuns: 60 },
@@ -103,15 +122,17 @@ test('the tree orders and counts keys like a sorted array', () => {
 })
 
 test('the first existing key is found without scanning the deleted keys before it', () => {
-  let looked = 0
-  class Watched extends KeyTable {
+  let keysVisited = 0
+  class CountingTable extends KeyTable {
     override exists(key: number): boolean {
-      looked++
+      keysVisited++
       return super.exists(key)
     }
   }
-  const table = new Watched()
+  const table = new CountingTable()
   const tree = new KeyTree(table)
+
+  // Add 20,000 keys, and delete all but one.
   for (let i = 0; i < 20_000; i++) {
     const text = String(i).padStart(6, '0')
     const key = table.add(keyBytes(text))
@@ -121,22 +142,30 @@ test('the first existing key is found without scanning the deleted keys before i
     table.push(key, 1, false)
     tree.recount(text, -1)
   }
-  looked = 0
+
+  keysVisited = 0
   const found: string[] = []
-  tree.scanExisting('', undefined, (key) => found.push(table.text(key)) < 1)
+  tree.scanExisting('', undefined, (key) => {
+    found.push(table.text(key))
+    return false
+  })
+
   expect(found).toEqual(['019000'])
   // Only the keys in its own leaf are visited.
-  expect(looked).toBeLessThan(100)
+  expect(keysVisited).toBeLessThan(100)
 })
 
 test('30,000 keys are added and removed in scattered order, and leave nothing behind', () => {
-  const checked = new Checked()
+  const subject = new ModeledTree()
   const total = 30_000
-  for (let i = 0; i < total; i++) checked.put(`key${(i * 7919) % total}`)
-  expect(checked.tree.countBetween('', undefined)).toBe(total)
-  expect(checked.tree.countBetween('key5', 'key6')).toBe(1111)
-  for (let i = 0; i < total; i++) checked.remove(`key${(i * 31) % total}`)
-  expect(checked.tree.count).toBe(0)
-  checked.tree.scan('', undefined, () => expect.fail('no key is left'))
-  expect(checked.table.size).toBe(0)
+
+  // Multiplying by a prime visits every number once, in scattered order.
+  for (let i = 0; i < total; i++) subject.put(`key${(i * 7919) % total}`)
+  expect(subject.tree.countBetween('', undefined)).toBe(total)
+  expect(subject.tree.countBetween('key5', 'key6')).toBe(1111)
+
+  for (let i = 0; i < total; i++) subject.remove(`key${(i * 31) % total}`)
+  expect(subject.tree.count).toBe(0)
+  subject.tree.scan('', undefined, () => expect.fail('no key is left'))
+  expect(subject.table.size).toBe(0)
 })

@@ -9,6 +9,7 @@ import { prefetchFrom } from './prefetch.ts'
 
 const keyOf = (i: number): Uint8Array => keyBytes(`key${String(i).padStart(5, '0')}`)
 
+/** Mostly puts to scattered keys, with an occasional large value, range deletion or compaction. */
 function operationAt(i: number, revision: number): Operation {
   const at = (i * 7919) % (2 * prefetchFrom)
   if (i % 501 === 500) return { type: 'compact', revision, physical: false }
@@ -17,23 +18,34 @@ function operationAt(i: number, revision: number): Operation {
 }
 
 test('decoding ahead stops at a malformed operation', () => {
-  const counts: number[] = []
+  const batchSizes: number[] = []
+  // Every four zero bytes are an operation of length 0, which is malformed.
   const command = Uint8Array.from([...commandOf([operationAt(1, 1), operationAt(2, 1)]), ...new Uint8Array(4000)])
-  new Operations(command, (ahead) => counts.push(ahead.length)).take()
-  expect(counts).toEqual([3])
+  const operations = new Operations(command, (batch) => batchSizes.push(batch.length))
+
+  operations.take()
+
+  // The batch has the two puts and the first malformed operation.
+  expect(batchSizes).toEqual([3])
 })
 
 test('long commands on a large store give the same results as their individual operations', () => {
-  const [machine, single] = [new ReplicatedStore(undefined, 5), new Store()]
+  const keysPerStep = 5
+  const machine = new ReplicatedStore(undefined, keysPerStep)
+  const reference = new Store()
+
   for (let index = 1; index <= 60; index++) {
-    const operations = Array.from({ length: 400 }, (_, i) => operationAt(400 * index + i, single.revision))
+    const operations = Array.from({ length: 400 }, (_, i) => operationAt(400 * index + i, reference.revision))
     const results: unknown[] = []
     const context = { applied: (result: unknown) => results.push(result), readable: () => {}, failed: () => {} }
     const contexts = operations.map(() => context)
-    let goesOn = machine.applyInSteps(index, commandOf(operations), contexts)
-    while (goesOn) goesOn = machine.proceed()
-    expect(results).toEqual(operations.map((operation) => single.apply(operation)))
+
+    let isPaused = machine.applyInSteps(index, commandOf(operations), contexts)
+    while (isPaused) isPaused = machine.proceed()
+
+    expect(results).toEqual(operations.map((operation) => reference.apply(operation)))
   }
+
   expect(machine.store.table.size).toBeGreaterThan(prefetchFrom)
-  expect(machine.store.tree.count).toBe(single.tree.count)
+  expect(machine.store.tree.count).toBe(reference.tree.count)
 })

@@ -15,6 +15,8 @@ import {
   type TxnRequest,
 } from '../index.ts'
 
+// Tests the encoding of store operations in the replicated log, with random valid operations and with damaged bytes.
+
 function encoded(operation: Operation): Uint8Array {
   const out = new Writer()
   encodeOperation(out, operation)
@@ -27,6 +29,8 @@ function decoded(bytes: Uint8Array): Operation {
   input.done()
   return operation
 }
+
+// Generators of valid operations
 
 const someBytes = fc.uint8Array({ maxLength: 12 })
 const aKey = fc.uint8Array({ minLength: 1, maxLength: 12 })
@@ -147,10 +151,12 @@ test('every operation round-trips through the codec, including all 64 bits of an
 
 test('damaged bytes either throw Malformed or decode to another valid operation', () => {
   const damage = fc.array(fc.record({ at: fc.nat(400), to: fc.nat(255) }), { minLength: 1, maxLength: 4 })
+
   fc.assert(
     fc.property(anOperation, damage, fc.nat(400), (operation, changes, length) => {
       const bytes = encoded(operation).slice(0, length)
       for (const { at, to } of changes) if (at < bytes.length) bytes[at] = to
+
       try {
         const read = decoded(bytes)
         expect(decoded(encoded(read))).toEqual(read)
@@ -163,6 +169,7 @@ test('damaged bytes either throw Malformed or decode to another valid operation'
 })
 
 test('the errors for an unknown format or kind include its number', () => {
+  // The first byte has the format in its high four bits, and the kind in its low four.
   expect(() => decoded(Uint8Array.of(((operationFormat + 1) << 4) | 1))).toThrow(
     'format 2, but this version reads format 1',
   )
@@ -175,42 +182,55 @@ test('operations that fail the request checks are not decoded either', () => {
   expect(() => decoded(encoded({ ...put, ignoreValue: true }))).toThrow('a value and ignore_value')
   expect(() => decoded(encoded({ ...put, lease: 5n, ignoreLease: true }))).toThrow('a lease and ignore_lease')
   expect(() => decoded(encoded({ type: 'leaseGrant', id: 0n, ttlSeconds: 1 }))).toThrow('0 is not a valid lease ID')
+
   const txn = { type: 'txn', compare: [], success: [], failure: [] } as const
   const compare = { result: 0, target: 0, key: Uint8Array.of(1), rangeEnd: new Uint8Array(0), operand: undefined }
-  for (const odd of [-1, 9, 2 ** 31 - 1]) {
-    expect(() => decoded(encoded({ ...txn, compare: [{ ...compare, result: odd }] }))).toThrow('unknown compare result')
-    expect(() => decoded(encoded({ ...txn, compare: [{ ...compare, target: odd }] }))).toThrow('unknown compare target')
+  for (const unknown of [-1, 9, 2 ** 31 - 1]) {
+    expect(() => decoded(encoded({ ...txn, compare: [{ ...compare, result: unknown }] }))).toThrow(
+      'unknown compare result',
+    )
+    expect(() => decoded(encoded({ ...txn, compare: [{ ...compare, target: unknown }] }))).toThrow(
+      'unknown compare target',
+    )
   }
   expect(() => decoded(encoded({ ...txn, failure: [undefined] }))).toThrow('kind 0 is not allowed inside a transaction')
 })
 
 test('deeply nested transactions do not overflow the stack', () => {
+  // The start of a transaction (kind 3) with no comparisons and one operation, which is the next level.
   const level = Uint8Array.of((operationFormat << 4) | 3, 0, 0, 0, 0, 1, 0, 0, 0)
   const bytes = new Uint8Array(100_000 * level.length)
   for (let i = 0; i < 100_000; i++) bytes.set(level, i * level.length)
+
   expect(() => decoded(bytes)).toThrow('more than 128 deep')
 })
 
 test('numbers above 53 bits are clamped, because no revision is ever that large', () => {
   const compact = decoded(encoded({ type: 'compact', revision: 2 ** 63, physical: false }))
+
   expect(compact).toEqual({ type: 'compact', revision: Number.MAX_SAFE_INTEGER, physical: false })
 })
 
 test('a malformed operation does not hide its neighbors, but an invalid length hides what follows', () => {
   const nothing = encoded({ type: 'nothing' })
   const command = new Writer()
+  const unknownFormat = Uint8Array.of(0xff)
+  const withExtraByte = Uint8Array.of(...nothing, 0)
+  const invalidLength = 1000
   command.bytes(nothing)
-  command.bytes(Uint8Array.of(0xff))
-  command.bytes(Uint8Array.of(...nothing, 0))
+  command.bytes(unknownFormat)
+  command.bytes(withExtraByte)
   command.bytes(nothing)
-  command.u32(1000)
+  command.u32(invalidLength)
   command.bytes(nothing)
-  const walk = new Operations(command.control.slice(0, command.length))
+
+  const operations = new Operations(command.control.slice(0, command.length))
   const taken: string[] = []
-  while (!walk.done) {
-    const operation = walk.take()
+  while (!operations.done) {
+    const operation = operations.take()
     taken.push(operation instanceof Malformed ? operation.message : operation.type)
   }
+
   expect(taken).toEqual([
     'nothing',
     'an operation has format 15, but this version reads format 1',

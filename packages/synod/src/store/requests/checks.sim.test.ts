@@ -20,6 +20,9 @@ import {
   type TxnRequest,
 } from '../index.ts'
 
+// Tests the checks that a member makes before it proposes a request. Each returns an error, or undefined if the request
+// is valid.
+
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))
 const none = new Uint8Array(0)
 
@@ -49,20 +52,28 @@ const compare = (more: Partial<Compare>): Compare => ({
   ...more,
 })
 
+/** A put inside this many levels of transactions. */
+function nestedTxn(levels: number): TxnRequest {
+  let nested = txn([put('k')])
+  for (let level = 1; level < levels; level++) nested = txn([nested])
+  return nested
+}
+
 /** Values that are not in any of the API's enums. */
-const odd = [-1, 9, 2 ** 31 - 1]
+const unknownEnumValues = [-1, 9, 2 ** 31 - 1]
 
 test('an unknown sort option is rejected', () => {
-  for (const number of odd) {
+  for (const number of unknownEnumValues) {
     expect(checkRange(range('k', { sortOrder: number }))).toBe(errors.invalidSortOption)
     expect(checkRange(range('k', { sortTarget: number }))).toBe(errors.invalidSortOption)
     expect(checkTxn(txn([], [range('k', { sortTarget: number })]))).toBe(errors.invalidSortOption)
   }
+
   expect(checkRange(range('k', { limit: -5, revision: -5, minModRevision: -5 }))).toBeUndefined()
 })
 
 test('an unknown comparison is rejected instead of treated as true', () => {
-  for (const number of odd) {
+  for (const number of unknownEnumValues) {
     expect(checkTxn(txn([], [], [compare({ result: number })]))).toBe(errors.invalidCompareResult)
     expect(checkTxn(txn([txn([], [], [compare({ target: number })])]))).toBe(errors.invalidCompareTarget)
   }
@@ -85,36 +96,41 @@ test("the maximum lease TTL is the same as etcd's", () => {
 })
 
 test('a transaction 20,000 levels deep is rejected without overflowing the stack', () => {
-  let deep = txn([put('k')])
-  for (let i = 0; i < 20_000; i++) deep = txn([deep])
-  expect(checkTxn(deep)).toBe(errors.tooManyOperations)
-  let deepest = txn([put('k')])
-  for (let i = 0; i < 127; i++) deepest = txn([deepest])
-  expect(checkTxn(deepest)).toBeUndefined()
-  expect(checkTxn(txn([deepest]))).toBe(errors.tooManyOperations)
+  expect(checkTxn(nestedTxn(20_001))).toBe(errors.tooManyOperations)
+  expect(checkTxn(nestedTxn(128))).toBeUndefined()
+  expect(checkTxn(nestedTxn(129))).toBe(errors.tooManyOperations)
 })
 
 test('a higher limit on operations allows long branches, but no deeper nesting', () => {
   const puts = Array.from({ length: 20_000 }, (_, i) => put(`k${i}`))
-  expect(checkTxn(txn(puts, puts), 0, 20_000)).toBeUndefined()
-  expect(checkTxn(txn(puts, puts), 0, 19_999)).toBe(errors.tooManyOperations)
-  expect(checkTxn(txn([...puts, put('k9999')]), 0, 20_001)).toBe(errors.duplicateKey)
-  let deepest = txn([put('k')])
-  for (let i = 0; i < 127; i++) deepest = txn([deepest])
-  expect(checkTxn(txn([deepest]), 0, 20_000)).toBe(errors.tooManyOperations)
+  const checkWithLimit = (request: TxnRequest, operationsMax: number) => checkTxn(request, 0, operationsMax)
+
+  expect(checkWithLimit(txn(puts, puts), 20_000)).toBeUndefined()
+  expect(checkWithLimit(txn(puts, puts), 19_999)).toBe(errors.tooManyOperations)
+  expect(checkWithLimit(txn([...puts, put('k9999')]), 20_001)).toBe(errors.duplicateKey)
+  expect(checkWithLimit(nestedTxn(129), 20_000)).toBe(errors.tooManyOperations)
 })
 
 test('only puts and lease grants use space, and only they are rejected when the store is full', () => {
   expect(takesSpace(txn([range('a')], [txn([], [put('a')])]))).toBe(true)
   expect(takesSpace(txn([remove('a')], [range('a')]))).toBe(false)
-  expect(checkQuota(put('a'), 100, 100)).toBe(errors.noSpace)
-  expect(checkQuota({ type: 'leaseGrant' }, 100, 100)).toBe(errors.noSpace)
-  // A put costs its key, its value and 128 bytes. A transaction costs its larger branch, at every level.
+
+  const quota = 100
+  expect(checkQuota(put('a'), quota, quota)).toBe(errors.noSpace)
+  expect(checkQuota({ type: 'leaseGrant' }, quota, quota)).toBe(errors.noSpace)
+  expect(checkQuota(remove('a'), quota, quota)).toBeUndefined()
+})
+
+test('a put costs its key, its value and 128 bytes, and a transaction costs its larger branch at every level', () => {
+  const quota = 1000
   const small = put('a')
-  expect([checkQuota(small, 871, 1000), checkQuota(small, 872, 1000)]).toEqual([undefined, errors.noSpace])
-  const nested = txn([txn([small, small]), small], [small])
-  expect([checkQuota(nested, 613, 1000), checkQuota(nested, 614, 1000)]).toEqual([undefined, errors.noSpace])
-  expect(checkQuota(remove('a'), 100, 100)).toBeUndefined()
+  const putBytes = 129
+  const threePuts = txn([txn([small, small]), small], [small])
+
+  expect(checkQuota(small, quota - putBytes, quota)).toBeUndefined()
+  expect(checkQuota(small, quota - putBytes + 1, quota)).toBe(errors.noSpace)
+  expect(checkQuota(threePuts, quota - 3 * putBytes, quota)).toBeUndefined()
+  expect(checkQuota(threePuts, quota - 3 * putBytes + 1, quota)).toBe(errors.noSpace)
 })
 
 test('a transaction is read-only or serializable only if all its operations are', () => {
@@ -147,6 +163,7 @@ function changesOf(branch: readonly RequestOp[]): Changes | undefined {
   })
   const isFree = (key: string): boolean =>
     !puts.includes(key) && !deletions.some(({ start, end }) => key >= start && key < end)
+
   for (const op of branch) {
     if (op?.type !== 'txn') continue
     const both = [changesOf(op.success), changesOf(op.failure)]
@@ -156,6 +173,7 @@ function changesOf(branch: readonly RequestOp[]): Changes | undefined {
       deletions.push(...(changes?.deletions ?? []))
     }
   }
+
   for (const op of branch) {
     if (op?.type !== 'put') continue
     if (!isFree(textOf(op.key))) return undefined
@@ -179,41 +197,49 @@ test('changing a key twice is rejected exactly when etcd rejects it, at all leve
       tie('txn'),
     ),
   }))
-  const outcomes = { true: 0, false: 0 }
+  const outcomes = { refused: 0, accepted: 0 }
+
   fc.assert(
     fc.property(aTxn, (request) => {
       const refused = changesOf(request.success) === undefined || changesOf(request.failure) === undefined
-      outcomes[`${refused}`]++
+      outcomes[refused ? 'refused' : 'accepted']++
+
       expect(checkTxn(request)).toBe(refused ? errors.duplicateKey : undefined)
     }),
     { numRuns: 5000 },
   )
-  expect(Math.min(outcomes.true, outcomes.false)).toBeGreaterThan(500)
+
+  // The generator must produce plenty of both.
+  expect(Math.min(outcomes.refused, outcomes.accepted)).toBeGreaterThan(500)
 })
 
 test('a put and a deletion of the same key are allowed together when etcd allows them', () => {
-  const all = remove('a', '\0')
-  expect(checkTxn(txn([all, put('k')]))).toBeUndefined()
-  expect(checkTxn(txn([put('k'), all]))).toBeUndefined()
+  const unboundedDeletion = remove('a', '\0')
+
+  expect(checkTxn(txn([unboundedDeletion, put('k')]))).toBeUndefined()
+  expect(checkTxn(txn([put('k'), unboundedDeletion]))).toBeUndefined()
   expect(checkTxn(txn([txn([put('k')]), txn([remove('k')])]))).toBeUndefined()
   expect(checkTxn(txn([txn([remove('k')]), txn([put('k')])]))).toBe(errors.duplicateKey)
   expect(checkTxn(txn([txn([put('k')]), remove('k')]))).toBe(errors.duplicateKey)
 })
 
 test('a put that needs its key is rejected after an unbounded deletion, where etcd would panic', () => {
-  const all = remove('a', '\0')
-  for (const needs of [put('k', { ignoreValue: true }), put('k', { ignoreLease: true })]) {
-    expect(checkTxn(txn([all, needs]))).toBe(errors.duplicateKey)
-    expect(checkTxn(txn([txn([all]), txn([needs])]))).toBe(errors.duplicateKey)
-    expect(checkTxn(txn([needs, all]))).toBeUndefined()
-    expect(checkTxn(txn([remove('l', '\0'), needs]))).toBeUndefined()
+  const unboundedDeletion = remove('a', '\0')
+
+  for (const needsKey of [put('k', { ignoreValue: true }), put('k', { ignoreLease: true })]) {
+    expect(checkTxn(txn([unboundedDeletion, needsKey]))).toBe(errors.duplicateKey)
+    expect(checkTxn(txn([txn([unboundedDeletion]), txn([needsKey])]))).toBe(errors.duplicateKey)
+    expect(checkTxn(txn([needsKey, unboundedDeletion]))).toBeUndefined()
+    expect(checkTxn(txn([remove('l', '\0'), needsKey]))).toBeUndefined()
   }
 })
 
 test('a transaction cannot read at a negative revision, except -1 before the first compaction, as in etcd', () => {
   const reading = (revision: number): TxnRequest => txn([txn([], [range('k', { revision })]), put('k')])
+  const compacted = 1
+
   expect(checkTxn(reading(-1))).toBeUndefined()
   expect(checkTxn(reading(-2))).toBe(errors.compacted)
-  expect(checkTxn(reading(-1), 1)).toBe(errors.compacted)
-  expect(checkTxn(reading(0), 1)).toBeUndefined()
+  expect(checkTxn(reading(-1), compacted)).toBe(errors.compacted)
+  expect(checkTxn(reading(0), compacted)).toBeUndefined()
 })

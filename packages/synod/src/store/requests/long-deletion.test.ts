@@ -8,6 +8,9 @@ import { Page } from '../mvcc/revision-page.ts'
 import { snapshotOf } from '../../../test/fixtures/store/snapshot-pieces.ts'
 import { Watches } from '../watch/watches.ts'
 
+// A member deletes only a limited number of keys per event loop tick, so a large deletion takes several steps. These
+// tests check that the limit holds, and that clients cannot observe the steps.
+
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))
 
 const aKey = fc.integer({ min: 10, max: 40 }).map(String)
@@ -20,9 +23,11 @@ const remove = (key: string, end = '', prevKv = false): Operation & { type: 'del
 })
 const txn = (...success: RequestOp[]): TxnRequest => ({ type: 'txn', compare: [], success, failure: [] })
 const aDeletion = fc.tuple(aKey, fc.oneof(aKey, fc.constant('')), fc.boolean()).map((parts) => remove(...parts))
-const aTxn = fc
-  .tuple(aDeletion, aDeletion, aKey)
-  .map(([one, other, key]) => txn(one, txn(rangeOf(bytes('1'), onwards), other), putOf(bytes(`5${key}`), bytes(key))))
+/** Two deletions with a read between them, partly in a nested transaction, and then a put. */
+const aTxn = fc.tuple(aDeletion, aDeletion, aKey).map(([first, second, key]) => {
+  const nested = txn(rangeOf(bytes('1'), onwards), second)
+  return txn(first, nested, putOf(bytes(`5${key}`), bytes(key)))
+})
 const anOperation: fc.Arbitrary<Operation> = fc.oneof(
   {
     weight: 12,
@@ -46,7 +51,8 @@ const commands = fc.array(fc.array(anOperation, { minLength: 1, maxLength: 8, si
   size: 'max',
 })
 
-class Machine {
+/** A state machine that records its results, and the events of a watch on all keys. */
+class Member {
   readonly machine: ReplicatedStore
   readonly results: OperationResult[] = []
   readonly events: KeyValue[] = []
@@ -67,30 +73,34 @@ class Machine {
     })
   }
 
-  /** Returns how many steps it took. */
+  /** Applies the operations as one command. Returns how many steps it took. */
   apply(operations: readonly Operation[], pairsMax = Infinity): number {
     const command = commandOf(operations)
     const context = { pairsMax, applied: (result: OperationResult) => void this.results.push(structuredClone(result)) }
     const contexts = operations.map(() => context as unknown as StoreContext)
     const { store } = this.machine
-    const counts = [store.deletedKeys]
-    let more = this.machine.applyInSteps(++this.index, command, contexts)
+
+    // The total of deleted keys at the start of each step.
+    const totals = [store.deletedKeys]
+    this.index++
+    let isPaused = this.machine.applyInSteps(this.index, command, contexts)
     // A command's buffer may be reused after the first step.
     command.fill(0)
-    while (more) {
-      counts.push(store.deletedKeys)
+    while (isPaused) {
+      totals.push(store.deletedKeys)
       this.watches.work()
-      more = this.machine.proceed()
+      isPaused = this.machine.proceed()
     }
-    this.deleted = counts.map((count, i) => (counts[i + 1] ?? store.deletedKeys) - count)
-    while (this.watches.work());
-    return counts.length
+
+    this.deleted = totals.map((total, i) => (totals[i + 1] ?? store.deletedKeys) - total)
+    while (this.watches.work()) continue
+    return totals.length
   }
 }
 
 /** A member that deletes 10 keys per step. It has the keys 100 to 199, five for each of the leases 1 to 20. */
-function filled(): Machine {
-  const member = new Machine(10)
+function filled(): Member {
+  const member = new Member(10)
   for (let id = 1n; id <= 20n; id++) member.apply([{ type: 'leaseGrant', id, ttlSeconds: 9 }])
   const puts = Array.from({ length: 100 }, (_, i) =>
     putOf(bytes(`${100 + i}`), bytes('v'), { lease: BigInt(1 + (i % 20)) }),
@@ -104,19 +114,23 @@ function filled(): Machine {
 test('a deletion in steps has one revision, and the same results and events as a deletion at once', () => {
   fc.assert(
     fc.property(commands, fc.integer({ min: 1, max: 5 }), (all, keysPerStep) => {
-      const [one, other] = [new Machine(Infinity), new Machine(keysPerStep)]
+      const atOnce = new Member(Infinity)
+      const inSteps = new Member(keysPerStep)
+
       for (const operations of all) {
-        expect(one.apply(operations)).toBe(1)
-        other.apply(operations)
+        expect(atOnce.apply(operations)).toBe(1)
+        inSteps.apply(operations)
       }
-      expect(other.results).toEqual(one.results)
-      expect(other.events).toEqual(one.events)
-      expect(snapshotOf(other.machine.store)).toEqual(snapshotOf(one.machine.store))
+
+      expect(inSteps.results).toEqual(atOnce.results)
+      expect(inSteps.events).toEqual(atOnce.events)
+      expect(snapshotOf(inSteps.machine.store)).toEqual(snapshotOf(atOnce.machine.store))
     }),
     { numRuns: 100 },
   )
 })
 
+/** A comparison that holds if the key, or each key of the range, exists. */
 function exists(key: string, end = ''): TxnRequest['compare'][number] {
   return {
     result: compareResults.greater,
@@ -134,8 +148,9 @@ test('reads between the steps of a deletion still see all keys', () => {
   store.apply({ type: 'leaseGrant', id: 1n, ttlSeconds: 9 })
   for (let i = 10; i < 40; i++) store.apply(putOf(bytes(`${i}`), bytes('v'), { lease: 1n }))
   const { revision } = store
+
   const everything = { rangeEnd: bytes('\0') }
-  const answers = (): unknown[] =>
+  const readAll = (): unknown[] =>
     [0, revision, revision - 5, revision + 1].flatMap((asked) => [
       store.range(rangeOf(bytes('\0'), { ...everything, revision: asked })),
       store.range(rangeOf(bytes('\0'), { ...everything, revision: asked, limit: 4 })),
@@ -147,28 +162,32 @@ test('reads between the steps of a deletion still see all keys', () => {
       }),
       store.read({ ...txn(), compare: [exists('0')] }),
     ])
-  for (const operation of [
+  const deletions: Operation[] = [
     txn(putOf(bytes('0'), bytes('v')), remove('1', '2')),
     remove('2', '3'),
     { type: 'leaseRevoke', id: 1n },
-  ] as const) {
-    const whole = answers()
+  ]
+
+  for (const operation of deletions) {
+    const before = readAll()
     let steps = 0
     for (let result = store.begin(operation, 3); result === undefined; result = store.proceed(3)) {
-      expect(answers()).toEqual(whole)
+      expect(readAll()).toEqual(before)
       steps++
     }
     expect(steps).toBeGreaterThan(3)
   }
+
   expect(store.range(rangeOf(bytes('\0'), everything))).toMatchObject({ count: 1, revision: revision + 3 })
 })
 
 test('a step deletes no more keys than its limit', () => {
-  const { machine } = new Machine(10)
-  const member = new Machine(10)
+  const { machine } = new Member(10)
+  const member = new Member(10)
   member.apply([{ type: 'leaseGrant', id: 1n, ttlSeconds: 9 }])
   for (let i = 0; i < 100; i++) member.apply([putOf(bytes(`${1000 + i}`), bytes('v'), { lease: i < 50 ? 1n : 0n })])
   expect(machine.store.isBusy).toBe(false)
+
   expect(member.apply([{ type: 'leaseRevoke', id: 1n }])).toBeGreaterThan(5)
   expect(member.apply([{ type: 'deleteRange', key: bytes('1'), rangeEnd: bytes('2'), prevKv: false }])).toBe(7)
   expect(member.results.at(-1)).toMatchObject({ type: 'deleteRange', deleted: 50 })
@@ -181,29 +200,41 @@ test.each<[string, Operation[]]>([
   ['many single keys', Array.from({ length: 100 }, (_, i) => remove(`${100 + i}`))],
 ])('the limit per step applies to %s', (_, operations) => {
   const member = filled()
+
   member.apply(operations)
-  expect([Math.max(...member.deleted), member.machine.store.tree.count]).toEqual([10, 0])
+
+  expect(Math.max(...member.deleted)).toBe(10)
+  expect(member.machine.store.tree.count).toBe(0)
 })
 
 test('a deletion collects at most pairsMax pairs, and none without a context', () => {
   const member = filled()
-  member.apply([remove('1', '15', true)], 7)
+  const pairsMax = 7
+
+  member.apply([remove('1', '15', true)], pairsMax)
   expect(member.results.at(-1)).toMatchObject({ deleted: 50, prevKvs: { length: 7 } })
+
+  // Without a context or an observer, nobody needs the pairs, so none may be built.
   const keyValue = vi.spyOn(Page.prototype, 'keyValue')
   onTestFinished(() => keyValue.mockRestore())
   member.machine.observe()
   member.machine.apply(100, commandOf([remove('15', '2', true)]), undefined)
-  expect([keyValue.mock.calls.length, member.machine.store.tree.count]).toEqual([0, 0])
+  expect(keyValue).not.toHaveBeenCalled()
+  expect(member.machine.store.tree.count).toBe(0)
 })
 
 test('a transaction is fully applied even if its response is too large', () => {
-  const [one, other] = [filled(), filled()]
+  const unlimited = filled()
+  const limited = filled()
+  // Each response has 50 pairs.
   const operations = [
     txn(remove('1', '15', true), putOf(bytes('a'), bytes('v'))),
     txn(rangeOf(bytes('1'), onwards), remove('150')),
   ]
-  one.apply(operations)
-  other.apply(operations, 49)
-  expect(other.results.slice(-2)).toEqual([errors.appliedWithoutAnswer, errors.appliedWithoutAnswer])
-  expect(snapshotOf(other.machine.store)).toEqual(snapshotOf(one.machine.store))
+
+  unlimited.apply(operations)
+  limited.apply(operations, 49)
+
+  expect(limited.results.slice(-2)).toEqual([errors.appliedWithoutAnswer, errors.appliedWithoutAnswer])
+  expect(snapshotOf(limited.machine.store)).toEqual(snapshotOf(unlimited.machine.store))
 })

@@ -17,7 +17,8 @@ class Branch {
   directDeletions = 0
   /**
    * How many changes of each kind touch the current key, by operation and including those nested in it. It is a Fenwick
-   * tree, so that a long branch is summed in logarithmic time.
+   * tree, so that a long branch is summed in logarithmic time. Its nodes are numbered from 1, and each has a counter
+   * for every kind. Node n sums the `n & -n` (its lowest set bit) operations that end with the nth.
    */
   private touching: number[] | undefined
 

@@ -1,5 +1,14 @@
 import { expect, test } from 'vitest'
-import { checkComparisons, errors, rangeOf, Store, putOf } from '../index.ts'
+import {
+  checkComparisons,
+  compareResults,
+  compareTargets,
+  errors,
+  rangeOf,
+  sortOrders,
+  Store,
+  putOf,
+} from '../index.ts'
 import type { RangeRequest, RangeResult, TxnRequest } from '../index.ts'
 
 // Goal: the cost of a page of results does not grow with the keys that are not on it. Method: in a large store, count
@@ -26,39 +35,45 @@ function filled(): Store {
 const everything = rangeOf(bytes('key'), { rangeEnd: bytes('kez'), keysOnly: true })
 
 /** Returns the result, and how many keys were visited. */
-function page(store: Store, asked: Partial<RangeRequest>): RangeResult & { looked: number } {
-  const request: RangeRequest = { ...everything, ...asked }
-  let looked = 0
+function page(store: Store, options: Partial<RangeRequest>): RangeResult & { visited: number } {
+  // Wrap both of the tree's scans, to count the keys that they visit.
+  let visited = 0
   const { tree } = store
-  for (const way of ['scan', 'scanExisting'] as const) {
-    const real = tree[way].bind(tree)
-    tree[way] = (start, end, visit) =>
-      real(start, end, (key) => {
-        looked++
+  for (const method of ['scan', 'scanExisting'] as const) {
+    const original = tree[method].bind(tree)
+    tree[method] = (start, end, visit) =>
+      original(start, end, (key) => {
+        visited++
         return visit(key)
       })
   }
-  const result = store.range(request)
+
+  const result = store.range({ ...everything, ...options })
+
   // Restore the prototype's methods.
   Reflect.deleteProperty(tree, 'scan')
   Reflect.deleteProperty(tree, 'scanExisting')
   if (result.type === 'error') throw new Error(result.message)
-  return { ...result, looked }
+  return { ...result, visited }
 }
 
 test('reading one key and the total count visits about two keys, now and at a past revision', () => {
   const store = filled()
   const { revision } = store
+
+  // After that revision, add 500 keys, delete the last 100, and create one of those again.
   for (let i = 0; i < 500; i++) put(store, `${name(i)}x`)
   remove(store, name(total - 100), 'kez')
   put(store, name(total - 50))
-  expect(page(store, { limit: 1 })).toMatchObject({ count: total + 401, more: true, looked: 2 })
+
+  expect(page(store, { limit: 1 })).toMatchObject({ count: total + 401, more: true, visited: 2 })
   // One key that was added later lies between the two.
-  expect(page(store, { limit: 1, revision })).toMatchObject({ count: total, more: true, looked: 3 })
-  expect(page(store, { countOnly: true, revision })).toMatchObject({ count: total, looked: 0 })
+  expect(page(store, { limit: 1, revision })).toMatchObject({ count: total, more: true, visited: 3 })
+  expect(page(store, { countOnly: true, revision })).toMatchObject({ count: total, visited: 0 })
+
   const rest = { key: bytes(name(total - 1000)), limit: 10 }
-  expect(page(store, { ...rest, revision })).toMatchObject({ count: 1000, looked: 11 })
-  expect(page(store, rest)).toMatchObject({ count: 901, looked: 11 })
+  expect(page(store, { ...rest, revision })).toMatchObject({ count: 1000, visited: 11 })
+  expect(page(store, rest)).toMatchObject({ count: 901, visited: 11 })
 })
 
 test('keys are counted one by one if there have been more changes than keys', () => {
@@ -67,7 +82,9 @@ test('keys are counted one by one if there have been more changes than keys', ()
   const { revision } = store
   for (let round = 0; round < 50; round++) for (let i = 0; i < 50; i++) put(store, name(2 * i))
   remove(store, name(0), name(30))
-  expect(page(store, { limit: 1, revision })).toMatchObject({ count: 50, looked: 2 + 75 })
+
+  // The page visits 2 keys, and the count visits all 75 that are in the tree.
+  expect(page(store, { limit: 1, revision })).toMatchObject({ count: 50, visited: 2 + 75 })
   expect(page(store, { limit: 1 })).toMatchObject({ count: 45 })
 })
 
@@ -83,10 +100,15 @@ test('a transaction that reads too many keys is rejected before it changes anyth
     failure: [],
   })
   const times = (count: number, range: RangeRequest): RangeRequest[] => Array.from({ length: count }, () => range)
+
+  // 21 ranges of 50,000 keys exceed the limit of a million. A sorted range reads all its keys, whatever its limit.
   // Compare by identity, because an unexpected result would be too large to print.
+  const lastKey = { ...all, limit: 1, sortOrder: sortOrders.descend }
   expect(store.apply(txn(times(21, all))) === errors.tooManyKeys).toBe(true)
-  expect(store.apply(txn(times(21, { ...all, limit: 1, sortOrder: 2 }))) === errors.tooManyKeys).toBe(true)
+  expect(store.apply(txn(times(21, lastKey))) === errors.tooManyKeys).toBe(true)
   expect(store.revision).toBe(revision)
+
+  // A count reads no keys, and an unsorted range only as many as its limit.
   expect(store.apply(txn(times(100, { ...all, countOnly: true })))).toMatchObject({ type: 'txn' })
   expect(store.apply(txn(times(100, { ...all, limit: 10 })))).toMatchObject({ type: 'txn' })
 })
@@ -95,12 +117,21 @@ test('a write compares many keys in steps, and needs its bytes only when it begi
   const store = filled()
   const { revision } = store
   const operand = { field: 'value', bytes: bytes('v') } as const
-  const compare = { key: bytes('key'), rangeEnd: bytes('kez'), result: 0, target: 3, operand }
+  const compare = {
+    key: bytes('key'),
+    rangeEnd: bytes('kez'),
+    result: compareResults.equal,
+    target: compareTargets.value,
+    operand,
+  }
   const written = putOf(bytes('a'), bytes('b'))
+
   let result = store.begin({ type: 'txn', compare: [compare], success: [written], failure: [] }, 2000)
+  // Overwrite the request's bytes, as the reuse of a command's buffer would.
   for (const view of [compare.key, compare.rangeEnd, operand.bytes, written.key, written.value]) view.fill(1)
   let steps = 0
   for (; result === undefined; steps++) result = store.proceed(2000)
+
   expect(steps).toBeGreaterThan(5)
   expect(result).toMatchObject({ succeeded: true, revision: revision + 1 })
   expect(store.range(rangeOf(bytes('a')))).toMatchObject({ kvs: [{ value: bytes('b') }] })
@@ -108,17 +139,28 @@ test('a write compares many keys in steps, and needs its bytes only when it begi
 
 test('a read in progress delays only the compactions that follow its start', () => {
   const store = new Store()
-  const compact = (): boolean => {
+  const writeAndCompact = (): void => {
     for (let i = 0; i < 3; i++) put(store, 'a')
     store.apply({ type: 'compact', revision: store.revision, physical: false })
-    return store.reclaim(Infinity)
   }
+  const reclaim = (): { isBlocked: boolean; changes: number } => {
+    const isBlocked = store.reclaim(Infinity)
+    return { isBlocked, changes: store.log.count }
+  }
+
+  // A read holds the log. The compaction after its start frees nothing.
   const releaseFirst = store.log.hold(store.compacted)
-  expect([compact(), store.log.count]).toEqual([true, 3])
+  writeAndCompact()
+  expect(reclaim()).toEqual({ isBlocked: true, changes: 3 })
+
+  // A second read starts before the first ends, but does not delay that compaction.
   store.log.hold(store.compacted)
   releaseFirst()
-  expect([store.reclaim(Infinity), store.log.count]).toEqual([false, 1])
-  expect([compact(), store.log.count]).toEqual([true, 4])
+  expect(reclaim()).toEqual({ isBlocked: false, changes: 1 })
+
+  // It does delay the next one.
+  writeAndCompact()
+  expect(reclaim()).toEqual({ isBlocked: true, changes: 4 })
 })
 
 test('a proposer rejects a transaction whose comparisons would visit too many keys', () => {
@@ -128,6 +170,8 @@ test('a proposer rejects a transaction whose comparisons would visit too many ke
     const compare = Array.from({ length: count }, () => ({ key, rangeEnd, result: 0, target: 0, operand: undefined }))
     return { type: 'txn', compare, success: [], failure }
   }
+
+  // 11 comparisons of 50,000 keys are within the limit of a million, and 22 are not.
   expect(checkComparisons(comparing(11), tree)).toBeUndefined()
   expect(checkComparisons(comparing(11, [comparing(11)]), tree)).toBe(errors.tooManyKeys)
 })

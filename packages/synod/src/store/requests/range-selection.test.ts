@@ -5,13 +5,17 @@ import type { KeyValue, RangeRequest } from '../index.ts'
 // Goal: a sorted or filtered range uses memory only for its result. Method: more keys than one sort batch, with many
 // ties.
 
+// The store has 2,000 keys. Half of them are put twice, and there are only 11 different values.
 const store = new Store()
 for (let i = 0; i < 3000; i++) store.apply(putOf(Buffer.from(`${1000 + ((i * 7) % 2000)}`), Uint8Array.of(i % 11)))
-const asked = (options: Partial<RangeRequest>): RangeRequest =>
+
+/** A request for all keys. */
+const rangeWith = (options: Partial<RangeRequest>): RangeRequest =>
   rangeOf(Uint8Array.of(0), { rangeEnd: Uint8Array.of(0), ...options })
 
+/** Reads all keys with these options. `pairsMax` limits how many pairs the store may hold for the result. */
 function pairs(options: Partial<RangeRequest>, pairsMax?: number): readonly KeyValue[] {
-  const result = store.range(asked(options), pairsMax)
+  const result = store.range(rangeWith(options), pairsMax)
   return result.type === 'range' ? result.kvs : expect.unreachable(result.message)
 }
 
@@ -24,24 +28,34 @@ test.each<[keyof typeof sortTargets, (kv: KeyValue) => number]>([
   for (const sortOrder of [sortOrders.ascend, sortOrders.descend]) {
     const direction = sortOrder === sortOrders.ascend ? 1 : -1
     const sorted = pairs({}).toSorted((a, b) => direction * (numberOf(a) - numberOf(b)))
-    for (const limit of [1, 300, 2000])
-      expect(pairs({ sortTarget: sortTargets[target], sortOrder, limit }, limit)).toEqual(sorted.slice(0, limit))
+
+    for (const limit of [1, 300, 2000]) {
+      const limited = pairs({ sortTarget: sortTargets[target], sortOrder, limit }, limit)
+      expect(limited).toEqual(sorted.slice(0, limit))
+    }
   }
 })
 
 test('values that differ only late, or only in length, sort bytewise', () => {
   const values = [[], [0], [0, 0], [0, 0, 0, 0, 0, 0, 0], [0, 0, 0, 0, 0, 0, 1], [0, 0, 0, 0, 0, 1], [255]]
   const other = new Store()
+  // The keys are in the opposite order to the values.
   for (const [i, value] of values.entries()) other.apply(putOf(Uint8Array.of(9 - i), Uint8Array.from(value)))
-  const result = other.range(asked({ sortTarget: sortTargets.value }))
+
+  const result = other.range(rangeWith({ sortTarget: sortTargets.value }))
+
   expect(result.type === 'range' && result.kvs.map(({ value }) => Array.from(value))).toEqual(values)
 })
 
 test('a result with more than pairsMax pairs is rejected', () => {
-  expect(store.range(asked({ sortOrder: sortOrders.descend }), 1999)).toBe(errors.tooManyPairs)
+  expect(store.range(rangeWith({ sortOrder: sortOrders.descend }), 1999)).toBe(errors.tooManyPairs)
   expect(pairs({ sortOrder: sortOrders.descend }, 2000)).toHaveLength(2000)
-  expect(store.range(asked({ minModRevision: store.revision - 9 }), 9)).toBe(errors.tooManyPairs)
-  expect(store.range(asked({ minModRevision: store.revision - 9 }), 10)).toMatchObject({ count: 2000, more: false })
-  const twice = { type: 'txn', compare: [], success: [asked({}), asked({})], failure: [] } as const
+
+  // Only the pairs that pass the filter count.
+  expect(store.range(rangeWith({ minModRevision: store.revision - 9 }), 9)).toBe(errors.tooManyPairs)
+  expect(store.range(rangeWith({ minModRevision: store.revision - 9 }), 10)).toMatchObject({ count: 2000, more: false })
+
+  // The ranges of a transaction count together.
+  const twice = { type: 'txn', compare: [], success: [rangeWith({}), rangeWith({})], failure: [] } as const
   expect(store.read(twice, 3999)).toBe(errors.tooManyPairs)
 })

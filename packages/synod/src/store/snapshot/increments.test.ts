@@ -14,6 +14,7 @@ function piecesOf(source: SnapshotSource): Uint8Array[] {
   return pieces
 }
 
+/** A lease checkpoint from the current leader that renews one lease. */
 function checkpointOf({ leases }: Store, time: number, id: bigint): Operation {
   const { term, clock } = leases
   return { type: 'leaseCheckpoint', term, time, grantedThrough: clock, renewed: [id], renewableUntil: time + 9 }
@@ -33,20 +34,40 @@ const aStep = fc.oneof(
   { weight: 1, arbitrary: fc.record({ renew: fc.constantFrom(1, 2) }) },
 )
 
+type Step = typeof aStep extends fc.Arbitrary<infer Value> ? Value : never
+
+/** The operation for a step. `index` is that of the last command, and serves as a value, a term or a time. */
+function operationFor(step: Exclude<Step, 'save' | 'recover'>, store: Store, index: number): Operation {
+  if (step === 'upgrade') return { type: 'upgrade' }
+  if (step === 'lead') return { type: 'leaseLead', term: index }
+  if ('renew' in step) return checkpointOf(store, index, BigInt(step.renew))
+  if ('put' in step) return putOf(bytes(step.put), bytes(`${index}`), { lease: BigInt(step.lease) })
+  if ('delete' in step) return { type: 'deleteRange', key: bytes(step.delete), rangeEnd: bytes(''), prevKv: false }
+  if ('grant' in step) return { type: 'leaseGrant', id: BigInt(step.grant), ttlSeconds: 9 }
+  if ('revoke' in step) return { type: 'leaseRevoke', id: BigInt(step.revoke) }
+  return { type: 'compact', revision: Math.max(0, store.revision - step.compactBack), physical: true }
+}
+
+function apply(machine: ReplicatedStore, operation: Operation): void {
+  const command = new Writer()
+  const encoded = new Writer()
+  encodeOperation(encoded, operation)
+  appendOperation(command, encoded.control.subarray(0, encoded.length))
+  machine.apply(machine.appliedIndex + 1, command.control.slice(0, command.length), undefined)
+}
+
+function reclaimAll(store: Store): void {
+  while (store.reclaim(9)) continue
+}
+
 // Goal: a snapshot and its incremental snapshots give the same state as one full snapshot, whatever was reclaimed in
 // between. Method: equal states have equal snapshot bytes.
 test('a snapshot and its incremental snapshots restore every readable revision', () => {
   fc.assert(
     fc.property(fc.array(aStep, { minLength: 30, maxLength: 60, size: 'max' }), (steps) => {
       const machine = new ReplicatedStore(crc32)
-      let index = 0
-      const apply = (operation: Operation): void => {
-        const out = new Writer()
-        const encoded = new Writer()
-        encodeOperation(encoded, operation)
-        appendOperation(out, encoded.control.subarray(0, encoded.length))
-        machine.apply(++index, out.control.slice(0, out.length), undefined)
-      }
+
+      // `chain` gets the pieces of a full snapshot, and then those of an incremental one at each save.
       const { increments } = machine
       let saved = increments.version
       const chain = piecesOf(machine.snapshot())
@@ -57,31 +78,27 @@ test('a snapshot and its incremental snapshots restore every readable revision',
         saved = version
         increments.keepFrom(saved)
       }
+
       for (const step of steps) {
-        const { store } = machine
+        const { store, appliedIndex } = machine
         if (step === 'save') save()
-        else if (step === 'upgrade') apply({ type: 'upgrade' })
-        else if (step === 'recover') machine.recovered(index + 1)
-        else if (step === 'lead') apply({ type: 'leaseLead', term: index })
-        else if ('renew' in step) apply(checkpointOf(store, index, BigInt(step.renew)))
-        else if ('put' in step) apply(putOf(bytes(step.put), bytes(`${index}`), { lease: BigInt(step.lease) }))
-        else if ('delete' in step)
-          apply({ type: 'deleteRange', key: bytes(step.delete), rangeEnd: bytes(''), prevKv: false })
-        else if ('grant' in step) apply({ type: 'leaseGrant', id: BigInt(step.grant), ttlSeconds: 9 })
-        else if ('revoke' in step) apply({ type: 'leaseRevoke', id: BigInt(step.revoke) })
-        else apply({ type: 'compact', revision: Math.max(0, store.revision - step.compactBack), physical: true })
-        while (store.reclaim(9));
+        else if (step === 'recover') machine.recovered(appliedIndex + 1)
+        else apply(machine, operationFor(step, store, appliedIndex))
+        reclaimAll(store)
       }
       save()
+
       const restored = new ReplicatedStore(crc32)
       const sink = restored.install()
       for (const piece of chain) sink.write(piece)
       sink.finish()
       expect(Buffer.concat(piecesOf(restored.snapshot()))).toEqual(Buffer.concat(piecesOf(machine.snapshot())))
-      while (restored.store.reclaim(9));
-      while (machine.store.reclaim(9));
+
+      reclaimAll(restored.store)
+      reclaimAll(machine.store)
       expect(restored.store.sizeInUseBytes).toBe(machine.store.sizeInUseBytes)
-      // Otherwise only the first store has the deletions of the compacted revision.
+
+      // Unless snapshots include the deletions of the compacted revision, only the original store has them.
       if (!machine.store.sharesCompactedRevision) return
       expect([...restored.store.keys.keys()]).toEqual([...machine.store.keys.keys()])
       expect(restored.store.sizeBytes).toBe(machine.store.sizeBytes)
@@ -93,12 +110,15 @@ test('a snapshot and its incremental snapshots restore every readable revision',
 test('a sink accepts the end of a snapshot and the header of an incremental one in one write', () => {
   const machine = new ReplicatedStore(crc32)
   const { increments } = machine
-  const [whole, version] = [piecesOf(machine.snapshot()), increments.version]
+  const fullSnapshot = piecesOf(machine.snapshot())
+  const { version } = increments
   increments.keepFrom(version)
   machine.store.apply(putOf(bytes('a'), bytes('1')))
+
   const restored = new ReplicatedStore(crc32)
   const sink = restored.install()
-  sink.write(Buffer.concat([...whole, ...piecesOf(increments.since(version))]))
+  sink.write(Buffer.concat([...fullSnapshot, ...piecesOf(increments.since(version))]))
   sink.finish()
+
   expect(restored.store.revision).toBe(2)
 })

@@ -183,11 +183,14 @@ export class StoreSink implements SnapshotSink {
     store.compacted = input.u53()
     store.leases.clock = input.u53()
     store.leases.term = input.u53()
+
     const hasCheckpoints = format >= upgradedFormat
     store.sharesCompactedRevision = hasCheckpoints && input.flag()
     store.leases.time = hasCheckpoints ? input.u53() : 0
     store.leases.checkpointTerm = hasCheckpoints ? readMaybe(input) : undefined
-    if (this.checksum(input.control.subarray(from, input.at)) !== input.u32()) refuse('checksum mismatch in the header')
+
+    const headChecksum = this.checksum(input.control.subarray(from, input.at))
+    if (headChecksum !== input.u32()) refuse('checksum mismatch in the header')
 
     // Only an intact header can show that the snapshot needs a later release.
     if (format === formatWithLevel && level <= lastLegacyLevel) refuse(`level ${level} is not possible in this format`)
@@ -203,6 +206,7 @@ export class StoreSink implements SnapshotSink {
 
   private readUsersPart(input: Reader): void {
     readUsers(input, this.store.users)
+    // There is at most one such part.
     this.kind = partKinds.alarm
   }
 
@@ -226,6 +230,7 @@ export class StoreSink implements SnapshotSink {
     if (id === 0n || leases.get(id) !== undefined) refuse(`lease ID ${id} is zero or a duplicate`)
     if (grantedAt <= leases.lastGrantedAt || grantedAt > leases.clock) refuse(`lease ${id} is out of order`)
 
+    // A lease that the previous snapshot had keeps its keys.
     const former = this.leasesBefore?.get(id)
     const lease = leases.restore(id, ttlSeconds, grantedAt, former)
     if (this.store.hasRule('lease-checkpoints')) lease.renewedBy = readMaybe(input)
@@ -240,6 +245,7 @@ export class StoreSink implements SnapshotSink {
     const createRevision = input.u53()
     const version = input.u53()
     const id = readId(input)
+    // Most keys have no lease, and arithmetic on a bigint allocates.
     const lease = id === 0n ? id : BigInt.asIntN(64, id)
     const bytes = input.bytes()
     const value = input.bytes()

@@ -7,6 +7,11 @@ import { snapshotOf } from '../../../test/fixtures/store/snapshot-pieces.ts'
 import { StoreSink } from './snapshot-sink.ts'
 import { StoreSnapshot } from './snapshot.ts'
 
+// Writes snapshots of a store with `StoreSnapshot`, which returns them in pieces, and restores them with `StoreSink`.
+
+/** The format number follows the eight magic bytes. */
+const formatOffset = 8
+
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))
 const put = (key: string, value: Uint8Array | string, lease = 0n): Operation =>
   putOf(bytes(key), typeof value === 'string' ? bytes(value) : value, { lease })
@@ -18,6 +23,7 @@ const remove = (key: string, end = ''): Operation => ({
 })
 const compact = (revision: number): Operation => ({ type: 'compact', revision, physical: false })
 
+/** Reads a whole snapshot, and closes it. */
 function drain(source: SnapshotSource): Buffer {
   const pieces: Uint8Array[] = []
   for (let piece = source.next(); piece !== undefined; piece = source.next()) pieces.push(piece)
@@ -25,14 +31,19 @@ function drain(source: SnapshotSource): Buffer {
   return Buffer.concat(pieces)
 }
 
-function restore(snapshot: Uint8Array, cut = snapshot.length): Store {
+/** Restores a snapshot, which the sink receives in pieces of `pieceBytes`. */
+function restore(snapshot: Uint8Array, pieceBytes = snapshot.length): Store {
   const stores: Store[] = []
   const sink = new StoreSink(crc32, (store) => stores.push(store))
-  for (let at = 0; at < snapshot.length; at += cut) sink.write(snapshot.subarray(at, at + cut))
+  for (let at = 0; at < snapshot.length; at += pieceBytes) sink.write(snapshot.subarray(at, at + pieceBytes))
   sink.finish()
   const [store] = stores
   if (store === undefined) throw new Error('a whole snapshot makes a store')
   return store
+}
+
+function reclaimAll(store: Store, pagesPerStep = 1): void {
+  while (store.reclaim(pagesPerStep)) continue
 }
 
 function hash(store: Store, revision: number): number {
@@ -42,7 +53,7 @@ function hash(store: Store, revision: number): number {
 }
 
 /** A store with thousands of changes: long-lived keys, a hot key, deleted keys and leases. */
-function lived(): Store {
+function storeWithHistory(): Store {
   const store = new Store(crc32)
   for (let i = 1; i <= 300; i++) store.apply({ type: 'leaseGrant', id: BigInt(i), ttlSeconds: i })
   for (let i = 0; i < 4000; i++) {
@@ -55,8 +66,9 @@ function lived(): Store {
 }
 
 test('pitfall F5: a snapshot holds the state at its start, whatever is applied while it is read', () => {
-  const [busy, still] = [lived(), lived()]
-  const wanted = drain(new StoreSnapshot(still))
+  const busy = storeWithHistory()
+  const idle = storeWithHistory()
+  const wanted = drain(new StoreSnapshot(idle))
   const source = new StoreSnapshot(busy)
   const pieces: Uint8Array[] = []
   const writes = (i: number): Operation[] => [
@@ -68,12 +80,15 @@ test('pitfall F5: a snapshot holds the state at its start, whatever is applied w
     { type: 'leaseRevoke', id: BigInt(3 * i + 2) },
     { type: 'leaseGrant', id: BigInt(1000 + i), ttlSeconds: 9 },
   ]
+
   let i = 0
   for (let piece = source.next(); piece !== undefined; piece = source.next()) {
     pieces.push(piece)
-    for (const operation of writes(i++)) busy.apply(operation)
+    for (const operation of writes(i)) busy.apply(operation)
+    i++
     busy.reclaim(1)
   }
+
   expect(pieces.length).toBeGreaterThan(3)
   expect(Buffer.concat(pieces).equals(wanted)).toBe(true)
   source.close()
@@ -81,7 +96,7 @@ test('pitfall F5: a snapshot holds the state at its start, whatever is applied w
   // A compaction's memory is freed once there are no more readers.
   const held = busy.sizeBytes
   busy.apply(compact(busy.revision))
-  while (busy.reclaim(1));
+  reclaimAll(busy)
   expect(busy.sizeBytes).toBeLessThan(held / 2)
 })
 
@@ -89,6 +104,7 @@ test('a snapshot has pieces of bounded size, even if a value is larger than a pi
   const store = new Store(crc32)
   const large = Uint8Array.from({ length: 1_500_000 }, (_, i) => i % 251)
   for (const key of ['a', 'b', 'c']) store.apply(put(key, large))
+
   const source = new StoreSnapshot(store)
   const sizes: number[] = []
   const pieces: Uint8Array[] = []
@@ -97,6 +113,7 @@ test('a snapshot has pieces of bounded size, even if a value is larger than a pi
     pieces.push(piece)
   }
   source.close()
+
   expect(Math.max(...sizes)).toBeLessThanOrEqual(256 * 1024)
   expect(Math.min(...sizes)).toBeGreaterThan(0)
   expect(hash(restore(Buffer.concat(pieces), 100_000), 0)).toBe(hash(store, 0))
@@ -105,21 +122,25 @@ test('a snapshot has pieces of bounded size, even if a value is larger than a pi
 test('a snapshot takes no more memory than a few pieces, however large the store is', () => {
   const store = new Store(crc32)
   for (let i = 0; i < 10_000; i++) store.apply(put(`key${i}`, new Uint8Array(300)))
+
   const source = new StoreSnapshot(store)
   const buffer = Reflect.get(source, 'out') as Writer
   let bytes = 0
   for (let piece = source.next(); piece !== undefined; piece = source.next()) bytes += piece.length
   source.close()
+
   expect(bytes).toBeGreaterThan(3_000_000)
   expect(buffer.control.length).toBeLessThanOrEqual(1024 * 1024)
 })
 
 test('equal states have equal bytes, however they were reached', () => {
-  const [reclaimed, not] = [lived(), lived()]
-  for (const store of [reclaimed, not]) store.apply(compact(5000))
-  while (reclaimed.reclaim(1));
-  expect(reclaimed.sizeBytes).toBeLessThan(not.sizeBytes)
-  const wanted = drain(new StoreSnapshot(not))
+  const reclaimed = storeWithHistory()
+  const unreclaimed = storeWithHistory()
+  for (const store of [reclaimed, unreclaimed]) store.apply(compact(5000))
+  reclaimAll(reclaimed)
+  expect(reclaimed.sizeBytes).toBeLessThan(unreclaimed.sizeBytes)
+
+  const wanted = drain(new StoreSnapshot(unreclaimed))
   expect(drain(new StoreSnapshot(reclaimed)).equals(wanted)).toBe(true)
   expect(drain(new StoreSnapshot(restore(wanted))).equals(wanted)).toBe(true)
 })
@@ -128,7 +149,9 @@ test('snapshot bytes may be split anywhere', () => {
   const store = new Store()
   for (let i = 0; i < 20; i++) store.apply(put(`k${i % 7}`, `value ${i}`))
   const snapshot = drain(new StoreSnapshot(store))
-  for (let cut = 1; cut < 40; cut++) expect(hash(restore(snapshot, cut), 0)).toBe(hash(store, 0))
+
+  for (let pieceBytes = 1; pieceBytes < 40; pieceBytes++)
+    expect(hash(restore(snapshot, pieceBytes), 0)).toBe(hash(store, 0))
 })
 
 test('pitfall G7: a restore never lowers the revision or the compacted revision, even in an empty store', () => {
@@ -136,16 +159,18 @@ test('pitfall G7: a restore never lowers the revision or the compacted revision,
   for (let i = 0; i < 10; i++) store.apply(put('k', `${i}`))
   store.apply(remove('k'))
   store.apply(compact(store.revision))
-  while (store.reclaim(1));
+  reclaimAll(store)
   expect(store.sizeInUseBytes).toBe(0)
-  const back = restore(drain(new StoreSnapshot(store)))
-  expect([back.revision, back.compacted]).toEqual([12, 12])
-  expect(back.apply(compact(12)).type).toBe('error')
-  expect(back.apply(put('k', 'v'))).toMatchObject({ revision: 13 })
 
+  const copy = restore(drain(new StoreSnapshot(store)))
+  expect(copy).toMatchObject({ revision: 12, compacted: 12 })
+  expect(copy.apply(compact(12)).type).toBe('error')
+  expect(copy.apply(put('k', 'v'))).toMatchObject({ revision: 13 })
+
+  // A member that is at revision 13 refuses the snapshot of revision 12.
   const machine = new ReplicatedStore()
   const ahead = machine.install()
-  ahead.write(drain(new StoreSnapshot(back)))
+  ahead.write(drain(new StoreSnapshot(copy)))
   ahead.finish()
   const behind = machine.install()
   behind.write(drain(new StoreSnapshot(store)))
@@ -158,13 +183,18 @@ test('a snapshot that is damaged anywhere is rejected, and nothing is replaced',
   store.apply({ type: 'leaseGrant', id: 1n, ttlSeconds: 60 })
   for (let i = 0; i < 6; i++) store.apply(put(`k${i % 3}`, `value ${i}`, BigInt(i % 2)))
   const snapshot = drain(new StoreSnapshot(store))
+
+  // Flip a bit in each byte, and truncate the snapshot at each byte.
   for (let at = 0; at < snapshot.length; at++) {
     const damaged = Buffer.from(snapshot)
     damaged[at] = (damaged[at] ?? 0) ^ 0x10
     expect(() => restore(damaged), `byte ${at}`).toThrow(Malformed)
     expect(() => restore(snapshot.subarray(0, at)), `the first ${at}`).toThrow(Malformed)
   }
+
   expect(() => restore(Buffer.concat([snapshot, Buffer.of(0)]))).toThrow('1 extra bytes after its end')
+
+  // Replace its end with random bytes.
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (noise) => {
       expect(() => restore(Buffer.concat([snapshot.subarray(0, snapshot.length - 40), noise]))).toThrow(Malformed)
@@ -178,12 +208,14 @@ test('a snapshot in which a key refers to a missing lease is rejected', () => {
   store.apply(put('k', 'v', 1n))
   // Simulate a bug that writes bad data with valid checksums.
   Reflect.set(store.leases, 'granted', [])
+
   expect(() => restore(drain(new StoreSnapshot(store)))).toThrow('1 keys refer to a lease that does not exist')
 })
 
 test('the error for an unknown snapshot format names it and the supported formats', () => {
   const snapshot = drain(new StoreSnapshot(new Store()))
-  snapshot.writeUInt32LE(9, 8)
+  snapshot.writeUInt32LE(9, formatOffset)
+
   expect(() => restore(snapshot)).toThrow('it has format 9, but this version reads formats 3 to 6')
   expect(() => restore(Buffer.from('not a snapshot of any store, but long enough to be one'))).toThrow(
     'does not start with the expected magic bytes',
@@ -194,9 +226,12 @@ test('a snapshot skips obsolete changes in steps, and its pieces do not depend o
   const store = new Store(crc32)
   for (let i = 0; i < 100_000; i++) store.apply(put('key', ''))
   store.apply(compact(store.revision))
+
   const lengths = (): number[] => snapshotOf(store).map(({ length }) => length)
   const before = lengths()
-  while (store.reclaim(9));
+  reclaimAll(store, 9)
+
+  // Each step that only skips changes yields an empty piece.
   expect(before.filter((length) => length === 0)).toHaveLength(3)
   expect(before.filter((length) => length > 0)).toEqual(lengths())
 })
@@ -205,42 +240,58 @@ test('borrowed pieces have the same bytes, and reuse one buffer', () => {
   const store = new Store(crc32)
   for (let i = 0; i < 2000; i++) store.apply(put(`key${i}`, new Uint8Array(1000).fill(i)))
   const source = new StoreSnapshot(store)
-  const [copies, buffers] = [[] as Uint8Array[], new Set<ArrayBufferLike>()]
+  const copies: Uint8Array[] = []
+  const buffers = new Set<ArrayBufferLike>()
+
   for (let piece = source.next(true); piece !== undefined; piece = source.next(true)) {
     copies.push(piece.slice())
     buffers.add(piece.buffer)
   }
   source.close()
+
   expect(Buffer.concat(copies).equals(drain(new StoreSnapshot(store)))).toBe(true)
-  expect([copies.length, buffers.size]).toEqual([10, 2])
+  expect(copies).toHaveLength(10)
+  // The header has a buffer of its own.
+  expect(buffers.size).toBe(2)
 })
 
 test('snapshots and hashes match earlier releases until the upgrade, and are equal on all members after it', () => {
   const live = new Store()
   for (const operation of [put('a', '1'), put('b', '1'), remove('a'), compact(4)]) live.apply(operation)
   const before = drain(new StoreSnapshot(live))
+
   // This member lacks the deletion, like one that ran an earlier release at the time.
   const loaded = restore(before)
-  expect([before.readUInt32LE(8), live.keys.size, loaded.keys.size]).toEqual([3, 2, 1])
+  expect(before.readUInt32LE(formatOffset)).toBe(3)
+  expect(live.keys.size).toBe(2)
+  expect(loaded.keys.size).toBe(1)
+
   for (const operation of [{ type: 'upgrade' } as const, remove('b'), compact(5)]) {
     for (const store of [live, loaded]) store.apply(operation)
     expect(drain(new StoreSnapshot(loaded))).toEqual(drain(new StoreSnapshot(live)))
     expect(hash(loaded, 0)).toBe(hash(live, 0))
   }
+
+  // In the new format, the snapshot includes the deletion of b in the compacted revision.
   const after = drain(new StoreSnapshot(live))
-  expect([after.readUInt32LE(8), [...restore(after).keys.keys()]]).toEqual([5, ['b']])
+  expect(after.readUInt32LE(formatOffset)).toBe(5)
+  expect([...restore(after).keys.keys()]).toEqual(['b'])
 })
 
 test('a snapshot has the lease checkpoints from the moment it started', () => {
   const store = new Store()
-  const checkpoint = (time: number, renewed: bigint[]): void =>
-    void store.apply({ type: 'leaseCheckpoint', term: 0, time, grantedThrough: 1, renewed, renewableUntil: time + 9 })
+  const checkpoint = (time: number, renewed: bigint[]): void => {
+    store.apply({ type: 'leaseCheckpoint', term: 0, time, grantedThrough: 1, renewed, renewableUntil: time + 9 })
+  }
   store.apply({ type: 'upgrade' })
   for (const id of [1n, 2n]) store.apply({ type: 'leaseGrant', id, ttlSeconds: 9 })
   checkpoint(100, [])
   checkpoint(300, [])
+
   const snapshot = new StoreSnapshot(store)
   checkpoint(500, [1n])
   const { leases } = restore(drain(snapshot))
+
+  // Lease 1 was idle from time 100 to 300. The checkpoints cover only the first grant, so lease 2 has no idle time.
   expect([...leases.values()].map((lease) => leases.idleTime(lease))).toEqual([200, 0])
 })

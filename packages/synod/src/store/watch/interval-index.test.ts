@@ -12,31 +12,36 @@ const anInterval: fc.Arbitrary<Interval> = fc.oneof(
   fc.record({ start: text, end: fc.option(text, { nil: undefined }) }),
 )
 
+/** An item is its index in the list. All are added, and those that do not stay are then removed. */
+const someItems = fc.array(fc.record({ interval: anInterval, stays: fc.boolean() }), { maxLength: 60, size: 'max' })
+
+function contains({ start, end }: Interval, key: string): boolean {
+  return start <= key && (end === undefined || key < end)
+}
+
 test('a lookup finds exactly the items whose intervals contain the key, once each', () => {
   fc.assert(
-    fc.property(
-      fc.array(fc.tuple(anInterval, fc.boolean()), { maxLength: 60, size: 'max' }),
-      fc.array(text),
-      (given, keys) => {
-        const index = new IntervalIndex<number>()
-        for (const [item, [interval]] of given.entries()) index.add(interval, item)
-        for (const [item, [interval, stays]] of given.entries()) if (!stays) index.remove(interval, item)
-        for (const key of keys) {
-          const found: number[] = []
-          index.find(key, (item) => found.push(item))
-          const expected = given.flatMap(([{ start, end }, stays], item) =>
-            stays && start <= key && (end === undefined || key < end) ? [item] : [],
-          )
-          expect(found.toSorted((a, b) => a - b)).toEqual(expected)
-        }
-      },
-    ),
+    fc.property(someItems, fc.array(text), (items, keys) => {
+      const index = new IntervalIndex<number>()
+      for (const [item, { interval }] of items.entries()) index.add(interval, item)
+      for (const [item, { interval, stays }] of items.entries()) if (!stays) index.remove(interval, item)
+
+      for (const key of keys) {
+        const found: number[] = []
+        index.find(key, (item) => found.push(item))
+
+        const expected = items.flatMap(({ interval, stays }, item) => (stays && contains(interval, key) ? [item] : []))
+        expect(found.toSorted((a, b) => a - b)).toEqual(expected)
+      }
+    }),
   )
 })
 
 test('a lookup visits only a few of 5,000 intervals', () => {
   const index = new IntervalIndex<number>()
   const keyOf = (i: number): string => String(i).padStart(6, '0')
+
+  // The getter counts how often the index looks at an interval.
   let compared = 0
   for (let i = 0; i < 5000; i++) {
     const interval = {
@@ -48,9 +53,11 @@ test('a lookup visits only a few of 5,000 intervals', () => {
     }
     index.add(interval, i)
   }
+
   compared = 0
   const found: number[] = []
   index.find(keyOf(2500), (item) => found.push(item))
+
   expect(found).toEqual([2499, 2500])
   expect(compared).toBeLessThan(200)
 })

@@ -21,13 +21,16 @@ const remove = (key: string, end = ''): Extract<Operation, { type: 'deleteRange'
 })
 const compact = (revision: number): Operation => ({ type: 'compact', revision, physical: false })
 
+/** Describes a change as "3: a=1" or "4: a deleted", where the number is its revision. */
 function textOf({ key, value, modRevision, version }: KeyValue): string {
-  return `${modRevision}: ${String.fromCharCode(...key)}${version === 0 ? ' deleted' : `=${String.fromCharCode(...value)}`}`
+  const change = version === 0 ? ' deleted' : `=${String.fromCharCode(...value)}`
+  return `${modRevision}: ${String.fromCharCode(...key)}${change}`
 }
 
+/** Records the events of one watch, and the size of each batch in which they arrive. */
 class Reader implements WatchReader {
   isReady = true
-  readonly heard: string[] = []
+  readonly received: string[] = []
   readonly batches: number[] = []
   /** The revision up to which the watch has claimed to be complete. */
   through = 0
@@ -38,7 +41,7 @@ class Reader implements WatchReader {
     expectNext(this, events, through)
     this.through = through
     this.batches.push(events.length)
-    this.heard.push(...events.map(({ kv }) => textOf(kv)))
+    this.received.push(...events.map(({ kv }) => textOf(kv)))
   }
 
   compacted(oldest: number): void {
@@ -46,21 +49,25 @@ class Reader implements WatchReader {
   }
 }
 
+/** A watch, with its request, its first revision and its reader. */
+interface Watcher {
+  readonly request: WatchRequest
+  readonly from: number
+  readonly watch: Watch
+  readonly reader: Reader
+}
+
 /** A member under test, and a second one that never lags and supplies its snapshots. */
 class World {
   readonly machine = new ReplicatedStore()
   private readonly ahead = new ReplicatedStore()
   readonly watches = new Watches(this.machine.store, () => {})
-  private readonly behind: Operation[] = []
+  /** The operations that the member under test has missed while it was cut off. */
+  private readonly missed: Operation[] = []
   private isCutOff = false
   /** Every change so far. */
   readonly changes: KeyValue[] = []
-  readonly all: {
-    readonly request: WatchRequest
-    readonly from: number
-    readonly watch: Watch
-    readonly reader: Reader
-  }[] = []
+  readonly watchers: Watcher[] = []
 
   constructor() {
     this.machine.observe(this.watches)
@@ -75,7 +82,7 @@ class World {
     this.ahead.store.apply(operation)
     this.ahead.store.reclaim(2)
     if (this.isCutOff) {
-      this.behind.push(operation)
+      this.missed.push(operation)
       return
     }
     this.machine.store.apply(operation)
@@ -89,11 +96,12 @@ class World {
   /** Catches up, either from the log or from a snapshot. */
   reconnect(bySnapshot: boolean): void {
     this.isCutOff = false
-    const missed = this.behind.splice(0)
+    const missed = this.missed.splice(0)
     if (!bySnapshot) {
       for (const operation of missed) this.machine.store.apply(operation)
       return
     }
+
     const source = this.ahead.snapshot()
     const sink = this.machine.install()
     for (let piece = source.next(); piece !== undefined; piece = source.next()) sink.write(piece)
@@ -106,35 +114,36 @@ class World {
     const reader = new Reader()
     const first = from === 0 ? this.store.revision + 1 : from
     const watch = this.watches.add(request, reader)
-    if (watch !== undefined) this.all.push({ request, from: first, watch, reader })
+    if (watch !== undefined) this.watchers.push({ request, from: first, watch, reader })
     return reader
   }
 
+  /** Delivers everything that the readers are ready to take. */
   work(): void {
-    while (this.watches.work());
+    while (this.watches.work()) continue
   }
 
   pause(at: number): void {
-    const one = this.all[at % this.all.length]
-    if (one !== undefined) one.reader.isReady = false
+    const watcher = this.watchers[at % this.watchers.length]
+    if (watcher !== undefined) watcher.reader.isReady = false
   }
 
   resumeAll(): void {
-    for (const { reader, watch } of this.all) {
+    for (const { reader, watch } of this.watchers) {
       reader.isReady = true
       this.watches.resume(watch)
     }
   }
 
   /** The events that a watch should have received by now, if its reader accepted everything. */
-  wanted({ request, from, watch }: World['all'][number]): string[] {
+  wanted({ request, from, watch }: Watcher): string[] {
     const { start, end } = watch.interval
     return this.changes
       .filter((kv) => {
         const key = String.fromCharCode(...kv.key)
-        const isTold = kv.version === 0 ? request.deletions : request.puts
+        const isWanted = kv.version === 0 ? request.deletions : request.puts
         const isReached = kv.modRevision >= from && kv.modRevision <= this.store.revision
-        return isTold && isReached && key >= start && (end === undefined || key < end)
+        return isWanted && isReached && key >= start && (end === undefined || key < end)
       })
       .map(textOf)
   }
@@ -144,81 +153,79 @@ class World {
 function expectNext(reader: Reader, events: readonly WatchEvent[], through: number): void {
   expect(reader.isReady).toBe(true)
   const revisions = events.map(({ kv }) => kv.modRevision)
-  expect(revisions).toEqual(revisions.toSorted((one, other) => one - other))
+  expect(revisions).toEqual(revisions.toSorted((watcher, other) => watcher - other))
   expect(revisions[0]).toBeGreaterThan(reader.through)
   expect(revisions.at(-1)).toBeLessThanOrEqual(through)
 }
 
 /** Checks that every current watch has all its events, because progress notifications rely on that. */
 function expectNoneEarly(world: World): void {
-  for (const one of world.all)
-    if (world.watches.isCurrent(one.watch)) expect(one.reader.heard).toEqual(world.wanted(one))
+  for (const watcher of world.watchers)
+    if (world.watches.isCurrent(watcher.watch)) expect(watcher.reader.received).toEqual(world.wanted(watcher))
 }
 
+/** Lets all readers catch up, and checks that each has exactly the events that it should. */
 function expectComplete(world: World): void {
   world.resumeAll()
   world.work()
-  for (const one of world.all) {
-    const { heard, oldest } = one.reader
+
+  for (const watcher of world.watchers) {
+    const { received, oldest } = watcher.reader
     if (oldest === undefined) {
-      expect(heard).toEqual(world.wanted(one))
-      expect(world.watches.isCurrent(one.watch)).toBe(one.from <= world.store.revision + 1)
+      expect(received).toEqual(world.wanted(watcher))
+      expect(world.watches.isCurrent(watcher.watch)).toBe(watcher.from <= world.store.revision + 1)
     } else {
       // It has received everything before the compacted events, and nothing after them.
-      expect(heard).toEqual(world.wanted(one).slice(0, heard.length))
+      expect(received).toEqual(world.wanted(watcher).slice(0, received.length))
       expect(world.store.compacted).toBeGreaterThanOrEqual(oldest - 1)
     }
   }
   expect(world.watches.pendingEvents).toBe(0)
 }
 
+type Step = (world: World) => void
+
 const aKey = fc.constantFrom('a', 'b', 'c', 'd')
-const aStep: fc.Arbitrary<(world: World) => void> = fc.oneof(
-  {
-    weight: 6,
-    arbitrary: fc.tuple(aKey, fc.nat(9)).map(
-      ([key, value]) =>
-        (w: World) =>
-          w.apply(put(key, `${value}`)),
-    ),
-  },
-  {
-    weight: 2,
-    arbitrary: fc.tuple(aKey, aKey).map(
-      ([key, end]) =>
-        (w: World) =>
-          w.apply(remove(key, end)),
-    ),
-  },
-  {
-    weight: 2,
-    arbitrary: fc.constant((w: World) =>
-      w.apply({ type: 'txn', compare: [], success: [put('c'), put('a')], failure: [] }),
-    ),
-  },
-  {
-    weight: 3,
-    arbitrary: fc
-      .record({
-        key: aKey,
-        end: fc.constantFrom('', '\0', 'c'),
-        back: fc.integer({ min: -3, max: 12 }),
-        puts: fc.boolean(),
-      })
-      .map(({ key, end, back, puts }) => (w: World) => {
-        w.watch(key, end, back === 0 ? 0 : Math.max(0, w.store.revision - back), { puts, deletions: !puts || back > 5 })
-      }),
-  },
-  {
-    weight: 1,
-    arbitrary: fc.nat(8).map((back) => (w: World) => w.apply(compact(Math.max(1, w.changes.length - back)))),
-  },
-  { weight: 2, arbitrary: fc.constant((w: World) => void w.watches.work()) },
-  { weight: 2, arbitrary: fc.constant((w: World) => expectNoneEarly(w)) },
-  { weight: 2, arbitrary: fc.nat(9).map((at) => (w: World) => w.pause(at)) },
-  { weight: 1, arbitrary: fc.constant((w: World) => w.resumeAll()) },
-  { weight: 1, arbitrary: fc.constant((w: World) => w.cutOff()) },
-  { weight: 1, arbitrary: fc.boolean().map((bySnapshot) => (w: World) => w.reconnect(bySnapshot)) },
+
+const aPut = fc.tuple(aKey, fc.nat(9)).map(([key, value]) => put(key, `${value}`))
+const aDeletion = fc.tuple(aKey, aKey).map(([key, end]) => remove(key, end))
+const twoPuts: Operation = { type: 'txn', compare: [], success: [put('c'), put('a')], failure: [] }
+
+function applying(operation: Operation): Step {
+  return (world) => world.apply(operation)
+}
+
+/** Starts a watch now if `back` is 0, and otherwise that many revisions in the past, or in the future. */
+const aNewWatch = fc
+  .record({
+    key: aKey,
+    end: fc.constantFrom('', '\0', 'c'),
+    back: fc.integer({ min: -3, max: 12 }),
+    puts: fc.boolean(),
+  })
+  .map(({ key, end, back, puts }): Step => {
+    return (world) => {
+      const from = back === 0 ? 0 : Math.max(0, world.store.revision - back)
+      world.watch(key, end, from, { puts, deletions: !puts || back > 5 })
+    }
+  })
+
+function compacting(back: number): Step {
+  return (world) => world.apply(compact(Math.max(1, world.changes.length - back)))
+}
+
+const aStep: fc.Arbitrary<Step> = fc.oneof(
+  { weight: 6, arbitrary: aPut.map(applying) },
+  { weight: 2, arbitrary: aDeletion.map(applying) },
+  { weight: 2, arbitrary: fc.constant(applying(twoPuts)) },
+  { weight: 3, arbitrary: aNewWatch },
+  { weight: 1, arbitrary: fc.nat(8).map(compacting) },
+  { weight: 2, arbitrary: fc.constant((world: World) => void world.watches.work()) },
+  { weight: 2, arbitrary: fc.constant(expectNoneEarly) },
+  { weight: 2, arbitrary: fc.nat(9).map((at) => (world: World) => world.pause(at)) },
+  { weight: 1, arbitrary: fc.constant((world: World) => world.resumeAll()) },
+  { weight: 1, arbitrary: fc.constant((world: World) => world.cutOff()) },
+  { weight: 1, arbitrary: fc.boolean().map((bySnapshot) => (world: World) => world.reconnect(bySnapshot)) },
 )
 
 test('pitfall G6: a watch loses nothing, repeats nothing and never goes back', () => {
@@ -227,12 +234,14 @@ test('pitfall G6: a watch loses nothing, repeats nothing and never goes back', (
       const world = new World()
       for (const step of steps) step(world)
       world.reconnect(true)
+
       expectComplete(world)
     }),
     { numRuns: 300 },
   )
 })
 
+/** A world in which `count` puts have been applied. */
 function history(count: number, keyOf: (i: number) => string = () => 'a'): World {
   const world = new World()
   for (let i = 0; i < count; i++) world.apply(put(keyOf(i), `${i}`))
@@ -241,28 +250,32 @@ function history(count: number, keyOf: (i: number) => string = () => 'a'): World
 
 test('all watches share one event object per change, whether live or from the history', () => {
   const world = history(3)
-  const told: WatchEvent[] = []
+  const delivered: WatchEvent[] = []
   const reader = {
     isReady: true,
-    take: (events: readonly WatchEvent[]) => void told.push(...events),
+    take: (events: readonly WatchEvent[]) => void delivered.push(...events),
     compacted: () => {},
   }
   for (const from of [0, 0, 2, 2])
     world.watches.add({ key: bytes('a'), rangeEnd: bytes(''), from, puts: true, deletions: true }, reader)
+
   world.apply(put('a', 'new'))
   world.work()
-  expect(told).toHaveLength(1 + 1 + 4 + 4)
+
+  expect(delivered).toHaveLength(1 + 1 + 4 + 4)
   // The live watches share one event, and those that started in the past share another four.
-  expect(new Set(told).size).toBe(5)
+  expect(new Set(delivered).size).toBe(5)
 })
 
 test('a long history is read in steps, and a revision is never split', () => {
   const world = history(5000, (i) => `${i % 7}`)
   const many = Array.from({ length: 100 }, (_, i) => put(`many${i}`))
   for (let i = 0; i < 60; i++) world.apply({ type: 'txn', compare: [], success: many, failure: [] })
+
   const reader = world.watch('', '\0', 1)
   let steps = 0
   while (world.watches.work()) steps++
+
   expect(steps).toBeGreaterThan(5)
   expect(Math.max(...reader.batches)).toBeLessThan(4096 + 100)
   expectComplete(world)
@@ -270,22 +283,29 @@ test('a long history is read in steps, and a revision is never split', () => {
 
 test('a slow reader uses no memory, because its events are reread when it is ready', () => {
   const world = new World()
-  const [slow, quick] = [world.watch('a'), world.watch('a')]
+  const slow = world.watch('a')
+  const quick = world.watch('a')
   slow.isReady = false
+
   for (let i = 0; i < 3000; i++) {
     world.apply(put('a', `${i}`))
     world.watches.work()
     expect(world.watches.pendingEvents).toBe(0)
   }
-  expect([slow.heard.length, quick.heard.length, world.watches.liveCount]).toEqual([0, 3000, 1])
+  expect(slow.received).toHaveLength(0)
+  expect(quick.received).toHaveLength(3000)
+  expect(world.watches.liveCount).toBe(1)
+
   expectComplete(world)
-  expect(slow.heard).toEqual(quick.heard)
+  expect(slow.received).toEqual(quick.received)
 })
 
 test('events that pile up before a step are dropped and reread', () => {
   const world = new World()
   for (let i = 0; i < 50; i++) world.watch('a')
+
   for (let i = 0; i < 2500; i++) world.apply(put('a', `${i}`))
+
   expect(world.watches.pendingEvents).toBeLessThanOrEqual(100_000)
   expectComplete(world)
 })
@@ -295,9 +315,11 @@ test('large values that arrive together are delivered in batches of about 1 MiB'
   const batches: number[] = []
   const reader: WatchReader = { isReady: true, take: (events) => void batches.push(events.length), compacted: () => {} }
   world.watches.add({ key: bytes('a'), rangeEnd: bytes(''), from: 0, puts: true, deletions: true }, reader)
+
   for (let i = 0; i < 6; i++) world.apply(putOf(bytes('a'), new Uint8Array(600_000)))
   world.work()
   expect(batches.splice(0)).toEqual([2, 2, 2])
+
   // They are not split if a compaction has removed them from the history.
   for (let i = 0; i < 3; i++) world.apply(putOf(bytes('a'), new Uint8Array(600_000)))
   world.apply(compact(world.store.revision))
@@ -317,9 +339,12 @@ test('an event has the previous value unless that has been compacted', () => {
   }
   for (const operation of [put('a', '1'), put('a', '2'), remove('a'), put('a', '3')]) world.apply(operation)
   const all = { key: bytes('a'), rangeEnd: bytes(''), puts: true, deletions: true }
+
   world.watches.add({ ...all, from: 1 }, reader)
   world.work()
   expect(previous.splice(0)).toEqual([undefined, '2: a=1', '3: a=2', undefined])
+
+  // The event of the compacted revision has lost its previous value.
   world.apply(compact(3))
   world.watches.add({ ...all, from: 3 }, reader)
   world.work()
@@ -351,12 +376,15 @@ test.each<[string, (world: World) => void]>([
   ['its reader pauses', (world) => world.pause(0)],
   ['a key changes', (world) => world.apply(put('1'))],
   ['the store is compacted', (world) => world.apply(compact(world.store.revision))],
-])('%s in the middle of a large revision', (_, happen) => {
+])('no event is lost if %s in the middle of a large revision', (_, happen) => {
   const { world, first } = inLargeRevision()
+
   happen(world)
   world.work()
+
   expectComplete(world)
-  expect([first.oldest, world.store.log.pinned]).toEqual([undefined, false])
+  expect(first.oldest).toBeUndefined()
+  expect(world.store.log.pinned).toBe(false)
 })
 
 test.for([
@@ -375,11 +403,15 @@ test.for([
     const { revision } = store
     store.apply(compact(revision))
     store.reclaim(pages)
+
     const watches = new Watches(isRestored === true ? restored(snapshotOf(store)) : store, () => {})
     const reader = new Reader()
     watches.add({ key: bytes('a'), rangeEnd: bytes('c'), from: revision, puts: true, deletions: true }, reader)
-    while (watches.work());
-    expect([reader.heard.length, reader.oldest]).toEqual([events, events > 0 ? undefined : revision + 1])
+
+    while (watches.work()) continue
+
+    expect(reader.received).toHaveLength(events)
+    expect(reader.oldest).toBe(events > 0 ? undefined : revision + 1)
   },
 )
 
@@ -389,11 +421,14 @@ test('writes no longer visit a watch that was removed', () => {
   const watch = present(watches.add(request, new Reader()), 'the interval is not empty')
   const visit = vi.fn<() => void>()
   watches.remove(watch)
+  // The index reads the state of each watch that it finds for a key.
   Object.defineProperty(watch, 'state', { get: visit })
   const reader = new Reader()
   watches.add(request, reader)
+
   store.apply(put('b'))
-  while (watches.work());
-  expect(reader.heard).toEqual(['2: b='])
+  while (watches.work()) continue
+
+  expect(reader.received).toEqual(['2: b='])
   expect(visit).not.toHaveBeenCalled()
 })
