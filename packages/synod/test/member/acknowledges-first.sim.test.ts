@@ -4,30 +4,41 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // Goal: with `acknowledgesFirst`, applying does not delay a follower's acknowledgement, and the wait for its disk is
 // bounded. Method: one follower has a slow disk, and receives an entry that carries the previous one's commit index.
 
+/** Runs until a follower with this sync time knows that the first of two writes is committed. */
 function afterTwoPuts(syncTime: number): { cluster: TallyCluster; id: string; applied: () => number[] } {
   const cluster = new TallyCluster({ options: { acknowledgesFirst: true, newsDelay: 1000 } })
   cluster.startAll()
   cluster.run(500)
+
   const [id = ''] = cluster.followers()
   const member = cluster.present(id)
   const { lastIndex } = member.status
   cluster.node(id).disk.faults.syncTime = syncTime
+
   cluster.puts(1, 2)
   cluster.run(1000, () => member.status.decided > lastIndex)
+
   return { cluster, id, applied: () => [...(cluster.machines.get(id)?.operations ?? [])] }
 }
 
 test('a follower applies an entry once it has synced the next one', () => {
   const { cluster, id, applied } = afterTwoPuts(10)
-  expect([applied(), cluster.present(id).disk.isSyncing]).toEqual([[], true])
+  expect(applied()).toEqual([])
+  expect(cluster.present(id).disk.isSyncing).toBe(true)
+
   cluster.run(1000, () => !cluster.present(id).disk.isSyncing)
   cluster.run(1)
+
   expect(applied()).toContain(1)
 })
 
 test('a follower whose disk hangs still applies decided entries, and answers its callers', () => {
   const { cluster, id, applied } = afterTwoPuts(60_000)
+
   cluster.run(100)
-  expect([applied(), cluster.present(id).disk.isSyncing]).toEqual([[1, 2], true])
+
+  expect(applied()).toEqual([1, 2])
+  expect(cluster.present(id).disk.isSyncing).toBe(true)
+
   expect(cluster.put(id, 3, 100)).toBe(3)
 })

@@ -8,6 +8,7 @@ import { TallyMachine, tallyOperation, type TallyContext } from '../../src/testi
 // Goal: each stage of the apply loop is entered and left as states.ts says. Method: simulated clusters in which one
 // follower's state machine blocks, or cannot load a snapshot.
 
+/** While `isBusy` is set, each step blocks the apply loop and adds the function that wakes it to `wakes`. */
 class BlockingMachine extends TallyMachine {
   isBusy = false
   steps = 0
@@ -32,15 +33,19 @@ class BlockingMachine extends TallyMachine {
   }
 }
 
+/** Returns a follower that is blocked in the first of three entries. `wake(n)` calls its nth wake-up function. */
 function withBlockedFollower() {
   const cluster = new TallyCluster({ machine: () => new BlockingMachine() })
   cluster.startAll()
+
   const [id = ''] = cluster.followers()
   const member = cluster.present(id)
   const machine = member.machine as BlockingMachine
+
   machine.isBusy = true
   cluster.puts(1, 3)
   cluster.run(500)
+
   const wake = (which: number): void => {
     present(machine.wakes[which], 'the machine has blocked')()
     cluster.run(10)
@@ -53,20 +58,29 @@ test('a blocked state machine is not polled, and its backlog and reads continue 
   const seen: number[][] = []
   member.read({ applied: () => {}, failed: () => {}, readable: (all) => seen.push([...all]) })
   cluster.run(500)
-  expect([machine.steps, member.state.stage, seen]).toMatchObject([1, { type: 'blocked', on: 'storage' }, []])
+
+  expect(machine.steps).toBe(1)
+  expect(member.state.stage).toMatchObject({ type: 'blocked', on: 'storage' })
+  expect(seen).toEqual([])
+
   machine.isBusy = false
   wake(0)
-  expect([machine.steps, member.state.stage, seen]).toEqual([4, { type: 'idle' }, [[1, 2, 3]]])
+
+  expect(machine.steps).toBe(4)
+  expect(member.state.stage).toEqual({ type: 'idle' })
+  expect(seen).toEqual([[1, 2, 3]])
 })
 
 test('each command is reported once, without the time it was blocked, and with timings only at its origin', () => {
   const { cluster, member, machine, wake } = withBlockedFollower()
   const applied = vi.fn<(duration: number, own: unknown) => void>()
   Object.assign(member.core.hooks, { applied })
+
   wake(0)
   machine.isBusy = false
   wake(1)
   expect(applied.mock.calls).toEqual(Array.from({ length: 3 }, () => [0, undefined]))
+
   cluster.put(member.options.self, 4)
   cluster.run(500)
   expect(applied.mock.calls.slice(3)).toMatchObject([[0, { operations: 1 }]])
@@ -74,35 +88,43 @@ test('each command is reported once, without the time it was blocked, and with t
 
 test('a wake-up that is repeated, or comes after a halt, does nothing', () => {
   const { member, machine, wake } = withBlockedFollower()
+
   wake(0)
   wake(0)
   expect(machine.steps).toBe(2)
+
   member.halt({ code: 'disk', message: 'the disk has failed' })
   wake(1)
-  expect([machine.steps, member.state.allows.saving]).toEqual([2, false])
+  expect(machine.steps).toBe(2)
+  expect(member.state.allows.saving).toBe(false)
 })
 
 test('every caller of `stop` is notified, once the blocked entry is applied', () => {
   const { cluster, member, machine, wake } = withBlockedFollower()
   const done = vi.fn<() => void>()
+
   member.stop(done)
   member.stop(done)
   cluster.run(500)
   expect(done).not.toHaveBeenCalled()
+
   machine.isBusy = false
   wake(0)
   cluster.run(500)
   expect(done).toHaveBeenCalledTimes(2)
 })
 
+/** Returns a follower whose first attempt to load its leader's snapshot has failed with this error. */
 function withFailedInstallation(error: Malformed | DiskError) {
   const snapshots = { ...defaultMemberOptions.snapshots, entries: 5, keepEntries: 0 }
   const cluster = new TallyCluster({ options: { snapshots } })
   cluster.startAll()
   const [id = ''] = cluster.followers()
   const member = cluster.present(id)
+
   cluster.isolate(id)
   cluster.puts(1, 20)
+
   const load = vi.spyOn(member.snapshots.store, 'load').mockImplementationOnce((_, done) => done(error))
   cluster.heal()
   cluster.run(10_000, () => load.mock.calls.length > 0)
@@ -129,9 +151,12 @@ test('outputs that the state machine causes by calling the member are not left i
   cluster.startAll()
   cluster.run(600)
   const member = cluster.present('a')
+
   member.submit(tallyOperation(1), { applied: () => member.transfer(), failed: () => {}, readable: () => {} })
   cluster.run(2000)
-  expect([member.status.leading, member.applyLoop['backlog']]).toEqual([false, []])
+
+  expect(member.status.leading).toBe(false)
+  expect(member.applyLoop['backlog']).toEqual([])
 })
 
 test('a member that learns of its removal while it joins never starts its engine', () => {
@@ -139,15 +164,18 @@ test('a member that learns of its removal while it joins never starts its engine
   cluster.start('a')
   cluster.run(300)
   const member = cluster.present('a')
+
   member.refused('b', { code: 'removed', message: 'it was removed' })
   member.join()
   expect(member.state.lifecycle.type).toBe('cancelled')
+
   cluster.run(100)
   expect(cluster.node('a').halted?.code).toBe('removed')
 })
 
 test('a transition that is not listed fails an assertion', () => {
   const state = new MemberState()
+
   expect(() => state.enter({ type: 'running' })).toThrow('a member never goes from opening to running')
   expect(() => state.enterStage({ type: 'yielding' })).toThrow('only while the engine runs')
   expect(() => state.enterStage({ type: 'blocked', on: 'memory', since: 0 })).toThrow('from idle to blocked')

@@ -16,14 +16,15 @@ function changeAndSwitchOff(
   victims: readonly NodeId[],
 ): Outcome | undefined {
   const outcomes: Outcome[] = []
-  for (const id of asked) cluster.act(id, () => cluster.present(id).change(changes, (one) => outcomes.push(one)))
+  for (const id of asked)
+    cluster.act(id, () => cluster.present(id).change(changes, (outcome) => outcomes.push(outcome)))
   cluster.run(20_000, () => outcomes.length > 0)
 
   for (const id of victims) cluster.powerCut(id)
   return outcomes[0]
 }
 
-function settled(cluster: TallyCluster): TallyCluster {
+function startCluster(cluster: TallyCluster): TallyCluster {
   cluster.startAll()
   cluster.puts(1, 3)
   cluster.run(1000)
@@ -36,7 +37,7 @@ const situations = roles.flatMap((leaving) => roles.map((asked) => ({ leaving, a
 describe.each(['raft', 'multi-paxos'] as const)('with %s', (engine) => {
   describe.each(['remove', 'demote'] as const)('%s', (type) => {
     test.each(situations)('the $leaving of two can be switched off when the $asked responds', ({ leaving, asked }) => {
-      const cluster = settled(new TallyCluster({ engine, nodes: ['a', 'b'] }))
+      const cluster = startCluster(new TallyCluster({ engine, nodes: ['a', 'b'] }))
       const ids = { leader: cluster.leader() ?? '', follower: cluster.followers()[0] ?? '' }
       const survivor = leaving === 'leader' ? ids.follower : ids.leader
 
@@ -50,7 +51,7 @@ describe.each(['raft', 'multi-paxos'] as const)('with %s', (engine) => {
   test.each(situations)(
     'a $leaving and another of three can be replaced, and switched off when the $asked responds',
     ({ leaving, asked }) => {
-      const cluster = settled(new TallyCluster({ engine, nodes: ['a', 'b', 'c', 'd'] }))
+      const cluster = startCluster(new TallyCluster({ engine, nodes: ['a', 'b', 'c', 'd'] }))
       const leader = cluster.leader() ?? ''
       const [first = '', second = '', learner = ''] = cluster.followers()
       cluster.change(leader, { type: 'demote', id: learner })
@@ -70,7 +71,7 @@ describe.each(['raft', 'multi-paxos'] as const)('with %s', (engine) => {
 })
 
 test.each(roles)('with pbft, four voters tolerate a failure once the removal of a %s is acknowledged', (leaving) => {
-  const cluster = settled(new TallyCluster({ engine: 'pbft', nodes: ['a', 'b', 'c', 'd', 'e'] }))
+  const cluster = startCluster(new TallyCluster({ engine: 'pbft', nodes: ['a', 'b', 'c', 'd', 'e'] }))
   const removed = leaving === 'leader' ? 'a' : 'e'
 
   const outcome = changeAndSwitchOff(cluster, cluster.members, [{ type: 'remove', id: removed }], [removed, 'd'])
@@ -82,7 +83,7 @@ test.each(roles)('with pbft, four voters tolerate a failure once the removal of 
 test.each(['a', 'b', 'c', 'e'])(
   'with pbft, an acknowledged removal survives a power failure if %s stays down',
   (down) => {
-    const cluster = settled(new TallyCluster({ engine: 'pbft', nodes: ['a', 'b', 'c', 'd', 'e'] }))
+    const cluster = startCluster(new TallyCluster({ engine: 'pbft', nodes: ['a', 'b', 'c', 'd', 'e'] }))
     const survivors = ['a', 'b', 'c', 'e'].filter((id) => id !== down)
 
     const outcome = changeAndSwitchOff(cluster, cluster.members, [{ type: 'remove', id: 'd' }], cluster.members)
@@ -95,7 +96,7 @@ test.each(['a', 'b', 'c', 'e'])(
 )
 
 test('with pbft, the removed member acknowledges its own removal', () => {
-  const cluster = settled(new TallyCluster({ engine: 'pbft', nodes: ['a', 'b', 'c', 'd', 'e'] }))
+  const cluster = startCluster(new TallyCluster({ engine: 'pbft', nodes: ['a', 'b', 'c', 'd', 'e'] }))
   const removal = { type: 'remove', id: 'e' } as const
   for (const id of ['a', 'b', 'c', 'd']) cluster.act(id, () => cluster.present(id).change([removal], () => undefined))
 

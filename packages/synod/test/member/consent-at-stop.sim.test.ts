@@ -3,6 +3,9 @@ import type { ChangeAnswer, Member } from '../../src/member/index.ts'
 import type { TallyContext } from '../../src/testing/tally-machine.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
+// Goal: in a PBFT cluster, a membership change that waits for the other members' consent does not lose its response
+// when the member ends. Method: only member b consents, and is then stopped or halted after the given time.
+
 type Consenting = Member<unknown, unknown, TallyContext>
 
 const halt = (member: Consenting): void => member.halt({ code: 'disk', message: 'the disk has failed' })
@@ -12,15 +15,18 @@ test.each([
   ['halts while it waits for the others', halt, 1000],
   ['stops while it waits for the others', stop, 1000],
   ['stops before its own consent is committed', stop, 1],
-])('a membership change gets its response if the member %s', (_, end, after) => {
+])('a membership change gets its response if the member %s', (_, end, delay) => {
   const world = new TallyCluster({ engine: 'pbft', seed: 1 })
   const onB = (call: (member: Consenting) => void): void => world.act('b', () => call(world.present('b')))
   for (const id of world.members) world.start(id)
   world.run(1000)
+
   const answer = vi.fn<ChangeAnswer>()
   onB((member) => member.change([{ type: 'addVoter', id: 'e', contact: '{"v":1}' }], answer))
-  world.run(after)
+
+  world.run(delay)
   onB(end)
   world.run(1000)
+
   expect(answer.mock.calls).toMatchObject([[{ name: 'Unknown', detail: { code: 'stopping' } }]])
 })

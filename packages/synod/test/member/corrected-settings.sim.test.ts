@@ -27,12 +27,16 @@ describe('an initial member with changed settings', () => {
       world.start('a')
       world.run(1000)
       world.kill('a')
+
+      // The first start with the corrected settings is interrupted.
       settings.now = corrected
       world.start('a')
       world.run(interruption)
       world.kill('a')
+
       for (const id of corrected.voters) world.start(id)
       world.run(3000)
+
       expect(world.node('a').halted).toBeUndefined()
       expect(world.put('a', 1, 10_000)).toBeTypeOf('number')
     },
@@ -44,11 +48,13 @@ describe('an initial member with changed settings', () => {
     for (const id of corrected.voters) world.start(id)
     world.run(3000)
     expect(world.put('a', 1, 10_000)).toBeTypeOf('number')
+
     world.kill('a')
     settings.now = mistaken
     world.start('a')
     world.run(1000)
     expect(world.node('a').halted).toMatchObject({ code: 'incompatible' })
+
     settings.now = corrected
     world.start('a')
     expect(world.put('a', 1, 10_000)).toBeTypeOf('number')

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import type { SnapshotId } from '../../src/core/index.ts'
 import type { VirtualDisk } from '../../src/simulator/index.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
@@ -14,17 +13,21 @@ test.each<{ damage: string; inflict: (disk: VirtualDisk, name: string) => void }
   cluster.startAll()
   const leader = cluster.leader() ?? 'a'
   const [late = 'b', away = 'c'] = cluster.followers()
+
   cluster.isolate(late)
-  const newest = (): SnapshotId | undefined => cluster.present(leader).status.snapshot
-  let value = 0
-  while (cluster.present(leader).status.compacted < 100) cluster.puts(++value, value, () => leader)
-  const snapshot = newest()
+  let lastValue = 0
+  while (cluster.present(leader).status.compacted < 100) {
+    lastValue++
+    cluster.puts(lastValue, lastValue, () => leader)
+  }
+
+  const { snapshot } = cluster.present(leader).status
   inflict(cluster.node(leader).disk, `snapshot-${snapshot?.index}-${snapshot?.term}`)
   cluster.heal()
   cluster.isolate(away)
 
-  expect(cluster.run(60_000, () => cluster.machines.get(late)?.operations.length === value)).toBe(true)
-  expect(cluster.put(leader, value + 1)).toBe(value + 1)
+  expect(cluster.run(60_000, () => cluster.machines.get(late)?.operations.length === lastValue)).toBe(true)
+  expect(cluster.put(leader, lastValue + 1)).toBe(lastValue + 1)
   expect(cluster.logs).toContain(`${leader} warn a snapshot is damaged: it will be rewritten`)
 })
 
@@ -33,6 +36,8 @@ test('a member that restarts during its repair fetches a snapshot again, althoug
   cluster.startAll()
   const [damaged = 'b'] = cluster.followers()
   const leader = cluster.present(cluster.leader() ?? 'a')
+
+  // The follower catches up from the leader's snapshot, so both have a file of the same name.
   cluster.isolate(damaged)
   for (let value = 1; leader.status.compacted < 100; value++) cluster.puts(value, value)
   cluster.heal()
@@ -40,6 +45,7 @@ test('a member that restarts during its repair fetches a snapshot again, althoug
   const { snapshot } = cluster.present(damaged).status
   expect(leader.status.snapshot?.index).toBe(snapshot?.index)
 
+  // It starts with a damaged copy of that file, and restarts before any peer could repair it.
   cluster.kill(damaged)
   cluster.node(damaged).disk.corrupt(`snapshot-${snapshot?.index}-${snapshot?.term}`, 60, 8)
   cluster.isolate(damaged)

@@ -19,7 +19,7 @@ function started(engine: EngineName): { cluster: TallyCluster; id: NodeId } {
 }
 
 /** Records the frames that a member receives from now on. Returns a function that delivers them to its latest run. */
-function record(cluster: TallyCluster, id: NodeId): () => void {
+function recordFrames(cluster: TallyCluster, id: NodeId): () => void {
   const member = cluster.present(id)
   const arrived = member.arrived.bind(member)
   const frames: Parameters<typeof arrived>[] = []
@@ -35,7 +35,7 @@ function record(cluster: TallyCluster, id: NodeId): () => void {
 }
 
 /** Starts a read, a write and a membership change that is refused. Returns the names of those that have completed. */
-function request(cluster: TallyCluster, id: NodeId): string[] {
+function startRequests(cluster: TallyCluster, id: NodeId): string[] {
   const completed: string[] = []
   const member = cluster.present(id)
   const context = { applied: () => completed.push('write'), readable: () => completed.push('read'), failed: nothing }
@@ -74,16 +74,17 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
     const copy = disk.copy()
 
     cluster.start(id)
-    const deliverAgain = record(cluster, id)
-    const earlier = request(cluster, id)
-    expect(cluster.run(2000, () => earlier.length === (engine === 'pbft' ? 2 : 3))).toBe(true)
+    const deliverAgain = recordFrames(cluster, id)
+    const earlier = startRequests(cluster, id)
+    const expectedResponses = engine === 'pbft' ? 2 : 3
+    expect(cluster.run(2000, () => earlier.length === expectedResponses)).toBe(true)
     // Health checks use further read IDs.
     cluster.run(600)
 
     if (event === 'a restart') restart(cluster, id)
     else revertUnnoticed(cluster, id, () => disk.revert(copy))
     silence(cluster, id)
-    const later = request(cluster, id)
+    const later = startRequests(cluster, id)
     cluster.run(5)
     deliverAgain()
 
@@ -113,6 +114,7 @@ test('read IDs use up the epoch, so that a long run never reaches those of the n
   const member = cluster.present(id)
   const epoch = epochOf(member.nextSequence())
   const reserveEpoch = vi.spyOn(member.disk, 'reserveEpoch')
+  // The next epoch is reserved after three quarters of this one. Skip to the read ID before that.
   const untilReservation = (epoch + 0.75) * 2 ** 32 - member.core.sequences.requestId(0)
   Object.assign(member.reads, { requests: untilReservation - 1 })
 

@@ -28,9 +28,9 @@ const raft = (seed = 1): TallyCluster => started('raft', seed)
 const multiPaxos = (seed = 1): TallyCluster => started('multi-paxos', seed)
 const pbft = (seed = 1): TallyCluster => started('pbft', seed)
 
-function rolesIn(cluster: TallyCluster): { leader: NodeId; one: NodeId; other: NodeId } {
-  const [one = '', other = ''] = cluster.followers()
-  return { leader: present(cluster.leader(), 'a leader'), one, other }
+function rolesIn(cluster: TallyCluster): { leader: NodeId; first: NodeId; second: NodeId } {
+  const [first = '', second = ''] = cluster.followers()
+  return { leader: present(cluster.leader(), 'a leader'), first, second }
 }
 
 const termsOf = (cluster: TallyCluster, ids = cluster.members): number[] =>
@@ -44,41 +44,48 @@ describe.each([
   test('a write succeeds within a tenth of the timeout after the leader is killed', () => {
     for (const seed of [1, 2, 3]) {
       const cluster = start(seed)
-      const { leader, one } = rolesIn(cluster)
+      const { leader, first } = rolesIn(cluster)
+
       cluster.kill(leader)
-      expect(cluster.put(one, 4, timeout / 10)).toBe(4)
+      expect(cluster.put(first, 4, timeout / 10)).toBe(4)
     }
   })
 
   test.each(['broken', 'flapping'])('a %s link does not depose the leader', (fault) => {
     const cluster = start()
-    const { leader, one, other } = rolesIn(cluster)
+    const { leader, first, second } = rolesIn(cluster)
     const before = termsOf(cluster)
+
     for (let round = 0; round < 30; round++) {
-      cluster.resetLink(leader, one)
-      cluster.resetLink(one, leader)
-      if (fault === 'broken') cluster.cut.add(`${leader}>${one}`).add(`${one}>${leader}`)
+      cluster.resetLink(leader, first)
+      cluster.resetLink(first, leader)
+      if (fault === 'broken') cluster.cut.add(`${leader}>${first}`).add(`${first}>${leader}`)
       cluster.run(130)
     }
+
     expect(termsOf(cluster)).toEqual(before)
-    expect(cluster.put(other, 4, timeout / 10)).toBe(4)
+    expect(cluster.put(second, 4, timeout / 10)).toBe(4)
   })
 
   test('links that are reset one after the other do not depose the leader', () => {
     const cluster = start()
     const { leader } = rolesIn(cluster)
     const before = termsOf(cluster)
+
     for (const id of cluster.followers()) {
       cluster.resetLink(leader, id)
       cluster.run(400)
     }
+
     expect(termsOf(cluster)).toEqual(before)
   })
 
   test('a cluster that restarts as a whole serves writes within a quarter of the timeout', () => {
     const cluster = start()
+
     for (const id of cluster.members) cluster.powerCut(id)
     for (const id of cluster.members) cluster.start(id)
+
     expect(cluster.put('b', 4, timeout / 4)).toBe(4)
   })
 })
@@ -93,53 +100,65 @@ describe.each([
 
   test("a follower's crash or restart leaves the other follower with its leader", () => {
     const cluster = start()
-    const { leader, one, other } = rolesIn(cluster)
-    const isDisturbed = (): boolean => cluster.present(other).status.leader !== leader
-    cluster.kill(one)
+    const { leader, first, second } = rolesIn(cluster)
+    const isDisturbed = (): boolean => cluster.present(second).status.leader !== leader
+
+    cluster.kill(first)
     expect(cluster.run(timeout, isDisturbed)).toBe(false)
-    cluster.start(one)
+
+    cluster.start(first)
     expect(cluster.run(timeout, isDisturbed)).toBe(false)
   })
 
   test('a handover does not wait for the backoff of a command that the old leader refused', () => {
     const cluster = start()
-    const { leader, one, other } = rolesIn(cluster)
-    cluster.present(leader).transfer(other)
+    const { leader, first, second } = rolesIn(cluster)
+
+    cluster.present(leader).transfer(second)
     expect(cluster.put(leader, 4, 15)).toBe(4)
-    expect(cluster.present(one).status.leader).toBe(other)
+    expect(cluster.present(first).status.leader).toBe(second)
   })
 })
 
 test('Raft: the only electable member retries early if the other one notices the crash late', () => {
   const cluster = raft()
-  const { leader, one, other } = rolesIn(cluster)
-  cluster.cut.add(`${leader}>${other}`)
+  const { leader, first, second } = rolesIn(cluster)
+
+  // Only the first follower gets the last entry. The leader's closed connection reaches the second one 50 ms late.
+  cluster.cut.add(`${leader}>${second}`)
   cluster.puts(4, 4)
   cluster.heal()
-  cluster.link(`${leader}>${other}`).impair({ latency: { kind: 'uniform', min: 50, max: 51 } })
+  cluster.link(`${leader}>${second}`).impair({ latency: { kind: 'uniform', min: 50, max: 51 } })
+
   cluster.kill(leader)
-  expect(cluster.put(one, 5, timeout / 4)).toBe(5)
+  expect(cluster.put(first, 5, timeout / 4)).toBe(5)
 })
 
 describe('PBFT', () => {
   test('a faulty replica cannot force a view change, even while an honest one has lost the primary', () => {
     const cluster = pbft()
+
+    // d demands a view change, and c loses its link from the primary a.
     cluster.act('d', () => {
       cluster.present('d').engine.resign()
       cluster.present('d').afterEngineCall()
     })
+
     cluster.resetLink('a', 'c')
     cluster.cut.add('a>c')
     cluster.run(3 * timeout)
     expect(termsOf(cluster)).toEqual([0, 0, 0, 1])
+
     cluster.heal()
     expect(cluster.put('c', 4, timeout / 2)).toBe(4)
   })
 
   test('an idle cluster keeps a working primary, and replaces one that has lost power', () => {
     const cluster = pbft()
+
     cluster.run(3 * timeout)
     expect(termsOf(cluster)).toEqual([0, 0, 0, 0])
+
     cluster.powerCut('a')
     expect(cluster.run(1.5 * timeout, () => cluster.leader() === 'b')).toBe(true)
   })
@@ -148,12 +167,15 @@ describe('PBFT', () => {
 test('a PBFT primary restarts on a slow disk while a client is waiting', () => {
   const cluster = pbft()
   const { leader } = rolesIn(cluster)
+
   cluster.kill(leader)
+  // The disk stalls during the first sync after the restart.
   cluster.onDisk = (node) => {
     if (node.id !== leader || cluster.member(leader)?.disk.isSyncing !== true) return
     cluster.onDisk = undefined
     node.diskStalledUntil = cluster.now + 3 * timeout
   }
+
   cluster.start(leader)
   expect(cluster.read(leader)).toEqual([1, 2, 3])
 })

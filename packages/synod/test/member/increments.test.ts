@@ -8,11 +8,19 @@ import { LoneSnapshots } from '../fixtures/member/lone-snapshots.ts'
 
 // Goal: a member writes only the changes since its last snapshot, recovers its whole state, and still serves full
 // snapshots to peers. Method: one member's snapshots on a virtual disk.
+// The file `increment-3-1-2-1` leads to the state at index 3 and term 1, from the one at index 2 and term 1.
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))
 const silent = (): void => undefined
-const at = (index: number): SnapshotId => ({ index, term: 1, membership: simpleMembership(['a']) })
+const snapshotAt = (index: number): SnapshotId => ({ index, term: 1, membership: simpleMembership(['a']) })
 
+/** Frees everything that a compaction has made obsolete. The store does that in steps. */
+function reclaimAll(store: ReplicatedStore['store']): void {
+  let hasMore = true
+  while (hasMore) hasMore = store.reclaim(9)
+}
+
+/** A store and its snapshot files. By default, a snapshot is due after every entry. */
 class Bench {
   readonly schedule = new Schedule()
   readonly disk = new VirtualDisk({
@@ -37,18 +45,22 @@ class Bench {
 
   /** Takes a snapshot, and returns the names of all files. */
   take(index: number): string[] {
+    // The arguments of `due` are the entries and the journal bytes since the last snapshot, and the share of the
+    // limits.
     if (!this.snapshots.taker.due(1, 0, 1)) throw new Error('no snapshot is due')
-    this.snapshots.taker.take(at(index))
+    this.snapshots.taker.take(snapshotAt(index))
     this.run()
     return [...this.disk.files.keys()].toSorted()
   }
 
+  /** Replaces the store with an empty one, and loads the snapshot at this index. Returns its ID, or the error. */
   restart(index: number): unknown {
     this.machine = new ReplicatedStore(crc32)
     this.snapshots = this.start()
     this.snapshots.store.files.add([...this.disk.files.keys()].toSorted())
+
     let outcome: unknown
-    this.snapshots.store.load(at(index), (found) => (outcome = found))
+    this.snapshots.store.load(snapshotAt(index), (found) => (outcome = found))
     this.run()
     return outcome
   }
@@ -63,16 +75,21 @@ test('snapshots are incremental until the files are twice the size of a full one
   const bench = new Bench()
   for (let i = 0; i < 100; i++) bench.put(`key${i}`, 'x'.repeat(100))
   expect(bench.take(1)).toEqual(['snapshot-1-1'])
+
   bench.put('key1', 'changed')
   expect(bench.take(2)).toEqual(['increment-2-1-1-1', 'snapshot-1-1'])
   expect(bench.restart(2)).toMatchObject({ index: 2 })
+
   bench.put('key2', 'changed')
   expect(bench.take(3)).toEqual(['increment-2-1-1-1', 'increment-3-1-2-1', 'snapshot-1-1'])
+
+  // A large increment and a compaction make the files more than twice as large as the state.
   const { store } = bench.machine
   for (let i = 0; i < 150; i++) bench.put('key3', 'y'.repeat(100))
   expect(bench.take(4)).toHaveLength(4)
+
   store.apply({ type: 'compact', revision: store.revision, physical: true })
-  while (store.reclaim(9));
+  reclaimAll(store)
   expect(bench.take(5)).toEqual(['snapshot-5-1'])
   expect(bench.restart(5)).toMatchObject({ index: 5 })
   expect(bench.machine.store.revision).toBe(store.revision)
@@ -86,9 +103,11 @@ test('a peer that requests an incremental snapshot gets a full one', () => {
   bench.take(2)
   const { snapshots } = bench
   expect(snapshots.taker.due(0, 0, 1)).toBe(false)
+
   snapshots.server.serve('b', { type: 'fetch', index: 2, term: 1, offset: 0 })
   expect(snapshots.sent.splice(0)).toEqual([{ type: 'gone', index: 2, term: 1 }])
   expect(snapshots.taker.due(0, 0, 1)).toBe(true)
+
   expect(bench.take(2)).toEqual(['snapshot-2-1'])
   snapshots.server.serve('b', { type: 'fetch', index: 2, term: 1, offset: 0 })
   bench.run()
@@ -99,8 +118,10 @@ test('the base of an incremental snapshot is kept when the engine relies on a ne
   const bench = new Bench()
   for (let i = 0; i < 100; i++) bench.put(`key${i}`, 'x')
   bench.take(1)
+
   bench.snapshots.store.files.add(['snapshot-2-1'])
-  bench.snapshots.store.clear(at(2))
+  bench.snapshots.store.clear(snapshotAt(2))
+
   bench.put('key1', 'changed')
   expect(bench.take(3)).toEqual(['increment-3-1-1-1', 'snapshot-1-1'])
   expect(bench.restart(3)).toMatchObject({ index: 3 })
@@ -112,8 +133,10 @@ test('an incremental snapshot cannot be loaded without its base', () => {
   bench.take(1)
   bench.put('key1', 'changed')
   bench.take(2)
+
   bench.disk.remove('snapshot-1-1', silent)
   bench.run()
+
   expect(bench.restart(2)).toMatchObject({ code: 'not-found' })
 })
 
@@ -121,16 +144,21 @@ test('a store that is out of space keeps no tombstones for incremental snapshots
   const bench = new Bench()
   for (let i = 0; i < 100; i++) bench.put(`key${i}`, '')
   bench.take(1)
+
   const { store } = bench.machine
   store.apply({ type: 'deleteRange', key: bytes('key'), rangeEnd: bytes('l'), prevKv: false })
   store.apply({ type: 'compact', revision: store.revision, physical: true })
-  while (store.reclaim(9));
+  reclaimAll(store)
   expect(store.keys.size).toBe(100)
+
+  // The NOSPACE alarm makes the store give up its tombstones, so the next snapshot must be a full one.
   const alarm = { type: 'alarm', alarm: 1, member: 1n, quotaBytes: 9 } as const
   store.apply({ ...alarm, on: true })
-  while (store.reclaim(9));
-  expect([store.keys.size, store.sizeBytes]).toEqual([0, 0])
+  reclaimAll(store)
+  expect(store.keys.size).toBe(0)
+  expect(store.sizeBytes).toBe(0)
   expect(bench.take(2)).toEqual(['snapshot-2-1'])
+
   store.apply({ ...alarm, on: false })
   for (let i = 0; i < 100; i++) bench.put(`key${i}`, 'new')
   expect(bench.take(3)).toEqual(['increment-3-1-2-1', 'snapshot-2-1'])
@@ -142,9 +170,11 @@ test('after a crash, an incremental snapshot without its base does not hide a us
   bench.take(9)
   bench.put('key1', 'changed')
   bench.take(12)
+
   const { disk } = bench
   disk.write('increment-12-1-10-1', 0, bytes('of the snapshot at 10, which is gone'))
   expect([...disk.files.keys()].toSorted()).toEqual(['increment-12-1-10-1', 'increment-12-1-9-1', 'snapshot-9-1'])
+
   expect(bench.restart(12)).toMatchObject({ index: 12 })
 })
 
@@ -156,9 +186,12 @@ test('an incremental snapshot of a different state is rejected', () => {
     bench.put('key1', `${index}`)
     bench.take(index)
   }
+
+  // The names now form a chain that skips the increment at index 2.
   bench.disk.rename('increment-3-1-2-1', 'increment-2-1-1-1', silent)
   bench.disk.rename('increment-4-1-3-1', 'increment-4-1-2-1', silent)
   bench.run()
+
   expect(bench.restart(4)).toMatchObject({ message: 'increment-2-1-1-1: its contents do not match its name' })
 })
 
@@ -169,14 +202,18 @@ test('incremental snapshots continue if there is no space for a full one', () =>
   bench.take(1)
   for (let i = 0; i < 300; i++) bench.put('key1', 'y'.repeat(100))
   bench.take(2)
+
+  // After a compaction a full snapshot is due, but the disk has only 5,000 bytes left.
   const { store } = bench.machine
   store.apply({ type: 'compact', revision: store.revision, physical: true })
-  while (store.reclaim(9));
+  reclaimAll(store)
   bench.put('key1', 'changed')
-  faults.capacity = [...bench.disk.files.values()].reduce((sum, file) => sum + file.bytes.length, 5000)
+  const usedBytes = [...bench.disk.files.values()].reduce((sum, file) => sum + file.bytes.length, 0)
+  faults.capacity = usedBytes + 5000
   expect(bench.take(3)).toEqual(['increment-2-1-1-1', 'snapshot-1-1'])
   bench.run(10_000)
   expect(bench.take(3)).toEqual(['increment-2-1-1-1', 'increment-3-1-2-1', 'snapshot-1-1'])
+
   faults.capacity = undefined
   bench.run(600_000)
   expect(bench.take(4)).toEqual(['snapshot-4-1'])
@@ -189,8 +226,11 @@ test.for([
 ])('a snapshot of $state bytes is due after about $journal bytes of journal', ({ state, journal }) => {
   const bench = new Bench()
   const snapshots = bench.start({ bytes: 4000 })
+
   bench.put('key', 'v'.repeat(state))
-  expect([snapshots.taker.due(1, journal - 100, 1), snapshots.taker.due(1, journal + 100, 1)]).toEqual([false, true])
+
+  expect(snapshots.taker.due(1, journal - 100, 1)).toBe(false)
+  expect(snapshots.taker.due(1, journal + 100, 1)).toBe(true)
 })
 
 test('while a peer may need full snapshots, each waits until the journal has grown by half its size', () => {
@@ -198,13 +238,17 @@ test('while a peer may need full snapshots, each waits until the journal has gro
   bench.snapshots = bench.start({ entries: 2, bytes: 4000 })
   const { snapshots } = bench
   const take = (index: number): void => {
-    snapshots.taker.take(at(index))
+    snapshots.taker.take(snapshotAt(index))
     bench.run()
   }
+
   bench.put('key', 'v'.repeat(6000))
   take(1)
   take(2)
+
   snapshots.server.serve('b', { type: 'fetch', index: 2, term: 1, offset: 0 })
   take(2)
-  expect([snapshots.taker.due(1, 2900, 1), snapshots.taker.due(1, 3100, 1)]).toEqual([false, true])
+
+  expect(snapshots.taker.due(1, 2900, 1)).toBe(false)
+  expect(snapshots.taker.due(1, 3100, 1)).toBe(true)
 })

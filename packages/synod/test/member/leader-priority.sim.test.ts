@@ -3,8 +3,9 @@ import { assert, type NodeId } from '../../src/core/index.ts'
 import { tallyOperation } from '../../src/testing/tally-machine.ts'
 import { HealthCluster, timeout } from '../fixtures/health-cluster.ts'
 
-// Goal: leadership moves to the best voter, and a preferred member that is unreliable does not keep interrupting writes.
-// Method: whole members on virtual disks and links. Times are in election timeouts.
+// Goal: leadership moves to the best voter, and a preferred member that is unreliable does not keep interrupting
+// writes. Method: whole members on virtual disks and links. Times are in election timeouts: `check(n)` runs for n of
+// them. A member's priority counts only after it has been healthy for some time, which is its probation.
 
 const ignore = (): void => undefined
 const unobserved = { applied: ignore, failed: ignore, readable: ignore }
@@ -52,13 +53,18 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test.each(['a', 'b', 'c'])('leadership moves to %s and stays there', (id) => {
     const cluster = new Cluster(engine, { priorities: { a: 1, b: 1, c: 1, [id]: 2 } })
     const first = cluster.leading
+
     cluster.check(30)
-    expect([cluster.leading, cluster.moves]).toEqual([id, first === id ? [] : [id]])
+
+    expect(cluster.leading).toBe(id)
+    expect(cluster.moves).toEqual(first === id ? [] : [id])
   })
 
   test('equal priorities move nothing', () => {
     const cluster = new Cluster(engine, { priorities: { a: 1, b: 1, c: 1 } })
+
     cluster.check(30)
+
     expect(cluster.moves).toEqual([])
   })
 
@@ -66,12 +72,14 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     const priorities: Record<NodeId, number> = {}
     const cluster = new Cluster(engine, { priorities })
     const followers = cluster.followers()
+
     for (const [i, id] of followers.entries()) {
       priorities[id] = i + 1
       cluster.restart(id)
       cluster.check(2)
     }
     cluster.check(25)
+
     expect(cluster.moves).toEqual(followers.slice(1))
   })
 
@@ -79,8 +87,10 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     'a stopping leader hands over to %s, the second best, and leads again after its restart',
     (id) => {
       const cluster = preferringA({ priorities: { a: 2, [id]: 1 } })
+
       cluster.stop('a')
       expect(cluster.leadsWithin(0.2, id)).toBe(true)
+
       cluster.restart('a')
       expect(cluster.leadsWithin(8, 'a')).toBe(false)
       expect(cluster.leadsWithin(5, 'a')).toBe(true)
@@ -90,16 +100,19 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test('a member that restarts between two checks starts its probation again', () => {
     const cluster = preferringA()
     cluster.restart('a')
+
     for (let i = 0; i < 6; i++) {
       cluster.check(6)
       cluster.kill('a')
       cluster.start('a')
     }
+
     expect(cluster.moves).toEqual([])
   })
 
   test('a member that crashes whenever it leads is tried less and less often', () => {
     const cluster = preferringA({ priorities: { a: 2, b: 1 } })
+
     for (const probation of [10, 40, 160]) {
       cluster.restart('a')
       expect(cluster.leadsWithin(probation - 2, 'a')).toBe(false)
@@ -110,21 +123,26 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
   test('a member whose link keeps failing loses leadership to the second best', () => {
     const cluster = preferringA({ priorities: { a: 2, b: 1 } })
+
     for (let i = 0; i < 6; i++) {
       cluster.isolate('a')
       cluster.check(5)
       cluster.heal()
       cluster.check(15)
     }
-    expect([cluster.leading, cluster.moves.filter((id) => id === 'a')]).toEqual(['b', ['a']])
+
+    expect(cluster.leading).toBe('b')
+    expect(cluster.moves.filter((id) => id === 'a')).toEqual(['a'])
   })
 
   test('a transfer that fails is repeated less and less often, and fails no write', () => {
     const cluster = preferringA()
     cluster.restart('a')
     cluster.check(2)
+
     cluster.present('a').engine.setEligible?.(false)
     cluster.check(100, () => expect(cluster.write('b')).toBeTypeOf('number'))
+
     expect(cluster.moves).toEqual(['a', 'a'])
   })
 
@@ -142,25 +160,31 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     const cluster = preferringA()
     cluster.restart('a')
     cluster.check(8)
+
     fault(cluster)
     cluster.check(8)
+
     expect(cluster.moves).toEqual([])
   })
 
   test('no transfer begins to a member that cannot reach another voter', () => {
     const cluster = preferringA()
     cluster.restart('a')
+
     const other = cluster.followers().find((id) => id !== 'a')
     cluster.cut.add(`a>${other}`).add(`${other}>a`)
     cluster.check(30)
+
     expect(cluster.moves).toEqual([])
   })
 
   test('a member that cannot save a snapshot leads again only once it can', () => {
     const cluster = preferringA({ entries: 10 })
+
     cluster.node('a').disk.faults.capacity = 0
     cluster.puts(1, 12, () => 'b')
     expect(cluster.leadsWithin(30, 'a')).toBe(false)
+
     cluster.node('a').disk.faults.capacity = Infinity
     cluster.puts(1, 12, () => 'b')
     expect(cluster.leadsWithin(100, 'a')).toBe(true)
@@ -168,23 +192,29 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
   test("an operator's choice lasts for 300 election timeouts, even if the previous leader restarts", () => {
     const cluster = preferringA({ priorities: { a: 2, b: 1 } })
+
     expect(cluster.present('a').transfer('c')).toBe(true)
     cluster.run(timeout / 10)
     cluster.restart('a')
+
     cluster.check(290)
-    expect([cluster.leading, cluster.moves]).toEqual(['c', []])
+    expect(cluster.leading).toBe('c')
+    expect(cluster.moves).toEqual([])
     expect(cluster.leadsWithin(10, 'a')).toBe(true)
   })
 
   test("a crash just after leadership was moved back does not count as an operator's choice", () => {
     const cluster = preferringA()
+
     expect(cluster.present('a').transfer('c')).toBe(true)
     cluster.check(4)
     expect(cluster.present('c').transfer('a')).toBe(true)
     cluster.run(timeout / 10)
+
     cluster.kill('a')
     cluster.check(3)
     cluster.start('a')
+
     expect(cluster.leadsWithin(50, 'a')).toBe(true)
   })
 
@@ -193,8 +223,10 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.change(cluster.leading, { type: 'addLearner', id: 'd', contact: '' })
     cluster.add('d')
     cluster.start('d')
+
     cluster.check(20)
     expect(cluster.moves).toEqual([])
+
     expect(cluster.change(cluster.leading, { type: 'promote', id: 'd' })).toHaveProperty('index')
     expect(cluster.leadsWithin(5, 'd')).toBe(true)
   })
@@ -202,9 +234,13 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test('a member that goes back to an earlier release loses its priority', () => {
     const cluster = preferringA()
     cluster.restart('a')
+
+    // Members of an earlier release send no watermark in their handshakes.
     vi.spyOn(cluster.present('a'), 'lastSeen').mockReturnValue(undefined)
     cluster.check(30)
-    expect([cluster.seenBy(cluster.leading), cluster.moves]).toEqual([{ tolerance: 1, a: 'unknown' }, []])
+
+    expect(cluster.seenBy(cluster.leading)).toEqual({ tolerance: 1, a: 'unknown' })
+    expect(cluster.moves).toEqual([])
   })
 
   test('leadership moves under load with round trips of 0.3 election timeouts', () => {
@@ -216,13 +252,17 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     const bottlenecks = pairs.map((between) => ({ type: 'link', between, roundTrip: 0.3 * timeout, megabits: 10 }))
     const cluster = preferringA({ priorities: { a: 2, b: 1 }, bottlenecks })
     using transfer = vi.spyOn(cluster.present('a').engine, 'transfer')
+
     cluster.load(3, 'c')
     cluster.stop('a')
     cluster.load(3, 'c')
-    expect([cluster.leading, transfer.mock.calls]).toEqual(['b', [['b']]])
+    expect(cluster.leading).toBe('b')
+    expect(transfer.mock.calls).toEqual([['b']])
+
     cluster.restart('a')
     cluster.load(20, 'c')
-    expect([cluster.leading, cluster.moves]).toEqual(['a', ['a']])
+    expect(cluster.leading).toBe('a')
+    expect(cluster.moves).toEqual(['a'])
   })
 })
 

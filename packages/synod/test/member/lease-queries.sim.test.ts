@@ -7,6 +7,7 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: only a confirmed leader responds to a lease query, and the response reaches only that query.
 // Method: whole members in the simulator. In place of a lessor, each responds with the lease's ID.
+// A response of undefined means that the query was declined or given up.
 
 function started(engine: EngineName = 'raft', nodes?: readonly NodeId[]) {
   const cluster = new TallyCluster({ engine, nodes, options: { retry: 1000 } }, (given) => new MemberWithLeases(given))
@@ -14,29 +15,37 @@ function started(engine: EngineName = 'raft', nodes?: readonly NodeId[]) {
   cluster.puts(1, 1)
   // The members publish their metadata.
   cluster.run(1500)
-  const asked: LeaseQuery[] = []
+
+  const receivedQueries: LeaseQuery[] = []
   for (const id of cluster.members)
     cluster.present(id).leaseQueries.responder = (query) => {
-      asked.push(query)
+      receivedQueries.push(query)
       return Number(query.lease)
     }
+
   const [follower = ''] = cluster.followers()
   const leader = present(cluster.leader(), 'a leader')
-  /** Returns the list to which the responses are added, or undefined if the query was not sent. */
-  const send = (lease: bigint, followsRead: boolean): (number | undefined)[] | undefined => {
+
+  /**
+   * Renews a lease from the follower. `followsRead` says that a linearizable read has preceded the query. Returns the
+   * list to which the responses are added, or undefined if the query was not sent.
+   */
+  const renew = (lease: bigint, followsRead: boolean): (number | undefined)[] | undefined => {
     const responses: (number | undefined)[] = []
     const { leaseQueries } = cluster.present(follower)
     const isSent = leaseQueries.send({ lease, renews: true, followsRead }, (seconds) => responses.push(seconds))
     cluster.run(50)
     return isSent ? responses : undefined
   }
+
   /** Sends a query without the sender's own checks. */
   const transmit = (followsRead: boolean, term = cluster.present(leader).status.term): void => {
     const query = { lease: 1n, renews: true, followsRead }
     cluster.present(follower).core.transmit(leader, { type: 'leaseQuery', term, id: 1, query })
     cluster.run(50)
   }
-  return { cluster, asked, follower, leader, send, transmit }
+
+  return { cluster, receivedQueries, follower, leader, renew, transmit }
 }
 
 describe.each<[string, EngineName]>([
@@ -44,48 +53,59 @@ describe.each<[string, EngineName]>([
   ['Multi-Paxos', 'multi-paxos'],
 ])('%s', (_, engine) => {
   test('the leader of three responds without a read and without writing to the log', () => {
-    const { cluster, leader, send } = started(engine)
+    const { cluster, leader, renew } = started(engine)
     const { lastIndex } = cluster.present(leader).status
-    expect([send(5n, false), send(6n, true)]).toEqual([[5], [6]])
+
+    expect(renew(5n, false)).toEqual([5])
+    expect(renew(6n, true)).toEqual([6])
     expect(cluster.present(leader).status.lastIndex).toBe(lastIndex)
   })
 
   test('pitfall G5: two of five members are not a quorum, so a query must follow a read', () => {
-    const { asked, send, transmit } = started(engine, ['a', 'b', 'c', 'd', 'e'])
+    const { receivedQueries, renew, transmit } = started(engine, ['a', 'b', 'c', 'd', 'e'])
+
     transmit(false)
-    expect(asked).toEqual([])
-    expect([send(5n, false), send(6n, true)]).toEqual([undefined, [6]])
+    expect(receivedQueries).toEqual([])
+
+    expect(renew(5n, false)).toBeUndefined()
+    expect(renew(6n, true)).toEqual([6])
   })
 })
 
 test('pitfall G5: a deposed leader declines a query from a later term', () => {
-  const { cluster, asked, leader, transmit } = started()
+  const { cluster, receivedQueries, leader, transmit } = started()
+
   for (const followsRead of [false, true]) transmit(followsRead, cluster.present(leader).status.term + 1)
-  expect(asked).toEqual([])
+
+  expect(receivedQueries).toEqual([])
 })
 
 test('pitfall G5: a leader declines while it has not applied a committed entry', () => {
-  const { cluster, leader, send } = started()
+  const { cluster, leader, renew } = started()
   const member = cluster.present(leader)
   Object.assign(member.machine, { applyInSteps: () => true, proceed: () => true })
   cluster.put(leader, 1, 100)
-  expect([send(5n, false), send(6n, true)]).toEqual([[undefined], [undefined]])
+
+  expect(renew(5n, false)).toEqual([undefined])
+  expect(renew(6n, true)).toEqual([undefined])
 })
 
 test('pitfall G5: a member that repairs its journal does not confirm the leader', () => {
-  const { cluster, follower, send } = started()
+  const { cluster, follower, renew } = started()
   vi.spyOn(cluster.present(follower).status, 'repairing', 'get').mockReturnValue(true)
-  expect([send(5n, false), send(6n, true)]).toEqual([undefined, [6]])
+
+  expect(renew(5n, false)).toBeUndefined()
+  expect(renew(6n, true)).toEqual([6])
 })
 
 test('a renewal that the leader records first gets one response, after the record', () => {
-  const { cluster, leader, send } = started()
+  const { cluster, leader, renew } = started()
   const { leaseQueries } = cluster.present(leader)
   const waiting: ((seconds: number) => void)[] = []
   leaseQueries.responder = () => undefined
   leaseQueries.recorder = (_, renewed) => waiting.push(renewed) > 0
 
-  const responses = send(5n, false)
+  const responses = renew(5n, false)
   expect(responses).toEqual([])
 
   waiting[0]?.(60)
@@ -94,28 +114,35 @@ test('a renewal that the leader records first gets one response, after the recor
 })
 
 test('a query without a response is given up after the retry interval, or when the leader changes', () => {
-  const { cluster, leader, send } = started()
+  const { cluster, leader, renew } = started()
   cluster.present(leader).leaseQueries.handleQuery = () => {}
-  const lost = send(5n, false)
+
+  const lost = renew(5n, false)
   cluster.run(2000)
-  const orphaned = send(6n, false)
+
+  const orphaned = renew(6n, false)
   cluster.present(leader).transfer()
   cluster.run(100)
-  expect([lost, orphaned]).toEqual([[undefined], [undefined]])
+
+  expect(lost).toEqual([undefined])
+  expect(orphaned).toEqual([undefined])
 })
 
 test('a response to a query from before a restart is not taken for a new one', () => {
-  const { cluster, follower, leader, send } = started()
+  const { cluster, follower, leader, renew } = started()
   const { leaseQueries } = cluster.present(leader)
   const handle = leaseQueries.handleQuery.bind(leaseQueries)
   const delayed: Parameters<typeof handle>[] = []
   leaseQueries.handleQuery = (...query) => void delayed.push(query)
-  send(5n, true)
+
+  // The leader holds back one query from before the follower's restart and one from after it, and then handles both.
+  renew(5n, true)
   cluster.kill(follower)
   cluster.start(follower)
   cluster.puts(2, 2, () => follower)
-  const responses = send(6n, true)
+  const responses = renew(6n, true)
   expect(delayed).toHaveLength(2)
+
   for (const query of delayed) {
     handle(...query)
     cluster.run(50)
@@ -124,8 +151,10 @@ test('a response to a query from before a restart is not taken for a new one', (
 })
 
 test('with PBFT, no query is sent or accepted', () => {
-  const { asked, send, transmit } = started('pbft')
-  expect(send(5n, true)).toBeUndefined()
+  const { receivedQueries, renew, transmit } = started('pbft')
+
+  expect(renew(5n, true)).toBeUndefined()
+
   transmit(true)
-  expect(asked).toEqual([])
+  expect(receivedQueries).toEqual([])
 })

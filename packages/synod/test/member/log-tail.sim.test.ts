@@ -18,7 +18,9 @@ function putEach(cluster: TallyCluster, from: number, to: number): void {
 
 test('members keep a short log tail while all are caught up', () => {
   const cluster = started()
+
   putEach(cluster, 1, 1000)
+
   for (const id of cluster.nodes.keys()) {
     const { status, journal } = cluster.present(id)
     expect(journal.length).toBeLessThan(64 * 1024)
@@ -31,8 +33,10 @@ test('a leader keeps the entries that a follower lacks, so it needs no snapshot'
   const [away = 'b'] = cluster.followers()
   putEach(cluster, 1, 300)
   const { lastIndex } = cluster.present(away).status
+
   cluster.kill(away)
   putEach(cluster, 301, 1200)
+
   const leader = [...cluster.nodes.keys()].find((id) => id !== away && cluster.present(id).status.leading)
   const { compacted, snapshot } = cluster.present(leader ?? away).status
   expect(snapshot?.index).toBeGreaterThan(1000)

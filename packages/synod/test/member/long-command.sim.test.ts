@@ -13,6 +13,7 @@ const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) =>
 const nodes = ['a', 'b', 'c']
 const everything = rangeOf(bytes('\0'), { rangeEnd: bytes('\0'), countOnly: true })
 
+/** Three members with a store each. `answers` lists the responses as "name: result", where a read counts the keys. */
 class Cluster {
   readonly machines = new Map<NodeId, ReplicatedStore>()
   readonly answers: string[] = []
@@ -69,7 +70,7 @@ class Cluster {
   }
 }
 
-function filled(): Cluster {
+function clusterWithFiftyKeys(): Cluster {
   const cluster = new Cluster()
   for (let i = 0; i < 50; i++) cluster.submit('put', putOf(bytes(`key${i}`), bytes('v')))
   cluster.run(() => cluster.answers.length === 50)
@@ -80,15 +81,18 @@ function filled(): Cluster {
 const deletion: Operation = { type: 'deleteRange', key: bytes('k'), rangeEnd: bytes('l'), prevKv: false }
 
 test('reads and writes during a long deletion come after it, and the members agree', () => {
-  const cluster = filled()
+  const cluster = clusterWithFiftyKeys()
+
   cluster.submit('delete', deletion)
   cluster.submit('same command', putOf(bytes('key1'), bytes('new')))
   cluster.run(() => cluster.isDeleting)
   cluster.read('read', cluster.leader)
   cluster.submit('next command', putOf(bytes('key2'), bytes('new')))
   cluster.run(() => cluster.answers.length === 4)
+
   expect(cluster.answers.slice(0, 2)).toEqual(['delete: deleteRange', 'same command: put'])
   expect(cluster.answers.slice(2).toSorted()).toEqual(['next command: put', expect.stringMatching(/^read: [12]$/)])
+
   const hashes = (): unknown[] =>
     nodes.map((id) => {
       const hashing = cluster.machines.get(id)?.store.hashKv(0)
@@ -99,32 +103,40 @@ test('reads and writes during a long deletion come after it, and the members agr
 })
 
 test('a read at any moment sees all keys of a long deletion, or none', () => {
-  const cluster = filled()
+  const cluster = clusterWithFiftyKeys()
+
   cluster.world.schedule.after(20, () => cluster.submit('delete', deletion))
   for (let i = 0; i < 200; i++)
     for (const id of nodes) cluster.world.schedule.after(i / 2, () => cluster.read('read', id))
+  // There are 600 reads and one deletion.
   cluster.run(() => cluster.answers.length === 601)
+
   expect(new Set(cluster.answers)).toEqual(new Set(['read: 50', 'delete: deleteRange', 'read: 0']))
 })
 
 test('a member that is stopped during a long deletion responds to it first', () => {
-  const cluster = filled()
+  const cluster = clusterWithFiftyKeys()
   cluster.submit('delete', deletion)
   cluster.run(() => cluster.isDeleting)
+
   const { leader, world, answers } = cluster
-  let atTheEnd: string[] | undefined
-  world.member(leader)?.stop(() => (atTheEnd = [...answers]))
-  cluster.run(() => atTheEnd !== undefined)
-  expect(atTheEnd).toEqual(['delete: deleteRange'])
+  let answersWhenStopped: string[] | undefined
+  world.member(leader)?.stop(() => (answersWhenStopped = [...answers]))
+  cluster.run(() => answersWhenStopped !== undefined)
+
+  expect(answersWhenStopped).toEqual(['delete: deleteRange'])
 })
 
 test('a member that crashes during a long deletion applies all of it after a restart', () => {
-  const cluster = filled()
+  const cluster = clusterWithFiftyKeys()
   cluster.submit('delete', deletion)
   cluster.run(() => cluster.isDeleting)
+
   const { leader, world } = cluster
   world.kill(leader)
   world.start(leader)
+
+  // The store starts at revision 1, and the puts and the deletion add 51.
   cluster.run(() => nodes.every((id) => cluster.machines.get(id)?.store.revision === 52))
   expect(nodes.map((id) => cluster.machines.get(id)?.store.tree.count)).toEqual([0, 0, 0])
 })

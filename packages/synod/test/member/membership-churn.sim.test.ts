@@ -6,9 +6,10 @@ import { runMembershipChurn } from '../fixtures/member/membership-churn.ts'
  * halts without reason, and the cluster converges. Method: random runs of sixty events each, after which all faults are
  * healed. Runs are added until each important event has occurred often enough.
  */
-const least = { runs: 20, times: 4 }
+const minimum = { runs: 20, occurrences: 4 }
+const runsMax = 100
 
-const wanted = [
+const importantEvents = [
   'addVoter: done',
   'addLearner: done',
   'promote: done',
@@ -24,11 +25,13 @@ const wanted = [
 
 it('membership changes are safe under crashes, partitions and replaced disks', () => {
   const counts: Record<string, number> = {}
-  const rare = (): string[] => wanted.filter((what) => (counts[what] ?? 0) < least.times)
-  for (let seed = 1; seed <= least.runs || (rare().length > 0 && seed <= 100); seed++) {
-    const play = runMembershipChurn(seed)
-    expect(play.violations, `seed ${seed}`).toEqual([])
-    for (const [what, times] of Object.entries(play.counts)) counts[what] = (counts[what] ?? 0) + times
+  const rareEvents = (): string[] => importantEvents.filter((event) => (counts[event] ?? 0) < minimum.occurrences)
+
+  for (let seed = 1; seed <= minimum.runs || (rareEvents().length > 0 && seed <= runsMax); seed++) {
+    const run = runMembershipChurn(seed)
+    expect(run.violations, `seed ${seed}`).toEqual([])
+    for (const [event, times] of Object.entries(run.counts)) counts[event] = (counts[event] ?? 0) + times
   }
-  expect(rare()).toEqual([])
+
+  expect(rareEvents()).toEqual([])
 })

@@ -5,6 +5,10 @@ import { raftCodec } from '../../src/protocols/raft/index.ts'
 import type { VirtualDisk } from '../../src/simulator/index.ts'
 import { TallyCluster as Cluster } from '../fixtures/member/tally-cluster.ts'
 
+// Goal: members can be added and removed while the cluster runs, and a member that has lost its disk cannot return.
+// Method: each test begins with three simulated Raft members a, b and c, which have applied five writes. `cluster.cut`
+// holds the broken links as "from>to", and `cluster.onFrame` drops a frame by returning false.
+
 /** Returns the type of the message in a frame. */
 function kindOf(frame: Uint8Array): string {
   return readPeerMessage(openFrame(frame, crc32), raftCodec).type
@@ -18,8 +22,8 @@ function addLearner(id: NodeId): MembershipChange {
   return { type: 'addLearner', id, contact: '{"v":1}' }
 }
 
-/** There is a leader, and every running member has applied everything that is decided there. */
-function settled(cluster: Cluster): boolean {
+/** Whether there is a leader, and every running member has applied everything that is decided there. */
+function isSettled(cluster: Cluster): boolean {
   const leader = cluster.leader()
   if (leader === undefined) return false
   const { committedMembership, decided } = cluster.present(leader).status
@@ -36,9 +40,9 @@ function join(cluster: Cluster, id: NodeId): void {
   expect(cluster.change(leader, addVoter(id))).toHaveProperty('index')
   cluster.add(id)
   cluster.start(id)
-  expect(cluster.run(10_000, () => votersAt(cluster, cluster.leader() ?? 'a').includes(id) && settled(cluster))).toBe(
-    true,
-  )
+
+  const isVoter = (): boolean => votersAt(cluster, cluster.leader() ?? 'a').includes(id)
+  expect(cluster.run(10_000, () => isVoter() && isSettled(cluster))).toBe(true)
 }
 
 const segment = 'journal-0000000001'
@@ -53,11 +57,14 @@ function recordsOf(disk: VirtualDisk): number[] {
 }
 
 /** Corrupts all records but the header of the last one, which proves that the earlier ones were synced. */
-function leaveOnlyThatItWasSynced(disk: VirtualDisk): void {
-  const [first = 0, last = 0] = [recordsOf(disk).at(0), recordsOf(disk).at(-1)]
-  const control = segmentOf(disk).readUInt32LE(last + 8)
+function corruptAllButLastHeader(disk: VirtualDisk): void {
+  const records = recordsOf(disk)
+  const first = records.at(0) ?? 0
+  const last = records.at(-1) ?? 0
+  const controlBytes = segmentOf(disk).readUInt32LE(last + 8)
+
   disk.corrupt(segment, first, last - first)
-  disk.corrupt(segment, last + 40 + control, 1)
+  disk.corrupt(segment, last + 40 + controlBytes, 1)
 }
 
 let cluster: Cluster
@@ -70,32 +77,40 @@ beforeEach(() => {
 describe('a member that is added', () => {
   it('as a voter is a learner until it has caught up, and then a voter everywhere', () => {
     const [follower = 'b'] = cluster.followers()
+
     const answer = cluster.change(follower, addVoter('d'))
     expect(answer).toMatchObject({ membership: { voters: ['a', 'b', 'c'], learners: ['d'], joining: ['d'] } })
+
     cluster.add('d')
     cluster.start('d')
     expect(cluster.run(10_000, () => votersAt(cluster, follower).includes('d'))).toBe(true)
     expect(cluster.run(1_000, () => votersAt(cluster, 'd').includes('d'))).toBe(true)
+
     expect(cluster.put('d', 6)).toBe(6)
     expect(cluster.read('d')).toEqual([1, 2, 3, 4, 5, 6])
   })
 
   it('catches up from a snapshot if the log was compacted', () => {
     cluster.puts(6, 400)
+
     join(cluster, 'd')
+
     expect(cluster.logs).toContain('d info installed a snapshot')
     expect(cluster.read('d')).toHaveLength(400)
   })
 
   it('as a learner stays one until it is promoted, which requires that it has caught up', () => {
     const [follower = 'b'] = cluster.followers()
+
     expect(cluster.change(follower, addLearner('d'))).toHaveProperty('index')
     const refused = { name: 'Rejected', detail: { code: 'not-caught-up' } }
     expect(cluster.change(follower, { type: 'promote', id: 'd' })).toMatchObject(refused)
+
     cluster.add('d')
     cluster.start('d')
     cluster.run(5_000)
     expect(votersAt(cluster, follower)).toEqual(['a', 'b', 'c'])
+
     expect(cluster.change(follower, { type: 'promote', id: 'd' })).toMatchObject({
       membership: { voters: ['a', 'b', 'c', 'd'] },
     })
@@ -107,6 +122,7 @@ describe('a member that is added', () => {
     const [other = 'b'] = others
     expect(cluster.change(other, addVoter('d'))).toHaveProperty('index')
     cluster.add('d')
+
     // The entry with its disk ID reaches only the new member.
     cluster.onFrame = (from, to, frame) => {
       if (to === leader && from === 'd' && kindOf(frame) === 'change')
@@ -114,33 +130,40 @@ describe('a member that is added', () => {
       return true
     }
     cluster.start('d')
-    const isNamed = (): boolean => {
+    const hasDiskInLog = (): boolean => {
       const { membership, committedMembership } = cluster.present('d').status
-      return [membership, committedMembership].map(({ contacts }) => readContact(contacts['d']).disk).join() !== ','
+      return [membership, committedMembership].some(({ contacts }) => readContact(contacts['d']).disk !== undefined)
     }
-    expect(cluster.run(5_000, isNamed)).toBe(true)
+    expect(cluster.run(5_000, hasDiskInLog)).toBe(true)
+
     cluster.kill(leader)
     expect(readContact(cluster.present('d').status.committedMembership.contacts['d']).disk).toBeUndefined()
+
     // It also misses the next leader's first entry, which would overwrite that entry.
     for (const id of others) cluster.cut.add(`${id}>d`)
     expect(cluster.run(10_000, () => cluster.leader() !== undefined)).toBe(true)
     cluster.run(500)
+
     cluster.heal()
     expect(cluster.run(10_000, () => votersAt(cluster, 'd').includes('d'))).toBe(true)
     expect(cluster.present('d').status.leader).not.toBe(leader)
   })
 
   it('is subject to the learner limit, and needs a unique address', () => {
-    const at = (id: NodeId, url: string): MembershipChange => ({
+    const learnerAt = (id: NodeId, url: string): MembershipChange => ({
       type: 'addLearner',
       id,
       contact: JSON.stringify({ v: 1, peerUrls: [url] }),
     })
-    expect(cluster.change('a', at('d', 'http://d:1'))).toHaveProperty('index')
+    expect(cluster.change('a', learnerAt('d', 'http://d:1'))).toHaveProperty('index')
+
     const outcome = (change: MembershipChange): unknown => cluster.change('b', change)
-    expect(outcome(at('e', 'http://d:1'))).toMatchObject({ name: 'Rejected', detail: { code: 'exists' } })
-    expect(outcome(at('e', 'http://e:1'))).toMatchObject({ name: 'Rejected', detail: { code: 'too-many-learners' } })
-    expect(outcome(at('e', 'nowhere'))).toMatchObject({ name: 'Rejected', detail: { code: 'malformed' } })
+    expect(outcome(learnerAt('e', 'http://d:1'))).toMatchObject({ name: 'Rejected', detail: { code: 'exists' } })
+    expect(outcome(learnerAt('e', 'http://e:1'))).toMatchObject({
+      name: 'Rejected',
+      detail: { code: 'too-many-learners' },
+    })
+    expect(outcome(learnerAt('e', 'nowhere'))).toMatchObject({ name: 'Rejected', detail: { code: 'malformed' } })
     const moved = { type: 'update', id: 'a', contact: '{"v":1,"peerUrls":["http://d:1"]}' } as const
     expect(outcome(moved)).toMatchObject({ name: 'Rejected', detail: { code: 'exists' } })
   })
@@ -154,10 +177,12 @@ describe('a joined member that has lost its membership records', () => {
     join(cluster, 'd')
     cluster.run(100)
     cluster.kill('d')
+
     const { disk } = cluster.node('d')
     const records = recordsOf(disk)
-    const at = (record: number): number => records.at(record) ?? 0
-    disk.corrupt(segment, at(first), at(end) - at(first))
+    const offsetOf = (record: number): number => records.at(record) ?? 0
+    disk.corrupt(segment, offsetOf(first), offsetOf(end) - offsetOf(first))
+
     for (const id of ['a', 'b', 'c']) cluster.cut.add(`${id}>d`)
     cluster.start('d')
     cluster.run(500)
@@ -165,8 +190,10 @@ describe('a joined member that has lost its membership records', () => {
     const { repairing, membership } = cluster.present('d').status
     expect({ repairing, voters: membership.voters }).toEqual({ repairing: true, voters: [] })
     expect(cluster.present('d').health.condition).toBe('repairing')
+
     cluster.heal()
     expect(cluster.run(10_000, () => !cluster.present('d').status.repairing)).toBe(true)
+
     // Its report must first reach the leader.
     cluster.run(50)
     cluster.present(cluster.leader() ?? 'a').transfer('d')
@@ -182,12 +209,20 @@ describe('a membership change', () => {
     let lost = 0
     let answers = 0
     let answer: unknown
-    cluster.onFrame = (_from, to, frame) => to !== follower || kindOf(frame) !== 'changing' || ++lost > 3
+    // The first three responses to the follower are lost.
+    cluster.onFrame = (_from, to, frame) => {
+      if (to !== follower || kindOf(frame) !== 'changing') return true
+
+      lost++
+      return lost > 3
+    }
+
     cluster.present(follower).change([addLearner('d')], (outcome) => {
       answers++
       answer = outcome
     })
     cluster.run(5_000)
+
     expect(lost).toBeGreaterThan(3)
     expect(answers).toBe(1)
     expect(answer).toMatchObject({ membership: { learners: ['d'] } })
@@ -195,9 +230,11 @@ describe('a membership change', () => {
 
   it('waits for the previous change', () => {
     const outcomes: unknown[] = []
+
     for (const [i, id] of ['d', 'e', 'f'].entries()) {
       cluster.present(['a', 'b', 'c'][i] ?? 'a').change([addVoter(id)], (outcome) => outcomes.push(outcome))
     }
+
     expect(cluster.run(5_000, () => outcomes.length === 3)).toBe(true)
     for (const outcome of outcomes) expect(outcome).toHaveProperty('index')
     expect(cluster.present('a').status.membership.joining).toEqual(['d', 'e', 'f'])
@@ -206,6 +243,7 @@ describe('a membership change', () => {
   it('times out on a member that has not been admitted yet', () => {
     const alone = new Cluster()
     alone.start('a')
+
     const outcome = alone.change('a', addLearner('d'))
     expect(alone.present('a').phase).toBe('joining')
     expect(outcome).toMatchObject({ name: 'Rejected', detail: { code: 'no-leader' } })
@@ -215,8 +253,10 @@ describe('a membership change', () => {
     const [down = 'b', other = 'c'] = cluster.followers()
     cluster.kill(down)
     cluster.run(1_000)
+
     const leader = cluster.leader() ?? 'a'
     const refused = cluster.change(leader, { type: 'remove', id: other })
+
     expect(refused).toMatchObject({ name: 'Rejected', detail: { code: 'loses-quorum' } })
     expect(refused).toHaveProperty(
       'message',
@@ -226,30 +266,36 @@ describe('a membership change', () => {
 
   it('pitfall G2: with an unknown outcome is never reported as applied or rejected', () => {
     const outcomes = { Changed: 0, Rejected: 0, Unknown: 0 }
-    for (let after = 0; after < 60; after++) {
-      const world = new Cluster({ seed: 100 + after })
+
+    // In each run, the leader fails a little later after the request: it is isolated in every third, and else killed.
+    for (let step = 0; step < 60; step++) {
+      const world = new Cluster({ seed: 100 + step })
       world.startAll()
       const leader = world.leader() ?? 'a'
       const [follower = 'b'] = world.followers()
       let outcome: MembershipChanged | Failure | undefined
+
       // In every second run, the leader's response is lost.
-      world.onFrame = (_from, _to, frame) => after % 2 === 0 || kindOf(frame) !== 'changing'
-      world.present(follower).change([addLearner('d')], (said) => (outcome = said))
-      world.run(after * 0.1)
-      if (after % 3 === 0) world.isolate(leader)
+      world.onFrame = (_from, _to, frame) => step % 2 === 0 || kindOf(frame) !== 'changing'
+      world.present(follower).change([addLearner('d')], (result) => (outcome = result))
+      world.run(step * 0.1)
+      if (step % 3 === 0) world.isolate(leader)
       else world.kill(leader)
       world.run(15_000, () => outcome !== undefined)
+
       world.heal()
       world.onFrame = undefined
-      if (after % 3 !== 0) world.start(leader)
-      world.run(10_000, () => settled(world))
-      const done = membersOf(world.present(follower).status.committedMembership).includes('d')
+      if (step % 3 !== 0) world.start(leader)
+      world.run(10_000, () => isSettled(world))
+
+      const isAdded = membersOf(world.present(follower).status.committedMembership).includes('d')
       if (outcome === undefined) throw new Error('it was never answered')
       if ('membership' in outcome) outcomes.Changed++
       else outcomes[outcome.name]++
-      if ('membership' in outcome) expect(done, `after ${after}`).toBe(true)
-      else if (outcome.name === 'Rejected') expect(done, `after ${after}`).toBe(false)
+      if ('membership' in outcome) expect(isAdded, `after ${step}`).toBe(true)
+      else if (outcome.name === 'Rejected') expect(isAdded, `after ${step}`).toBe(false)
     }
+
     expect(outcomes.Changed).toBeGreaterThan(0)
     expect(outcomes.Unknown).toBeGreaterThan(0)
   })
@@ -260,13 +306,16 @@ describe('a member that is removed', () => {
     // A removed member keeps its link only if it has a contact, which simulated members must first publish.
     cluster.run(500)
     const [victim = 'b', other = 'c'] = cluster.followers()
+
     expect(cluster.change(other, { type: 'remove', id: victim })).toHaveProperty('index')
     expect(cluster.run(5_000, () => cluster.node(victim).halted !== undefined)).toBe(true)
     const halt = { code: 'removed', message: expect.stringContaining('its data directory may be deleted') }
     expect(cluster.node(victim).halted).toMatchObject(halt)
+
     // It found the removal in its own log.
     expect(cluster.node(victim).halted?.message).not.toContain('reported by member')
     expect(cluster.logs.filter((line) => line.includes('cannot publish'))).toEqual([])
+
     cluster.kill(victim)
     cluster.start(victim)
     cluster.run(1_000)
@@ -278,8 +327,10 @@ describe('a member that is removed', () => {
     const leader = cluster.leader() ?? 'a'
     const others = cluster.followers()
     const [other = 'b'] = others
+
     const answer = cluster.change(leader, { type: 'remove', id: leader })
     expect(answer).toMatchObject({ membership: { voters: others.toSorted() } })
+
     expect(cluster.run(5_000, () => cluster.node(leader).halted !== undefined)).toBe(true)
     expect(cluster.node(leader).halted).toMatchObject({ code: 'removed' })
     expect(cluster.node(leader).halted?.message).not.toContain('reported by member')
@@ -290,9 +341,11 @@ describe('a member that is removed', () => {
     const [victim = 'b', other = 'c'] = cluster.followers()
     cluster.kill(victim)
     cluster.run(500)
+
     cluster.change(other, { type: 'remove', id: victim })
     cluster.run(5_000)
     const { term } = cluster.present(other).status
+
     cluster.start(victim)
     expect(cluster.run(2_000, () => cluster.node(victim).halted !== undefined)).toBe(true)
     expect(cluster.node(victim).halted).toMatchObject({
@@ -305,24 +358,26 @@ describe('a member that is removed', () => {
 
 describe('pitfall A9: a member that was added', () => {
   it('has its disk ID in the membership before it votes', () => {
-    const named = (id: NodeId): string | undefined =>
+    const recordedDisk = (id: NodeId): string | undefined =>
       readContact(cluster.present('a').status.committedMembership.contacts[id]).disk
+
     join(cluster, 'd')
-    expect(named('d')).toBe(cluster.present('d').diskId)
+    expect(recordedDisk('d')).toBe(cluster.present('d').diskId)
+
     // The initial members' disk IDs are recorded too, once they have published them.
-    const all = ['a', 'b', 'c'].every((id) => named(id) === cluster.present(id).diskId)
-    expect(
-      all || cluster.run(2_000, () => ['a', 'b', 'c'].every((id) => named(id) === cluster.present(id).diskId)),
-    ).toBe(true)
+    const areAllRecorded = (): boolean => ['a', 'b', 'c'].every((id) => recordedDisk(id) === cluster.present(id).diskId)
+    expect(areAllRecorded() || cluster.run(2_000, areAllRecorded)).toBe(true)
   })
 
   it('is ignored, and so never votes, until the membership has its disk ID', () => {
     cluster.onFrame = (from, _to, frame) => from !== 'd' || kindOf(frame) !== 'change'
+
     cluster.change('a', addVoter('d'))
     cluster.add('d')
     cluster.start('d')
     cluster.run(5_000)
     expect(votersAt(cluster, 'a')).toEqual(['a', 'b', 'c'])
+
     cluster.onFrame = undefined
     expect(cluster.run(5_000, () => votersAt(cluster, 'a').includes('d'))).toBe(true)
   })
@@ -332,11 +387,14 @@ describe('pitfall A9: a member that was added', () => {
     cluster.kill(away)
     cluster.run(500)
     join(cluster, 'd')
+
     cluster.kill('d')
     cluster.node('d').disk.wipe()
+
     // This member learns the disk ID only from the log.
     cluster.start(away)
     expect(cluster.run(5_000, () => votersAt(cluster, away).includes('d'))).toBe(true)
+
     for (const id of cluster.nodes.keys()) if (id !== away) cluster.kill(id)
     cluster.start('d')
     expect(cluster.run(3_000, () => cluster.node('d').halted !== undefined)).toBe(true)
@@ -350,20 +408,25 @@ describe('pitfall A9: a member that was added', () => {
     expect(cluster.change('a', addVoter('d'))).toHaveProperty('index')
     cluster.add('d')
     cluster.start('d')
+
     cluster.run(5)
     cluster.kill('d')
     cluster.node('d').disk.wipe()
+
     cluster.start('d')
     cluster.run(5_000)
+
     expect(cluster.node('d').halted).toMatchObject({ code: 'lost-disk' })
     expect(votersAt(cluster, 'a')).toEqual(['a', 'b', 'c'])
   })
 
   it('cannot have its disk ID replaced', () => {
     join(cluster, 'd')
-    const said = (id: NodeId): unknown =>
+
+    const replaceDiskAt = (id: NodeId): unknown =>
       cluster.change(id, { type: 'update', id: 'd', contact: '{"v":1,"disk":"another"}' })
-    for (const id of ['a', 'd']) expect(said(id)).toMatchObject({ name: 'Rejected', detail: { code: 'lost-disk' } })
+    for (const id of ['a', 'd'])
+      expect(replaceDiskAt(id)).toMatchObject({ name: 'Rejected', detail: { code: 'lost-disk' } })
   })
 })
 
@@ -372,14 +435,18 @@ describe('problems that waiting cannot fix are reported', () => {
     cluster = new Cluster({ engine: 'multi-paxos' })
     cluster.startAll()
     join(cluster, 'd')
+
     // Kill it before a mark records that its last record was synced.
     cluster.puts(6, 9)
     expect(cluster.run(1_000, () => cluster.present('d').applied === cluster.present('a').applied)).toBe(true)
     cluster.kill('d')
+
     const { disk } = cluster.node('d')
-    leaveOnlyThatItWasSynced(disk)
+    corruptAllButLastHeader(disk)
+
     cluster.start('d')
     cluster.run(100)
+
     expect(cluster.node('d').halted).toMatchObject({
       code: 'corrupt',
       message: expect.stringMatching(/does not name the other members: remove this member and add it again/),
@@ -389,11 +456,13 @@ describe('problems that waiting cannot fix are reported', () => {
   it('oversized metadata is logged once, and the member continues', () => {
     const [follower = 'b'] = cluster.followers()
     const clientUrls = Array.from({ length: 200 }, (_, i) => `http://client-${i}.example:2379`)
+
     for (const id of [follower, cluster.leader() ?? 'a']) cluster.present(id).publish({ name: 'long', clientUrls })
     cluster.run(5_000)
-    const said = cluster.logs.filter((line) => line.includes('cannot publish'))
-    expect(said).toHaveLength(2)
-    expect(said[0]).toMatch(/has \d+ characters, but the limit is 4096/)
+
+    const errors = cluster.logs.filter((line) => line.includes('cannot publish'))
+    expect(errors).toHaveLength(2)
+    expect(errors[0]).toMatch(/has \d+ characters, but the limit is 4096/)
     cluster.puts(6, 9, () => follower)
   })
 
@@ -401,8 +470,10 @@ describe('problems that waiting cannot fix are reported', () => {
     cluster.onFrame = (from, to) => from === to
     const leader = cluster.leader() ?? 'a'
     const answers: unknown[] = []
+
     for (const id of ['d', 'e']) cluster.present(leader).change([addLearner(id)], (outcome) => answers.push(outcome))
     cluster.run(20_000, () => answers.length === 2)
+
     expect(answers[1]).toMatchObject({
       name: 'Rejected',
       message: expect.stringContaining('waiting for an earlier membership change'),
@@ -413,6 +484,7 @@ describe('problems that waiting cannot fix are reported', () => {
 describe('pitfall E10: the set of peers', () => {
   it('follows the membership, and a lagging member responds to peers that it does not know yet', () => {
     join(cluster, 'd')
+
     // While it is down, all other members are replaced.
     cluster.kill('d')
     cluster.puts(6, 20, () => 'a')
@@ -421,12 +493,13 @@ describe('pitfall E10: the set of peers', () => {
       ['b', 'f'],
       ['c', 'g'],
     ] as const) {
-      join3(fresh)
+      joinWhileOneIsDown(fresh)
       expect(cluster.change(fresh, { type: 'remove', id: old })).toHaveProperty('index')
       cluster.run(5_000, () => cluster.node(old).halted !== undefined)
       expect(cluster.node(old).halted).toMatchObject({ code: 'removed' })
     }
     expect(typeof cluster.put('e', 1000)).toBe('number')
+
     cluster.start('d')
     expect(cluster.run(10_000, () => cluster.present('d').applied >= cluster.present('e').applied)).toBe(true)
     expect(votersAt(cluster, 'd')).toEqual(['d', 'e', 'f', 'g'])
@@ -438,18 +511,21 @@ describe('pitfall E10: the set of peers', () => {
     cluster.change('a', addVoter('d'))
     cluster.run(100)
     cluster.kill(away)
+
     cluster.add('d')
     cluster.start('d')
     const leader = cluster.leader() ?? 'a'
     expect(cluster.run(10_000, () => votersAt(cluster, leader).includes('d'))).toBe(true)
+
     cluster.present(leader).transfer('d')
     expect(cluster.run(5_000, () => cluster.present('d').status.leading)).toBe(true)
+
     cluster.start(away)
-    expect(cluster.run(5_000, () => cluster.present(away).status.leader === 'd' && settled(cluster))).toBe(true)
+    expect(cluster.run(5_000, () => cluster.present(away).status.leader === 'd' && isSettled(cluster))).toBe(true)
   })
 
-  /** Like `join`, while one of the members is down. */
-  function join3(id: NodeId): void {
+  /** Like `join`, but it does not wait for the other members to catch up. */
+  function joinWhileOneIsDown(id: NodeId): void {
     const leader = cluster.leader() ?? 'a'
     expect(cluster.change(leader, addVoter(id))).toHaveProperty('index')
     cluster.add(id)

@@ -17,10 +17,12 @@ describe.each(['raft', 'multi-paxos'] as const)('the only member of a %s cluster
     world.start('a')
     world.run(2000)
     world.puts(1, 10)
+
     world.kill('a')
     world.node('a').disk.corrupt(sector.file, sector.offset, sector.bytes)
     world.start('a')
     world.run(2000)
+
     expect(world.node('a').halted).toMatchObject({
       code: 'corrupt',
       message: expect.stringMatching(/this is the only member.*restore a backup, or save the data that is left/),
@@ -34,10 +36,12 @@ describe.each(['raft', 'multi-paxos'] as const)('the only member of a %s cluster
     world.run(2000)
     world.puts(1, 200)
     world.run(2000)
+
     world.kill('a')
     for (const name of disk.files.keys()) if (name.startsWith('snapshot-')) disk.corrupt(name, 32, 8)
     world.start('a')
     world.run(2000)
+
     expect(world.node('a').halted?.message).toMatch(/^the snapshot cannot be used \(snapshot-\d+-\d+: .*only member/)
   })
 
@@ -46,9 +50,11 @@ describe.each(['raft', 'multi-paxos'] as const)('the only member of a %s cluster
     world.start('a')
     world.run(2000)
     world.puts(1, 10)
+
     world.kill('a')
     world.start('a')
     world.run(2000)
+
     expect(world.node('a').halted).toBeUndefined()
     expect(world.node('a').member?.status.leading).toBe(true)
   })
@@ -63,7 +69,9 @@ it('a member that has met a peer waits for it, even if its log no longer names t
   cluster.start('b')
   expect(cluster.run(20_000, () => cluster.present('a').status.committedMembership.voters.length === 2)).toBe(true)
   for (let value = 1; value <= 5; value++) cluster.put('a', value)
+
   cluster.kill('a')
+
   // Corrupt everything but the very end, which proves that the rest was synced.
   const { disk } = cluster.node('a')
   const bytes = disk.files.get(sector.file)?.bytes.subarray(0, -4096) ?? new Uint8Array(0)
@@ -71,6 +79,7 @@ it('a member that has met a peer waits for it, even if its log no longer names t
   disk.corrupt(sector.file, 4096, end - 4096 - 192)
   cluster.start('a')
   cluster.run(2000)
+
   expect(cluster.node('a').halted).toBeUndefined()
   expect(cluster.present('a').status).toMatchObject({ repairing: true, membership: { voters: ['a'] } })
 })

@@ -31,6 +31,7 @@ interface Outcome {
 
 const exactly = (time: number) => ({ kind: 'uniform', min: time, max: time }) as const
 
+/** A running cluster with the default limits, whose writers can have timeouts. */
 class LoadedCluster {
   readonly cluster: TallyCluster
   private readonly callers = new WeakMap<TallyContext, Caller>()
@@ -92,7 +93,10 @@ class LoadedCluster {
     return outcomes
   }
 
-  /** Starts writers with three attempts each, for 16 seconds. Returns the successes per second in the last eight. */
+  /**
+   * Starts `perSecond` writers per second for 16 seconds, spread over these members. Each makes up to three attempts.
+   * Returns the successes per second in the last eight seconds.
+   */
   goodput(members: readonly NodeId[], perSecond: number, write: Write & { timeout: number }): number {
     let succeeded = 0
     const attempt = (at: NodeId, delay: number, attemptsLeft: number): void => {
@@ -102,6 +106,7 @@ class LoadedCluster {
         if (!isServed && !isRetried) attempt(at, 100, attemptsLeft - 1)
         isRetried = true
       }
+
       this.cluster.schedule.after(delay + write.timeout, retry)
       this.write(at, delay, write, ({ failure, took }) => {
         isServed = failure === undefined && took < write.timeout
@@ -109,6 +114,7 @@ class LoadedCluster {
         else retry()
       })
     }
+
     for (let i = 0; i < 16 * perSecond; i++) attempt(members[i % members.length] ?? 'a', (1000 * i) / perSecond, 3)
 
     this.cluster.run(8000)
@@ -155,6 +161,7 @@ test('at twice the capacity of slow disks, most of it goes to writes that succee
   const served = capacity.writeMany(capacity.leader, 1000, 0, { bytes: write.bytes })
   capacity.cluster.run(6000)
   const perSecond = served.length / 6
+
   const loaded = new LoadedCluster('raft', slow)
 
   expect(loaded.goodput([loaded.leader], 2 * perSecond, write)).toBeGreaterThan(0.8 * perSecond)
@@ -195,6 +202,7 @@ test('writes that wait for an election are served, except those whose callers gi
   const [follower = 'b'] = cluster.followers()
   for (const id of cluster.members) cluster.isolate(id)
   cluster.run(10_000, () => cluster.present(follower).status.leader === undefined)
+
   const patient = loaded.writeMany(follower, 100, 10, { bytes: 20_000, timeout: 6000 })
   const hasty = loaded.writeMany(follower, 10, 100, { bytes: 8, timeout: 500 })
   const appliedBefore = cluster.machines.get(follower)?.operations.length ?? 0

@@ -14,7 +14,7 @@ const ids = ['a', 'b', 'c', 'd']
 const stakes = { a: 1_000_000, b: 1_000_000, c: 1_000_000, d: 1_000_000 }
 
 /** Makes the environment note its node in `signers` when it signs. */
-function noting<Env extends { readonly self: NodeId; sign(statement: Uint8Array): Uint8Array }>(
+function recordingSigners<Env extends { readonly self: NodeId; sign(statement: Uint8Array): Uint8Array }>(
   env: Env,
   signers: Set<NodeId>,
 ): Env {
@@ -32,7 +32,7 @@ test('a validator that abstains signs neither blocks nor votes', () => {
   const options = { ...defaults, genesis: { ...defaults.genesis, stakes }, slotsPerEpoch: 4 }
   const signers = new Set<NodeId>()
   const world = new ManualWorld(ids, (env, nodes) => {
-    const node = new ProofOfStake(noting(env, signers), nodes, options)
+    const node = new ProofOfStake(recordingSigners(env, signers), nodes, options)
     if (env.self === 'd') node.abstain()
     return node
   })
@@ -48,7 +48,7 @@ test('a producer that abstains misses its turns', () => {
   const options = { ...defaults, genesis: { ...defaults.genesis, stakes, schedule: ids }, producers: 4 }
   const signers = new Set<NodeId>()
   const world = new ManualWorld(ids, (env, nodes) => {
-    const node = new DelegatedProofOfStake(noting(env, signers), nodes, options)
+    const node = new DelegatedProofOfStake(recordingSigners(env, signers), nodes, options)
     if (env.self === 'd') node.abstain()
     return node
   })

@@ -40,7 +40,7 @@ function newWorld(): World<Simulated> {
 
 let world: World<Simulated>
 
-/** The power may fail just as a sync completes. */
+/** Returns whether the node's current process is still alive. The power may fail just as a sync completes. */
 function aliveIn(current: () => World<Simulated>, id: NodeId): () => boolean {
   const node = current().node(id)
   const { life } = node
@@ -51,24 +51,42 @@ function phases(): (string | undefined)[] {
   return nodes.map((id) => world.node(id).member?.phase)
 }
 
+/**
+ * Starts all nodes, and calls `interrupt` at the disk operation of a that follows `skipped` others. Returns false if a
+ * was running before that.
+ */
+function interruptFirstStart(skipped: number, interrupt: () => void): boolean {
+  let operations = 0
+  let isInterrupted = false
+  world.onDisk = ({ id }) => {
+    if (id !== 'a' || isInterrupted) return
+
+    operations++
+    if (operations <= skipped || phases()[0] === 'running') return
+
+    isInterrupted = true
+    interrupt()
+  }
+
+  for (const id of nodes) world.start(id)
+  world.run(1000)
+  return isInterrupted
+}
+
 test('after a power cut at any point of the first start, the next start succeeds', () => {
+  // Each run cuts a's power one disk operation later, until its start is over before the cut.
   let cuts = 0
   for (let isCut = true; isCut; cuts++) {
     world = newWorld()
-    let operations = 0
-    isCut = false
-    world.onDisk = ({ id }) => {
-      if (id !== 'a' || isCut || operations++ < cuts || phases()[0] === 'running') return
-      isCut = true
-      world.powerCut('a')
-    }
-    for (const id of nodes) world.start(id)
-    world.run(1000)
+    isCut = interruptFirstStart(cuts, () => world.powerCut('a'))
+
     if (isCut) world.start('a')
     world.run(1000)
+
     expect(phases(), `cut ${cuts}`).toEqual(['running', 'running', 'running'])
   }
   expect(cuts).toBeGreaterThan(10)
+
   world.act('a', () => world.node('a').member?.call((paxos) => paxos.propose(jsonCommand('red'))))
   world.run(1000)
   expect(nodes.map((id) => world.node(id).member?.protocol.state.chosen !== undefined)).toEqual([true, true, true])
@@ -76,23 +94,19 @@ test('after a power cut at any point of the first start, the next start succeeds
 
 test('a start syncs the directory before it relies on file names', () => {
   let kills = 0
-  for (let isKilled = true; isKilled; kills++) {
+  for (; ; kills++) {
     world = newWorld()
-    let operations = 0
-    isKilled = false
-    world.onDisk = ({ id }) => {
-      if (id !== 'a' || isKilled || operations++ < kills || phases()[0] === 'running') return
-      isKilled = true
-      world.kill('a')
-    }
-    for (const id of nodes) world.start(id)
-    world.run(1000)
+    const isKilled = interruptFirstStart(kills, () => world.kill('a'))
     if (!isKilled) break
-    const done: string[] = []
-    world.onDisk = ({ id }, operation) => void (id === 'a' && done.push(operation))
+
+    const operations: string[] = []
+    world.onDisk = ({ id }, operation) => {
+      if (id === 'a') operations.push(operation)
+    }
     world.start('a')
     world.run(1000, () => phases()[0] !== 'opening')
-    expect(done, `kill ${kills}`).toContain('sync-directory')
+
+    expect(operations, `kill ${kills}`).toContain('sync-directory')
   }
   expect(kills).toBeGreaterThan(10)
 })
@@ -106,10 +120,13 @@ test.each([
   for (const id of nodes) world.start(id)
   world.run(1000)
   world.kill('a')
+
   const files = world.node('a').disk.files as Map<string, unknown>
   for (const name of files.keys()) if (name.startsWith(lost)) files.delete(name)
+
   world.start('a')
   world.run(1000)
+
   expect(present(world.node('a').halted, 'it has halted')).toMatchObject({
     code: 'corrupt',
     message: expect.stringContaining(`${message}. Do not restore the directory from a copy`),

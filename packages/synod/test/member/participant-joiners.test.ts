@@ -10,6 +10,7 @@ import { World } from '../../src/simulator/index.ts'
 
 const contacts = { a: '', b: '' }
 
+/** The members a and b, each of which admits at most one joiner. */
 class Members {
   readonly world: World<Participant<Paxos, Message, Durable>>
   /** The list of nodes and the joiners of member a. */

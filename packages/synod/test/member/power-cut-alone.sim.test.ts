@@ -21,11 +21,14 @@ const script = {
 
 /** Number of disk operations in and right after a startup. */
 const operationsOfAStart = 12
-/** A range near the end of the script that includes two snapshots and the reuse of a segment file. */
+/**
+ * A range near the end of the script that includes two snapshots and the reuse of a segment file. Both numbers count
+ * disk operations backwards from the end.
+ */
 const busyOperations = { from: 50, to: 16 }
 
 /** Whether unsynced names and bytes survive the power cut. With undefined, that is chosen at random for each. */
-const remains = [
+const unsyncedOutcomes = [
   undefined,
   { names: 'kept', bytes: 'lost' },
   { names: 'lost', bytes: 'kept' },
@@ -43,7 +46,8 @@ describe.each([
     const { violations, happened } = playPowerCut({ ...script, engine, whole, ...cut })
     return { violations, happened }
   }
-  const comesBack = { violations: [], happened: true }
+  // `happened` shows that the script reached the cut.
+  const recovers = { violations: [], happened: true }
 
   test('the script without a cut acknowledges every put', () => {
     expect(uncut).toMatchObject({ violations: [], acknowledged: script.puts, unknown: 0 })
@@ -55,12 +59,12 @@ describe.each([
     test(`survives a power cut after any operation of a start that follows a process crash at operation ${kill}`, () => {
       for (let after = kill + 1; after <= kill + operationsOfAStart; after++) {
         const outcome = play({ kill, cut: { node: 'a', after }, disk: { unsynced: { names: 'kept', bytes: 'lost' } } })
-        expect(outcome, `cut after ${after}`).toEqual(comesBack)
+        expect(outcome, `cut after ${after}`).toEqual(recovers)
       }
     })
 
-  test.each(remains)('survives a power cut after any disk operation, with unsynced data %o', (unsynced) => {
+  test.each(unsyncedOutcomes)('survives a power cut after any disk operation, with unsynced data %o', (unsynced) => {
     for (let after = 1; after <= operations; after++)
-      expect(play({ cut: { node: 'a', after }, disk: { unsynced } }), `cut after ${after}`).toEqual(comesBack)
+      expect(play({ cut: { node: 'a', after }, disk: { unsynced } }), `cut after ${after}`).toEqual(recovers)
   })
 })

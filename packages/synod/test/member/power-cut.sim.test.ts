@@ -11,59 +11,72 @@ import { playPowerCut } from '../fixtures/member/power-cut.ts'
  */
 describe('power cuts', () => {
   const script = { seed: 1, puts: 40, member: tinyMemberOptions }
-  const whole = playPowerCut({ ...script, cut: undefined })
+  const uncut = playPowerCut({ ...script, cut: undefined })
 
   it('the script without a cut acknowledges 40 puts through two elections, over several segments and snapshots', () => {
     const synced: string[] = []
-    const disk = { ignoresSync: (name: string) => synced.push(name) === 0 }
-    const expected = { violations: [], acknowledged: 40, unknown: 0, elections: 2, operations: whole.operations }
+    const recordSync = (name: string): boolean => {
+      synced.push(name)
+      return false
+    }
+    const disk = { ignoresSync: recordSync }
+
+    const expected = { violations: [], acknowledged: 40, unknown: 0, elections: 2, operations: uncut.operations }
     expect(playPowerCut({ ...script, cut: undefined, disk })).toMatchObject(expected)
+
     expect(synced).toContain(segmentFileName(3))
     expect(synced.filter((name) => name.startsWith('snapshot')).length).toBeGreaterThan(3)
   })
 
-  for (const [node, operations] of Object.entries(whole.operations)) {
+  for (const [node, operations] of Object.entries(uncut.operations)) {
     it(`pitfalls A1, A2, A4, A7, A12: ${node} survives a power cut after any of its disk operations`, () => {
       const broken: unknown[] = []
       for (let after = 1; after <= operations; after++) {
         const outcome = playPowerCut({ ...script, cut: { node, after } })
         if (outcome.violations.length > 0 || !outcome.happened) broken.push({ after, ...outcome })
       }
+
       expect(broken).toEqual([])
     })
   }
 
   it('mutant: the same test fails if journal syncs do nothing', () => {
     const disk = { ignoresSync: (name: string) => name.startsWith('journal-0') }
-    const broken = (node: string, after: number): boolean => {
+    const losesWrites = (node: string, after: number): boolean => {
       try {
         const { violations } = playPowerCut({ ...script, cut: { node, after, all: true }, disk })
-        return violations.some((it) => it.includes('lost'))
+        return violations.some((violation) => violation.includes('lost'))
       } catch (error) {
         // Raft's own assertions may notice first.
         if (error instanceof AssertionFailed) return true
         throw error
       }
     }
+
     // Two members that remember would outvote one that forgets, so all of them lose power.
-    const cuts = Object.keys(whole.operations).flatMap((node) => [40, 60, 80, 100].map((after) => ({ node, after })))
-    const found = cuts.some(({ node, after }) => broken(node, after))
+    const cuts = Object.keys(uncut.operations).flatMap((node) => [40, 60, 80, 100].map((after) => ({ node, after })))
+    const found = cuts.some(({ node, after }) => losesWrites(node, after))
+
     expect(found).toBe(true)
   })
 
   it('all machines may lose power at once', () => {
     const broken: unknown[] = []
-    for (let after = 1; after <= (whole.operations['a'] ?? 0); after++) {
+    for (let after = 1; after <= (uncut.operations['a'] ?? 0); after++) {
       const outcome = playPowerCut({ ...script, cut: { node: 'a', after, all: true } })
       if (outcome.violations.length > 0) broken.push({ after, ...outcome })
     }
+
     expect(broken).toEqual([])
   })
 
   it('mutant: the same test fails if all syncs do nothing', () => {
-    const broken = Array.from({ length: 40 }, (_, after) =>
+    const outcomes = Array.from({ length: 40 }, (_, after) =>
       playPowerCut({ ...script, puts: 20, cut: { node: 'a', after }, disk: { ignoresSync: () => true } }),
-    ).filter(({ violations }) => violations.length > 0)
+    )
+
+    const broken = outcomes.filter(({ violations }) => violations.length > 0)
+
     expect(broken.length).toBeGreaterThan(0)
   })
 })

@@ -3,15 +3,17 @@ import { DiskError } from '../../src/core/index.ts'
 import { epochOf } from '../../src/member/sequences.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
-// Goal: the disk writes and failures that no random run reaches.
+// Goal: a member handles the disk writes and failures that no random run reaches. Method: provoke each one directly.
 
 test('a member halts if it cannot record its peers’ disks', () => {
   const cluster = new TallyCluster()
   cluster.start('a')
   cluster.run(100)
+
   cluster.node('a').disk.faults.failsSync = (name) => name.includes('peers')
   cluster.start('b')
   cluster.run(500)
+
   expect(cluster.node('a').halted).toMatchObject({ code: 'disk', message: expect.stringContaining('peers') })
 })
 
@@ -20,11 +22,13 @@ test('a member halts if an I/O error prevents the next journal segment', () => {
   const { disk } = cluster.node('a')
   cluster.start('a')
   cluster.run(100, () => disk.files.has('journal-0000000001'))
+
   vi.spyOn(disk, 'allocate').mockImplementation((_name, _size, done) =>
     disk.world.schedule('allocate', () => done(new DiskError('io', 'cannot allocate'))),
   )
   for (const id of ['b', 'c']) cluster.start(id)
   cluster.run(500)
+
   expect(cluster.node('a').halted).toMatchObject({ code: 'disk', message: expect.stringContaining('cannot allocate') })
 })
 
@@ -32,13 +36,16 @@ test('an epoch that a running member has reserved is not used again after a powe
   const cluster = new TallyCluster()
   cluster.startAll()
   cluster.run(500)
+
   const member = cluster.present('a')
   const epoch = epochOf(member.nextSequence()) + 1
   let isReserved = false
   cluster.act('a', () => member.disk.reserveEpoch(epoch, () => (isReserved = true)))
   cluster.run(100, () => isReserved)
+
   cluster.powerCut('a')
   cluster.start('a')
   cluster.run(500)
+
   expect(epochOf(cluster.present('a').nextSequence())).toBeGreaterThan(epoch)
 })

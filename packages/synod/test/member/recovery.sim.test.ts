@@ -18,6 +18,10 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 import { TallyMachine, tallyOperation, type TallyContext } from '../../src/testing/tally-machine.ts'
 import { LoneSnapshots } from '../fixtures/member/lone-snapshots.ts'
 
+// Goal: what a member writes to its journal and snapshots is still usable after a restart, however slow disks,
+// elections and snapshot transfers overlap. Method: simulated Raft members, whose disk operations are delayed or
+// damaged so that one particular race occurs in each test.
+
 const nodes = ['a', 'b', 'c']
 
 /** A cluster whose disks may become slow while it runs. */
@@ -52,12 +56,12 @@ class Client {
     this.cluster.present(id).submit(tallyOperation(value), context)
   }
 
-  /** Submits `count` operations to the leader, one each `every` milliseconds. */
-  load(first: number, count: number, every: number): void {
+  /** Submits `count` consecutive values to the leader, one every `interval` milliseconds. */
+  load(first: number, count: number, interval: number): void {
     if (count === 0) return
     const { cluster } = this
     this.submit(cluster.leader() ?? 'a', first)
-    cluster.schedule.after(every, () => this.load(first + 1, count - 1, every))
+    cluster.schedule.after(interval, () => this.load(first + 1, count - 1, interval))
   }
 
   /** Returns the values that were acknowledged at a position that holds a different value. */
@@ -121,6 +125,7 @@ class Gate {
   closed = false
   private readonly held: (() => void)[] = []
 
+  /** Runs the operation now, unless the gate is closed and applies to it. */
   pass(concerned: boolean, operation: () => void): void {
     if (this.closed && concerned) this.held.push(operation)
     else operation()
@@ -138,7 +143,7 @@ function restart(cluster: TallyCluster, id: NodeId): void {
   cluster.run(1_000)
 }
 
-function complaints(cluster: TallyCluster, id: NodeId): string[] {
+function errorsOf(cluster: TallyCluster, id: NodeId): string[] {
   return cluster.logs.filter((line) => line.startsWith(`${id} error`))
 }
 
@@ -148,15 +153,18 @@ function journalOf(cluster: TallyCluster, id: NodeId): Map<string, Uint8Array> {
   return new Map(files.map(([name, { bytes }]) => [name, bytes.slice()]))
 }
 
-/** Corrupts everything that was written to the journal since the copy `before`. */
+/** Corrupts everything that was written to the journal since the copy `before`. Returns the number of bytes. */
 function damageSince(cluster: TallyCluster, id: NodeId, before: ReadonlyMap<string, Uint8Array>): number {
   let damaged = 0
   for (const [name, bytes] of journalOf(cluster, id)) {
     const earlier = before.get(name)
     if (earlier === undefined) continue
+
     const differs = (byte: number, at: number): boolean => byte !== earlier[at]
-    const [from, to] = [bytes.findIndex(differs), bytes.findLastIndex(differs)]
+    const from = bytes.findIndex(differs)
+    const to = bytes.findLastIndex(differs)
     if (from < 0) continue
+
     cluster.node(id).disk.corrupt(name, from, to - from + 1)
     damaged += to - from + 1
   }
@@ -176,19 +184,23 @@ describe('after a restart', () => {
     const { cluster, slowDown } = clusterOfSlowDisks()
     const client = new Client(cluster)
     const [slow = 'b'] = cluster.followers()
+
     for (let round = 0; round < 6; round++) {
       // More than half a segment's worth waits behind one sync, so every second round or so the next segment begins.
       slowDown(slow, 200)
       client.load(1_000 * round, 100, 1)
       cluster.run(110)
+
       // While those records wait, start a new term, which the next segment's head records.
       cluster.present(cluster.leader() ?? 'a').transfer()
       cluster.run(300)
+
       slowDown(slow, undefined)
       cluster.run(500)
       restart(cluster, slow)
       expect(cluster.present(slow).phase).toBe('running')
     }
+
     expect(cluster.agree()).toBe(true)
   })
 
@@ -197,6 +209,7 @@ describe('after a restart', () => {
     const client = new Client(cluster)
     const old = cluster.leader() ?? 'a'
     cluster.puts(1, 5)
+
     slowDown(old, 1_500)
     for (const id of cluster.followers()) cluster.cut.add(`${old}>${id}`)
     // The first command's sync is in progress, so the second one waits behind it.
@@ -205,6 +218,7 @@ describe('after a restart', () => {
     client.submit(old, 101)
     cluster.run(700, () => nodes.some((id) => id !== old && cluster.present(id).status.leading))
     cluster.run(60)
+
     // The new leader's entry shows that both are lost. They are requeued, and later operations join their batch.
     cluster.heal()
     cluster.run(100)
@@ -213,10 +227,12 @@ describe('after a restart', () => {
       cluster.run(20)
     }
     cluster.run(4_000)
+
     slowDown(old, undefined)
     cluster.run(1_000)
     restart(cluster, old)
-    expect(complaints(cluster, old)).toEqual([])
+
+    expect(errorsOf(cluster, old)).toEqual([])
     expect(client.answers.size).toBe(8)
     expect(cluster.agree()).toBe(true)
     expect(client.falselyAnswered(old)).toEqual([])
@@ -228,36 +244,42 @@ describe('after a restart', () => {
     cluster.puts(1, 5)
     const [follower = 'b'] = cluster.followers()
     cluster.run(100)
+
     const before = journalOf(cluster, follower)
     restart(cluster, follower)
     const client = new Client(cluster)
+
     // The checksums of the commands that the follower forwards, by sequence number.
-    const numbered = new Map<number, Set<number>>()
+    const checksumsBySequence = new Map<number, Set<number>>()
     cluster.onFrame = (from, _, frame) => {
-      const wire = readPeerMessage(openFrame(frame, crc32), raftCodec)
-      if (from !== follower || wire.type !== 'forward') return true
-      const { sequence, checksum } = wire.command
-      numbered.set(sequence, (numbered.get(sequence) ?? new Set()).add(checksum))
+      const message = readPeerMessage(openFrame(frame, crc32), raftCodec)
+      if (from !== follower || message.type !== 'forward') return true
+      const { sequence, checksum } = message.command
+      checksumsBySequence.set(sequence, (checksumsBySequence.get(sequence) ?? new Set()).add(checksum))
       return true
     }
+
     for (const value of [100, 101, 102]) {
       client.submit(follower, value)
       cluster.run(30)
     }
     cluster.run(100)
+
     cluster.kill(follower)
     expect(damageSince(cluster, follower, before)).toBeGreaterThan(0)
     cluster.start(follower)
     cluster.run(10_000, () => cluster.present(follower).phase === 'running')
+
     // The leader resends what was lost, so the previous run's commands are decided here a second time.
     for (const value of [200, 201, 202]) {
       client.submit(follower, value)
       cluster.run(8)
     }
     cluster.run(9_000)
+
     expect([...client.answers.keys()]).toEqual([100, 101, 102, 200, 201, 202])
-    expect(numbered.size).toBeGreaterThanOrEqual(4)
-    expect([...numbered].filter(([, commands]) => commands.size > 1)).toEqual([])
+    expect(checksumsBySequence.size).toBeGreaterThanOrEqual(4)
+    expect([...checksumsBySequence].filter(([, commands]) => commands.size > 1)).toEqual([])
     expect(cluster.agree()).toBe(true)
     expect(client.falselyAnswered(follower)).toEqual([])
   })
@@ -271,17 +293,20 @@ describe('a snapshot', () => {
     cluster.puts(1, 400)
     cluster.isolate(slow)
     cluster.puts(401, 701)
+
     // Only one chunk gets through every 800 ms. Meanwhile the leader takes four snapshots.
-    let last = -1
+    let lastSlot = -1
     cluster.onFrame = (_from, to, frame) => {
       if (to !== slow || readPeerMessage(openFrame(frame, crc32), raftCodec).type !== 'chunk') return true
       const slot = Math.floor(cluster.now / 800)
-      const passes = slot !== last
-      last = slot
+      const passes = slot !== lastSlot
+      lastSlot = slot
       return passes
     }
+
     cluster.heal()
     new Client(cluster).load(702, 2_000, 5)
+
     expect(cluster.run(10_000, () => cluster.present(slow).applied > 701)).toBe(true)
     expect(cluster.logs).toContain(`${slow} info installed a snapshot`)
     expect(cluster.agree()).toBe(true)
@@ -291,6 +316,8 @@ describe('a snapshot', () => {
     const cluster = new TallyCluster({ seed: 3 })
     cluster.startAll()
     const [slow = 'b'] = cluster.followers()
+
+    // The first read of the fetched file fails.
     const { disk } = cluster.node(slow)
     const read = disk.read.bind(disk)
     let failures = 0
@@ -298,9 +325,11 @@ describe('a snapshot', () => {
       name === 'snapshot-incoming' && failures++ === 0
         ? cluster.schedule.after(1, () => done(new DiskError('unreadable', 'it is bad')))
         : read(name, offset, length, done)
+
     cluster.isolate(slow)
     cluster.puts(1, 200)
     cluster.heal()
+
     expect(cluster.agree()).toBe(true)
     expect(cluster.logs).toContain(`${slow} warn a fetched snapshot is damaged: it will be fetched again`)
     expect(cluster.present(slow).phase).toBe('running')
@@ -310,48 +339,55 @@ describe('a snapshot', () => {
     const cluster = new TallyCluster({ seed: 3 })
     cluster.startAll()
     const [slow = 'b'] = cluster.followers()
-    const own = new Gate()
+
+    const ownSnapshot = new Gate()
     const journal = new Gate()
     const loading = new Gate()
     const { disk } = cluster.node(slow)
     const rename = disk.rename.bind(disk)
     const sync = disk.sync.bind(disk)
     const read = disk.read.bind(disk)
-    disk.rename = (from, to, done) => own.pass(from === 'snapshot-aside', () => rename(from, to, done))
+    disk.rename = (from, to, done) => ownSnapshot.pass(from === 'snapshot-aside', () => rename(from, to, done))
     disk.sync = (name, done) => journal.pass(name.startsWith('journal-'), () => sync(name, done))
     disk.read = (name, ...rest) => loading.pass(/^snapshot-\d/.test(name), () => read(name, ...rest))
+
     // Delay the rename of its own snapshot until the leader's is in transit, and its record until both are on disk.
-    own.closed = true
+    ownSnapshot.closed = true
     cluster.puts(1, 50)
     cluster.isolate(slow)
     cluster.puts(51, 200)
     cluster.heal()
     expect(cluster.run(1_000, () => disk.files.has('snapshot-incoming'))).toBe(true)
+
     journal.closed = true
     loading.closed = true
-    own.open()
+    ownSnapshot.open()
     expect(cluster.run(1_000, () => snapshotsOf(cluster, slow).length === 2)).toBe(true)
     const newest = Math.max(...snapshotsOf(cluster, slow))
+
     // The names are synced, and the leader's snapshot is adopted but not read yet.
     cluster.run(5)
     journal.open()
     cluster.run(100)
     expect(snapshotsOf(cluster, slow)).toEqual([newest])
+
     loading.open()
     cluster.run(10)
     restart(cluster, slow)
-    expect(complaints(cluster, slow)).toEqual([])
+    expect(errorsOf(cluster, slow)).toEqual([])
     expect(cluster.agree()).toBe(true)
   })
 
   it('that is cancelled during its rename does not affect the next one', () => {
     const bench = new SnapshotBench()
     bench.take(100)
+
     // The file is written and being synced when the leader's snapshot replaces the state.
     bench.run(10)
     bench.snapshots.taker.cancel()
     bench.take(300)
     bench.run(1_000)
+
     expect(bench.taken).toEqual([300])
     expect(bench.load(300)).toMatchObject({ index: 300 })
   })
@@ -364,13 +400,16 @@ describe('a leader', () => {
     const old = cluster.leader() ?? 'a'
     const { disk } = cluster.node(old)
     const rename = disk.rename.bind(disk)
+
     // Neither a new file nor a reused one can become a segment.
     disk.allocate = () => undefined
     disk.rename = (from, to, done) => (to.startsWith('journal-') ? undefined : rename(from, to, done))
+
     const client = new Client(cluster)
     client.load(1, 1_000, 5)
     const others = nodes.filter((id) => id !== old)
     const leads = (id: NodeId): boolean => cluster.present(id).status.leading
+
     expect(cluster.run(5_000, () => others.some((id) => leads(id)))).toBe(true)
     cluster.run(1_000)
     expect(leads(old)).toBe(false)

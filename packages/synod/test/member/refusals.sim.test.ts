@@ -14,6 +14,8 @@ test('a leader refuses a resent command again', () => {
   cluster.puts(1, 3)
   const leader = cluster.leader() ?? 'a'
   const [origin = 'b'] = cluster.followers()
+
+  // Write until the leader's disk is full.
   const { disk } = cluster.node(leader)
   disk.faults.capacity = 0
   let value = 3
@@ -23,13 +25,15 @@ test('a leader refuses a resent command again', () => {
 
   const dropped = new Set<number>()
   cluster.onFrame = (_from, _to, frame) => {
-    const wire = readPeerMessage(openFrame(frame, crc32), raftCodec)
-    if (wire.type !== 'refused' || dropped.has(wire.sequence)) return true
-    dropped.add(wire.sequence)
+    const message = readPeerMessage(openFrame(frame, crc32), raftCodec)
+    if (message.type !== 'refused' || dropped.has(message.sequence)) return true
+    dropped.add(message.sequence)
     return false
   }
+
   const answers: (number | Failure | undefined)[] = []
   for (let i = 0; i < 4; i++) answers.push(cluster.put(origin, ++value, 10_000))
+
   expect(dropped.size).toBe(4)
   for (const answer of answers) expect(answer).toMatchObject({ name: 'Rejected', detail: { code: 'no-space' } })
 

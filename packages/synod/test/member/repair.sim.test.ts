@@ -45,7 +45,7 @@ function isRepaired(cluster: TallyCluster, id: NodeId): boolean {
   return cluster.logs.some((line) => line.startsWith(`${id} info repair complete`))
 }
 
-function repairs(cluster: TallyCluster, id: NodeId): boolean {
+function runUntilRepaired(cluster: TallyCluster, id: NodeId): boolean {
   return cluster.run(10_000, () => isRepaired(cluster, id))
 }
 
@@ -58,13 +58,11 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     cluster.start(damaged)
 
-    expect(repairs(cluster, damaged)).toBe(true)
-    cluster.kill(
-      present(
-        cluster.followers().find((id) => id !== damaged),
-        'the third voter',
-      ),
-    )
+    expect(runUntilRepaired(cluster, damaged)).toBe(true)
+
+    // Without the third voter, a commit needs the repaired one.
+    const third = cluster.followers().find((id) => id !== damaged)
+    cluster.kill(present(third, 'the third voter'))
     cluster.puts(5, 5, () => damaged)
     expect(cluster.read(damaged)).toEqual([1, 2, 3, 4, 5])
   })
@@ -77,7 +75,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     cluster.start(damaged)
 
-    expect(repairs(cluster, damaged)).toBe(true)
+    expect(runUntilRepaired(cluster, damaged)).toBe(true)
     expect(cluster.read(damaged)).toEqual([1, 2, 3, 4])
   })
 
@@ -104,7 +102,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     for (const id of damaged) cluster.start(id)
 
-    expect(damaged.map((id) => repairs(cluster, id))).toEqual([true, true])
+    expect(damaged.map((id) => runUntilRepaired(cluster, id))).toEqual([true, true])
   })
 
   test('repairs a voter without an election after a dead member was removed', () => {
@@ -119,7 +117,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     cluster.start(damaged)
 
-    expect(repairs(cluster, damaged)).toBe(true)
+    expect(runUntilRepaired(cluster, damaged)).toBe(true)
     expect(cluster.present(damaged).status.term).toBe(term)
   })
 
@@ -130,7 +128,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     cluster.start(damaged)
 
-    expect(repairs(cluster, damaged)).toBe(true)
+    expect(runUntilRepaired(cluster, damaged)).toBe(true)
     expect(cluster.read(damaged)).toEqual([1, 2, 3, 4])
   })
 
@@ -153,7 +151,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.cut.delete(`${damaged}>${former}`)
     cluster.start(damaged)
 
-    expect(repairs(cluster, damaged)).toBe(true)
+    expect(runUntilRepaired(cluster, damaged)).toBe(true)
   })
 
   test('says which peer it is waiting for while the others have no quorum', () => {
@@ -181,6 +179,7 @@ test('a response that waits for the disk does not reach the next process of the 
   cluster.node(stalled).diskStalledUntil = cluster.now + 2000
   cluster.puts(4, 4)
   cluster.run(50)
+  // The response to this question waits behind the stalled sync.
   cluster.act(stalled, () => cluster.present(stalled).engine.receive({ type: 'askTerm' }, asking))
 
   cluster.kill(asking)

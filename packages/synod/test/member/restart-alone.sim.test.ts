@@ -12,7 +12,10 @@ import { engineParts, TallyCluster } from '../fixtures/member/tally-cluster.ts'
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, i) => i + 1)
 const nothing = (): void => undefined
 
-/** Reads a copy of a stopped member's files, and applies the log as far as it goes. */
+/**
+ * Reads a copy of a stopped member's files, and applies the log as far as it goes. `committed` has the values up to the
+ * recorded commit index, and `all` includes the later ones.
+ */
 function salvage(
   cluster: TallyCluster,
   id: NodeId,
@@ -28,12 +31,16 @@ function salvage(
     fault: nothing,
   })
   for (const [name, { bytes }] of cluster.node(id).disk.files) disk.write(name, 0, bytes)
+
   const machine = new TallyMachine()
   const outcomes: (Salvaged | Error)[] = []
-  salvageMember({ ...parts, disk, checksum: crc32, install: () => machine.install() }, (one) => outcomes.push(one))
+  salvageMember({ ...parts, disk, checksum: crc32, install: () => machine.install() }, (outcome) =>
+    outcomes.push(outcome),
+  )
   for (let step = steps.shift(); step !== undefined; step = steps.shift()) step()
   const salvaged = present(outcomes[0], 'the files are read')
   if (salvaged instanceof Error) throw salvaged
+
   let committed = [...machine.operations]
   for (const [i, command] of salvaged.commands.entries()) {
     const index = salvaged.snapshotIndex + 1 + i
@@ -55,6 +62,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
     const cluster = withPuts(count)
     cluster.run(500)
     for (const id of cluster.members) cluster.powerCut(id)
+
     for (const id of cluster.members) {
       cluster.start(id)
       cluster.run(1000)
@@ -68,36 +76,44 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
     const cluster = withPuts(3)
     const [id = ''] = cluster.followers()
     cluster.put(id, 4)
+
     let isStopped = false
     cluster.act(id, () => cluster.present(id).stop(() => (isStopped = true)))
     expect(cluster.run(1000, () => isStopped)).toBe(true)
+
     for (const each of cluster.members) cluster.powerCut(each)
     cluster.start(id)
     cluster.run(1000)
+
     expect(cluster.machines.get(id)?.operations).toEqual(numbers(4))
   })
 
   test('a member that crashes under load knows nearly all commits', () => {
     const cluster = withPuts(15)
     const id = cluster.leader() ?? ''
+
     for (const each of cluster.members) cluster.kill(each)
     cluster.start(id)
     cluster.run(1000)
+
     expect(cluster.machines.get(id)?.operations.length).toBeGreaterThanOrEqual(14)
   })
 
   test('an uncommitted entry is not applied at a restart, and is salvaged as a later entry', () => {
     const cluster = withPuts(50)
     cluster.run(500)
+
     const id = cluster.leader() ?? ''
     cluster.isolate(id)
     const context = { applied: nothing, failed: nothing, readable: nothing }
     cluster.act(id, () => cluster.present(id).submit(tallyOperation(51), context))
     cluster.run(50)
     for (const each of cluster.members) cluster.kill(each)
+
     const salvaged = salvage(cluster, id, engine)
     expect(salvaged).toMatchObject({ committed: numbers(50), all: numbers(51), damage: [], omitted: 0 })
     expect(salvaged.snapshotIndex).toBeGreaterThan(0)
+
     cluster.start(id)
     cluster.run(1000)
     expect(cluster.machines.get(id)?.operations).toEqual(numbers(50))
@@ -107,9 +123,13 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
     const cluster = withPuts(8)
     cluster.run(500)
     cluster.kill('a')
+
     const { disk } = cluster.node('a')
     const journal = present(disk.files.get('journal-0000000001'), 'a journal').bytes
-    disk.corrupt('journal-0000000001', Buffer.from(journal).indexOf(Buffer.of(4, 0, 0, 0, 4, 0, 0, 0, 0), 4096), 8)
+    // The fourth write is stored as its length, 4, followed by its value.
+    const fourthWrite = Buffer.from(journal).indexOf(Buffer.of(4, 0, 0, 0, 4, 0, 0, 0, 0), 4096)
+    disk.corrupt('journal-0000000001', fourthWrite, 8)
+
     const { damage, all } = salvage(cluster, 'a', engine)
     expect(damage).toEqual(['the journal has lost records that were synced'])
     expect(all).toEqual(numbers(all.length))
@@ -121,8 +141,10 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
     const cluster = withPuts(50)
     cluster.run(500)
     cluster.kill('a')
+
     const { disk } = cluster.node('a')
     for (const [name, { bytes }] of disk.files) if (name.startsWith('journal-')) disk.corrupt(name, 0, bytes.length)
+
     const { damage, all } = salvage(cluster, 'a', engine)
     expect(damage).toEqual(['no segment of the journal has a readable head'])
     expect(all.length).toBeGreaterThan(20)
@@ -135,15 +157,18 @@ test('a PBFT member that is under repair, but whose journal has no hole, is salv
   cluster.startAll()
   cluster.puts(1, 3)
   cluster.run(500)
+
   cluster.isolate('a')
   const context = { applied: nothing, failed: nothing, readable: nothing }
   cluster.act('a', () => cluster.present('a').submit(tallyOperation(4), context))
   // The member stops as soon as the request is in its journal, so that no other record follows.
   cluster.run(50, () => salvage(cluster, 'a', 'pbft').all.includes(4))
   cluster.kill('a')
+
   const parts = engineParts({ engine: 'pbft' })
   const engine: typeof parts.engine = (env) =>
     Object.defineProperty(parts.engine(env), 'status', { value: { repairing: true } })
+
   expect(salvage(cluster, 'a', 'pbft', { ...parts, engine })).toMatchObject({
     all: numbers(4),
     damage: [expect.stringContaining('lost records')],

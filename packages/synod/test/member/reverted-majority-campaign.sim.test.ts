@@ -17,7 +17,10 @@ interface Restored {
   readonly kept: readonly number[]
 }
 
-/** Copies a majority of the volumes, or all of them, while leaders and members change. Then puts the copies back. */
+/**
+ * Copies a majority of the volumes, or all of them, while leaders and members change. Then puts the copies back. The
+ * time between two copies is drawn from `spacings`.
+ */
 function restored(engine: EngineName, seed: number, spacings: readonly number[]): Restored {
   const nodes = seed % 3 === 0 ? ['a', 'b', 'c', 'd', 'e'] : ['a', 'b', 'c']
   const cluster = new VolumeCluster({ engine, seed, nodes })

@@ -5,6 +5,8 @@ import { VolumeCluster } from '../fixtures/member/volume-cluster.ts'
 
 // Goal: with the operator's consent, a cluster continues after its volumes were restored, and otherwise says what it
 // needs. Method: whole members in the simulator. reverted-majority-campaign.sim.test.ts draws the other cases.
+// `copyVolumes` copies the disks one after the other, `restoreVolumes` stops the members and puts the copies back, and
+// `startAccepting` starts members with the option `acceptRevertedMajority`. `operate` runs the cluster with writes.
 
 const recoveredLine = 'the cluster has recovered from a reverted majority'
 
@@ -90,11 +92,13 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test.each(moments)('the others wait for the newest copy if its member crashes once they have %s', (moment) => {
     const cluster = withNewestCopyAtC(engine)
     cluster.startAccepting()
+
     const isReached = (id: NodeId): boolean => {
       const status = cluster.member(id)?.status
       return generationOf(status?.term ?? 0) > 0 && (moment === 'voted' || status?.leader !== undefined)
     }
     for (let ms = 0; ms < 5000 && !(isReached('a') && isReached('b')); ms++) cluster.run(1)
+
     const newest = [...present(cluster.machines.get('c'), 'c runs').operations]
     expect(cluster.followers().filter((id) => cluster.present(id).status.repairing)).toEqual([])
     expect(cluster.missingAt('a', newest)).not.toEqual([])

@@ -9,24 +9,26 @@ test('a cluster without file descriptors rejects writes, still reads and votes, 
   const cluster = new TallyCluster()
   cluster.startAll()
   cluster.puts(1, 20)
+
   for (const id of nodes) cluster.node(id).disk.faults.noDescriptors = true
   let value = 20
   let refusal: number | Failure | undefined
   for (let i = 0; i < 2_000 && typeof refusal !== 'object'; i++)
     refusal = cluster.put(cluster.leader() ?? 'a', ++value, 3_000)
   expect(refusal).toMatchObject({ name: 'Rejected', detail: { code: 'no-space' } })
+
   const leader = cluster.leader() ?? 'a'
   expect(cluster.read(leader)).toBeInstanceOf(Array)
   cluster.kill(leader)
   expect(cluster.run(10_000, () => cluster.leader() !== undefined)).toBe(true)
+
   for (const id of nodes) cluster.node(id).disk.faults.noDescriptors = false
   cluster.start(leader)
   cluster.run(20_000)
+
   expect(typeof cluster.put(cluster.leader() ?? 'a', ++value)).toBe('number')
   for (const id of nodes) expect(cluster.node(id).halted).toBeUndefined()
-  expect(cluster.logs.filter((line) => line.includes('too many open files: rejecting writes')).length).toBeGreaterThan(
-    0,
-  )
+  expect(cluster.logs).toContainEqual(expect.stringContaining('too many open files: rejecting writes'))
 })
 
 test.each([
@@ -36,12 +38,14 @@ test.each([
   const cluster = new TallyCluster({ disk: () => ({}) })
   cluster.start('a')
   expect(cluster.run(1_000, () => cluster.member('a')?.phase === 'joining')).toBe(true)
+
   const { disk } = cluster.node('a')
   Object.assign(disk.faults, faults)
   for (const id of ['b', 'c']) cluster.start(id)
   cluster.run(3_000)
   expect(cluster.node('a').halted).toBeUndefined()
   expect(cluster.member('a')?.phase).toBe('joining')
+
   Object.assign(disk.faults, { capacity: undefined, noDescriptors: false })
   expect(cluster.run(10_000, () => cluster.member('a')?.phase === 'running')).toBe(true)
   expect(cluster.run(10_000, () => cluster.leader() !== undefined)).toBe(true)
@@ -55,15 +59,18 @@ test('a start that cannot open files reports that as the cause, wherever the fir
     cluster.start('a')
     cluster.run(interruption)
     cluster.kill('a')
+
     const node = cluster.node('a')
     node.disk.faults.noDescriptors = true
     cluster.start('a')
     cluster.run(100)
     codes.add(node.halted?.code)
+
     node.disk.faults.noDescriptors = false
     cluster.start('a')
     cluster.run(100)
     expect(cluster.member('a')?.phase, `interrupted after ${interruption} ms`).toBe('joining')
   }
+
   expect([...codes]).toEqual(['disk'])
 })

@@ -14,7 +14,7 @@ import { snapshotOf } from '../fixtures/store/snapshot-pieces.ts'
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))
 const silent = (): void => undefined
-const at = (index: number): SnapshotId => ({ index, term: 1, membership: simpleMembership(['a']) })
+const snapshotAt = (index: number): SnapshotId => ({ index, term: 1, membership: simpleMembership(['a']) })
 
 const aKey = fc.constantFrom('a', 'b', 'c', 'd', 'e')
 const anOperation: fc.Arbitrary<Operation> = fc.oneof(
@@ -34,6 +34,7 @@ const anOperation: fc.Arbitrary<Operation> = fc.oneof(
   { weight: 1, arbitrary: fc.constant<Operation>({ type: 'leaseRevoke', id: 1n }) },
   { weight: 3, arbitrary: fc.nat(30).map((revision): Operation => ({ type: 'compact', revision, physical: true })) },
 )
+/** The steps of a run. Each calls the method of `Bench` with that name, and `powerFails` calls `restart`. */
 const aStep = fc.oneof(
   { weight: 8, arbitrary: fc.record({ apply: fc.integer({ min: 1, max: 5 }) }) },
   { weight: 8, arbitrary: fc.constant('take' as const) },
@@ -44,6 +45,7 @@ const aStep = fc.oneof(
   { weight: 3, arbitrary: fc.record({ powerFails: fc.boolean() }) },
 )
 
+/** One member's store and snapshots. The log is given, and `apply` works through it. */
 class Bench {
   readonly schedule = new Schedule()
   readonly disk: VirtualDisk
@@ -53,9 +55,11 @@ class Bench {
   /** Pairs of a loaded state and the state expected from the log. */
   readonly states: string[][] = []
   private applied = 0
-  /** The index of the snapshot that the engine relies on now, and the one that it will rely on after a power loss. */
+  /** The index of the snapshot that the engine relies on now. */
   private relied = 0
+  /** The index of the snapshot that it will rely on after a power loss. */
   private durable = 0
+  /** Counts the restarts, so that the disk operations of an earlier process are dropped. */
   private life = 0
 
   constructor(log: readonly Uint8Array[], seed: number) {
@@ -77,20 +81,25 @@ class Bench {
 
   private start(): LoneSnapshots {
     const { disk, machine, schedule } = this
-    const taken = ({ index }: SnapshotId): void => void (this.relied = Math.max(this.relied, index))
+    const taken = ({ index }: SnapshotId): void => {
+      this.relied = Math.max(this.relied, index)
+    }
     return new LoneSnapshots({ disk, schedule, machine, limits: { entries: 1, bytes: 1024 }, taken })
   }
 
   apply(count: number): void {
-    for (let i = 0; i < count && this.applied < this.log.length; i++)
-      this.machine.apply(++this.applied, this.log[this.applied - 1] ?? new Uint8Array(0), undefined)
+    for (const command of this.log.slice(this.applied, this.applied + count)) {
+      this.applied++
+      this.machine.apply(this.applied, command, undefined)
+    }
   }
 
   take(): void {
     if (this.snapshots.taker.due(this.applied - this.relied, 0, 1) && this.applied > 0)
-      this.snapshots.taker.take(at(this.applied))
+      this.snapshots.taker.take(snapshotAt(this.applied))
   }
 
+  /** A peer asks for the newest snapshot, which makes the next one a full one. */
   ask(): void {
     this.snapshots.server.serve('b', { type: 'fetch', index: this.relied, term: 1, offset: 0 })
   }
@@ -99,12 +108,12 @@ class Bench {
   record(): void {
     if (this.relied === this.durable) return
     this.durable = this.relied
-    this.snapshots.store.clear(at(this.durable))
+    this.snapshots.store.clear(snapshotAt(this.durable))
   }
 
   private stateAt(index: number): ReplicatedStore {
     const machine = new ReplicatedStore(crc32)
-    for (let i = 1; i <= index; i++) machine.apply(i, this.log[i - 1] ?? new Uint8Array(0), undefined)
+    for (const [i, command] of this.log.slice(0, index).entries()) machine.apply(i + 1, command, undefined)
     return machine
   }
 
@@ -112,15 +121,17 @@ class Bench {
   install(ahead: number): void {
     const index = this.applied + ahead
     if (index > this.log.length) return
+
     const name = `snapshot-${index}-1`
     const writer = new SnapshotWriter(this.disk, name, crc32)
-    writer.head(at(index))
+    writer.head(snapshotAt(index))
     for (const piece of snapshotOf(this.stateAt(index).store)) writer.piece(piece)
     writer.end()
     this.disk.sync(name, silent)
     this.run(1000)
     this.disk.syncDirectory(silent)
     this.run(1000)
+
     this.snapshots.store.files.add([name])
     this.snapshots.taker.cancel()
     this.relied = index
@@ -129,14 +140,15 @@ class Bench {
 
   private load(index: number): void {
     let outcome: unknown
-    this.snapshots.store.load(at(index), (found) => (outcome = found))
+    this.snapshots.store.load(snapshotAt(index), (found) => (outcome = found))
     this.run(1000)
     if (outcome instanceof Error)
       throw new Error(`the snapshot of ${index} is lost: ${[...this.disk.files.keys()].join(' ')}`)
+
     this.applied = index
-    this.states.push(
-      [this.machine, this.stateAt(index)].map(({ store }) => Buffer.concat(snapshotOf(store)).toString('hex')),
-    )
+    const encode = ({ store }: ReplicatedStore): string => Buffer.concat(snapshotOf(store)).toString('hex')
+    const expected = this.stateAt(index)
+    this.states.push([encode(this.machine), encode(expected)])
   }
 
   /** Restarts the process, optionally after a power loss. */
@@ -146,22 +158,26 @@ class Bench {
     if (powerFails) this.disk.loseData()
     else this.durable = this.relied
     this.disk.world = this.world(seed)
+
     this.relied = this.durable
     this.applied = 0
     this.machine = new ReplicatedStore(crc32)
     this.snapshots = this.start()
+
     this.disk.remove('snapshot-aside', silent)
     this.run(1000)
     this.snapshots.store.files.add([...this.disk.files.keys()])
     if (this.durable > 0) this.load(this.durable)
     this.disk.syncDirectory(silent)
     this.run(1000)
-    if (this.durable > 0) this.snapshots.store.clear(at(this.durable))
+    if (this.durable > 0) this.snapshots.store.clear(snapshotAt(this.durable))
   }
 
   run(steps: number): void {
     const until = this.schedule.now + 100
-    for (let i = 0; i < steps && this.schedule.step(until); i++);
+    for (let i = 0; i < steps; i++) {
+      if (!this.schedule.step(until)) return
+    }
   }
 }
 
@@ -173,12 +189,13 @@ test('the snapshot that the engine relies on survives any power loss, and has th
       fc.nat(),
       (operations, steps, seed) => {
         const log = operations.map((operation) => {
-          const one = new Writer()
+          const encoded = new Writer()
           const command = new Writer()
-          encodeOperation(one, operation)
-          appendOperation(command, one.control.subarray(0, one.length))
+          encodeOperation(encoded, operation)
+          appendOperation(command, encoded.control.subarray(0, encoded.length))
           return command.control.slice(0, command.length)
         })
+
         const bench = new Bench(log, seed)
         for (const [i, step] of steps.entries()) {
           if (step === 'take') bench.take()
@@ -190,6 +207,7 @@ test('the snapshot that the engine relies on survives any power loss, and has th
           else bench.restart(step.powerFails, seed + i)
         }
         bench.restart(true, seed)
+
         for (const [loaded, wanted] of bench.states) expect(loaded).toBe(wanted)
       },
     ),

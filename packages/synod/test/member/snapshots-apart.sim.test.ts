@@ -1,9 +1,13 @@
 import { expect, test } from 'vitest'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
+// Goal: the members are not all busy with a snapshot at once. Method: collect the indexes of their snapshots during
+// 2,000 writes.
+
 test('members take their snapshots at different indexes', () => {
   const cluster = new TallyCluster()
   cluster.startAll()
+
   const taken = new Map<string, Set<number>>()
   for (let value = 1; value <= 2000; value++) {
     cluster.puts(value, value)
@@ -12,7 +16,9 @@ test('members take their snapshots at different indexes', () => {
       if (index !== undefined) taken.set(id, (taken.get(id) ?? new Set()).add(index))
     }
   }
+
   const [a = new Set<number>(), b = new Set<number>(), c = new Set<number>()] = taken.values()
-  for (const those of [a, b, c]) expect(those.size).toBeGreaterThan(10)
-  expect([...a].filter((index) => b.has(index) && c.has(index)).length).toBeLessThan(3)
+  for (const indexes of [a, b, c]) expect(indexes.size).toBeGreaterThan(10)
+  const takenByAll = [...a].filter((index) => b.has(index) && c.has(index))
+  expect(takenByAll.length).toBeLessThan(3)
 })

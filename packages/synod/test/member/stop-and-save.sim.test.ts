@@ -11,6 +11,7 @@ const grace = 3000
 const nothing = (): void => undefined
 const ignored: TallyContext = { applied: nothing, failed: nothing, readable: nothing }
 
+/** The member's state at the moment when its stop ended. */
 interface Stop {
   outcome: string | undefined
   applied: number

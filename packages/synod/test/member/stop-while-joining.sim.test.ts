@@ -7,12 +7,18 @@ test('a member that is stopped while it waits for its peers rejects its requests
   cluster.start('a')
   cluster.run(1000)
   const member = cluster.present('a')
-  const [done, failed, start] = [vi.fn<() => void>(), vi.fn<() => void>(), vi.spyOn(member.engine, 'start')]
+  const done = vi.fn<() => void>()
+  const failed = vi.fn<() => void>()
+  const start = vi.spyOn(member.engine, 'start')
+
   cluster.act('a', () => member.submit(tallyOperation(1), { applied() {}, readable() {}, failed }))
   cluster.act('a', () => member.stop(done))
   cluster.run(10)
+
   expect(done).toHaveBeenCalledOnce()
   expect(failed.mock.calls).toMatchObject([[{ name: 'Rejected', detail: { code: 'stopping' } }]])
+
+  // The peers accept its disk, which would otherwise start the engine.
   for (const id of ['b', 'c']) cluster.start(id)
   cluster.run(1000)
   expect(start).not.toHaveBeenCalled()
@@ -23,8 +29,11 @@ test('stopping a member that has halted completes immediately', () => {
   const cluster = new TallyCluster()
   cluster.start('a')
   cluster.run(1000)
-  const [member, done] = [cluster.present('a'), vi.fn<() => void>()]
+  const member = cluster.present('a')
+  const done = vi.fn<() => void>()
+
   member.halt({ code: 'corrupt', message: 'the disk is damaged' })
   member.stop(done)
+
   expect(done).toHaveBeenCalledOnce()
 })

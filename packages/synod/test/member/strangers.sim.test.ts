@@ -7,9 +7,10 @@ import { TallyCluster as Cluster } from '../fixtures/member/tally-cluster.ts'
 // Goal: a member accepts any process that connects, since its own membership may be stale, but a non-member cannot harm
 // it. Method: handshakes and refusals from such processes, with values that no member would send.
 
+/** Returns a's response to a handshake, by default from the unknown process x. Undefined means that it is accepted. */
 function greet(cluster: Cluster, hello: Partial<Hello>): Refusal | undefined | 'no answer' {
   let answer: Refusal | undefined | 'no answer' = 'no answer'
-  const whole = {
+  const complete = {
     cluster: '00000000000000c1',
     from: 'x',
     to: 'a',
@@ -18,7 +19,7 @@ function greet(cluster: Cluster, hello: Partial<Hello>): Refusal | undefined | '
     contact: '',
     ...hello,
   }
-  cluster.present('a').greeted(whole, (refusal) => (answer = refusal))
+  cluster.present('a').greeted(complete, (refusal) => (answer = refusal))
   cluster.run(100)
   return answer
 }
@@ -31,7 +32,7 @@ function started(): Cluster {
 }
 
 /** Returns the size of the `peers` file. */
-function peersFile(cluster: Cluster): number {
+function peersFileSize(cluster: Cluster): number {
   return cluster.node('a').disk.files.get('peers')?.bytes.length ?? 0
 }
 
@@ -39,6 +40,7 @@ describe('a non-member', () => {
   it('cannot convince a member that it was removed or has lost its disk, but a peer can', () => {
     const cluster = started()
     expect(greet(cluster, { contact: writeContact({ peerUrls: ['http://127.0.0.1:9'] }) })).toBe(undefined)
+
     for (const code of ['removed', 'lost-disk'] as const) {
       cluster.present('a').refused('x', { code, message: 'you are not wanted' })
       cluster.run(5_000)
@@ -48,6 +50,7 @@ describe('a non-member', () => {
       cluster.run(1_000)
     }
     cluster.puts(4, 5, () => 'a')
+
     cluster.present('a').refused('b', { code: 'removed', message: 'you were removed' })
     expect(cluster.run(5_000, () => cluster.node('a').halted !== undefined)).toBe(true)
     expect(cluster.node('a').halted).toMatchObject({ code: 'removed' })
@@ -68,6 +71,7 @@ describe('a non-member', () => {
         '{"v":1,"peerUrls":["x"]}',
       ),
     )
+
     fc.assert(
       fc.property(names, contacts, fc.string({ minLength: 1 }), (from, contact, diskId) => {
         expect(greet(cluster, { from, contact, diskId })).not.toBe('no answer')
@@ -82,6 +86,7 @@ describe('a non-member', () => {
     'is refused with the ID %s, which is a property of every object',
     (from) => {
       const cluster = started()
+
       expect(greet(cluster, { from })).toMatchObject({ code: 'unknown-member' })
       const change = { type: 'addLearner', id: from, contact: '{"v":1}' } as const
       expect(cluster.change('a', change)).toMatchObject({ name: 'Rejected', detail: { code: 'malformed' } })
@@ -90,20 +95,24 @@ describe('a non-member', () => {
 
   it('leaves nothing on disk, however many connect', () => {
     const cluster = started()
-    const before = peersFile(cluster)
+    const before = peersFileSize(cluster)
     expect(before).toBeGreaterThan(0)
+
     for (let i = 0; i < 300; i++) greet(cluster, { from: `x${i}`, diskId: `disk-${i}` })
-    expect(peersFile(cluster)).toBe(before)
+
+    expect(peersFileSize(cluster)).toBe(before)
     cluster.puts(4, 5, () => 'a')
   })
 
   it('that becomes a member is bound to the disk ID from its handshake', () => {
     const cluster = started()
     greet(cluster, { from: 'd', diskId: 'disk-d' })
-    const before = peersFile(cluster)
+    const before = peersFileSize(cluster)
+
     expect(cluster.change('a', { type: 'addLearner', id: 'd', contact: '{"v":1}' })).toHaveProperty('index')
     cluster.run(1_000)
-    expect(peersFile(cluster)).toBeGreaterThan(before)
+
+    expect(peersFileSize(cluster)).toBeGreaterThan(before)
     expect(greet(cluster, { from: 'd', diskId: 'another' })).toMatchObject({ code: 'lost-disk' })
     expect(greet(cluster, { from: 'd', diskId: 'disk-d' })).toBe(undefined)
   })

@@ -3,7 +3,8 @@ import type { EngineName } from '../../src/assembly/names/index.ts'
 import { present, type NodeId } from '../../src/core/index.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
-// Goal: a member whose directory has gone back in time knows it before it votes or acknowledges a write.
+// Goal: a member whose directory has gone back in time knows it before it votes or acknowledges a write. It learns that
+// from a watermark: how far its journal once reached, as remembered by itself or by a peer.
 // Method: whole members in the simulator, whose disks are reverted or lose files.
 
 const timing = { electionTimeoutMin: 300, heartbeatInterval: 50, maxMessageBytes: 2048 }
@@ -29,18 +30,21 @@ function restart(cluster: TallyCluster, id: NodeId, meanwhile = (): void => unde
 }
 
 /** Copies a follower's disk, and returns the function that goes back to the copy. */
-function copied(cluster: TallyCluster): { id: NodeId; revert: () => void } {
+function copyFollowerDisk(cluster: TallyCluster): { id: NodeId; revert: () => void } {
   const id = present(cluster.followers().at(-1), 'a follower')
   const { disk } = cluster.node(id)
   const copy = disk.copy()
   return { id, revert: () => disk.revert(copy) }
 }
 
+/** Checks that the member has halted for a revert, that its next start repairs it, and that it then serves. */
 function expectRepair(cluster: TallyCluster, id: NodeId): void {
   expect(cluster.node(id).halted?.code).toBe('reverted')
+
   restart(cluster, id)
   const isRepaired = (): boolean => cluster.logs.some((line) => line.startsWith(`${id} info repair complete`))
   expect(cluster.run(20_000, isRepaired)).toBe(true)
+
   restart(cluster, id)
   cluster.puts(5, 5, () => id)
   expect(cluster.read(id)).toEqual([1, 2, 3, 4, 5])
@@ -53,18 +57,20 @@ describe.each([
 ])('%s', (_, start) => {
   test.each([0, 1, 3])('a member on a copy from %d starts ago halts, and its next start repairs it', (starts) => {
     const cluster = start()
-    const { id, revert } = copied(cluster)
+    const { id, revert } = copyFollowerDisk(cluster)
     for (let i = 0; i < starts; i++) restart(cluster, id)
     cluster.puts(4, 4, () => id)
     cluster.run(300)
+
     restart(cluster, id, revert)
+
     expectRepair(cluster, id)
   })
 })
 
 test('a reverted member does not report damage, even if it restarts during its repair', () => {
   const cluster = raft()
-  const { id, revert } = copied(cluster)
+  const { id, revert } = copyFollowerDisk(cluster)
   cluster.puts(4, 4)
   cluster.run(300)
   restart(cluster, id, revert)
@@ -82,21 +88,24 @@ test('a reverted member does not report damage, even if it restarts during its r
 
 test('a revert is noticed after the member has restarted alone, and its peers have lost power', () => {
   const cluster = raft()
-  const { id, revert } = copied(cluster)
+  const { id, revert } = copyFollowerDisk(cluster)
   cluster.puts(4, 4)
   cluster.run(6000)
+
   for (const each of cluster.members) cluster.powerCut(each)
   revert()
   for (let i = 0; i < 10; i++) restart(cluster, id)
+
   for (const each of cluster.members) if (each !== id) restart(cluster, each)
   expectRepair(cluster, id)
 })
 
 test('the records of starts that crash at once do not hide a revert', () => {
   const cluster = raft()
-  const { id, revert } = copied(cluster)
+  const { id, revert } = copyFollowerDisk(cluster)
   cluster.puts(4, 4)
   cluster.run(300)
+
   cluster.kill(id)
   revert()
   for (let i = 0; i < 20; i++) {
@@ -104,6 +113,7 @@ test('the records of starts that crash at once do not hide a revert', () => {
     cluster.run(100, () => cluster.present(id).journal.appended > 0)
     cluster.kill(id)
   }
+
   restart(cluster, id)
   expectRepair(cluster, id)
 })
@@ -114,21 +124,25 @@ test('a member remembers the watermarks of its peers through restarts in quick s
   cluster.run(6000)
   const seen = cluster.present('a').lastSeen('b')
   cluster.kill('c')
+
   for (let i = 0; i < 2; i++) restart(cluster, 'a')
+
   expect(seen?.epoch).toBe(1)
   expect(cluster.present('a').lastSeen('b')).toEqual(seen)
 })
 
 test('if no peer remembers the lost run, its command in the log reveals it and acknowledges nothing', () => {
   const cluster = raft()
-  const { id, revert } = copied(cluster)
+  const { id, revert } = copyFollowerDisk(cluster)
   restart(cluster, id)
   cluster.puts(4, 4, () => id)
+
   // As with peers of an earlier release.
   for (const each of cluster.members) cluster.present(each).lastSeen = () => undefined
   cluster.kill(id)
   revert()
   cluster.start(id)
+
   expect(cluster.put(id, 4)).toBeInstanceOf(Error)
   expect(cluster.node(id).halted?.message).toContain('comes from a later run of this member')
 })
@@ -137,6 +151,7 @@ test('one Byzantine peer cannot halt a member with a false watermark', () => {
   const cluster = pbft()
   const seen = present(cluster.present('b').lastSeen('d'), 'a watermark')
   cluster.present('b').lastSeen = () => ({ ...seen, epoch: 2 ** 32 - 1 })
+
   restart(cluster, 'd')
   expect(cluster.put('d', 4)).toBe(4)
 })
@@ -144,15 +159,19 @@ test('one Byzantine peer cannot halt a member with a false watermark', () => {
 test('a peer that missed more starts than the member remembers does not report a revert', () => {
   const cluster = raft()
   cluster.kill('a')
+
   for (let i = 0; i < 70; i++) restart(cluster, 'b')
   restart(cluster, 'a')
+
   expect(cluster.put('b', 4)).toBe(4)
 })
 
 test('a damaged watermark file is replaced', () => {
   const cluster = raft()
+
   restart(cluster, 'a', () => cluster.node('a').disk.corrupt('watermarks', 20))
   restart(cluster, 'a')
+
   expect(cluster.logs.filter((line) => line.includes('"watermarks" is damaged'))).toHaveLength(1)
   expect(cluster.put('a', 4)).toBe(4)
 })
@@ -162,24 +181,29 @@ test('a single member halts if its newest segment is missing together with the s
   const { segments } = cluster.present('a').journal
   while (segments.lastId === 1) cluster.puts(4, 4)
   cluster.run(10)
+
   restart(cluster, 'a', () => {
     for (const name of ['journal-0000000002', 'journal-0000000003']) cluster.node('a').disk.truncate(name, undefined)
   })
+
   expect(cluster.node('a').halted?.message).toContain('missing after the last record in journal-0000000001')
 })
 
 test('a member that is stopped just as it notices a revert records it first', () => {
   const cluster = raft()
-  const { id, revert } = copied(cluster)
+  const { id, revert } = copyFollowerDisk(cluster)
   cluster.puts(4, 4)
   cluster.run(300)
+
   cluster.kill(id)
   revert()
   cluster.start(id)
   const member = cluster.present(id)
   expect(cluster.run(500, () => member.state.lifecycle.type === 'reverted')).toBe(true)
+
   let wasRecorded: boolean | undefined
   member.stop(() => (wasRecorded = member.watermarks?.saved?.isReverted ?? false))
   cluster.run(500)
+
   expect(wasRecorded).toBe(true)
 })

@@ -14,17 +14,21 @@ test('no acknowledgement or vote is sent while its sync is in progress', () => {
   const leader = cluster.leader() ?? 'a'
   const [slow = 'b'] = cluster.followers()
   const { lastIndex, term } = cluster.present(slow).status
+
+  // Record the slow follower's messages that promise something durable.
   const promises: string[] = []
   cluster.onFrame = (from, _to, frame) => {
     if (from !== slow) return true
-    const wire = readPeerMessage(openFrame(frame, crc32), raftCodec)
-    if (wire.type !== 'protocol') return true
-    const { message } = wire
+    const peerMessage = readPeerMessage(openFrame(frame, crc32), raftCodec)
+    if (peerMessage.type !== 'protocol') return true
+    const { message } = peerMessage
     if (message.type === 'appended' && message.matchIndex > lastIndex) promises.push('appended')
     if (message.type === 'vote' && message.granted && !message.preVote) promises.push('vote')
     if (message.type === 'requestVote' && !message.preVote) promises.push('requestVote')
     return true
   }
+
+  // The acknowledgement waits for the entry's sync.
   cluster.node(slow).disk.faults.syncTime = 1_500
   cluster.puts(6, 6, () => leader)
   cluster.run(1_000)
@@ -32,11 +36,13 @@ test('no acknowledgement or vote is sent while its sync is in progress', () => {
   expect(promises).toEqual([])
   expect(cluster.run(2_000, () => promises.includes('appended'))).toBe(true)
 
+  // In the next election, the vote waits for the sync of the new term.
   cluster.kill(leader)
   expect(cluster.run(2_000, () => cluster.present(slow).status.term > term)).toBe(true)
   promises.length = 0
   cluster.run(1_000)
   expect(promises).toEqual([])
+
   delete cluster.node(slow).disk.faults.syncTime
   expect(cluster.run(10_000, () => cluster.leader() !== undefined)).toBe(true)
   expect(promises.some((promise) => promise !== 'appended')).toBe(true)

@@ -11,9 +11,11 @@ test('a member that returns without its disk forms no quorum with a lagging memb
   cluster.puts(1, 5)
   const leader = cluster.leader() ?? 'a'
   const [holder = 'b', lagging = 'c'] = cluster.followers()
+
   cluster.isolate(lagging)
   cluster.puts(6, 9, () => leader)
   cluster.run(100)
+
   cluster.kill(leader)
   cluster.kill(holder)
   cluster.node(holder).disk.wipe()

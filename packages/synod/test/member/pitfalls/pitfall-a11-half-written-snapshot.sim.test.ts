@@ -9,22 +9,28 @@ const puts = 60
 interface Outcome {
   /** Number of disk operations since the snapshot began. */
   readonly operations: number
-  readonly trouble: readonly string[]
+  readonly errors: readonly string[]
   /** The stored values, without duplicates from retries after a power cut. */
   readonly held: readonly number[]
   readonly snapshot: number
 }
 
+/** Writes all values, with a power cut after this disk operation of the snapshot. With 0, the power never fails. */
 function play(cutAfter: number): Outcome {
   const cluster = new TallyCluster({ nodes: ['a'], seed: cutAfter })
   const leads = (): boolean => cluster.leader() === 'a'
   let operations = 0
   cluster.onDisk = (node) => {
-    if ((operations > 0 || node.disk.files.has('snapshot-aside')) && ++operations === cutAfter) {
-      cluster.powerCut('a')
-      cluster.schedule.after(10, () => cluster.start('a'))
-    }
+    const hasSnapshotBegun = operations > 0 || node.disk.files.has('snapshot-aside')
+    if (!hasSnapshotBegun) return
+
+    operations++
+    if (operations !== cutAfter) return
+
+    cluster.powerCut('a')
+    cluster.schedule.after(10, () => cluster.start('a'))
   }
+
   cluster.start('a')
   for (let value = 1; value <= puts; value++) {
     for (let tries = 0; tries < 2; tries++) {
@@ -32,22 +38,24 @@ function play(cutAfter: number): Outcome {
     }
   }
   cluster.run(500)
+
   return {
     operations,
-    trouble: cluster.logs.filter((line) => line.startsWith('a error')),
+    errors: cluster.logs.filter((line) => line.startsWith('a error')),
     held: [...new Set(cluster.machines.get('a')?.operations)],
     snapshot: cluster.member('a')?.status.snapshot?.index ?? 0,
   }
 }
 
 test('the power may fail at any point while a snapshot is taken', () => {
-  const whole = play(0)
+  const uncut = play(0)
   const values = Array.from({ length: puts }, (_, i) => i + 1)
-  expect(whole).toMatchObject({ trouble: [], held: values })
-  expect(whole.snapshot).toBeGreaterThan(0)
-  for (let cutAfter = 1; cutAfter <= whole.operations; cutAfter++) {
-    const { trouble, held, snapshot } = play(cutAfter)
-    expect({ cutAfter, trouble, held }).toEqual({ cutAfter, trouble: [], held: values })
+  expect(uncut).toMatchObject({ errors: [], held: values })
+  expect(uncut.snapshot).toBeGreaterThan(0)
+
+  for (let cutAfter = 1; cutAfter <= uncut.operations; cutAfter++) {
+    const { errors, held, snapshot } = play(cutAfter)
+    expect({ cutAfter, errors, held }).toEqual({ cutAfter, errors: [], held: values })
     expect(snapshot, `cut after ${cutAfter}`).toBeGreaterThan(0)
   }
 })
@@ -62,10 +70,12 @@ test('the next start removes files that a crash left half written', () => {
     killed = true
     cluster.kill('a')
   }
+
   cluster.start('a')
   cluster.run(1_000, () => cluster.leader() === 'a')
   for (let value = 1; value <= puts && !killed; value++) cluster.put('a', value, 200)
   expect([...files.keys()]).toContain('snapshot-aside')
+
   cluster.start('a')
   expect(cluster.run(1_000, () => cluster.member('a')?.phase === 'running')).toBe(true)
   expect([...cluster.node('a').disk.files.keys()].filter((name) => name.endsWith('-aside'))).toEqual([])

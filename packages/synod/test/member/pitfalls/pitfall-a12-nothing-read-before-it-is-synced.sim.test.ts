@@ -9,12 +9,17 @@ test('a read never returns less than was acknowledged, even after all machines l
   for (let seed = 1; seed <= 10; seed++) {
     const cluster = new TallyCluster({ seed })
     cluster.startAll()
+
     for (let value = 1; value <= 5; value++) {
-      expect(cluster.put(nodes[value % 3] ?? 'a', value)).toBe(value)
-      const seen = cluster.read(nodes[(value + 1) % 3] ?? 'a')
+      // The write and the two reads go to three different members.
+      const node = (offset: number): string => nodes[(value + offset) % 3] ?? 'a'
+      expect(cluster.put(node(0), value)).toBe(value)
+      const seen = cluster.read(node(1))
+
       for (const id of nodes) cluster.powerCut(id)
       cluster.startAll()
-      expect(cluster.read(nodes[(value + 2) % 3] ?? 'a'), `with seed ${seed}`).toEqual(seen)
+
+      expect(cluster.read(node(2)), `with seed ${seed}`).toEqual(seen)
     }
   }
 })

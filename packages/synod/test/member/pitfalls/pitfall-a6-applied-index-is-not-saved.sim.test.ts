@@ -10,6 +10,7 @@ test('a member that applied entries that were not on its disk restarts from its 
   cluster.puts(1, 100)
   const leader = cluster.leader() ?? 'a'
   cluster.run(500)
+
   cluster.node(leader).disk.faults.syncTime = 60_000
   cluster.puts(101, 103, () => leader)
   expect(cluster.machines.get(leader)?.operations).toHaveLength(103)
@@ -22,9 +23,10 @@ test('a member that applied entries that were not on its disk restarts from its 
   cluster.isolate(leader)
   cluster.start(leader)
   cluster.run(1_000, () => cluster.present(leader).applied > 0)
-  const back = cluster.present(leader)
-  expect(back.status.lastIndex).toBeLessThan(lastIndex)
-  expect(back.applied).toBe(snapshot?.index)
+
+  const restarted = cluster.present(leader)
+  expect(restarted.status.lastIndex).toBeLessThan(lastIndex)
+  expect(restarted.applied).toBe(snapshot?.index)
   expect(cluster.machines.get(leader)?.operations.length).toBeLessThan(100)
 
   cluster.heal()

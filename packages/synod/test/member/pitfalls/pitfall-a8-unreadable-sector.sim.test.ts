@@ -9,61 +9,64 @@ import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
 const blockBytes = 4096
 
-interface Found {
+/** A cluster, and the follower whose disk is damaged. */
+interface Setup {
   readonly cluster: TallyCluster
   readonly id: NodeId
 }
 
-function settled(puts: number): Found {
-  const made = new TallyCluster({ seed: 11 })
-  made.startAll()
-  made.puts(1, puts)
-  made.run(500)
-  return { cluster: made, id: present(made.followers()[0], 'somebody follows') }
+function setUp(puts: number): Setup {
+  const cluster = new TallyCluster({ seed: 11 })
+  cluster.startAll()
+  cluster.puts(1, puts)
+  cluster.run(500)
+  return { cluster, id: present(cluster.followers()[0], 'somebody follows') }
 }
 
 /** Returns the newest file of this kind, and where its data ends, not counting the copy of a segment's head. */
-function newest({ cluster, id }: Found, kind: string): { name: string; end: number } {
+function newestFile({ cluster, id }: Setup, kind: string): { name: string; end: number } {
   const files = [...cluster.node(id).disk.files].filter(
     ([name, { bytes }]) => name.startsWith(kind) && bytes.some((byte) => byte > 0),
   )
   const [name, { bytes }] = present(files.toSorted(([a], [b]) => (a < b ? -1 : 1)).at(-1), `there is a ${kind}`)
+
   const records = bytes.subarray(0, kind === 'journal-' ? -blockBytes : undefined)
   return { name, end: records.findLastIndex((byte) => byte !== 0) + 1 }
 }
 
 /** Starts the member with one peer that needs its vote, and then with both. Returns the errors that it logged. */
-function starts({ cluster, id }: Found): string[] {
-  const from = cluster.logs.length
+function startAndRepair({ cluster, id }: Setup): string[] {
+  const firstLogLine = cluster.logs.length
   const [voter, silent] = ['a', 'b', 'c'].filter((other) => other !== id)
   for (const other of ['a', 'b', 'c']) cluster.kill(other)
+
   cluster.start(id)
   cluster.start(present(voter, 'there are three'))
   cluster.run(5_000)
   expect(cluster.present(id).phase).toBe('running')
   expect(cluster.leader()).toBeUndefined()
+
   cluster.start(present(silent, 'there are three'))
   cluster.run(10_000, () => cluster.leader() !== undefined)
   cluster.puts(1000, 1010)
   expect(cluster.agree()).toBe(true)
-  return cluster.logs.slice(from).filter((line) => line.startsWith(`${id} error`))
+
+  return cluster.logs.slice(firstLogLine).filter((line) => line.startsWith(`${id} error`))
 }
 
 /** Restarts the repaired member with only one peer, so that electing a leader needs its vote. */
-function votesAgain({ cluster, id }: Found): string[] {
-  const from = cluster.logs.length
+function restartWithOnePeer({ cluster, id }: Setup): string[] {
+  const firstLogLine = cluster.logs.length
+
   for (const other of ['a', 'b', 'c']) cluster.kill(other)
   cluster.start(id)
-  cluster.start(
-    present(
-      ['a', 'b', 'c'].find((other) => other !== id),
-      'there are three',
-    ),
-  )
+  const peer = ['a', 'b', 'c'].find((other) => other !== id)
+  cluster.start(present(peer, 'there are three'))
   expect(cluster.run(10_000, () => cluster.leader() !== undefined)).toBe(true)
-  return cluster.logs.slice(from).filter((line) => line.startsWith(`${id} error`))
+  return cluster.logs.slice(firstLogLine).filter((line) => line.startsWith(`${id} error`))
 }
 
+/** Returns the offset of each block of a segment up to `end`, except the first, which holds the head. */
 function blocksAfterHead(end: number): number[] {
   return Array.from({ length: Math.ceil(end / blockBytes) - 1 }, (_, i) => (i + 1) * blockBytes)
 }
@@ -76,38 +79,43 @@ test.each([
   // In the cases above, a lost record may have its header in a readable block.
   { where: 'under every record', at: blocksAfterHead },
 ])('a member with an unreadable sector $where does not vote until its peers have repaired it', ({ at }) => {
-  const found = settled(42)
-  const { name, end } = newest(found, 'journal-')
-  for (const offset of at(end)) expect(found.cluster.node(found.id).disk.spoil(name, offset)).toBe(true)
-  const errors = starts(found)
+  const setup = setUp(42)
+  const { name, end } = newestFile(setup, 'journal-')
+  for (const offset of at(end)) expect(setup.cluster.node(setup.id).disk.spoil(name, offset)).toBe(true)
+
+  const errors = startAndRepair(setup)
   // The read errors must reveal the loss. The recorded length of the journal may too, but it can be out of date.
   expect(errors.filter((line) => line.includes('the end of the journal is lost'))).toEqual([])
   expect(errors).toEqual(
     expect.arrayContaining([
-      `${found.id} error ${cannotRead}`,
-      `${found.id} error the journal has a gap that needs a repair`,
-      `${found.id} error the disk has lost records that were synced: this member neither votes nor serves until its peers have repaired it`,
+      `${setup.id} error ${cannotRead}`,
+      `${setup.id} error the journal has a gap that needs a repair`,
+      `${setup.id} error the disk has lost records that were synced: this member neither votes nor serves until its peers have repaired it`,
     ]),
   )
+
   // The sector was overwritten, and the lost data no longer matters.
-  expect(votesAgain(found)).not.toContain(`${found.id} error ${cannotRead}`)
+  expect(restartWithOnePeer(setup)).not.toContain(`${setup.id} error ${cannotRead}`)
 })
 
 test('a member with an unreadable sector in its snapshot fetches the snapshot from its leader', () => {
-  const found = settled(200)
-  const { name } = newest(found, 'snapshot-')
-  expect(found.cluster.node(found.id).disk.spoil(name, 0)).toBe(true)
-  expect(starts(found)).toContain(`${found.id} error the snapshot cannot be used`)
-  expect(found.cluster.logs).toContain(`${found.id} info installed a snapshot`)
+  const setup = setUp(200)
+  const { name } = newestFile(setup, 'snapshot-')
+  expect(setup.cluster.node(setup.id).disk.spoil(name, 0)).toBe(true)
+
+  expect(startAndRepair(setup)).toContain(`${setup.id} error the snapshot cannot be used`)
+  expect(setup.cluster.logs).toContain(`${setup.id} info installed a snapshot`)
 })
 
 test('a member that cannot read its identity stops, and says what to do', () => {
-  const found = settled(5)
-  const { cluster: world, id } = found
+  const setup = setUp(5)
+  const { cluster: world, id } = setup
   world.kill(id)
+
   world.node(id).disk.spoil('identity', 0)
   world.start(id)
   world.run(1_000)
+
   expect(world.node(id).halted).toMatchObject({
     code: 'corrupt',
     message: expect.stringMatching(/^the file identity is damaged \(read identity: .*\): restore it from a copy/),

@@ -12,10 +12,12 @@ describe('a member that lost its disk', () => {
     cluster.startAll()
     cluster.puts(1, 5)
     const [victim = 'b'] = cluster.followers()
+
     cluster.kill(victim)
     cluster.node(victim).disk.wipe()
     cluster.start(victim)
     cluster.run(1_000)
+
     expect(cluster.node(victim).halted).toMatchObject({ code: 'lost-disk' })
     expect(cluster.node(victim).halted?.message).toContain('remove it and add it again')
   })
@@ -24,10 +26,12 @@ describe('a member that lost its disk', () => {
     const cluster = new Cluster()
     cluster.startAll()
     cluster.puts(1, 5)
+
     for (const id of nodes) cluster.kill(id)
     cluster.node('c').disk.wipe()
     for (const id of nodes) cluster.start(id)
     cluster.run(1_000)
+
     expect(cluster.node('c').halted).toMatchObject({ code: 'lost-disk' })
     expect(typeof cluster.put('a', 6)).toBe('number')
   })
@@ -37,6 +41,7 @@ describe('a member that lost its disk', () => {
     cluster.startAll()
     cluster.puts(1, 5)
     for (const id of nodes) cluster.kill(id)
+
     // The two wiped members would form a quorum, and the only member that remembers their disks is down.
     cluster.node('b').disk.wipe()
     cluster.node('c').disk.wipe()
@@ -44,6 +49,7 @@ describe('a member that lost its disk', () => {
     cluster.start('c')
     cluster.run(5_000)
     expect(cluster.leader()).toBeUndefined()
+
     cluster.start('a')
     cluster.run(2_000)
     expect(cluster.node('b').halted).toMatchObject({ code: 'lost-disk' })
@@ -53,12 +59,15 @@ describe('a member that lost its disk', () => {
 
   it('a first start waits for all initial members, and a later start only for a majority', () => {
     const cluster = new Cluster()
+
     cluster.start('a')
     cluster.start('b')
     cluster.run(5_000)
     expect(cluster.leader()).toBeUndefined()
+
     cluster.start('c')
     expect(cluster.run(5_000, () => cluster.leader() !== undefined)).toBe(true)
+
     for (const id of nodes) cluster.kill(id)
     cluster.start('a')
     cluster.start('b')

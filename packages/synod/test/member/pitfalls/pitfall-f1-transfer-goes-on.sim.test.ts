@@ -12,23 +12,28 @@ test('a repeatedly interrupted transfer never restarts from the beginning', () =
   const [away = 'b', here = 'c'] = cluster.followers()
   cluster.kill(away)
   cluster.puts(1, 1500, () => here)
+
   const lost = new Set<number>()
-  const beginnings: number[] = []
+  const firstChunkTimes: number[] = []
   cluster.onFrame = (_from, to, frame) => {
     if (to !== away) return true
-    const wire = readPeerMessage(openFrame(frame, crc32), raftCodec)
-    if (wire.type !== 'chunk') return true
-    if (wire.offset === 0) beginnings.push(cluster.now)
-    const third = (wire.offset / wire.bytes.length) % 3 === 2
-    if (!third || lost.has(wire.offset)) return true
-    lost.add(wire.offset)
+    const message = readPeerMessage(openFrame(frame, crc32), raftCodec)
+    if (message.type !== 'chunk') return true
+
+    if (message.offset === 0) firstChunkTimes.push(cluster.now)
+    const isThirdChunk = (message.offset / message.bytes.length) % 3 === 2
+    if (!isThirdChunk || lost.has(message.offset)) return true
+
+    lost.add(message.offset)
     cluster.isolate(away)
     cluster.schedule.after(100, () => cluster.heal())
     return false
   }
+
   cluster.start(away)
   expect(cluster.run(20_000, () => cluster.logs.includes(`${away} info installed a snapshot`))).toBe(true)
+
   expect(lost.size).toBeGreaterThan(2)
-  expect(beginnings).toHaveLength(1)
+  expect(firstChunkTimes).toHaveLength(1)
   expect(cluster.agree()).toBe(true)
 })

@@ -15,6 +15,7 @@ test.each(['oldest first', 'newest first'])('a command that is forwarded twice i
   cluster.startAll()
   const leader = cluster.leader() ?? 'a'
   const [origin = 'b'] = cluster.followers()
+
   const forwards: Uint8Array[] = []
   cluster.onFrame = (_from, _to, frame) => {
     if (kindOf(frame) === 'forward') forwards.push(frame.slice())
@@ -23,11 +24,13 @@ test.each(['oldest first', 'newest first'])('a command that is forwarded twice i
   cluster.puts(1, 4, () => origin)
   expect(forwards.length).toBeGreaterThanOrEqual(4)
   expect(cluster.leader()).toBe(leader)
+
   for (const frame of order === 'oldest first' ? forwards : forwards.toReversed()) {
     cluster.present(leader).arrived(origin, frame)
     cluster.run(50)
   }
   cluster.puts(5, 5, () => origin)
+
   expect(cluster.agree()).toBe(true)
   expect(cluster.machines.get(leader)?.operations).toEqual([1, 2, 3, 4, 5])
 })
@@ -39,18 +42,25 @@ test('a lost refusal is resent, and the origin continues', () => {
   cluster.startAll()
   const leader = cluster.leader() ?? 'a'
   const [origin = 'b', third = 'c'] = cluster.followers()
+
   let lost = 0
-  cluster.onFrame = (_from, to, frame) => to !== origin || kindOf(frame) !== 'refused' || ++lost > 4
+  cluster.onFrame = (_from, to, frame) => {
+    if (to !== origin || kindOf(frame) !== 'refused') return true
+
+    lost++
+    return lost > 4
+  }
   const { term } = cluster.present(leader).status
   // With a second full disk the leader has no reason to hand over.
   for (const id of [leader, third]) cluster.present(id).disk.space.hasSpaceHere = false
   cluster.present(third).disk.reportFullDisk()
+
   const values = [1, 2, 3]
   const answers = values.map((value) => cluster.put(origin, value))
-  expect(answers.map((answer) => (typeof answer === 'object' ? answer.detail.code : answer))).toEqual(
-    values.map(() => 'no-space'),
-  )
+  const codes = answers.map((answer) => (typeof answer === 'object' ? answer.detail.code : answer))
+  expect(codes).toEqual(['no-space', 'no-space', 'no-space'])
   expect(lost).toBeGreaterThan(4)
+
   for (const id of [leader, third]) cluster.present(id).disk.space.hasSpaceHere = true
   cluster.puts(4, 5, () => origin)
   expect(cluster.present(leader).status.term).toBe(term)
@@ -64,6 +74,7 @@ test('a forwarded request is resent only after the retry interval', () => {
   cluster.startAll()
   const [origin = 'b', removed = 'c'] = cluster.followers()
   cluster.run(2_000)
+
   const sent: string[] = []
   cluster.onFrame = (from, _to, frame) => {
     const kind = kindOf(frame)
@@ -71,11 +82,13 @@ test('a forwarded request is resent only after the retry interval', () => {
     sent.push(kind)
     return false
   }
+
   const member = cluster.present(origin)
   const { retry } = member.options
   member.submit(tallyOperation(1), { applied: () => undefined, failed: () => undefined, readable: () => undefined })
   cluster.run(retry / 2)
   member.change([{ type: 'remove', id: removed }], () => undefined)
   cluster.run(1.9 * retry)
+
   expect(sent).toEqual(['forward', 'change', 'forward', 'change', 'forward'])
 })

@@ -11,12 +11,15 @@ test('an operation submitted on a follower is applied once, whichever member lea
   // By then, the members' metadata is in the log too.
   cluster.run(2_000)
   const { lastIndex, term } = cluster.present('a').status
+
   for (let i = 0; i < 4; i++) {
     const leader = cluster.leader() ?? 'a'
     expect(cluster.present(leader).transfer()).toBe(true)
-    expect(cluster.run(5_000, () => ![undefined, leader].includes(cluster.leader()))).toBe(true)
+    const hasNewLeader = (): boolean => cluster.leader() !== undefined && cluster.leader() !== leader
+    expect(cluster.run(5_000, hasNewLeader)).toBe(true)
     cluster.run(500)
   }
+
   const { status } = cluster.present('a')
   expect(status.term).toBeGreaterThanOrEqual(term + 4)
   expect(status.lastIndex - lastIndex).toBe(status.term - term)

@@ -10,25 +10,29 @@ test('a damaged snapshot is fetched again when the leader offers one with the sa
   cluster.startAll()
   const leader = cluster.leader() ?? 'a'
   const [victim = 'b'] = cluster.followers()
-  const snapshots = (): (SnapshotId | undefined)[] => [leader, victim].map((id) => cluster.present(id).status.snapshot)
+  const snapshotOf = (id: string): SnapshotId | undefined => cluster.present(id).status.snapshot
+  const haveSameSnapshot = (): boolean =>
+    snapshotOf(leader) !== undefined && snapshotOf(leader)?.index === snapshotOf(victim)?.index
+
   // Members take snapshots at different times, so write until these two take one at the same index.
-  for (let value = 1; snapshots()[0] === undefined || snapshots()[0]?.index !== snapshots()[1]?.index; value++) {
+  for (let value = 1; !haveSameSnapshot(); value++) {
     expect(value).toBeLessThan(5000)
     cluster.puts(value, value)
     cluster.run(50)
   }
-  const [snapshot] = snapshots()
 
+  const snapshot = snapshotOf(leader)
   const name = `snapshot-${snapshot?.index}-${snapshot?.term}`
-  const original = cluster.node(leader).disk.files.get(name)?.bytes
-  const whole = original?.slice()
+  const intactBytes = cluster.node(leader).disk.files.get(name)?.bytes.slice()
+
   cluster.kill(victim)
   cluster.node(victim).disk.corrupt(name, 60, 8)
   cluster.start(victim)
   cluster.run(20_000, () => cluster.logs.includes(`${victim} info installed a snapshot`))
+
   expect(cluster.node(victim).halted).toBeUndefined()
   expect(cluster.logs).toContain(`${victim} error the snapshot cannot be used`)
   expect(cluster.logs).toContain(`${victim} info installed a snapshot`)
-  expect(cluster.node(victim).disk.files.get(name)?.bytes).toEqual(whole)
+  expect(cluster.node(victim).disk.files.get(name)?.bytes).toEqual(intactBytes)
   expect(cluster.agree()).toBe(true)
 })
