@@ -53,16 +53,17 @@ export class LyingPort {
   }
 
   /** Her signature is valid. But it is only one, and a client with `signing` needs two on the same answer. */
-  private falseAnswer(about: string, batch: string): string {
+  falseAnswer(about: string, batch: string): string {
     if (about === 'commands') this.batches.push(batch)
 
     // The calls follow a signature and a head, or a nonce.
     const calls = batch.split('\t').slice(about === 'commands' ? 2 : 1)
-    const outcomes = calls.map(() => (about === 'commands' ? inventedRejection : inventedBalance)).join('\t')
+    const outcomes = calls.map(() => (about === 'commands' ? inventedRejection : inventedBalance))
+    const answer = [this.cluster, ...outcomes].join('\t')
 
-    const statement = `synod answer 1 ${about} ${hash('sha256', batch, 'base64')} ${hash('sha256', outcomes, 'base64')}`
+    const statement = `synod answer 1 ${about} ${hash('sha256', batch, 'base64')} ${hash('sha256', answer, 'base64')}`
     const signature = sign(null, Buffer.from(statement), this.memberKey)
     const publicKey = createPublicKey(this.memberKey).export({ type: 'spki', format: 'der' })
-    return [publicKey.toString('base64'), signature.toString('base64'), outcomes].join('\t')
+    return [publicKey.toString('base64'), signature.toString('base64'), answer].join('\t')
   }
 }

@@ -57,11 +57,11 @@ test('a deposed leader never answers a read, and reports it as failed', () => {
   world.propose('b', 1)
   world.deliver()
 
-  const isAccepted = world.read('a', 1)
+  expect(world.read('a', 1)).toBe(true)
   world.run(5000)
 
   expect(answeredReads(world)).toEqual([])
-  if (isAccepted) expect(world.happenings).toContainEqual({ type: 'unreadable', node: 'a', id: 1 })
+  expect(world.happenings).toContainEqual({ type: 'unreadable', node: 'a', id: 1 })
 })
 
 test('reads that arrive during a round share the next one', () => {
