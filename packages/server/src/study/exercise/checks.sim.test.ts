@@ -82,4 +82,12 @@ describe('random runs', () => {
       checkRun('replay.json', failure?.replay ?? '')
     })
   }
+
+  test('blame committing if the leader stops at an entry of an earlier term', async () => {
+    const solution = solutionOf('raft', { 'if (this.termAt(index) ===': 'if (this.termAt(state.commitIndex + 1) ===' })
+
+    const failure = await firstFailure(only('random-network', 30), solution)
+
+    expect(failure?.advice).toMatch(/has not committed.*earlier term/)
+  })
 })

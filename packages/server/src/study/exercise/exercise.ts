@@ -85,8 +85,8 @@ export interface Exercise<State, Message extends Typed> {
   readonly pace: Milliseconds
   readonly decidesOnce: boolean
   readonly drawValue: (stream: RandomState) => Json
-  /** The usual causes of a random run without progress. */
-  readonly progressHint: string
+  /** Returns the likely cause of a random run without progress, from the final states of the connected nodes. */
+  readonly progressHint: (states: ReadonlyMap<NodeId, State>) => string
   readonly stages: readonly Stage<State, Message>[]
 }
 

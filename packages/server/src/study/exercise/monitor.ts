@@ -55,6 +55,11 @@ export class Monitor<State, Message extends Typed> implements NodeObserver<State
     return this.history.findLast((step) => step.id === id)?.after
   }
 
+  /** Returns `state(id)` for every node that has started. */
+  latestStates(): Map<NodeId, State> {
+    return new Map(this.history.map(({ id, after }) => [id, after]))
+  }
+
   guard<Result>(call: Call, run: () => Result): Result {
     try {
       return this.watchdog.call(run)
@@ -93,8 +98,9 @@ export class Monitor<State, Message extends Typed> implements NodeObserver<State
   /** Adds the latest events and the current states. */
   describe(name: string, happened: string, advice: string): Finding {
     const { history, attempt } = this
-    const latest = new Map(history.map(({ id, after }) => [id, after]))
-    const states = [...latest].map(([id, state]) => `${id}: ${attempt.exercise.stateText(state)}`).toSorted()
+    const states = [...this.latestStates()]
+      .map(([id, state]) => `${id}: ${attempt.exercise.stateText(state)}`)
+      .toSorted()
     return { name, happened, advice, states, events: history.slice(-eventsShown).flatMap(stepLines) }
   }
 

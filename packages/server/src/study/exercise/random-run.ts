@@ -69,16 +69,29 @@ async function play<State, Message extends Typed>(
     const { subject, monitor } = monitored(attempt, watchdog)
     const { violation, trace } = simulate(subject, plan)
     if (violation === undefined || monitor.isVoid) return undefined
-    const { invariant, message } = violation
-    // The report shows the states in a shorter form.
-    const happened = `After the faults ended, ${message.replace(/: \w+ has .*/s, '')}.`
-    const finding =
-      monitor.finding ??
-      (invariant === 'progress'
-        ? monitor.describe(invariant, happened, `What to check: ${attempt.exercise.progressHint}`)
-        : monitor.describe(invariant, message, ''))
+
+    const finding = monitor.finding ?? describeViolation(attempt, monitor, violation)
     return { plan, trace: trace.hash, violation, finding, watchdog }
   })
+}
+
+/** Describes a violation that the simulator has found, and the monitor has not. */
+function describeViolation<State, Message extends Typed>(
+  { exercise }: Attempt<State, Message>,
+  monitor: Monitor<State, Message>,
+  { invariant, message }: Violation,
+): Finding {
+  if (invariant !== 'progress') return monitor.describe(invariant, message, '')
+
+  // The message ends with the nodes' states, which the report shows in a shorter form.
+  const happened = `After the faults ended, ${message.replace(/: \w+ has .*/s, '')}.`
+
+  // The simulator cuts off the nodes that the message does not begin with, so their states explain nothing.
+  const connected = /^nodes (.+?) made no progress/.exec(message)?.[1]?.split(', ')
+  const states = [...monitor.latestStates()].filter(([id]) => connected?.includes(id) ?? true)
+  const hint = exercise.progressHint(new Map(states))
+
+  return monitor.describe(invariant, happened, `What to check: ${hint}`)
 }
 
 async function shrunk<State, Message extends Typed>(

@@ -14,7 +14,7 @@ export const paxos: Exercise<State, Message> = {
   pace: 400,
   decidesOnce: true,
   drawValue: (stream) => pick(stream, ['red', 'green', 'blue']),
-  progressHint:
+  progressHint: () =>
     'A node that was given a value retries until it has decided, with a ballot above all that it has seen. The delay must be random, or two proposers keep interrupting each other (§2.4). A node that has decided must still answer the others.',
   stages: [
     {

@@ -6,6 +6,7 @@ import { electionRestriction, electionRules } from './election-rules.ts'
 import { electionScripts } from './election-scripts.ts'
 import { commitOwnTerm, noPlaceholder, persistBeforeSending, replicationRules } from './log-rules.ts'
 import { commitScripts, persistenceScripts, replicationScripts } from './log-scripts.ts'
+import { progressHint } from './progress-hint.ts'
 import { slowRepair, timerScripts } from './timer-scripts.ts'
 
 const figure3 = raftInvariants(({ role, currentTerm, log, commitIndex }: State) => {
@@ -22,8 +23,7 @@ export const raft: Exercise<State, Message> = {
   pace: 300,
   decidesOnce: false,
   drawValue: (stream) => choose(stream, 1_000_000),
-  progressHint:
-    'Every follower and candidate needs a running election timer, which a refused vote must not restart (§5.2). A leader must keep resending entries, and a late or duplicated reply must not leave nextIndex in the wrong place (§5.3).',
+  progressHint,
   stages: [
     {
       title: 'Elections',

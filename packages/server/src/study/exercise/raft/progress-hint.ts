@@ -1,0 +1,43 @@
+import type { NodeId } from 'synod/internal/core'
+import { commonLength, type State } from './contract.ts'
+
+/**
+ * Clients keep sending commands, so a healthy stage of replication may be this many entries behind the stage before
+ * it. A stage that is stuck falls dozens of entries behind before the run fails.
+ */
+const backlogMax = 5
+
+const electionAdvice =
+  'Every follower and candidate needs a running election timer, which a refused vote must not restart. Only the leader’s heartbeats may keep it from firing (§5.2).'
+const replicationAdvice =
+  'A leader must keep resending entries, and a late or duplicated reply must not leave nextIndex in the wrong place (§5.3).'
+const commitAdvice =
+  'A successful reply raises matchIndex. The leader then sets commitIndex to the highest entry of its own term that a majority has, which commits all earlier entries too. The search for that entry must not stop at one from an earlier term (§5.3, §5.4.2).'
+const followerAdvice =
+  'Every AppendEntries carries leaderCommit, even a heartbeat, and a follower that accepts it raises its own commitIndex (§5.3).'
+const applyAdvice = 'Whenever commitIndex advances, a node calls env.decide for each entry up to it (§5.3).'
+
+/**
+ * Explains a random run that made no progress, from the final states of the nodes that could reach each other. It
+ * follows a command from the election to the state machine, and names the first stage that is stuck.
+ */
+export function progressHint(states: ReadonlyMap<NodeId, State>): string {
+  const nodes = [...states].map(([id, state]) => ({ id, ...state }))
+  const latestTerm = Math.max(...nodes.map(({ currentTerm }) => currentTerm))
+  const leader = nodes.find(({ role, currentTerm }) => role === 'leader' && currentTerm === latestTerm)
+  if (leader === undefined) return `These nodes have no leader in term ${latestTerm}. ${electionAdvice}`
+
+  for (const { id, log } of nodes) {
+    const missing = leader.log.length - commonLength(leader.log, log)
+    if (missing > backlogMax) return `${id} lacks ${missing} entries of its leader ${leader.id}. ${replicationAdvice}`
+  }
+
+  if (leader.log.length - leader.commitIndex > backlogMax)
+    return `The leader ${leader.id} has replicated its log, but has not committed entry ${leader.commitIndex + 1}. ${commitAdvice}`
+
+  const lagging = nodes.find(({ commitIndex }) => leader.commitIndex - commitIndex > backlogMax)
+  if (lagging !== undefined)
+    return `The leader has committed entry ${leader.commitIndex}, but ${lagging.id}’s commitIndex is ${lagging.commitIndex}. ${followerAdvice}`
+
+  return `The logs are replicated and committed, but not every node has applied them. ${applyAdvice}`
+}
