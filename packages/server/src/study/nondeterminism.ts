@@ -1,4 +1,4 @@
-/** Functions that would keep a run from repeating, each with its replacement. */
+/** Functions that would keep a run of a user's protocol from repeating: owner, key, name, and what to use instead. */
 const forbidden = [
   [Math, 'random', 'Math.random', 'a range in env.setTimer, or env.choose'],
   [Date, 'now', 'Date.now', 'env.now'],
@@ -15,6 +15,7 @@ export function forbidNondeterminism(errorFor: (what: string) => Error): () => v
     })
     return () => Reflect.set(owner, key, original)
   })
+
   return () => {
     for (const restore of restores) restore()
   }

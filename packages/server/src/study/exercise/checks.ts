@@ -3,6 +3,7 @@ import type { Exercise, Failure, Solution, Typed } from './exercise.ts'
 import { runSeed } from './random-run.ts'
 import { runScript } from './scripted-run.ts'
 
+/** One line of `synod exercise`'s output: a script, or the random runs of a stage. */
 export interface Check {
   readonly stage: { readonly number: number; readonly title: string; readonly lessons: readonly string[] }
   readonly name: string
@@ -18,20 +19,20 @@ const seedsPerStage = 1_000_000
 export function checksOf<State, Message extends Typed>(exercise: Exercise<State, Message>, seeds: number): Check[] {
   return exercise.stages.flatMap((stage, i): Check[] => {
     const heading = { number: i + 1, title: stage.title, lessons: stage.lessons }
-    const scripts = stage.scripts.map((script): Check => {
-      const { name, title } = script
-      return {
-        stage: heading,
-        name,
-        title,
-        runs: [async (Solution) => runScript({ exercise, stage, Solution }, script)],
-      }
+
+    const scriptChecks = stage.scripts.map((script): Check => {
+      const run = async (Solution: Solution) => runScript({ exercise, stage, Solution }, script)
+      return { stage: heading, name: script.name, title: script.title, runs: [run] }
     })
+
+    const firstSeed = i * seedsPerStage + 1
     const runs = Array.from(
       { length: seeds },
-      (_, n) => async (Solution: Solution) => runSeed({ exercise, stage, Solution }, i * seedsPerStage + n + 1),
+      (_, n) => async (Solution: Solution) => runSeed({ exercise, stage, Solution }, firstSeed + n),
     )
     const { name, title } = stage.random
-    return scripts.concat({ stage: heading, name, title: `${title} (${counted(seeds, 'run')})`, runs })
+    const randomCheck = { stage: heading, name, title: `${title} (${counted(seeds, 'run')})`, runs }
+
+    return scriptChecks.concat(randomCheck)
   })
 }

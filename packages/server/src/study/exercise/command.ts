@@ -12,8 +12,11 @@ import { failureText } from './report.ts'
 import { Interrupted } from './watchdog.ts'
 
 export interface ExerciseOptions {
+  /** Runs only the checks of this stage. */
   readonly stage?: number
+  /** Runs only the check with this name. */
   readonly check?: string
+  /** The number of random runs in each stage. */
   readonly seeds: number
 }
 
@@ -22,36 +25,49 @@ export async function runExercise(name: 'paxos' | 'raft', file: string, options:
   const command = `npx synod exercise ${name} ${quoted(file)}`
   if (isExecutable())
     throw new UsageError(`the single executable cannot load your code: install Synod with npm, and run \`${command}\``)
+
   const all = name === 'raft' ? checksOf(raft, options.seeds) : checksOf(paxos, options.seeds)
-  const checks = selected(all, options)
+  const checks = selectChecks(all, options)
   const isComplete = checks.length === all.length
+
   if (!existsSync(file)) {
     if (!isComplete) throw new UsageError(`${file} does not exist. To write the skeleton, run \`${command}\``)
+
     writeSkeleton(name, file)
     printLine(`Wrote the skeleton to ${file}. Its comments say what each stage needs.\n`)
     for (const stage of new Set(all.map((check) => check.stage))) printLine(headingOf(stage))
     printLine(`\nTo check your work: ${command}`)
     return exitCodes.ok
   }
+
   const solution = await loadSolution(file, { paxos, raft }[name].className)
   for (const [i, check] of checks.entries()) {
-    if (check.stage !== checks[i - 1]?.stage) printLine(`${i === 0 ? '' : '\n'}${headingOf(check.stage)}`)
-    const failure = await run(check, solution)
+    const beginsStage = check.stage !== checks[i - 1]?.stage
+    if (beginsStage && i > 0) printLine('')
+    if (beginsStage) printLine(headingOf(check.stage))
+
+    const failure = await runCheck(check, solution)
     if (failure === 'interrupted') {
       printError(`Interrupted during ${check.name}, after ${i} of ${checks.length} checks had passed.`)
       return exitCodes.interrupted
     }
+
     printLine(`  ${failure === undefined ? 'ok  ' : 'FAIL'}  ${check.name.padEnd(18)} ${check.title}`)
     if (failure === undefined) continue
-    const replay = `synod-${name}-exercise.json`
-    const problem = saveReplay(replay, failure.replay)
-    const seeds = check.runs.length > 1 ? ` --seeds ${options.seeds}` : ''
+
+    const replayFile = `synod-${name}-exercise.json`
+    const saveError = saveReplay(replayFile, failure.replay)
+    const seedsFlag = check.runs.length > 1 ? ` --seeds ${options.seeds}` : ''
+
     printLine(`\n${failureText(failure, file)}\n`)
-    printLine(problem === undefined ? `Watch it:   npx synod play ${replay}` : `The run was not saved: ${problem}`)
-    printLine(`Repeat it:  ${command} --check ${check.name}${seeds}`)
+    printLine(
+      saveError === undefined ? `Watch it:   npx synod play ${replayFile}` : `The run was not saved: ${saveError}`,
+    )
+    printLine(`Repeat it:  ${command} --check ${check.name}${seedsFlag}`)
     for (const lesson of check.stage.lessons) printLine(`Lesson:     npx synod play ${lesson}`)
     return exitCodes.failed
   }
+
   printLine(
     isComplete
       ? `\nAll ${all.length} checks passed. To test further:\n  npx synod simulate ${quoted(file)}\n  npx synod explore ${quoted(file)}`
@@ -60,12 +76,15 @@ export async function runExercise(name: 'paxos' | 'raft', file: string, options:
   return exitCodes.ok
 }
 
-function selected(all: readonly Check[], { stage, check }: ExerciseOptions): readonly Check[] {
-  const ofStage = all.filter((one) => stage === undefined || one.stage.number === stage)
+/** Applies `--stage` and `--check`. Throws `UsageError` if they match nothing. */
+function selectChecks(all: readonly Check[], { stage, check }: ExerciseOptions): readonly Check[] {
+  const ofStage = all.filter((candidate) => stage === undefined || candidate.stage.number === stage)
   if (ofStage.length === 0)
     throw new UsageError(`there is no stage ${stage}: the stages are 1 to ${all.at(-1)?.stage.number}`)
+
   const checks = ofStage.filter(({ name }) => check === undefined || name === check)
   if (checks.length > 0) return checks
+
   const where = stage === undefined ? '' : ` in stage ${stage}`
   const names = ofStage.map(({ name }) => name).join(', ')
   throw new UsageError(`there is no check ${JSON.stringify(check)}${where}: use one of ${names}`)
@@ -75,10 +94,11 @@ function headingOf({ number, title, lessons }: Check['stage']): string {
   return `Stage ${number}: ${title} (lesson: npx synod play ${lessons[0]})`
 }
 
-async function run({ runs }: Check, solution: Solution): Promise<Failure | 'interrupted' | undefined> {
+/** Returns the first failure among the check's runs. */
+async function runCheck({ runs }: Check, solution: Solution): Promise<Failure | 'interrupted' | undefined> {
   try {
-    for (const one of runs) {
-      const failure = await one(solution)
+    for (const run of runs) {
+      const failure = await run(solution)
       if (failure !== undefined) return failure
     }
     return undefined

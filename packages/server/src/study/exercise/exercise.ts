@@ -3,12 +3,17 @@ import type { Json, ParticipantEnvironment, ParticipantNode, Plan } from 'synod/
 import type { GenericSchema } from 'valibot'
 import type { Script } from './script.ts'
 
+// The types of `synod exercise`. An exercise (raft/, paxos/) has stages. Each stage runs a student's class in scripts
+// and in random runs. A `Monitor` sees every call of the class as a step, and checks it against the stage's rules.
+
+/** A message. */
 export interface Typed {
   readonly type: string
 }
 
 export type Environment = ParticipantEnvironment<unknown, unknown>
 
+/** One node of a student's solution. */
 export interface Participant extends Protocol<unknown, unknown, unknown> {
   propose(value: Json): unknown
 }
@@ -23,8 +28,10 @@ export interface Step<State, Message> {
   readonly handler: 'start' | 'receive' | 'timeout' | 'propose'
   /** The handler's first argument. */
   readonly argument?: unknown
+  /** The sender and the message, if the handler is `receive`. */
   readonly from?: NodeId
   readonly received?: Message
+  /** What the handler returned. */
   readonly result: unknown
   readonly before: State
   readonly after: State
@@ -39,20 +46,23 @@ export interface Step<State, Message> {
 
 /** A rule of the paper. It finds a mistake in the step that makes it, which may be long before the damage. */
 export interface Rule<State, Message> {
+  /** The part of the paper that states the rule. */
   readonly source: string
   readonly text: string
   /** Returns what the node did wrong. `history` holds the steps of all nodes, and ends with `step`. */
   check(step: Step<State, Message>, history: readonly Step<State, Message>[]): string | undefined
 }
 
+/** A check in which a script decides where time passes and which messages arrive. */
 export interface Scripted<State, Message extends Typed> {
   readonly name: string
   readonly title: string
+  /** The number of nodes. */
   readonly nodes: number
   play(script: Script<State, Message>): void
 }
 
-/** Runs in the simulator. */
+/** A check that runs many seeds in the simulator. */
 export interface Random<State, Message> {
   readonly name: string
   readonly title: string
@@ -63,6 +73,7 @@ export interface Random<State, Message> {
   readonly postponed?: Rule<State, Message>
 }
 
+/** A part of the protocol that a student can write and check without the later parts. */
 export interface Stage<State, Message extends Typed> {
   readonly title: string
   /** Lessons of the playground. */
@@ -74,16 +85,21 @@ export interface Stage<State, Message extends Typed> {
   readonly random: Random<State, Message>
 }
 
+/** A protocol for students to implement. The shapes describe the state and the messages that its checks read. */
 export interface Exercise<State, Message extends Typed> {
   readonly name: string
+  /** The class that the student's file must export. */
   readonly className: string
   readonly stateShape: GenericSchema<unknown, State>
   readonly messageShape: GenericSchema<unknown, Message>
   readonly stateText: (state: State) => string
   /** How long a script waits for progress, on the nodes' clocks. */
   readonly timeLimit: Milliseconds
+  /** The simulator's time scale, which is close to the protocol's timeouts. */
   readonly pace: Milliseconds
+  /** Whether the nodes decide one value, rather than a log. */
   readonly decidesOnce: boolean
+  /** Generates a value for a client to propose. */
   readonly drawValue: (stream: RandomState) => Json
   /** Returns the likely cause of a random run without progress, from the final states of the connected nodes. */
   readonly progressHint: (states: ReadonlyMap<NodeId, State>) => string
@@ -97,10 +113,13 @@ export interface Attempt<State, Message extends Typed> {
   readonly Solution: Solution
 }
 
+/** A mistake that a check has found. */
 export interface Finding {
   /** Names the rule or property. */
   readonly name: string
+  /** What the nodes did wrong. */
   readonly happened: string
+  /** The rule, or what to check. It may be empty. */
   readonly advice: string
   /** The stack of an exception. */
   readonly stack?: string | undefined
@@ -109,7 +128,9 @@ export interface Finding {
   readonly states: readonly string[]
 }
 
+/** A finding, with everything else that the report shows. */
 export interface Failure extends Finding {
+  /** The script's notes, or the random run's faults, up to the finding. */
   readonly situation: readonly string[]
   /** How the script went on, if the mistake led to the violation of a safety property. */
   readonly consequence: readonly string[]

@@ -4,12 +4,15 @@ import { packagePath, readPackageFile } from '../../base/package-files.ts'
 import { moduleOf } from '../simulate/protocol-file.ts'
 import type { Solution } from './exercise.ts'
 
-/** Never replaces a file. Throws `UsageError`. */
+// The files that `synod exercise` reads and writes: the student's solution, and the replay file of a failed check.
+
+/** Copies the exercise's skeleton to `file`, but never replaces a file. Throws `UsageError`. */
 export function writeSkeleton(name: string, file: string): void {
   if (!/\.m?ts$/.test(file))
     throw new UsageError(
       `${file} does not exist. To start from the skeleton, name a TypeScript file, such as ${name}.mts`,
     )
+
   const skeleton = readPackageFile(packagePath(`src/study/exercise/skeletons/${name}.mts`))
   try {
     writeFileSync(file, skeleton, { flag: 'wx' })
@@ -18,10 +21,11 @@ export function writeSkeleton(name: string, file: string): void {
   }
 }
 
-/** Throws `UsageError`. */
+/** Imports the student's file, and returns its class. Throws `UsageError`. */
 export async function loadSolution(file: string, className: string): Promise<Solution> {
   const { [className]: solution } = await moduleOf(file)
   if (typeof solution === 'function') return solution as Solution
+
   throw new UsageError(
     `${file} has no \`export class ${className}\`. To start from the skeleton, name a file that does not exist yet`,
   )
@@ -30,8 +34,9 @@ export async function loadSolution(file: string, className: string): Promise<Sol
 /** Replaces only an earlier replay file. Returns the reason if it could not write. */
 export function saveReplay(file: string, text: string): string | undefined {
   try {
-    if (existsSync(file) && !/^\{\s*"synod":/.test(readFileSync(file, 'utf8')))
-      return `${file} exists, and is not a replay file`
+    const isOtherFile = existsSync(file) && !/^\{\s*"synod":/.test(readFileSync(file, 'utf8'))
+    if (isOtherFile) return `${file} exists, and is not a replay file`
+
     writeFileSync(file, text)
     return undefined
   } catch (error) {

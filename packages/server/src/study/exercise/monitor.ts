@@ -9,23 +9,28 @@ const eventsShown = 6
 /** A usual run has a few thousand steps. */
 const stepsMax = 200_000
 
+/** The name of the finding for a run that exceeds `stepsMax`. */
 export const stormName = 'no message storm'
 
-/** What outlives a node's restarts. */
+/** What the invariants know about a node across its restarts. */
 interface Past {
   incarnation: number
   readonly decided: Decision[]
   readonly inputs: Input[]
 }
 
-/** Checks one run, scripted or random, against the rules and invariants of a stage. */
+/**
+ * Checks one run, scripted or random, against the rules and invariants of a stage and of the stages before it. The run
+ * creates its nodes with `make`, and each of them reports every call of the student's code here, as a step.
+ */
 export class Monitor<State, Message extends Typed> implements NodeObserver<State, Message> {
   /** The first thing that went wrong. */
   finding: Finding | undefined
   /** The first violation of an invariant, which may follow the finding. */
   violation: Finding | undefined
-  /** Whether the run broke the postponed rule before anything else. */
+  /** Whether the run broke a later stage's rule (`postponed`) before anything else. Such a run has no verdict. */
   isVoid = false
+  /** Each node after its last step, as the invariants see it. */
   readonly nodes: Map<NodeId, ParticipantNode<State>> = new Map()
   private readonly attempt: Attempt<State, Message>
   private readonly watchdog: Watchdog
@@ -38,14 +43,17 @@ export class Monitor<State, Message extends Typed> implements NodeObserver<State
   constructor(attempt: Attempt<State, Message>, watchdog: Watchdog, postponed?: Rule<State, Message>) {
     const { exercise, stage } = attempt
     const stages = exercise.stages.slice(0, exercise.stages.indexOf(stage) + 1)
+
     this.attempt = attempt
     this.watchdog = watchdog
     this.postponed = postponed
     this.rules = stages.flatMap(({ rules }) => rules)
     this.watches = stages.flatMap(({ invariants }) => invariants).map(({ name, watch }) => [name, watch()])
+
     watchdog.beginRun()
   }
 
+  /** Creates one incarnation of a student's node. */
   make(env: Environment, nodes: readonly NodeId[]): Participant {
     return new MonitoredNode(this.attempt, this, env, nodes)
   }
@@ -67,7 +75,10 @@ export class Monitor<State, Message extends Typed> implements NodeObserver<State
       const what = error instanceof Misuse ? error.message : `threw ${String(error)}`
       const finding = this.describe('no errors', `At ${call.id}, ${call.handler} ${what}.`, '')
       const stack = isError(error) ? error.stack : undefined
-      if (!this.isVoid) this.finding ??= { ...finding, stack, events: [...finding.events, callText(call)] }
+      // A call that throws never becomes a step, so the history lacks it.
+      const events = [...finding.events, callText(call)]
+
+      if (!this.isVoid) this.finding ??= { ...finding, stack, events }
       throw error
     }
   }
@@ -85,17 +96,20 @@ export class Monitor<State, Message extends Typed> implements NodeObserver<State
     const { id, handler, argument } = step
     const past = this.past(id)
     if (handler === 'propose') past.inputs.push({ method: handler, argument: argument as Json })
+
     const node = { id, state, durable, ...past }
     this.nodes.set(id, node)
     this.history.push(step)
     if (this.isVoid) return
-    this.finding ??= this.brokenRule(step)
-    this.violation ??= this.violatedInvariant(node)
-    this.finding ??= this.violation ?? this.storm()
+
+    // The invariants are still checked after a broken rule, so that a script can show the damage.
+    this.finding ??= this.findBrokenRule(step)
+    this.violation ??= this.findViolatedInvariant(node)
+    this.finding ??= this.violation ?? this.findStorm()
     this.isVoid = this.finding === undefined && this.postponed?.check(step, this.history) !== undefined
   }
 
-  /** Adds the latest events and the current states. */
+  /** Creates a finding, with the latest events and the current states. */
   describe(name: string, happened: string, advice: string): Finding {
     const { history, attempt } = this
     const states = [...this.latestStates()]
@@ -104,13 +118,14 @@ export class Monitor<State, Message extends Typed> implements NodeObserver<State
     return { name, happened, advice, states, events: history.slice(-eventsShown).flatMap(stepLines) }
   }
 
-  private storm(): Finding | undefined {
+  private findStorm(): Finding | undefined {
     if (this.history.length < stepsMax) return undefined
+
     const advice = 'What to check: messages multiply if a late or duplicated response causes new requests.'
     return this.describe(stormName, `The nodes handled ${stepsMax} events in one short run.`, advice)
   }
 
-  private brokenRule(step: Step<State, Message>): Finding | undefined {
+  private findBrokenRule(step: Step<State, Message>): Finding | undefined {
     for (const rule of this.rules) {
       const happened = rule.check(step, this.history)
       if (happened !== undefined) return this.describe(rule.source, happened, `The rule (${rule.source}): ${rule.text}`)
@@ -118,7 +133,7 @@ export class Monitor<State, Message extends Typed> implements NodeObserver<State
     return undefined
   }
 
-  private violatedInvariant(node: ParticipantNode<State>): Finding | undefined {
+  private findViolatedInvariant(node: ParticipantNode<State>): Finding | undefined {
     const nodes = [...this.nodes.values()]
     for (const [name, watch] of this.watches) {
       const happened = watch(node, nodes)
@@ -134,6 +149,7 @@ export class Monitor<State, Message extends Typed> implements NodeObserver<State
   }
 }
 
+/** Describes a call of the student's code as an event. */
 export function callText({ id, handler, argument, from }: Call): string {
   switch (handler) {
     case 'constructor':
@@ -150,12 +166,14 @@ export function callText({ id, handler, argument, from }: Call): string {
   }
 }
 
+/** Describes a step and its effects. A message that went to several nodes takes one line. */
 function stepLines(step: Step<unknown, unknown>): string[] {
   const recipients = new Map<string, NodeId[]>()
   for (const { to, message } of step.sent) {
     const text = valueText(message)
     recipients.set(text, [...(recipients.get(text) ?? []), to])
   }
+
   return [
     callText(step),
     ...[...recipients].map(([text, ids]) => `  sends to ${ids.join(', ')}: ${text}`),

@@ -8,6 +8,7 @@ export class Misuse extends Error {
   override readonly name = 'Misuse'
 }
 
+/** What a node reports to the `Monitor`. */
 export interface NodeObserver<State, Message> {
   /** Runs the student's code, and reports an exception. */
   guard<Result>(call: Call, run: () => Result): Result
@@ -16,6 +17,7 @@ export interface NodeObserver<State, Message> {
   stepped(step: Step<State, Message>, state: State, durable: State): void
 }
 
+/** A call of the student's code. */
 export interface Call {
   readonly id: NodeId
   readonly handler: Step<never, never>['handler'] | 'constructor' | 'restore'
@@ -27,19 +29,26 @@ export interface Call {
 const effectsMax = 10_000
 const codec = jsonCodec()
 
-/** One incarnation of a student's node. It validates what the node does, and reports each call as a step. */
+/**
+ * One incarnation of a student's node. It stands between the student's class and the script or simulator that runs it:
+ * it validates each use of `env`, and reports each call of a handler to the observer as a step.
+ */
 export class MonitoredNode<State, Message extends Typed> implements Participant {
   private readonly attempt: Attempt<State, Message>
   private readonly observer: NodeObserver<State, Message>
   private readonly id: NodeId
   private readonly nodes: readonly NodeId[]
+  /** The instance that handles the events. */
   private readonly live: Participant
-  /** A second instance, which gets only the persisted records. */
+  /** A second instance, which gets only the persisted records. Its state is what a crash would leave. */
   private readonly disk: Participant
   private readonly inbox: Step<State, Message>['inbox'][number][] = []
+  /** The messages of the current step. */
   private readonly sent: Step<State, Message>['sent'][number][] = []
   private readonly decided: Step<State, Message>['decided'][number][] = []
+  /** A copy of `live`'s state after the last step. */
   private latest: State | undefined
+  /** A copy of `disk`'s state, until the next record changes it. */
   private durable: State | undefined
   /** The current handler's calls of `env`. Undefined while `env` must not be used. */
   private effects: number | undefined
@@ -54,9 +63,10 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
     this.observer = observer
     this.id = env.self
     this.nodes = nodes
-    const monitored = this.monitored(env)
+
+    const monitoredEnv = this.monitorEnvironment(env)
     const create = (): Participant =>
-      observer.guard({ id: env.self, handler: 'constructor' }, () => new attempt.Solution(monitored, [...nodes]))
+      observer.guard({ id: env.self, handler: 'constructor' }, () => new attempt.Solution(monitoredEnv, [...nodes]))
     this.live = create()
     this.disk = create()
   }
@@ -88,47 +98,62 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
     return this.step({ handler: 'propose', argument: value }, () => this.live.propose(value))
   }
 
+  /** Runs a handler, reports it as a step, and returns its result. */
   private step(
     event: Pick<Step<State, Message>, 'handler' | 'argument' | 'from' | 'received'>,
     run: () => unknown,
   ): unknown {
     const { id, nodes, inbox, observer } = this
     const decidedBefore = this.decided.length
+
     const outcome = observer.guard({ id, ...event }, () => {
       const before = this.latest ?? this.stateOf(this.live, 'began with')
+
       this.effects = 0
       const result = notPromise(run(), 'the handler', event.handler)
       this.effects = undefined
+
       this.latest = this.stateOf(this.live, 'left')
       return { result, before, after: this.latest }
     })
-    const [sent, decided] = [this.sent.splice(0), this.decided.slice(decidedBefore)]
+
+    const sent = this.sent.splice(0)
+    const decided = this.decided.slice(decidedBefore)
     const step = { id, nodes, inbox, sent, decided, decidedBefore, ...event, ...outcome }
     observer.stepped(step, this.live.state as State, this.disk.state as State)
+
     return outcome.result
   }
 
   private restoreInto(instance: Participant, record: unknown): void {
+    // `restore` must not use `env`, even if it is called for a record that a handler is persisting.
     const { id, effects } = this
     this.effects = undefined
+
     this.observer.guard({ id, handler: 'restore', argument: record }, () => {
       notPromise(instance.restore(JSON.parse(JSON.stringify(record))), 'the handler', 'restore')
     })
+
     this.effects = effects
     this.durable = undefined
   }
 
+  /** Returns a validated copy of an instance's state. `verb` begins the error message. */
   private stateOf({ state }: Participant, verb: string): State {
-    return parsed(this.attempt.exercise.stateShape, state, `${verb} a state`)
+    return parseOrThrow(this.attempt.exercise.stateShape, state, `${verb} a state`)
   }
 
-  private monitored(env: Environment): Environment {
+  /** Wraps `env`, so that a wrong argument becomes a `Misuse` that the student can understand. */
+  private monitorEnvironment(env: Environment): Environment {
     const methods: Partial<Environment> = {
       send: (to, content) => {
         this.countEffect()
         if (!this.nodes.includes(to)) throw new Misuse(`sent a message to ${valueText(to)}, which is not a node`)
-        const message = parsed(this.attempt.exercise.messageShape, content, 'sent a message')
+
+        const message = parseOrThrow(this.attempt.exercise.messageShape, content, 'sent a message')
+        // Encoding throws if the message is not plain JSON.
         codec.message(content, new Writer(64))
+
         this.durable ??= this.stateOf(this.disk, 'relied on records that restore')
         this.sent.push({ to, message, durable: this.durable })
         env.send(to, content)
@@ -144,7 +169,9 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
       },
       setTimer: (timer, min, max) => {
         this.countEffect()
-        if (!(min >= 0 && max >= min && max < Infinity))
+
+        const isValidRange = min >= 0 && max >= min && max < Infinity
+        if (!isValidRange)
           throw new Misuse(`set a timer from ${min} to ${max} ms: env.setTimer takes a name, a minimum and a maximum`)
         env.setTimer(timer, min, max)
       },
@@ -154,8 +181,10 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
           throw new Misuse(
             `passed ${valueText(command)} to env.decide: pass jsonCommand(value), or undefined for a no-op`,
           )
+
         const value = command && jsonOf(command)
         if (value === null) throw new Misuse('decided jsonCommand(null): for a no-op, pass undefined to env.decide')
+
         this.decided.push({ index, value })
         this.observer.decides(this.id, index, term, command)
         env.decide(index, term, command)
@@ -170,9 +199,11 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
   }
 }
 
-function parsed<Value>(shape: v.GenericSchema<unknown, Value>, value: unknown, what: string): Value {
+/** Throws `Misuse` unless the value has this shape. `what` says what the handler did with the value. */
+function parseOrThrow<Value>(shape: v.GenericSchema<unknown, Value>, value: unknown, what: string): Value {
   const result = v.safeParse(shape, value, { abortEarly: true })
   if (result.success) return result.output
+
   const [issue] = result.issues
   const problem =
     issue.input === undefined ? 'is missing' : `is ${issue.received} (expected: ${issue.expected ?? issue.type})`

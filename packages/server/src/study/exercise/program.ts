@@ -3,6 +3,7 @@ import { addCommand, type Done } from '../../terminal/add-command.ts'
 import { whole } from '../../config/options.ts'
 import type { ExerciseOptions } from './command.ts'
 
+/** Adds `synod exercise` to the command line. Its code is loaded only when it runs. */
 export function addExercise(program: Command, done: Done): void {
   addCommand(program, 'exercise', 'Implement Paxos or Raft yourself, and check it in stages.', [
     {

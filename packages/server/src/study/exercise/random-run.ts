@@ -14,20 +14,29 @@ const shrinkRunsMax = 150
 const shrinkMs = 20_000
 const faultsShown = 8
 
-/** Runs one seed in the simulator, and shrinks it if it fails. */
+/**
+ * Runs a student's solution in the simulator, under the faults of one seed. If the run fails, it is shrunk to fewer
+ * faults and requests, so that the report is short.
+ */
 export async function runSeed<State, Message extends Typed>(
   attempt: Attempt<State, Message>,
   seed: number,
 ): Promise<Failure | undefined> {
   const { exercise, stage } = attempt
-  const { subject } = monitored(attempt, new Watchdog())
+  const { subject } = monitoredSubject(attempt, new Watchdog())
   const drawn = drawPlan(subject, seed, { duration: 15 * exercise.pace, load: 3000 / exercise.pace })
   const plan = stage.random.restrict?.(drawn) ?? drawn
-  const first = await play(attempt, plan)
-  if (first === undefined) return undefined
-  const isSlow = first.watchdog.hasFired || first.finding.name === stormName
-  const small = isSlow ? undefined : await play(attempt, await shrunk(attempt, subject, first))
-  return watched(() => failureOf(attempt, small ?? first))
+
+  const original = await runPlan(attempt, plan)
+  if (original === undefined) return undefined
+
+  // Shrinking repeats the run many times, which takes too long after an endless loop or a message storm.
+  const isSlow = original.watchdog.hasFired || original.finding.name === stormName
+  if (isSlow) return watched(() => failureOf(attempt, original))
+
+  const smallerPlan = await shrinkPlan(attempt, subject, original)
+  const shrunk = await runPlan(attempt, smallerPlan)
+  return watched(() => failureOf(attempt, shrunk ?? original))
 }
 
 interface FailedRun {
@@ -38,14 +47,15 @@ interface FailedRun {
   readonly watchdog: Watchdog
 }
 
-/** Returns a subject for a single run. */
-function monitored<State, Message extends Typed>(
+/** Describes the solution for the simulator. The monitor remembers what it sees, so the result serves only one run. */
+function monitoredSubject<State, Message extends Typed>(
   attempt: Attempt<State, Message>,
   watchdog: Watchdog,
 ): { subject: Subject; monitor: Monitor<State, Message> } {
   const { name, pace, decidesOnce, drawValue } = attempt.exercise
   const { crashes, postponed } = attempt.stage.random
   const monitor = new Monitor(attempt, watchdog, postponed)
+
   const subject = describeProtocol({
     name: `${name}-exercise`,
     make: (env: Environment, nodes: readonly NodeId[]) => monitor.make(env, nodes),
@@ -53,6 +63,7 @@ function monitored<State, Message extends Typed>(
     decidesOnce,
     inputs: { propose: drawValue },
     faults: crashes ? [...networkFaults, ...crashFaults] : networkFaults,
+    // The monitor does the checking. These only end the run when it has found something.
     invariants: [
       { name: 'the rules of the paper', watch: () => () => monitor.finding?.happened },
       { name: 'a later stage', watch: () => () => (monitor.isVoid ? postponed?.text : undefined) },
@@ -61,12 +72,13 @@ function monitored<State, Message extends Typed>(
   return { subject: subject as unknown as Subject, monitor }
 }
 
-async function play<State, Message extends Typed>(
+/** Simulates a plan. Returns undefined if the run passes, or has no verdict. */
+async function runPlan<State, Message extends Typed>(
   attempt: Attempt<State, Message>,
   plan: Plan,
 ): Promise<FailedRun | undefined> {
   return watched((watchdog) => {
-    const { subject, monitor } = monitored(attempt, watchdog)
+    const { subject, monitor } = monitoredSubject(attempt, watchdog)
     const { violation, trace } = simulate(subject, plan)
     if (violation === undefined || monitor.isVoid) return undefined
 
@@ -94,7 +106,8 @@ function describeViolation<State, Message extends Typed>(
   return monitor.describe(invariant, happened, `What to check: ${hint}`)
 }
 
-async function shrunk<State, Message extends Typed>(
+/** Returns the smallest plan with the same violation that is found within the limits. */
+async function shrinkPlan<State, Message extends Typed>(
   attempt: Attempt<State, Message>,
   subject: Subject,
   { plan, violation, watchdog }: FailedRun,
@@ -103,14 +116,23 @@ async function shrunk<State, Message extends Typed>(
     ...subject,
     // A solution does not have to work in a smaller cluster.
     tolerates: ({ nodes }) => nodes.length >= Math.min(...subject.sizes),
-    play: (...run) => monitored(attempt, watchdog).subject.play(...run),
+    play: (...run) => monitoredSubject(attempt, watchdog).subject.play(...run),
   }
-  let [smallest, runs] = [plan, 0]
-  const options = { enough: () => ++runs > shrinkRunsMax, progress: (smaller: Plan) => void (smallest = smaller) }
+
+  let smallest = plan
+  let runs = 0
+  const options = {
+    enough: () => ++runs > shrinkRunsMax,
+    progress: (smaller: Plan) => {
+      smallest = smaller
+    },
+  }
+
   await within(shrinkMs, () => shrink(reusable, plan, violation.invariant, options))
   return smallest
 }
 
+/** Builds the report of a failed run, and repeats the run to record it for the playground. */
 function failureOf<State, Message extends Typed>(
   attempt: Attempt<State, Message>,
   { plan, trace, violation: raw, finding, watchdog }: FailedRun,
@@ -121,7 +143,8 @@ function failureOf<State, Message extends Typed>(
     `A random run of ${plan.nodes.length} nodes, which fails after ${Math.round(violation.at)} ms.`,
     ...faults.slice(-faultsShown).map((fault) => `At ${Math.round(fault.at)} ms: ${faultText(fault, plan.nodes)}.`),
   ]
-  const tape = recordTape(monitored(attempt, watchdog).subject, plan, Infinity)
+
+  const tape = recordTape(monitoredSubject(attempt, watchdog).subject, plan, Infinity)
   return {
     ...finding,
     situation,

@@ -8,14 +8,15 @@ const framesShown = 4
 /** Describes a failure of the solution in `file`. The diagnosis comes last, where the terminal leaves it in view. */
 export function failureText(failure: Failure, file: string): string {
   const { situation, events, states, happened, advice, consequence, stack } = failure
-  const sections: readonly (readonly [string, readonly string[]])[] = [
+  const eventLines = events.map(truncate)
+  const adviceLines = advice === '' ? [] : ['', ...wrap(advice)]
+  const diagnosis = [...wrap(happened), ...framesIn(file, stack), ...adviceLines]
+
+  const sections: readonly (readonly [title: string, lines: readonly string[]])[] = [
     ['The situation', situation.flatMap(bullet)],
-    ['The last events', events.map((line) => (line.length > 2 * columns ? `${line.slice(0, 2 * columns)}…` : line))],
+    ['The last events', eventLines],
     ['The nodes', states],
-    [
-      'What went wrong',
-      [...wrapped(happened), ...framesIn(file, stack), ...(advice === '' ? [] : ['', ...wrapped(advice)])],
-    ],
+    ['What went wrong', diagnosis],
     ['What it leads to', consequence.flatMap(bullet)],
   ]
   return sections
@@ -31,10 +32,17 @@ function framesIn(file: string, stack = ''): string[] {
   return frames.slice(0, framesShown).map((line) => `  ${line.trim().replace(href, () => file)}`)
 }
 
-function bullet(text: string): string[] {
-  return wrapped(text).map((line, i) => `${i === 0 ? '-' : ' '} ${line}`)
+/** Limits an event to about two lines of the terminal. */
+function truncate(line: string): string {
+  const lengthMax = 2 * columns
+  return line.length > lengthMax ? `${line.slice(0, lengthMax)}…` : line
 }
 
-function wrapped(text: string): string[] {
+function bullet(text: string): string[] {
+  return wrap(text).map((line, i) => `${i === 0 ? '-' : ' '} ${line}`)
+}
+
+/** Breaks a text at spaces, into lines that leave room for the indentation and a bullet. */
+function wrap(text: string): string[] {
   return text.match(new RegExp(String.raw`\S.{0,${columns - 5}}(?=\s|$)|\S+`, 'g')) ?? []
 }

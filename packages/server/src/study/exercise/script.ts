@@ -1,15 +1,19 @@
 import type { Milliseconds, NodeId } from 'synod/internal/core'
 
+// The interface through which the exercises' scripts control a cluster. scripted-run.ts implements it.
+
 export interface Envelope<Message> {
   readonly from: NodeId
   readonly to: NodeId
   readonly message: Message
 }
 
+/** Selects the messages that the network delivers. */
 export type Filter<Message> = (envelope: Envelope<Message>) => boolean
 
 export const everything: Filter<unknown> = () => true
 
+/** Selects the messages whose sender and recipient are both among these nodes. */
 export function among(...ids: NodeId[]): Filter<unknown> {
   return ({ from, to }) => ids.includes(from) && ids.includes(to)
 }
@@ -44,11 +48,12 @@ export interface Script<State, Message> {
   deliver(network: Filter<Message>): void
   /** Delivers messages from `sent`: late if they have not arrived yet, and otherwise as duplicates. */
   deliverLate(envelopes: readonly Envelope<Message>[]): void
-  /** Returns whether `until` ended the phase early. */
+  /** Lets time pass, for at most `duration`. Returns whether `until` ended the phase early. */
   runFor(duration: Milliseconds, phase: Phase<Message>): boolean
-  /** Fails unless `until` ends the phase within the exercise's time limit. */
+  /** Lets time pass until the phase ends. After the exercise's time limit, it fails with `otherwise` and `hint`. */
   run(
     phase: Phase<Message> & { readonly until: () => boolean; readonly otherwise: string; readonly hint: string },
   ): void
+  /** Ends the script with a failure. */
   fail(happened: string, hint: string): never
 }

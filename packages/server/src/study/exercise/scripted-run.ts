@@ -11,23 +11,27 @@ export async function runScript<State, Message extends Typed>(
   attempt: Attempt<State, Message>,
   scripted: Scripted<State, Message>,
 ): Promise<Failure | undefined> {
-  return watched((watchdog) => new ScriptedRun(attempt, scripted.nodes, watchdog).outcome(scripted))
+  return watched((watchdog) => new ScriptedRun(attempt, scripted.nodes, watchdog).play(scripted))
 }
 
 /** The most events that may happen while no time passes. */
 const burstMax = 1000
 
 interface Machine {
+  /** Undefined while the node is down. */
   process: Participant | undefined
+  /** Each machine has its own clock, so that a script can let time pass at only some of them. */
   now: Milliseconds
   readonly deadlines: Map<string, Milliseconds>
   readonly records: unknown[]
 }
 
+/** A small cluster with virtual clocks, a network and disks, in which only the script makes things happen. */
 class ScriptedRun<State, Message extends Typed> implements Script<State, Message> {
   readonly nodes: readonly NodeId[]
   private readonly timeLimit: Milliseconds
   private readonly monitor: Monitor<State, Message>
+  /** Records each event, for the replay file. */
   private readonly tape: StepTape
   private readonly machines: ReadonlyMap<NodeId, Machine>
   private readonly stream = seeded(1)
@@ -35,7 +39,9 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
   /** Every message so far, with the function that records its arrival. */
   private readonly envelopes = new Map<Envelope<Message>, () => void>()
   private inFlight: Envelope<Message>[] = []
+  /** The current phase's replacement for messages. */
   private alter: Phase<Message>['alter']
+  /** The report of the first finding, as of the moment at which it was found. */
   private failure: Failure | undefined
 
   constructor(attempt: Attempt<State, Message>, size: number, watchdog: Watchdog) {
@@ -48,7 +54,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     )
   }
 
-  outcome(scripted: Scripted<State, Message>): Failure | undefined {
+  play(scripted: Scripted<State, Message>): Failure | undefined {
     const { monitor } = this
     try {
       for (const id of this.nodes) this.boot(id)
@@ -56,13 +62,21 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     } catch (error) {
       // An exception without a finding is a bug in the script.
       if (monitor.finding === undefined) throw error
-      for (const id of this.nodes) if (!monitor.nodes.has(id)) this.tape.node(id, undefined)
+
+      // The replay file must name every node, even if it failed before it started.
+      for (const id of this.nodes) {
+        if (!monitor.nodes.has(id)) this.tape.node(id, undefined)
+      }
       this.failure ??= this.failureOf(monitor.finding)
     }
+
     const { failure } = this
     const { violation, finding } = monitor
     if (failure === undefined || violation === undefined || violation === finding) return failure
-    const consequence = [...this.notes.slice(failure.situation.length), `${violation.happened} ${violation.advice}`]
+
+    // The script went on after a broken rule, and reached a violation. The report and the replay file include both.
+    const laterNotes = this.notes.slice(failure.situation.length)
+    const consequence = [...laterNotes, `${violation.happened} ${violation.advice}`]
     return { ...failure, consequence, replay: this.failureOf(violation).replay }
   }
 
@@ -77,13 +91,14 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
 
   decided(id: NodeId): readonly unknown[] {
     const { decided, incarnation } = present(this.monitor.nodes.get(id), `${id} has started`)
-    return decided.filter((one) => one.incarnation === incarnation).map(({ command }) => command && jsonOf(command))
+    const sinceStart = decided.filter((decision) => decision.incarnation === incarnation)
+    return sinceStart.map(({ command }) => command && jsonOf(command))
   }
 
   sent<Type extends string>(from: NodeId, type: Type, to?: NodeId): Envelope<Extract<Message, { type: Type }>>[] {
     return [...this.envelopes.keys()].filter(
-      (one): one is Envelope<Extract<Message, { type: Type }>> =>
-        one.from === from && one.message.type === type && one.to === (to ?? one.to),
+      (envelope): envelope is Envelope<Extract<Message, { type: Type }>> =>
+        envelope.from === from && envelope.message.type === type && (to === undefined || envelope.to === to),
     )
   }
 
@@ -99,6 +114,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     machine.process = undefined
     machine.deadlines.clear()
     this.inFlight = this.inFlight.filter(({ to }) => to !== id)
+
     this.tape.step(`${id} crashes`)
     this.tape.node(id, undefined)
   }
@@ -126,17 +142,21 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     const machines = clocks.map((id) => this.machine(id))
     this.alter = alter
     if (alter !== undefined) this.inFlight = []
-    let left = duration
+
+    let remaining = duration
     let isDone = this.settle(phase)
     while (!isDone) {
-      const waits = machines.flatMap(({ deadlines, now }) => [...deadlines.values()].map((at) => at - now))
-      const wait = Math.min(...waits)
-      for (const machine of machines) machine.now += Math.min(wait, left)
-      if (wait > left) break
-      left -= wait
+      // Advance the running clocks to the next timer, or to the end of the phase.
+      const delays = machines.flatMap(({ deadlines, now }) => [...deadlines.values()].map((at) => at - now))
+      const untilNextTimer = Math.min(...delays)
+      for (const machine of machines) machine.now += Math.min(untilNextTimer, remaining)
+      if (untilNextTimer > remaining) break
+
+      remaining -= untilNextTimer
       for (const id of clocks) this.fireTimers(id)
       isDone = this.settle(phase)
     }
+
     this.alter = undefined
     return isDone
   }
@@ -154,12 +174,19 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
   /** Delivers messages until none is left. Returns true if the phase ends first. */
   private settle({ network, until }: Phase<Message>): boolean {
     for (let events = 0; events < burstMax; events++) {
-      const own = this.inFlight.find(({ from, to }) => from === to)
-      if (own === undefined && until?.() === true) return true
-      const next = own ?? this.inFlight.shift()
+      // A node's messages to itself arrive first, are never lost, and are handled before the phase may end.
+      const toSelf = this.inFlight.find(({ from, to }) => from === to)
+      if (toSelf !== undefined) {
+        this.receive(toSelf)
+        continue
+      }
+      if (until?.() === true) return true
+
+      const next = this.inFlight.shift()
       if (next === undefined) return false
-      if (next === own || network?.(next) === true) this.receive(next)
+      if (network?.(next) === true) this.receive(next)
     }
+
     return this.fail(
       `The nodes exchanged ${burstMax} messages without a pause.`,
       'Two handlers keep answering each other. Send again only if something has changed, or when a timer fires.',
@@ -170,8 +197,10 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     const { from, to, message } = envelope
     this.inFlight = this.inFlight.filter((other) => other !== envelope)
     if (this.machine(to).process === undefined) return
+
     this.tape.step(callText({ id: to, handler: 'receive', argument: message, from }))
-    this.envelopes.get(envelope)?.()
+    const recordArrival = this.envelopes.get(envelope)
+    recordArrival?.()
     this.act(to, (process) => process.receive(copy(message), from))
   }
 
@@ -179,6 +208,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     const { deadlines, now } = this.machine(id)
     for (const [timer, at] of deadlines) {
       if (at > now) continue
+
       deadlines.delete(timer)
       this.tape.step(callText({ id, handler: 'timeout', argument: timer }))
       this.act(id, (process) => process.timeout(timer))
@@ -192,14 +222,17 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     this.act(id, (process) => process.start())
   }
 
+  /** Calls a node's handler, and records what the monitor found. Throws to end the script at a violated invariant. */
   private act(id: NodeId, call: (process: Participant) => unknown): void {
     call(present(this.machine(id).process, `${id} is up`))
+
     const { finding, violation, nodes } = this.monitor
     this.tape.node(id, nodes.get(id))
     if (finding !== undefined && this.failure === undefined) {
       this.failure = this.failureOf(finding)
       if (finding !== violation) this.tape.step(`The mistake: ${finding.happened}`)
     }
+
     if (violation !== undefined) throw new Error(violation.happened)
   }
 
@@ -219,6 +252,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
       this.envelopes.set(envelope, this.tape.sent(id, to, message))
       this.inFlight.push(envelope)
     }
+
     return {
       self: id,
       send,

@@ -8,11 +8,15 @@ export class Interrupted extends Error {
   override readonly name = 'Interrupted'
 }
 
-/** Numbers the calls of the student's code in a run, so that a repetition can skip the one that never returns. */
+/**
+ * Finds an endless loop in a student's code. It numbers the calls of that code in a run. Runs are deterministic, so
+ * `watched` can repeat one that hangs, with a watchdog that throws in place of the call that never returned.
+ */
 export class Watchdog {
   /** The number of the call in progress. */
   current: number | undefined
   private calls = 0
+  /** The number of the call that is known to be endless. */
   private readonly endless: number | undefined
 
   constructor(endless?: number) {
@@ -27,10 +31,12 @@ export class Watchdog {
     this.calls = 0
   }
 
+  /** Runs the student's code. Calls may be nested. */
   call<Result>(run: () => Result): Result {
     const outer = this.current
     this.current = ++this.calls
     if (this.current === this.endless) throw new Misuse('never returns: look for an endless loop')
+
     const result = run()
     this.current = outer
     return result
@@ -44,15 +50,18 @@ export class Watchdog {
 export async function watched<Result>(run: (watchdog: Watchdog) => Result): Promise<Result> {
   let stoppedIn: number | undefined
   let endless: number | undefined
+
   for (let limit = 1000; ; limit *= 2) {
     const watchdog = new Watchdog(endless)
     const finished = await within(limit, () => run(watchdog))
     if (finished !== undefined) return finished.result
+
     if (watchdog.current === stoppedIn) endless ??= stoppedIn
     stoppedIn = watchdog.current
   }
 }
 
+// A `vm` script is the only way to stop synchronous code after a timeout.
 const context = createContext({})
 const script = new Script('run()')
 
@@ -60,13 +69,17 @@ const script = new Script('run()')
 export async function within<Result>(timeout: number, run: () => Result): Promise<{ result: Result } | undefined> {
   // Lets buffered output through.
   await setImmediate()
+
   const restore = forbidNondeterminism((what) => new Misuse(what))
   try {
-    return { result: script.runInContext(Object.assign(context, { run }), { timeout, breakOnSigint: true }) as Result }
+    context['run'] = run
+    const result = script.runInContext(context, { timeout, breakOnSigint: true }) as Result
+    return { result }
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     if (code === 'ERR_SCRIPT_EXECUTION_TIMEOUT') return undefined
-    throw code === 'ERR_SCRIPT_EXECUTION_INTERRUPTED' ? new Interrupted() : error
+    if (code === 'ERR_SCRIPT_EXECUTION_INTERRUPTED') throw new Interrupted()
+    throw error
   } finally {
     restore()
   }

@@ -4,6 +4,8 @@ import { messageOf, UsageError } from '../../base/exit.ts'
 import { readText } from '../../base/input.ts'
 import { checkWritable } from '../../terminal/check-writable.ts'
 
+// Reads and writes the replay files of `synod explore`, which hold a counterexample.
+
 /** Throws `UsageError` unless the file is new or is a model checker replay file, of any version. */
 export function checkOutputPath(file: string): void {
   if (existsSync(file) && !isExploration(readText(file)))
@@ -13,7 +15,7 @@ export function checkOutputPath(file: string): void {
   checkWritable(file)
 }
 
-/** Throws `UsageError`. */
+/** Writes a replay file to a path that `checkOutputPath` has accepted. Throws `UsageError`. */
 export function writeExplorationFile(file: string, text: string): void {
   try {
     writeFileSync(file, text)
@@ -22,15 +24,15 @@ export function writeExplorationFile(file: string, text: string): void {
   }
 }
 
-/** Throws `UsageError` if the file is not a model checker replay file. */
+/** Parses the text of a file. Throws `UsageError` if it is not a model checker replay file. */
 export function explorationIn(file: string, text: string): Exploration {
   try {
     return readExploration(text)
   } catch (error) {
     if (!(error instanceof ExplorationUnreadable)) throw error
-    const hint = text.startsWith('{"synod":"artefact"')
-      ? ' It comes from the simulator: use synod simulate --artefact'
-      : ''
+
+    const isFromSimulator = text.startsWith('{"synod":"artefact"')
+    const hint = isFromSimulator ? ' It comes from the simulator: use synod simulate --artefact' : ''
     throw new UsageError(`${file} cannot be replayed: ${error.message}${hint}`)
   }
 }

@@ -42,28 +42,38 @@ const ownStatesMax = 1_000_000
 /** If that limit ends the search, these walks sample the runs that were too long for it. */
 const ownWalks = { walks: 10_000, steps: 100 }
 
-/** Explores a model or a user's protocol, replays a violation, or lists the models. */
+/**
+ * `synod explore`: runs the model checker on a built-in model or on a user's protocol, and prints the result. Without a
+ * name, it replays a counterexample or lists the models. Returns the exit code.
+ */
 export async function explore(name: string | undefined, options: ExploreOptions): Promise<number> {
   if (name === undefined && options.artefact !== undefined) return replayExploration(options.artefact, options)
   if (options.protocol !== undefined)
     throw new UsageError(
       `--protocol replays a counterexample, so it needs --artefact and no model. To search, run: synod explore ${quoted(options.protocol)}`,
     )
+
   if (name === undefined) {
     process.stdout.write(listText())
     return exitCodes.ok
   }
+
   if (name.endsWith('.json'))
     throw new UsageError(`${name} is not a module. To replay it, run: synod explore --artefact ${quoted(name)}`)
   if (isFile(name)) return withDescription(name, (description) => exploreOwn(name, description, options))
+
   const model = modelNamed(name)
   if (model !== explorableFlp) return conclude(await searchModel(model, options), options)
+
   if (options.sleepSets === true)
     throw new UsageError('--sleep-sets is not supported for flp, which has its own search')
   return exploreFlp(chosenBy(model, options), outputPath(model, options), options)
 }
 
-/** If an invariant's counterexample is a false alarm, searches again without that invariant. */
+/**
+ * Explores a user's protocol. An invariant that remembers earlier states can raise a false alarm in the model checker.
+ * The search is then repeated, with that invariant among the `skipped` ones.
+ */
 async function exploreOwn(
   module: string,
   description: AnyDescription,
@@ -72,19 +82,25 @@ async function exploreOwn(
 ): Promise<number> {
   const limited = options.order === 'random' ? options : { maxStates: ownStatesMax, ...options }
   const first = await searchModel(describedModel(description, skipped), limited)
-  const searched =
-    options.order === undefined && options.maxStates === undefined ? await withWalks(first, options) : first
+  const hasDefaultLimits = options.order === undefined && options.maxStates === undefined
+  const searched = hasDefaultLimits ? await addRandomWalks(first, options) : first
+
   const { space, violation } = searched
   if (violation !== undefined && space instanceof DescribedSpace && space.isFalseAlarm(violation))
     return exploreOwn(module, description, options, [...skipped, violation.property])
+
   return conclude(searched, options, module)
 }
 
-async function withWalks(searched: Searched, { seed = 1 }: ExploreOptions): Promise<Searched> {
+/** If only the limit of states has ended a search, samples longer runs, and adds their findings. */
+async function addRandomWalks(searched: Searched, { seed = 1 }: ExploreOptions): Promise<Searched> {
   const { space, report, violation } = searched
   if (violation !== undefined || report.complete || report.interrupted || report.outOfMemory) return searched
+
   const { report: walked, interrupted } = await runSearch(walking(space, { ...ownWalks, seed }))
-  const added = walked.findings.filter(({ property }) => report.findings.every((known) => known.property !== property))
+  const knownProperties = new Set(report.findings.map(({ property }) => property))
+  const added = walked.findings.filter(({ property }) => !knownProperties.has(property))
+
   return {
     ...searched,
     report: { ...report, interrupted, outOfMemory: walked.outOfMemory, findings: [...report.findings, ...added] },
@@ -93,8 +109,10 @@ async function withWalks(searched: Searched, { seed = 1 }: ExploreOptions): Prom
   }
 }
 
+/** A search that has ended. */
 interface Searched {
   readonly model: Explorable
+  /** The value of each bound. */
   readonly chosen: Chosen
   readonly space: Space
   readonly report: SearchReport & { readonly interrupted: boolean }
@@ -106,6 +124,7 @@ interface Searched {
   readonly artefact: string
 }
 
+/** Returns where a counterexample would be saved. Throws `UsageError` now, rather than after a long search. */
 function outputPath({ name }: Explorable, { artefact = `./synod-explore-${name}.json` }: ExploreOptions): string {
   checkOutputPath(artefact)
   return artefact
@@ -115,9 +134,11 @@ async function searchModel(model: Explorable, options: ExploreOptions): Promise<
   const chosen = chosenBy(model, options)
   const artefact = outputPath(model, options)
   const space = spaceOf(model, chosen)
+
   const began = performance.now()
   const { report, interrupted } = await runSearch(startSearch(model.name, space, options))
   const seconds = (performance.now() - began) / 1000
+
   const violation = report.findings.find(({ kind }) => kind === 'always')
   return { model, chosen, space, report: { ...report, interrupted }, seconds, violation, artefact }
 }
@@ -127,13 +148,13 @@ function conclude(searched: Searched, options: ExploreOptions, module?: string):
   const { model, chosen, space, report, violation, artefact } = searched
   if (violation !== undefined) {
     const exploration = explorationOf(model.name, chosen, violation)
-    writeExplorationFile(
-      artefact,
-      space instanceof DescribedSpace ? recordPath(space, exploration) : writeExploration(exploration),
-    )
+    const text = space instanceof DescribedSpace ? recordPath(space, exploration) : writeExploration(exploration)
+    writeExplorationFile(artefact, text)
   }
+
   if (options.json === true) printJson(asJson(searched))
   else printReport(searched, module)
+
   if (violation !== undefined) return exitCodes.failed
   if (report.outOfMemory) return exitCodes.unknown
   return report.interrupted ? exitCodes.interrupted : exitCodes.ok
@@ -144,6 +165,7 @@ function startSearch(model: string, space: Space, options: ExploreOptions): Sear
   const { order, maxStates, seed, walks, all = false, sleepSets = false } = options
   const limits = { ...(maxStates !== undefined && { maxStates }), ...(seed !== undefined && { seed }) }
   const stop = all ? 'never' : 'violation'
+
   if (walks !== undefined && order !== 'random') throw new UsageError('--walks requires --order random')
   if (sleepSets) {
     if (order === 'breadth' || order === 'random')
@@ -151,6 +173,7 @@ function startSearch(model: string, space: Space, options: ExploreOptions): Sear
     if (space.independence === undefined) throw new UsageError(sleepSetsUnsupported(model))
     return searchingWithSleepSets(space, { ...limits, stop })
   }
+
   if (order !== 'random') return searching(space, { ...limits, order: order ?? 'breadth', stop })
   if (all)
     throw new UsageError('--all cannot be combined with --order random: random walks stop at the first violation')
@@ -170,12 +193,14 @@ async function runSearch(search: Searching): Promise<{ readonly report: SearchRe
   let progress: Progress = { states: 0, depth: 0 }
   const line = new ProgressLine(() => progressText(progress, (performance.now() - began) / 1000))
   const interruption = new Interruption()
+
   try {
     for (;;) {
       const { done, value } = deterministically(() => search.next(!interruption.happened))
       if (done === true) return { report: value, interrupted: interruption.happened }
       progress = value
-      // Lets signals and timers run in between.
+
+      // Let signals and timers run between two batches of states.
       await setImmediate()
     }
   } catch (error) {
@@ -210,7 +235,7 @@ function printReport(searched: Searched, module?: string): void {
   const reached = report.findings.filter(({ kind }) => kind === 'sometimes').map(({ property }) => property)
   const omitted = [...(report.complete ? [] : [remainder(report)]), ...space.leftOut()]
   printList('Reached', reached.map(goalText))
-  printList('Never reached', unseen(space, report).map(goalText))
+  printList('Never reached', unreachedGoals(space, report).map(goalText))
   printList('Not explored', omitted.map(readable))
 
   printLine('')
@@ -233,18 +258,18 @@ function printList(heading: string, items: readonly string[]): void {
 }
 
 /** Many readers take the last line for the whole result, so it must not claim more than was searched. */
-function verdict({
-  complete,
-  interrupted,
-  outOfMemory,
-  pending,
-}: SearchReport & { readonly interrupted: boolean }): string {
-  if (complete) return 'No violation within these bounds.'
-  const end = pending === 0 ? 'random walks only sample the states' : 'stopped at --max-states'
-  const why = interrupted ? 'interrupted' : outOfMemory ? 'out of memory' : end
-  return `No violation so far, but the search is incomplete: ${why}.`
+function verdict(report: Searched['report']): string {
+  if (report.complete) return 'No violation within these bounds.'
+  return `No violation so far, but the search is incomplete: ${whyIncomplete(report)}.`
 }
 
+function whyIncomplete({ interrupted, outOfMemory, pending }: Searched['report']): string {
+  if (interrupted) return 'interrupted'
+  if (outOfMemory) return 'out of memory'
+  return pending === 0 ? 'random walks only sample the states' : 'stopped at --max-states'
+}
+
+/** Describes the states that an incomplete search has left out. */
 function remainder({ pending }: SearchReport): string {
   // Random walks do not count the states that they miss.
   return pending === 0 ? 'states that the walks did not reach' : `the successors of ${counted(pending, 'state')}`
@@ -257,7 +282,8 @@ function printViolation({ property, text, start, path }: Finding): void {
   for (const line of pathLines(path)) printLine(line)
 }
 
-function unseen(space: Space, { findings }: SearchReport): string[] {
+/** Returns the coverage goals that the search never reached. */
+function unreachedGoals(space: Space, { findings }: SearchReport): string[] {
   const seen = new Set(findings.map(({ property }) => property))
   return space.properties.filter(({ kind, name }) => kind === 'sometimes' && !seen.has(name)).map(({ name }) => name)
 }
@@ -265,9 +291,10 @@ function unseen(space: Space, { findings }: SearchReport): string[] {
 /** The `notExplored` list of the JSON output. */
 function notExplored(space: Space, { complete, pending, outOfMemory }: SearchReport): string[] {
   if (complete) return [...space.leftOut()]
+
   const what = pending === 0 ? 'whatever the walks did not come to' : `what follows ${pending} states`
-  const why = outOfMemory ? ', for which memory ran out' : pending === 0 ? '' : ' that were found'
-  return [what + why, ...space.leftOut()]
+  if (outOfMemory) return [`${what}, for which memory ran out`, ...space.leftOut()]
+  return [pending === 0 ? what : `${what} that were found`, ...space.leftOut()]
 }
 
 function asJson({ model, chosen, space, report, seconds, violation, artefact, walked }: Searched): object {
@@ -279,6 +306,7 @@ function asJson({ model, chosen, space, report, seconds, violation, artefact, wa
     start: start.number,
     path: path.map(({ event }) => event),
   }))
+
   return {
     model: model.name,
     bounds: chosen,

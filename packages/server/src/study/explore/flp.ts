@@ -7,6 +7,10 @@ import { writeExplorationFile } from './artefact.ts'
 import { pathLines, readable } from './readable.ts'
 import type { ExploreOptions } from './settings.ts'
 
+/**
+ * `synod explore flp`: follows the proof of Fischer, Lynch and Paterson to build a Paxos run that never decides. It
+ * prints the proof's steps, and saves the run in the replay file `artefact`. See docs/learn/flp.md.
+ */
 export function exploreFlp(
   chosen: Readonly<Record<string, number>>,
   artefact: string,
@@ -16,7 +20,9 @@ export function exploreFlp(
   const began = performance.now()
   const found = exhibitFlp(participants, steps)
   const seconds = (performance.now() - began) / 1000
+
   const { property, path, inputs } = found
+  // A bound is a number, so the participants' input bits are stored as its binary digits.
   const bounds = { ...chosen, inputs: Number.parseInt(inputs, 2) }
   writeExplorationFile(
     artefact,
@@ -29,28 +35,36 @@ export function exploreFlp(
       path,
     }),
   )
+
   if (json) printJson({ ...found, seconds, artefact })
   else printFound(found, seconds, artefact)
   return exitCodes.ok
 }
 
 /** How many steps of a long run are printed. */
-const shown = 40
+const stepsShown = 40
 
 function printFound(found: Exhibit, seconds: number, artefact: string): void {
   const { initial, inputs, witnesses, kept, run, path } = found
+
   printLine("Lemma 2. The initial configurations, by the participants' input bits:")
-  for (const one of initial) printLine(`  ${one.inputs}  ${one.valence}`)
+  for (const configuration of initial) printLine(`  ${configuration.inputs}  ${configuration.valence}`)
+
   printLine(`\n${inputs} is bivalent. A schedule that decides 0:`)
   for (const line of pathLines(witnesses['0'])) printLine(line)
   printLine('A schedule that decides 1:')
   for (const line of pathLines(witnesses['1'])) printLine(line)
+
   printLine('\nLemma 3. Each pending event, after any events that must come first to keep the configuration bivalent:')
   for (const { event, before } of kept) printLine(`  ${[...before, event].map(readable).join('; then ')}`)
+
   printLine('\nThe run (--- marks each delivery of the message that had waited longest):')
-  for (const [i, line] of pathLines(path.slice(0, shown)).entries())
-    printLine(`${line}${run.stages.includes(i + 1) ? '  ---' : ''}`)
-  if (path.length > shown) printLine(`   …  up to step ${path.length}`)
+  for (const [i, line] of pathLines(path.slice(0, stepsShown)).entries()) {
+    const endsStage = run.stages.includes(i + 1)
+    printLine(endsStage ? `${line}  ---` : line)
+  }
+  if (path.length > stepsShown) printLine(`   …  up to step ${path.length}`)
+
   printLine(
     `\n${path.length} steps in ${run.stages.length} stages, in ${seconds.toFixed(1)} s. No message waited for more than ${run.longestWait} steps, no process crashed, and none decided.`,
   )

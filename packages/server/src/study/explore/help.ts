@@ -60,14 +60,18 @@ function addAllBounds(command: Command): void {
 }
 
 function addOneModel(command: Command, { name, description, parameters }: Explorable): void {
-  const settings = parameters.map((one) =>
-    boundSetting(one.name, `${one.description} (range: ${one.least} to ${one.most}, default: ${one.fallback})`),
+  const settings = parameters.map((bound) =>
+    boundSetting(
+      bound.name,
+      `${bound.description} (range: ${bound.least} to ${bound.most}, default: ${bound.fallback})`,
+    ),
   )
-  const own = examples.filter((example) => example.startsWith(`${name} `))
+  const modelExamples = examples.filter((example) => example.startsWith(`${name} `))
+
   addSettings(command.optionsGroup(`Bounds for ${name}:`), settings)
     .usage(`${name} [options]`)
     .description(`${description}.`)
-    .addHelpText('after', `\n${exitCodesText}\n\n${examplesText([name, ...own])}`)
+    .addHelpText('after', `\n${exitCodesText}\n\n${examplesText([name, ...modelExamples])}`)
 }
 
 function boundSetting(name: string, description: string): Setting {

@@ -6,6 +6,9 @@ import { UsageError } from '../../base/exit.ts'
 import { closest } from '../../base/suggestions.ts'
 import type { ExploreOptions } from './settings.ts'
 
+// The models that `synod explore` can check. A model's parameters are its bounds, such as the number of crashes, and
+// each of them is a flag. Given a value for each, the model creates the space of states to search.
+
 /** All models that can be checked, with Synod's own protocols first. */
 export const models: readonly Explorable[] = [...ownModels, explorableFlp, ...catalogue]
 
@@ -38,21 +41,21 @@ export function spaceOf(model: Explorable, bounds: Chosen): Space {
 export function modelNamed(name: string): Explorable {
   const found = models.find((model) => model.name === name)
   if (found !== undefined) return found
-  const meant = closest(
-    name,
-    models.map((model) => model.name),
-  )
-  const hint = meant === undefined ? 'run `synod explore` to list the models' : `did you mean ${meant}?`
+
+  const names = models.map((model) => model.name)
+  const suggestion = closest(name, names)
+  const hint = suggestion === undefined ? 'run `synod explore` to list the models' : `did you mean ${suggestion}?`
   throw new UsageError(`unknown model ${name}: ${hint}`)
 }
 
 /** The given bounds, and the defaults of all others. Throws `UsageError` for bounds that the model does not have. */
 export function chosenBy(model: Explorable, options: ExploreOptions): Chosen {
   const given = [...boundNames].filter((name) => options[camelCased(name)] !== undefined)
-  const takes = model.parameters.map(({ name }) => `--${name}`)
-  const unknown = given.find((name) => !takes.includes(`--${name}`))
+  const modelFlags = model.parameters.map(({ name }) => `--${name}`)
+  const unknown = given.find((name) => !modelFlags.includes(`--${name}`))
   if (unknown !== undefined)
-    throw new UsageError(`${model.name} has no option --${unknown}. Its bounds are ${takes.join(', ')}`)
+    throw new UsageError(`${model.name} has no option --${unknown}. Its bounds are ${modelFlags.join(', ')}`)
+
   return Object.fromEntries(
     model.parameters.map(({ name, fallback, least, most }) => {
       const value = Number(options[camelCased(name)] ?? fallback)

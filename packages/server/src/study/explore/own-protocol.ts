@@ -8,6 +8,9 @@ import { StepTape } from '../play/step-tape.ts'
 import { subjectOfFile } from '../simulate/protocol-file.ts'
 import { readable } from './readable.ts'
 
+// Lets `synod explore` and `synod play` run a protocol from a user's file, whose `subject` is the result of
+// `describeProtocol`.
+
 /** Loads a user's protocol and passes it to `use`. Throws `UsageError` if the model checker cannot run it. */
 export async function withDescription<Result>(
   module: string,
@@ -16,13 +19,16 @@ export async function withDescription<Result>(
   const description = descriptionOf(await subjectOfFile(module))
   if (description === undefined)
     throw new UsageError(`${module} cannot be explored: \`subject\` must be the unchanged result of describeProtocol`)
+
   try {
     return await use(description)
   } catch (cause) {
     if (cause instanceof CommandError) throw cause
+
     // Any other error comes from the user's code outside the handlers, so its stack says where.
-    const why = isError(cause) && !(cause instanceof NotExplorable) ? cause.stack?.split('\n', 2).join('\n') : undefined
-    throw new UsageError(`${module} cannot be explored: ${why ?? messageOf(cause)}`, { cause })
+    const isFromUserCode = isError(cause) && !(cause instanceof NotExplorable)
+    const messageAndFrame = isFromUserCode ? cause.stack?.split('\n', 2).join('\n') : undefined
+    throw new UsageError(`${module} cannot be explored: ${messageAndFrame ?? messageOf(cause)}`, { cause })
   }
 }
 
@@ -42,6 +48,7 @@ export function modelFor(file: string, { model: name, bounds }: Exploration, des
     throw new UsageError(`${file} records a scripted run, which can only be viewed: pass it alone to synod play`)
   if (name !== description.name)
     throw new UsageError(`${file} is a replay file for ${name}, not for ${description.name}`)
+
   const model = describedModel(description)
   for (const { name: bound, least, most } of model.parameters) {
     const value = bounds[bound]
@@ -56,22 +63,36 @@ export function modelFor(file: string, { model: name, bounds }: Exploration, des
 export function recordPath(space: DescribedSpace, exploration: Exploration): string {
   const { model, start, path, property } = exploration
   const tape = new StepTape(model)
+
+  // Each message in flight, with the function that records its arrival.
   let inFlight = new Map<Envelope<unknown>, () => void>()
-  const show = (state: Int32Array): void => {
+
+  const recordState = (state: Int32Array): void => {
     for (const node of space.participants(state)) tape.node(node.id, node.up ? node : undefined)
-    const sent = space.scene(state).messages.filter(({ from, to }) => from !== to)
-    inFlight = new Map(sent.map((one) => [one, inFlight.get(one) ?? tape.sent(one.from, one.to, one.message)]))
+
+    const earlier = inFlight
+    inFlight = new Map()
+    for (const envelope of space.scene(state).messages) {
+      const { from, to, message } = envelope
+      if (from !== to) inFlight.set(envelope, earlier.get(envelope) ?? tape.sent(from, to, message))
+    }
   }
-  const { state: first } = replay(space, start, [])
-  if (first === undefined) throw new UsageError(`${model} no longer has initial state ${start}`)
-  show(first)
-  const { state = first, at } = replay(space, start, path, (next, event) => {
+
+  const { state: initial } = replay(space, start, [])
+  if (initial === undefined) throw new UsageError(`${model} no longer has initial state ${start}`)
+  recordState(initial)
+
+  const { state: final = initial, at: stoppedAt } = replay(space, start, path, (next, event) => {
     const { text, delivery } = space.happening(event)
     tape.step(readable(text))
     if (delivery !== undefined) inFlight.get(delivery.envelope)?.()
-    show(next)
+    recordState(next)
   })
-  if (typeof at === 'number') tape.step(`This event is no longer possible: ${readable(path[at]?.event ?? '')}`)
+  if (typeof stoppedAt === 'number')
+    tape.step(`This event is no longer possible: ${readable(path[stoppedAt]?.event ?? '')}`)
+
+  // `judge` takes and returns a set of properties, with one bit for each.
   const index = space.properties.findIndex(({ name }) => name === property)
-  return tape.file(exploration, index >= 0 && space.judge(state, 1 << index) !== 0)
+  const isViolated = index >= 0 && space.judge(final, 1 << index) !== 0
+  return tape.file(exploration, isViolated)
 }

@@ -32,14 +32,16 @@ const phrases: readonly (readonly [RegExp, string])[] = [
 ]
 
 const stringToken = /"(?:[^"\\]|\\.)*"/.source
+/** Matches strings too, so that the braces inside them are skipped. */
 const brackets = new RegExp(`${stringToken}|[{}]`, 'g')
 /** The model checker's encoding is JSON, except for byte arrays (`<1 2>`), `-` for undefined, and non-finite numbers. */
 const notJson = new RegExp(`${stringToken}|<([\\d ]*)>|Infinity|NaN|-(?![\\dI])`, 'g')
 
 /** Rewrites the text of an event, a state or a limit for people. Encoded objects become `name=value` pairs. */
 export function readable(text: string): string {
-  const lines = text.split('\n').map(withPairs)
-  return phrases.reduce((result, [phrase, wording]) => result.replace(phrase, wording), lines.join('\n'))
+  let result = text.split('\n').map(rewriteObjects).join('\n')
+  for (const [phrase, wording] of phrases) result = result.replace(phrase, wording)
+  return result
 }
 
 /** A numbered list of events. */
@@ -47,19 +49,29 @@ export function pathLines(path: readonly { readonly event: string }[]): string[]
   return path.map(({ event }, i) => `${String(i + 1).padStart(4)}  ${readable(event)}`)
 }
 
-function withPairs(line: string): string {
+/** Replaces each outermost `{…}` in a line with `name=value` pairs. */
+function rewriteObjects(line: string): string {
   let result = ''
+  // The position in `line` up to which `result` is complete.
   let copied = 0
   let depth = 0
+
   for (const { 0: token, index } of line.matchAll(brackets)) {
-    if (token === '{' && depth++ === 0) {
+    if (token === '{') {
+      depth++
+      if (depth > 1) continue
+
       result += line.slice(copied, index)
       copied = index
-    } else if (token === '}' && depth > 0 && --depth === 0) {
+    } else if (token === '}' && depth > 0) {
+      depth--
+      if (depth > 0) continue
+
       result += objectText(line.slice(copied, index + 1))
       copied = index + 1
     }
   }
+
   return result + line.slice(copied)
 }
 
@@ -67,8 +79,12 @@ function objectText(encoded: string): string {
   const json = encoded.replaceAll(notJson, (token, bytes: string | undefined) => {
     if (bytes !== undefined) return `{"<bytes>":[${bytes.replaceAll(' ', ',')}]}`
     if (token === '-') return 'null'
-    return token === 'Infinity' ? '1e999' : token === 'NaN' ? '"NaN"' : token
+    // JSON has no infinity, but this number is parsed as one.
+    if (token === 'Infinity') return '1e999'
+    if (token === 'NaN') return '"NaN"'
+    return token
   })
+
   try {
     return valueText(JSON.parse(json, reviveBytes))
   } catch (error) {

@@ -4,5 +4,8 @@ import { invocation, quoted } from '../../base/shell.ts'
 export function replayHint(artefact: string, module?: string): string {
   const file = quoted(artefact)
   const protocol = module === undefined ? '' : ` --protocol ${quoted(module)}`
-  return `\nView it in a browser:\n  ${invocation()} play ${file}\n\nReplay it:\n  ${invocation()} explore --artefact ${file}${protocol}`
+
+  const view = `View it in a browser:\n  ${invocation()} play ${file}`
+  const replay = `Replay it:\n  ${invocation()} explore --artefact ${file}${protocol}`
+  return `\n${view}\n\n${replay}`
 }

@@ -18,12 +18,14 @@ interface ReplayOutput {
 
 /** The final state and its violation, or else the first step that is no longer possible. */
 interface Ending {
+  /** The index of that step, or `start` if the initial state no longer exists. */
   readonly stopsAt?: number | 'start'
   readonly state?: string
+  /** Describes the violation, if the final state still has it. */
   readonly broken?: string
 }
 
-/** Replays a counterexample against the current code. Returns the exit code. */
+/** `synod explore --artefact`: replays a counterexample against the current code. Returns the exit code. */
 export async function replayExploration(
   file: string,
   options: ReplayOutput & { readonly protocol?: string | undefined },
@@ -32,8 +34,14 @@ export async function replayExploration(
   const exploration = explorationIn(file, text)
   const { protocol } = options
   if (protocol !== undefined)
-    return withDescription(protocol, (own) => replayIn(modelFor(file, exploration, own), exploration, options))
-  if (stepTapeIn(file, text) === undefined) return replayIn(modelNamed(exploration.model), exploration, options)
+    return withDescription(protocol, (description) =>
+      replayIn(modelFor(file, exploration, description), exploration, options),
+    )
+
+  // Only the runs of a user's protocol have a recording.
+  const isBuiltIn = stepTapeIn(file, text) === undefined
+  if (isBuiltIn) return replayIn(modelNamed(exploration.model), exploration, options)
+
   throw new UsageError(
     `${file} is a run of your own protocol. Pass its file: ${invocation()} explore --artefact ${quoted(file)} --protocol ./protocol.ts`,
   )
@@ -50,10 +58,14 @@ function replayPath(explorable: Explorable, { model, bounds, property, start, pa
   const space = spaceOf(explorable, bounds)
   const index = space.properties.findIndex(({ name }) => name === property)
   if (index < 0) throw new UsageError(`${model} has no property "${property}"`)
+
   const { state, at } = replay(space, start, path)
   if (at !== undefined) return { stopsAt: at }
+
+  // `judge` takes and returns a set of properties, with one bit for each.
   const isBroken = space.judge(state, 1 << index) !== 0
-  return { state: space.stateText(state), ...(isBroken && { broken: space.finding(state, index) }) }
+  const stateText = space.stateText(state)
+  return isBroken ? { state: stateText, broken: space.finding(state, index) } : { state: stateText }
 }
 
 function asJson({ model, bounds, property, start, path }: Exploration, { stopsAt, state, broken }: Ending): object {
@@ -64,10 +76,20 @@ function asJson({ model, bounds, property, start, path }: Exploration, { stopsAt
 
 function printReplay({ model, property, start, path }: Exploration, ending: Ending, quiet: boolean): void {
   const { stopsAt, state, broken } = ending
-  if (stopsAt === 'start') return printLine(`${model} no longer has initial state ${start}`)
-  if (!quiet) for (const line of pathLines(path.slice(0, stopsAt))) printLine(line)
-  if (stopsAt !== undefined)
-    return printLine(`\nThis event is no longer possible: ${readable(path[stopsAt]?.event ?? '')}`)
+  if (stopsAt === 'start') {
+    printLine(`${model} no longer has initial state ${start}`)
+    return
+  }
+
+  if (!quiet) {
+    for (const line of pathLines(path.slice(0, stopsAt))) printLine(line)
+  }
+
+  if (stopsAt !== undefined) {
+    printLine(`\nThis event is no longer possible: ${readable(path[stopsAt]?.event ?? '')}`)
+    return
+  }
+
   printLine(`\nFinal state:\n${readable(state ?? '')}\n`)
   printLine(broken === undefined ? `No longer violated: ${property}` : `Violated: ${property}\n  ${readable(broken)}`)
 }

@@ -5,31 +5,41 @@ import { UsageError } from '../../base/exit.ts'
 import { checkPlan } from '../simulate/plan-shape.ts'
 import { checkTape } from './tape-format.ts'
 
-// The page imports this module too, so that it rejects a file with the same message as `synod play`.
+// Validates a replay file from the simulator before the playground shows it. The page imports this module too, so that
+// it rejects a file with the same message as `synod play`.
 
 /** Throws `UsageError` unless the text is a valid replay file that has a recording or a built-in protocol. */
 export function checkRun(file: string, text: string): void {
-  const { plan: whole, recording } = contentsOf(file, text)
+  const { plan: fullPlan, recording } = contentsOf(file, text)
   // Only the page knows the rules that `without` can name.
-  const { without: _, ...plan } = whole
+  const { without: _, ...plan } = fullPlan
+
   const command = `npx synod play ${quoted(file)} --protocol ./protocol.ts`
   if (recording === null)
     throw new UsageError(`${file} has no recording, because its run is too long. Pass the protocol's file: ${command}`)
-  if (recording !== undefined) return checkRecorded(file, whole, recording)
+  if (recording !== undefined) {
+    checkRecorded(file, fullPlan, recording)
+    return
+  }
+
+  // Without a recording, the page simulates the plan itself, which needs a built-in protocol.
   const found = ownSubjects.find(({ subject }) => subject.name === plan.protocol)
   if (found === undefined)
     throw new UsageError(
       `${file} is a run of ${JSON.stringify(plan.protocol)}, which is not a built-in protocol. ` +
         `Pass the protocol's file: ${command}`,
     )
+
   const { subject, settings, describe = valueText } = found
   const { name, administration } = subject
   const describeAdminOperation = (operation: unknown): string =>
     administration?.describe(operation) ?? valueText(operation)
+
   try {
     checkPlan(`${file}: plan`, plan, { name, settings, describe, describeAdminOperation })
   } catch (cause) {
     if (!(cause instanceof UsageError)) throw cause
+
     throw new UsageError(
       `${cause.message}\nIf it comes from your own protocol that is also called ${name}, ` +
         `pass that protocol's file: ${command}`,

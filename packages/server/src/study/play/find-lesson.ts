@@ -22,10 +22,10 @@ export function findLesson(name: string, lessons: readonly ListedLesson[]): stri
 
   const chapters = [...new Set(lessons.map(({ chapter }) => chapter))].toSorted()
   const protocols = lessons.flatMap(({ protocol }) => protocol ?? [])
-  const meant = closest(name, [...lessons.map((lesson) => lesson.name), ...chapters, ...protocols])
+  const suggestion = closest(name, [...lessons.map((lesson) => lesson.name), ...chapters, ...protocols])
   const advice =
-    meant === undefined
+    suggestion === undefined
       ? `run \`synod play\` to see all lessons, or name a chapter: ${chapters.join(', ')}`
-      : `did you mean ${meant}?`
+      : `did you mean ${suggestion}?`
   throw new UsageError(`there is no file or lesson named ${JSON.stringify(name)}: ${advice}`)
 }

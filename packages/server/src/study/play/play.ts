@@ -36,14 +36,15 @@ export interface PlayOptions {
 /** `synod play`: serves the playground on this machine until Ctrl-C. Throws a `CommandError`. */
 export async function play(argument: string | undefined, { port, open, protocol }: PlayOptions): Promise<number> {
   const { fragment, run } = await pageFor(argument, protocol)
-  const site: Site = new Map([
-    ...playground(),
-    ...(run === undefined ? [] : [['/run.json', { type: 'application/json', bytes: Buffer.from(run) }] as const]),
-  ])
+  const site = new Map(playground())
+  if (run !== undefined) site.set('/run.json', { type: 'application/json', bytes: Buffer.from(run) })
+
   const server = serveSite(site)
-  const address = `http://127.0.0.1:${await listen(server, port)}/${fragment}`
+  const boundPort = await listen(server, port)
+  const address = `http://127.0.0.1:${boundPort}/${fragment}`
   printLine(`The playground is at ${address}\nPress Ctrl-C to stop.`)
   if (open ?? process.stdout.isTTY) showInBrowser(address)
+
   const interruption = new Interruption()
   interruption.endBy(() => {
     server.close()
@@ -54,6 +55,7 @@ export async function play(argument: string | undefined, { port, open, protocol 
   return exitCodes.ok
 }
 
+/** Returns the files of the page, which packages/web builds. */
 function playground(): Site {
   const site = builtSite('site')
   if (site === undefined) throw new CommandError('the page is not built yet: run npm run build:pages')
@@ -65,48 +67,61 @@ async function pageFor(
   argument: string | undefined,
   module: string | undefined,
 ): Promise<{ fragment: string; run?: string }> {
-  if (module !== undefined) return { fragment: '#file', run: await ownRun(argument, module) }
+  if (module !== undefined) return { fragment: '#file', run: await recordOwnRun(argument, module) }
   if (argument === undefined) return { fragment: '' }
   if (namesLesson(argument)) return { fragment: `#s=${findLesson(argument, lessons())}` }
-  return { fragment: '#file', run: checkedRun(argument) }
+  return { fragment: '#file', run: readReplayFile(argument) }
 }
 
 /** A file takes precedence over a lesson, but a student's folder called `raft` does not. */
 function namesLesson(argument: string): boolean {
   if (!/^[\w-]+$/.test(argument)) return false
-  return statSync(argument, { throwIfNoEntry: false })?.isDirectory() ?? true
+
+  const stats = statSync(argument, { throwIfNoEntry: false })
+  return stats === undefined || stats.isDirectory()
 }
 
 function lessons(): readonly ListedLesson[] {
-  return JSON.parse(new TextDecoder().decode(playground().get('/lessons.json')?.bytes)) as ListedLesson[]
+  const listing = playground().get('/lessons.json')
+  return JSON.parse(new TextDecoder().decode(listing?.bytes)) as ListedLesson[]
 }
 
-function checkedRun(file: string): string {
+/** Returns the text of a replay file. Throws `UsageError` if the page could not show it. */
+function readReplayFile(file: string): string {
   if (/\.m?[jt]s$/.test(file))
     throw new UsageError(`${file} is a module, not a replay file. To get one, run: npx synod simulate ${file}`)
+
   const text = readText(file)
   if (isExploration(text)) {
     const { model, bounds } = explorationIn(file, text)
+    // Without a recording, the page builds the model itself. This throws if the model or its bounds are invalid.
     if (stepTapeIn(file, text) === undefined) spaceOf(modelNamed(model), bounds)
-  } else checkRun(file, text)
+  } else {
+    checkRun(file, text)
+  }
   return text
 }
 
-async function ownRun(file: string | undefined, module: string): Promise<string> {
+/** Repeats a replay file's run with the user's protocol, and returns the file's text with a new recording. */
+async function recordOwnRun(file: string | undefined, module: string): Promise<string> {
   if (file === undefined)
     throw new UsageError('--protocol needs a replay file, which `synod simulate` writes when a run fails')
+
   const text = readText(file)
   if (isExploration(text)) {
     const exploration = explorationIn(file, text)
-    return withDescription(module, (description) =>
-      recordPath(modelFor(file, exploration, description).space(exploration.bounds) as DescribedSpace, exploration),
-    )
+    return withDescription(module, (description) => {
+      const model = modelFor(file, exploration, description)
+      return recordPath(model.space(exploration.bounds) as DescribedSpace, exploration)
+    })
   }
+
   const artefact = artefactIn(file, text)
   const subject = await subjectOfFile(module)
   const { plan } = artefact
   if (plan.protocol !== subject.name)
     throw new UsageError(`${file} is a replay file for ${plan.protocol}, not for ${subject.name}`)
+
   checkPlan(`${file}: plan`, plan, protocolOf(subject, { argument: module, settings: undefined, describe: valueText }))
   return withTape(writeArtefact(artefact), recordTape(subject, plan, Infinity))
 }
@@ -118,11 +133,13 @@ async function listen(server: Server, port: number): Promise<number> {
   } catch (cause) {
     const isInUse = isError(cause) && 'code' in cause && cause.code === 'EADDRINUSE'
     if (!isInUse) throw cause
+
     throw new CommandError(`port ${port} is in use: choose another --port, or none`, exitCodes.failed, { cause })
   }
   return (server.address() as AddressInfo).port
 }
 
+/** The command that opens a URL on each platform. All others use `xdg-open`. */
 const browsers: Readonly<Record<string, readonly [command: string, ...args: string[]]>> = {
   darwin: ['open'],
   win32: ['cmd', '/c', 'start', ''],

@@ -9,6 +9,7 @@ export class StepTape {
   private readonly steps: string[] = []
   private readonly changes: Tape['changes'][number][] = []
   private readonly messages: TapedMessage[] = []
+  /** Each node's last recorded state as JSON, or undefined if the node is down. */
   private readonly latest = new Map<NodeId, string | undefined>()
 
   constructor(name: string) {
@@ -24,17 +25,22 @@ export class StepTape {
   node(id: NodeId, node: VisibleNode | undefined): void {
     const text = node && nodeText(node)
     if (this.latest.has(id) && this.latest.get(id) === text) return
+
     this.latest.set(id, text)
-    this.changes.push({ at: this.steps.length, id, ...(text !== undefined && { node: JSON.parse(text) as TapedNode }) })
+    const at = this.steps.length
+    this.changes.push(text === undefined ? { at, id } : { at, id, node: JSON.parse(text) as TapedNode })
   }
 
   /** Records a message. Call the returned function in each step that delivers it. */
   sent(from: NodeId, to: NodeId, content: unknown): () => void {
     const message = { from, to, sent: this.steps.length, content: structuredClone(content ?? null) }
-    const place = this.messages.push(message) - 1
+    const index = this.messages.length
+    this.messages.push(message)
+
     return () => {
+      // The first delivery completes the recorded message. A duplicate is recorded as another one.
       const delivered = { ...message, arrives: this.steps.length }
-      if (this.messages[place] === message) this.messages[place] = delivered
+      if (this.messages[index] === message) this.messages[index] = delivered
       else this.messages.push(delivered)
     }
   }
@@ -45,6 +51,7 @@ export class StepTape {
     const end = steps.length
     const violation = isViolated ? { at: end, event: end, invariant: found.property, message: found.text } : undefined
     const messages = this.messages.toSorted((a, b) => a.sent - b.sent)
+
     const text = writeExploration({ model: this.name, bounds: {}, start: 0, path: [], ...found })
     return withTape(text, { trace: '', violation, end, steps, changes, messages })
   }

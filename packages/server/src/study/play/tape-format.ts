@@ -8,8 +8,10 @@ import { list, number, object, oneOf, parse, type Shape } from '../simulate/json
  * playground can show the run without loading the protocol's module: opening a file never runs code.
  */
 export interface Tape {
+  /** The hash of the simulator's trace. It is empty in a run whose time is counted in steps. */
   readonly trace: string
   readonly violation?: Violation | undefined
+  /** The time at which the run ended. */
   readonly end: number
   /** Only in a run whose time is counted in steps: the text of each step, from step 1. */
   readonly steps?: readonly string[] | undefined
@@ -33,27 +35,36 @@ export interface TapedMessage {
   readonly content: unknown
 }
 
-/** Adds a recording to the text that `writeArtefact` or `writeExploration` returns. Null stands for a run that was too long to record. */
+/**
+ * Adds a recording to the JSON object that `writeArtefact` or `writeExploration` returns. Null stands for a run that
+ * was too long to record.
+ */
 export function withTape(text: string, tape: Tape | null): string {
-  return `${text.trimEnd().slice(0, -1)},\n"recording":${JSON.stringify(tape)}}\n`
+  const withoutClosingBrace = text.trimEnd().slice(0, -1)
+  return `${withoutClosingBrace},\n"recording":${JSON.stringify(tape)}}\n`
 }
 
 /** Validates the recording of a valid plan. Throws `UsageError` with the path of the invalid value. */
 export function checkTape(where: string, tape: unknown, { nodes, errands }: Plan): void {
-  parseTape(where, tape, [...nodes, ...errands.flatMap(({ newcomers }) => newcomers.map(({ id }) => id))])
+  const joining = errands.flatMap(({ newcomers }) => newcomers.map(({ id }) => id))
+  parseTape(where, tape, [...nodes, ...joining])
 }
 
 /** Returns the recording in a valid model checker replay file, if it has one. Throws like `checkTape`. */
 export function stepTapeIn(file: string, text: string): Tape | undefined {
   const { recording } = JSON.parse(text) as { readonly recording?: unknown }
   if (recording === undefined) return undefined
+
+  // Such a file has no plan that lists the members, so they are taken from the changes.
   const where = `${file}: recording`
-  const named = v.pipe(
+  const changesShape = v.pipe(
     list(v.object({ id: v.string('a string') }, 'an object')),
     v.check((all) => all.length > 0, 'at least one member'),
   )
-  const { changes } = parse(where, v.object({ changes: named }, 'an object'), recording)
-  return parseTape(where, recording, [...new Set(changes.map(({ id }) => id))])
+  const { changes } = parse(where, v.object({ changes: changesShape }, 'an object'), recording)
+  const members = new Set(changes.map(({ id }) => id))
+
+  return parseTape(where, recording, [...members])
 }
 
 function parseTape(where: string, tape: unknown, members: readonly NodeId[]): Tape {
@@ -61,6 +72,7 @@ function parseTape(where: string, tape: unknown, members: readonly NodeId[]): Ta
   const time = number(0, Number.MAX_SAFE_INTEGER, 'a time')
   const text = v.string('a string')
   const node = object({ state: v.unknown(), decided: list(v.unknown()) })
+
   const shape: Shape<Tape> = object({
     trace: text,
     violation: v.optional(v.object({ at: time, event: time, invariant: text, message: text }, 'an object')),

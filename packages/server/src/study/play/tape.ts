@@ -2,18 +2,24 @@ import { crc32, isInstance, Malformed, openFrame, type NodeId } from 'synod/inte
 import { beginRun, jsonCodec, jsonOf, type Decision, type Plan, type Subject } from 'synod/internal/simulator'
 import type { Tape, TapedMessage, TapedNode } from './tape-format.ts'
 
-/** Simulates a plan and records it. Returns null if the states and messages take more than `bytesMax`. */
+/**
+ * Simulates a plan, and records every message and change of state, so that the playground can show the run without the
+ * protocol's code. Returns null if the states and messages take more than `bytesMax`.
+ */
 export function recordTape(subject: Subject, plan: Plan, bytesMax: number): Tape | null {
   const changes: Tape['changes'][number][] = []
   const messages: TapedMessage[] = []
+  // Each node's last recorded state as JSON, or undefined if the node is down.
   const latest = new Map<NodeId, string | undefined>()
   const incarnations = new Map<NodeId, number | undefined>()
   let bytesLeft = bytesMax
+
   // The first events happen before `beginRun` returns.
   let clock: { readonly now: number } = { now: 0 }
   const run = beginRun(subject, plan, undefined, {
     sent({ from, to, bytes, arrivals: [arrives], fate }) {
       if (bytesLeft < 0) return
+
       const content = contentOf(bytes) ?? null
       const message = { from, to, sent: clock.now, arrives: fate === 'damaged' ? undefined : arrives, content }
       bytesLeft -= JSON.stringify(message).length
@@ -21,24 +27,33 @@ export function recordTape(subject: Subject, plan: Plan, bytesMax: number): Tape
     },
     changed(id, node) {
       if (bytesLeft < 0) return
+
       if (node !== undefined) {
         // While a restarted node reads its disk, the invariants still see its state from before the crash.
         const { incarnation } = node as { readonly incarnation?: number }
-        if (latest.get(id) === undefined && incarnation !== undefined && incarnation === incarnations.get(id)) return
+        const isDown = latest.get(id) === undefined
+        const isOldIncarnation = incarnation !== undefined && incarnation === incarnations.get(id)
+        if (isDown && isOldIncarnation) return
+
         incarnations.set(id, incarnation)
       }
+
       const text = node === undefined ? undefined : nodeText(node as VisibleNode)
       if (latest.get(id) === text) return
+
       latest.set(id, text)
       bytesLeft -= text?.length ?? 0
-      changes.push({ at: clock.now, id, ...(text !== undefined && { node: JSON.parse(text) as TapedNode }) })
+      const at = clock.now
+      changes.push(text === undefined ? { at, id } : { at, id, node: JSON.parse(text) as TapedNode })
     },
   })
   clock = run
+
   const { trace, violation, simulated: end } = run.outcome()
   return bytesLeft < 0 ? null : { trace: trace.hash, violation, end, changes, messages }
 }
 
+/** The parts of a running node that the playground shows. */
 export interface VisibleNode {
   readonly state: unknown
   readonly decided?: readonly Pick<Decision, 'command'>[]

@@ -5,6 +5,8 @@ import { NotText, readText } from '../../base/input.ts'
 import { checkWritable } from '../../terminal/check-writable.ts'
 import { withTape, type Tape } from '../play/tape-format.ts'
 
+// Reads and writes the replay files of `synod simulate`, which hold the plan of a failed run.
+
 /** A replay file should be small enough for a bug report. A larger one is still written. */
 export const artefactBytes = 64_000
 
@@ -45,13 +47,14 @@ function checkOutputPath(file: string): void {
   checkWritable(file)
 }
 
-/** Returns the number of bytes. Throws `UsageError`. */
+/** Writes a replay file, with the recording if one is given. Returns the number of bytes. Throws `UsageError`. */
 export function writeArtefactFile(
   file: string,
   artefact: Parameters<typeof writeArtefact>[0],
   tape?: Tape | null,
 ): number {
   checkOutputPath(file)
+
   const text = writeArtefact(artefact)
   const bytes = Buffer.from(tape === undefined ? text : withTape(text, tape))
   try {

@@ -1,6 +1,9 @@
 import type { Result } from './tasks.ts'
 import { ThreadDied } from '../../simulation/task-thread.ts'
 
+// A campaign runs many seeds of `synod simulate` on several threads. `Run` is the result of one seed, which differs
+// between a protocol's campaign and the server's.
+
 /** The seeds to run: starting at `first`, and limited by a number of seeds or of simulated hours. */
 export interface SeedRange {
   readonly first: number
@@ -15,9 +18,11 @@ export interface Runner<Run = Result> {
 
 /** Adds up the runs of a campaign. */
 export interface Tally<Run> {
+  /** The simulated time so far. */
   readonly hours: number
   begin?(seed: number): void
   add(seed: number, result: Run): void
+  /** Called in place of `add` if the seed crashed its thread. */
   died?(seed: number): void
 }
 
@@ -37,42 +42,50 @@ export type Finding<Run = Result> =
 export async function campaign<Run extends Checked>(
   threads: readonly Runner<Run>[],
   seedRange: SeedRange,
-  coverage: Tally<Run>,
+  tally: Tally<Run>,
   withTimeline: boolean,
 ): Promise<Finding<Run> | undefined> {
-  let next = seedRange.first
-  let found: Finding<Run> | undefined
+  const { first, seeds, hours } = seedRange
+  let nextSeed = first
+  let lowestFailure: Finding<Run> | undefined
+
   const isOver = (): boolean =>
-    found !== undefined ||
-    (seedRange.seeds !== undefined && next >= seedRange.first + seedRange.seeds) ||
-    (seedRange.hours !== undefined && coverage.hours >= seedRange.hours)
-  const work = async (thread: Runner<Run>): Promise<void> => {
+    lowestFailure !== undefined ||
+    (seeds !== undefined && nextSeed >= first + seeds) ||
+    (hours !== undefined && tally.hours >= hours)
+
+  const runSeeds = async (thread: Runner<Run>): Promise<void> => {
     while (!isOver()) {
-      const seed = next++
-      coverage.begin?.(seed)
-      const finding = await attempt(thread, seed, coverage, withTimeline)
+      const seed = nextSeed++
+      tally.begin?.(seed)
+
+      const finding = await runSeed(thread, seed, tally, withTimeline)
       if (finding === 'stopped') return
-      if (finding !== undefined && (found === undefined || seed < found.seed)) found = finding
+      if (finding === undefined) continue
+      if (lowestFailure === undefined || seed < lowestFailure.seed) lowestFailure = finding
     }
   }
-  await Promise.all(threads.map(work))
-  return found
+
+  await Promise.all(threads.map(runSeeds))
+  return lowestFailure
 }
 
-async function attempt<Run extends Checked>(
+/** Runs one seed, and adds it to the tally. Returns undefined if it passes. */
+async function runSeed<Run extends Checked>(
   thread: Runner<Run>,
   seed: number,
-  coverage: Tally<Run>,
+  tally: Tally<Run>,
   withTimeline: boolean,
 ): Promise<Finding<Run> | 'stopped' | undefined> {
   try {
     const result = await thread.run(seed, withTimeline)
     if (result === undefined) return 'stopped'
-    coverage.add(seed, result)
+
+    tally.add(seed, result)
     return result.violation === undefined ? undefined : { seed, result }
   } catch (error) {
     if (!(error instanceof ThreadDied)) throw error
-    coverage.died?.(seed)
+    tally.died?.(seed)
     return { seed, death: error.message }
   }
 }

@@ -1,6 +1,9 @@
 import { counted, grouped } from 'synod/internal/simulator'
 
-/** Counts the runs of a campaign in which each check was in force. */
+/**
+ * Counts the runs of a campaign in which each check was in force. A check is in force if its precondition held, so that
+ * it could have failed. Passing a check that was never in force proves nothing.
+ */
 export class CheckCounts {
   private readonly runsInForce = new Map<string, number>()
   private runs = 0
@@ -19,6 +22,7 @@ export class CheckCounts {
     return [...this.runsInForce].filter(([, runs]) => runs > 0).map(([name]) => name)
   }
 
+  /** The checks that were never in force. */
   get untested(): string[] {
     return this.namesWith(0)
   }
@@ -30,6 +34,7 @@ export class CheckCounts {
   /** Returns at most three lines. The checks that were always in force are only counted. */
   lines(): string[] {
     if (this.runsInForce.size === 0) return []
+
     const always = this.namesWith(this.runs)
     const never = this.untested
     const sometimes = [...this.runsInForce]

@@ -32,6 +32,7 @@ import { Thread } from './thread.ts'
 /** The command's dependencies. Tests substitute faulty protocols. */
 export interface SimulateEnvironment {
   readonly findProtocol: (argument: string) => Promise<Protocol>
+  /** The module that each worker thread runs. */
   readonly program: URL
   /** A run counts as hung after this many milliseconds without an event. */
   readonly hangsAfter: number
@@ -45,21 +46,25 @@ const production: SimulateEnvironment = {
 
 const defaultProtocol = 'raft'
 
-/** `synod simulate`: runs a range of seeds, or replays a file. Throws `UsageError`. */
+/**
+ * `synod simulate`: runs a campaign, which is a range of seeds, or replays a file. The runs happen in worker threads,
+ * so that one that hangs can be stopped. Returns the exit code. Throws `UsageError`.
+ */
 export async function simulate(
   name: string | undefined,
   given: SimulateOptions,
   environment: SimulateEnvironment = production,
 ): Promise<number> {
-  const options = shareOf(given)
+  const options = resolveSeedShare(given)
   if (name === 'server') {
     const seedRange = seedRangeOf(name, options)
     return simulateServer(options, seedRange, { ...environment, jobs: jobsOf(options, seedRange) })
   }
 
-  return options.artefact !== undefined && campaignFlags(options).length === 0
-    ? replayFile(options.artefact, name, options, environment)
-    : runCampaign(name ?? defaultProtocol, options, environment)
+  if (options.artefact !== undefined && campaignFlags(options).length === 0)
+    return replayFile(options.artefact, name, options, environment)
+
+  return runCampaign(name ?? defaultProtocol, options, environment)
 }
 
 /** The campaign flags that were given. With any of them, `--artefact` names an output file. */
@@ -76,14 +81,17 @@ async function replayFile(
 ): Promise<number> {
   const text = readText(file)
   if (isExploration(text)) return replayExplored(file, text, name, options)
+
   const artefact = artefactIn(file, text)
-  const { protocol: itsName } = artefact.plan
-  const protocol = await (name === undefined
-    ? protocolOfArtefact(file, itsName, environment)
-    : environment.findProtocol(name))
-  if (itsName !== protocol.name)
-    throw new UsageError(`${file} is a replay file for ${itsName}, not for ${protocol.name}`)
+  const recordedName = artefact.plan.protocol
+  const protocol =
+    name === undefined
+      ? await protocolOfArtefact(file, recordedName, environment)
+      : await environment.findProtocol(name)
+  if (recordedName !== protocol.name)
+    throw new UsageError(`${file} is a replay file for ${recordedName}, not for ${protocol.name}`)
   checkArtefactPlan(file, artefact, protocol, name)
+
   return withThreads(environment, protocol, {}, 1, async ([thread], interruption) =>
     thread === undefined ? exitCodes.failed : replay(artefact, protocol, thread, options, interruption),
   )
@@ -97,13 +105,14 @@ function checkArtefactPlan(file: string, { plan }: Artefact, protocol: Protocol,
     if (name !== undefined || !(cause instanceof UsageError)) throw cause
     throw new UsageError(
       `${cause.message}\nIf it comes from your own protocol that is also called ${protocol.name}, pass that protocol's file: ` +
-        replayOfFile(file),
+        ownProtocolCommand(file),
       { cause },
     )
   }
 }
 
-function replayOfFile(artefact: string): string {
+/** The command that replays a file with a user's protocol. */
+function ownProtocolCommand(artefact: string): string {
   return `npx synod simulate ./protocol.ts --artefact ${quoted(artefact)}`
 }
 
@@ -115,7 +124,7 @@ async function protocolOfArtefact(file: string, name: string, environment: Simul
     if (!(cause instanceof UsageError)) throw cause
     throw new UsageError(
       `${file} is a run of ${JSON.stringify(name)}, which is not a built-in protocol. Pass the protocol's file: ` +
-        replayOfFile(file),
+        ownProtocolCommand(file),
       { cause },
     )
   }
@@ -129,6 +138,7 @@ function replayExplored(
   options: SimulateOptions,
 ): Promise<number> {
   if (name !== undefined && isFile(name)) return replayExploration(file, { ...options, protocol: name }, text)
+
   const { model } = explorationIn(file, text)
   if (name !== undefined && name !== model)
     throw new UsageError(`${file} is a model checker replay file for ${model}, not for ${name}`)
@@ -138,24 +148,29 @@ function replayExplored(
 async function runCampaign(name: string, options: SimulateOptions, environment: SimulateEnvironment): Promise<number> {
   const protocol = await environment.findProtocol(name)
   const scenario = options.scenario === undefined ? {} : readScenario(options.scenario, protocol)
+
+  // Find out about an unusable output file before the campaign, rather than after it.
   if (options.artefact !== undefined) checkFree(options.artefact, campaignFlags(options))
   if (options.svg !== undefined) checkWritable(options.svg)
+
   const seedRange = seedRangeOf(protocol.argument, options)
   return withThreads(environment, protocol, scenario, jobsOf(options, seedRange), async (threads, interruption) => {
-    const result = await play(protocol, options, seedRange, threads, interruption)
+    const result = await runSeeds(protocol, options, seedRange, threads, interruption)
     report(protocol, options, result)
-    if (options.svg !== undefined) draw(options.svg, protocol, result)
+    if (options.svg !== undefined) writePlot(options.svg, protocol, result)
+
     if (result.finding !== undefined) return exitCodes.failed
     return result.info.interrupted ? exitCodes.interrupted : exitCodes.ok
   })
 }
 
 /** Throws `UsageError` if the protocol measures nothing. */
-function draw(file: string, { name }: Protocol, { coverage: { figures, seeds } }: CampaignResult): void {
+function writePlot(file: string, { name }: Protocol, { coverage: { figures, seeds } }: CampaignResult): void {
   if (figures.isEmpty) throw new UsageError(`${name} has no measurements for --svg to plot`)
   writeFileSync(file, plotOf(figures, `${name}: ${counted(seeds, 'run')}`))
 }
 
+/** The number of threads to start. */
 function jobsOf({ jobs }: SimulateOptions, { seeds }: SeedRange): number {
   return Math.min(jobs ?? availableParallelism(), seeds ?? Infinity)
 }
@@ -178,7 +193,8 @@ async function withThreads(
   }
 }
 
-async function play(
+/** Runs the campaign while it shows the progress. If a seed fails, its run is shrunk and saved. */
+async function runSeeds(
   protocol: Protocol,
   options: SimulateOptions,
   seedRange: SeedRange,
@@ -187,14 +203,18 @@ async function play(
 ): Promise<CampaignResult> {
   const coverage = new Coverage(() => performance.now())
   const progress = new ProgressLine(() => progressText(coverage))
-  progress.say(beginning(protocol, seedRange, threads.length))
+  progress.say(campaignHeading(protocol, seedRange, threads.length))
   interruption.endBy(() => void Promise.all(threads.map((thread) => thread.stop())))
+
   try {
     const finding = await campaign(threads, seedRange, coverage, showsTimeline(options))
     const { seconds } = coverage
     const { happened: interrupted } = interruption
     const info = { protocol: protocol.name, first: seedRange.first, threads: threads.length, seconds, interrupted }
+
+    // A run that crashed its thread has no result to shrink.
     if (finding?.result === undefined) return { coverage, info, finding, saved: undefined }
+
     progress.say(`seed ${finding.seed} fails: ${finding.result.violation?.invariant}`)
     const file = options.artefact ?? `./synod-${protocol.name}-${finding.seed}.json`
     const saved = await saveFailure(finding, file, protocol, threads, progress, interruption)
@@ -204,7 +224,7 @@ async function play(
   }
 }
 
-function beginning({ name }: Protocol, { first, seeds, hours }: SeedRange, threads: number): string {
+function campaignHeading({ name }: Protocol, { first, seeds, hours }: SeedRange, threads: number): string {
   const last = seeds === undefined ? ' and up' : ` to ${first + seeds - 1}`
   const which = seeds === 1 ? `seed ${first}` : `seeds ${first}${last}`
   const until = hours === undefined ? '' : `, until ${hours} hours are simulated`
@@ -215,16 +235,19 @@ function beginning({ name }: Protocol, { first, seeds, hours }: SeedRange, threa
  * Converts one machine's share of a campaign to `--seed` and `--seeds`, so that a job scheduler needs no arithmetic:
  * `--seed-index 3 --seed-count 1000` means seeds 3001 to 4000. Throws `UsageError`.
  */
-function shareOf(options: SimulateOptions): SimulateOptions {
+function resolveSeedShare(options: SimulateOptions): SimulateOptions {
   const { seedIndex, seedCount, seeds, ...others } = options
   if (seedIndex === undefined && seedCount === undefined) return options
   if (seedIndex === undefined || seedCount === undefined)
     throw new UsageError('--seed-index and --seed-count must be used together')
   if (seeds !== undefined) throw new UsageError('--seeds cannot be combined with --seed-count: omit --seeds')
+
   const first = (options.seed ?? 1) + seedIndex * seedCount
-  if (first + seedCount - 1 > seedMax)
+  const last = first + seedCount - 1
+  if (last > seedMax)
     throw new UsageError(
-      `--seed-index ${seedIndex} with --seed-count ${seedCount} ends at seed ${first + seedCount - 1}, beyond the last seed, ${seedMax}`,
+      `--seed-index ${seedIndex} with --seed-count ${seedCount} ends at seed ${last}, beyond the last seed, ${seedMax}`,
     )
+
   return { ...others, seed: first, seeds: seedCount }
 }

@@ -16,9 +16,11 @@ export interface FaultCount {
   silentRuns: number
 }
 
-/** What a campaign has covered so far, and its speed. */
+/** What a campaign of `synod simulate` has covered so far, and its speed. The progress line and the reports read it. */
 export class Coverage {
+  /** The clients' operations, counted by outcome. */
   readonly operations: Result['answers'] = { ok: 0, rejected: 0, unknown: 0, unsent: 0 }
+  /** The admin operations, counted by outcome. */
   readonly errands: Result['errands'] = { ok: 0, rejected: 0, unknown: 0, unsent: 0 }
   /** Counts by fault type and by admin operation type. An admin operation takes effect when it succeeds. */
   readonly faults: Map<string, FaultCount> = new Map()
@@ -33,6 +35,7 @@ export class Coverage {
   /** The numbers of nodes with which runs have started. */
   readonly sizes: Set<number> = new Set()
   byzantineRuns = 0
+  /** The number of finished runs. */
   seeds = 0
   events = 0
   /** How often all faults took effect. */
@@ -66,30 +69,40 @@ export class Coverage {
     this.seeds++
     this.lastResult = result
     this.lastSeed = Math.max(seed, this.lastSeed ?? seed)
+
     this.simulated += result.simulated
     this.events += result.events
     this.sizes.add(result.plan.nodes.length)
     if (hasByzantineNodes(result.plan)) this.byzantineRuns++
-    for (const how of ['ok', 'rejected', 'unknown', 'unsent'] as const) {
-      this.operations[how] += result.answers[how]
-      this.errands[how] += result.errands[how]
+
+    for (const outcome of ['ok', 'rejected', 'unknown', 'unsent'] as const) {
+      this.operations[outcome] += result.answers[outcome]
+      this.errands[outcome] += result.errands[outcome]
     }
-    for (const name of result.situations)
-      this.situations.set(name, (this.situations.get(name) ?? 0) + (result.reached.includes(name) ? 1 : 0))
+
+    for (const goal of result.situations) {
+      const earlierRuns = this.situations.get(goal) ?? 0
+      this.situations.set(goal, result.reached.includes(goal) ? earlierRuns + 1 : earlierRuns)
+    }
+
     if (result.progress !== undefined) this.progress.push(result.progress.took)
     if (result.faultsOverlapped !== undefined) this.overlap.measured++
     if (result.faultsOverlapped === true) this.overlap.overlapped++
+
     this.figures.add(result.figures)
     this.checks.add(result.checks ?? new Map())
     this.addFaults(result)
   }
 
   private addFaults({ plan, fired, silent, violation }: Result): void {
-    for (const name of new Set<string>([...typesOf(plan), ...fired.keys()])) this.faultNamed(name).runs++
+    const names = new Set<string>([...plannedTypes(plan), ...fired.keys()])
+    for (const name of names) this.faultNamed(name).runs++
+
     for (const [name, times] of fired) {
       this.faultNamed(name).fired += times
       this.fired += times
     }
+
     // A failed run may have ended before the time of its later faults.
     if (violation !== undefined) return
     for (const name of silent) this.faultNamed(name).silentRuns++
@@ -98,11 +111,13 @@ export class Coverage {
   private faultNamed(name: string): FaultCount {
     const known = this.faults.get(name)
     if (known !== undefined) return known
+
     const fresh = { runs: 0, fired: 0, silentRuns: 0 }
     this.faults.set(name, fresh)
     return fresh
   }
 
+  /** The highest seed that has finished. */
   get last(): number | undefined {
     return this.lastSeed
   }
@@ -141,6 +156,7 @@ function hasByzantineNodes({ settings }: Plan): boolean {
   return typeof nodes === 'object' && nodes !== null && Object.keys(nodes).length > 0
 }
 
-function typesOf({ faults, errands }: Plan): Set<string> {
+/** The types of the plan's faults and admin operations. */
+function plannedTypes({ faults, errands }: Plan): Set<string> {
   return new Set([...faults, ...errands].map(({ type }) => type))
 }

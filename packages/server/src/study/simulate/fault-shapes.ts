@@ -4,9 +4,14 @@ import * as v from 'valibot'
 import { integer, list, number, oneOf, tagged } from './json-shape.ts'
 import type { Shape } from './json-shape.ts'
 
-type Holding<One, Type> = One extends { readonly type: infer Types } ? (Type extends Types ? One : never) : never
-type FaultFields = { readonly [Type in FaultType]: Record<Exclude<keyof Holding<Fault, Type>, 'type'>, Shape> }
+// Validators for the faults in a replay file or a scenario file, which a user may have written by hand.
 
+/** The members of a union whose field `type` can have this value. */
+type WithType<Union, Type> = Union extends { readonly type: infer Types } ? (Type extends Types ? Union : never) : never
+/** A validator for each field of each type of fault. A new field is a compiler error until it has one. */
+type FaultFields = { readonly [Type in FaultType]: Record<Exclude<keyof WithType<Fault, Type>, 'type'>, Shape> }
+
+/** The longest time in a plan, in milliseconds. */
 export const longest = 1e9
 export const time: Shape<number> = number(0, longest)
 
@@ -17,6 +22,7 @@ export const distribution: Shape = tagged('kind', {
   stragglers: { min: time, max: time, straggle: time },
 })
 
+/** A link in one direction between two of these nodes, such as `a>b`. */
 export function linkBetween(nodes: readonly string[]): Shape<string> {
   return oneOf(nodes.flatMap((from) => nodes.filter((to) => to !== from).map((to) => `${from}>${to}`)))
 }
@@ -34,6 +40,7 @@ function faultFields(nodes: readonly string[]): FaultFields {
   const period = { at: time, for: time }
   const onNode = { ...period, node }
   const onLinks = { ...period, links: v.pipe(list(linkBetween(nodes)), v.nonEmpty('at least one link')) }
+
   return {
     partition: { ...onLinks, shape: oneOf(partitionShapes) },
     loss: { ...onLinks, share },

@@ -1,5 +1,8 @@
 import { momentTexts, type FaultName } from 'synod/internal/simulator'
 
+// How the reports of `synod simulate` describe the faults and admin operations that a plan names.
+
+/** The parts of the system, each of which gets one line of the overview. */
 export const faultParts = ['Network', 'Machines', 'Disks', 'Clocks'] as const
 
 export type FaultPart = (typeof faultParts)[number]

@@ -1,7 +1,13 @@
 import type { Figures, Measured } from './figures.ts'
 
-const [width, height] = [760, 480]
+// Draws the SVG file of `synod simulate --svg`.
+
+const width = 760
+const height = 480
+/** The right margin holds the legend. */
 const margin = { left: 80, right: 200, top: 40, bottom: 60 }
+const plotRight = width - margin.right
+const plotBottom = height - margin.bottom
 const colors = ['#0b6e99', '#c2410c', '#4d7c0f', '#7e22ce', '#b91c1c', '#334155']
 /** The lowest value on the logarithmic scale. Zero is drawn there too. */
 const least = 0.1
@@ -20,68 +26,94 @@ interface Point {
  * zero.
  */
 export function plotOf(figures: Figures, title: string): string {
-  const [across = '', up = ''] = figures.quantities
-  const points = figures.series.flatMap((name): Point[] => {
-    const [x, y] = [figures.measured(name, across), figures.measured(name, up)]
-    const family = name.replace(/ [\d.]+( \w+)?$/, '')
-    return x === undefined || y === undefined ? [] : [{ name, family, x, y }]
-  })
-  const horizontal = scaleOf(
-    points.map(({ x }) => x.median),
-    margin.left,
-    width - margin.right,
-  )
-  const vertical = scaleOf(
-    points.map(({ y }) => y.mean),
-    height - margin.bottom,
-    margin.top,
-  )
+  const [xQuantity = '', yQuantity = ''] = figures.quantities
+  const points = pointsOf(figures, xQuantity, yQuantity)
+
+  const xValues = points.map(({ x }) => x.median)
+  const yValues = points.map(({ y }) => y.mean)
+  const axes = { x: scaleOf(xValues, margin.left, plotRight), y: scaleOf(yValues, plotBottom, margin.top) }
+
+  const xLabel = `${xQuantity}, ${points[0]?.x.unit ?? ''}`
+  const yLabel = `${yQuantity}, ${points[0]?.y.unit ?? ''}`
   const families = [...new Set(points.map(({ family }) => family))]
-  const drawn = families.map((family, i) => {
-    const those = points.filter((point) => point.family === family)
-    const color = colors[i % colors.length] ?? 'black'
-    const places = those.map(({ x, y }) => [horizontal.place(x.median), vertical.place(y.mean)] as const)
-    const line = `<polyline points="${places.map((place) => place.join(',')).join(' ')}" fill="none" stroke="${color}"/>`
-    const dots = places.map(([x, y], j) => {
-      const tip = those[j]?.name ?? ''
-      return `<circle cx="${x}" cy="${y}" r="4" fill="${color}"><title>${escaped(tip)}</title></circle>${text(x + 7, y - 6, tip.slice(family.length + 1), 'font-size="10"')}`
-    })
-    const key = `<rect x="${width - margin.right + 20}" y="${margin.top + i * 20 - 9}" width="10" height="10" fill="${color}"/>`
-    return `${line}${dots.join('')}${key}${text(width - margin.right + 36, margin.top + i * 20, family)}`
-  })
-  const unit = (of: (point: Point) => Measured): string => points.map((point) => of(point).unit)[0] ?? ''
+
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" font-family="sans-serif" font-size="12">
 <title>${escaped(title)}</title>
 <rect width="${width}" height="${height}" fill="white"/>
 ${text(margin.left, 22, title, 'font-weight="bold"')}
-${horizontal.ticks.map((tick) => `<path d="M${horizontal.place(tick)} ${margin.top}V${height - margin.bottom}" stroke="#ddd"/>${text(horizontal.place(tick), height - margin.bottom + 18, tickText(tick), 'text-anchor="middle"')}`).join('\n')}
-${vertical.ticks.map((tick) => `<path d="M${margin.left} ${vertical.place(tick)}H${width - margin.right}" stroke="#ddd"/>${text(margin.left - 8, vertical.place(tick) + 4, tickText(tick), 'text-anchor="end"')}`).join('\n')}
-${text((margin.left + width - margin.right) / 2, height - 16, `${across}, ${unit(({ x }) => x)}`, 'text-anchor="middle"')}
-<g transform="translate(20 ${(margin.top + height - margin.bottom) / 2}) rotate(-90)">${text(0, 0, `${up}, ${unit(({ y }) => y)}`, 'text-anchor="middle"')}</g>
-${drawn.join('\n')}
+${axes.x.ticks.map((tick) => verticalGridLine(tick, axes.x.place(tick))).join('\n')}
+${axes.y.ticks.map((tick) => horizontalGridLine(tick, axes.y.place(tick))).join('\n')}
+${text((margin.left + plotRight) / 2, height - 16, xLabel, 'text-anchor="middle"')}
+<g transform="translate(20 ${(margin.top + plotBottom) / 2}) rotate(-90)">${text(0, 0, yLabel, 'text-anchor="middle"')}</g>
+${families.map((family, i) => drawFamily(family, i, points, axes)).join('\n')}
 </svg>
 `
 }
 
+/** Returns a point for each series that has measured both quantities. */
+function pointsOf(figures: Figures, xQuantity: string, yQuantity: string): Point[] {
+  return figures.series.flatMap((name): Point[] => {
+    const x = figures.measured(name, xQuantity)
+    const y = figures.measured(name, yQuantity)
+    if (x === undefined || y === undefined) return []
+
+    // The parameter is a number at the end of the name, which may have a unit.
+    const family = name.replace(/ [\d.]+( \w+)?$/, '')
+    return [{ name, family, x, y }]
+  })
+}
+
+/** Draws a family's line, its labeled points, and its row of the legend. */
+function drawFamily(family: string, row: number, points: readonly Point[], axes: Record<'x' | 'y', Scale>): string {
+  const color = colors[row % colors.length] ?? 'black'
+  const placed = points
+    .filter((point) => point.family === family)
+    .map(({ name, x, y }) => ({ name, x: axes.x.place(x.median), y: axes.y.place(y.mean) }))
+
+  const corners = placed.map(({ x, y }) => `${x},${y}`)
+  const line = `<polyline points="${corners.join(' ')}" fill="none" stroke="${color}"/>`
+
+  const dots = placed.map(({ name, x, y }) => {
+    const parameter = name.slice(family.length + 1)
+    const dot = `<circle cx="${x}" cy="${y}" r="4" fill="${color}"><title>${escaped(name)}</title></circle>`
+    return dot + text(x + 7, y - 6, parameter, 'font-size="10"')
+  })
+
+  const legendY = margin.top + row * 20
+  const swatch = `<rect x="${plotRight + 20}" y="${legendY - 9}" width="10" height="10" fill="${color}"/>`
+
+  return line + dots.join('') + swatch + text(plotRight + 36, legendY, family)
+}
+
+function verticalGridLine(tick: number, x: number): string {
+  const line = `<path d="M${x} ${margin.top}V${plotBottom}" stroke="#ddd"/>`
+  return line + text(x, plotBottom + 18, tickText(tick), 'text-anchor="middle"')
+}
+
+function horizontalGridLine(tick: number, y: number): string {
+  const line = `<path d="M${margin.left} ${y}H${plotRight}" stroke="#ddd"/>`
+  return line + text(margin.left - 8, y + 4, tickText(tick), 'text-anchor="end"')
+}
+
 interface Scale {
   readonly ticks: readonly number[]
+  /** Converts a value to a coordinate. */
   place(value: number): number
 }
 
 /** A logarithmic scale from the last of 1, 2, 5, 10, … below all values to the first above them. */
 function scaleOf(values: readonly number[], from: number, to: number): Scale {
-  const ones = Array.from({ length: 12 }, (_, i) => [1, 2, 5].map((digit) => digit * 10 ** (i - 1))).flat()
-  const first = Math.max(
-    0,
-    ones.findLastIndex((tick) => values.every((value) => value >= tick)),
-  )
-  const last = Math.max(
-    first + 1,
-    ones.findIndex((tick) => values.every((value) => value <= tick)),
-  )
-  const [low = least, high = 1] = [ones[first], ones[last]]
+  const allTicks = Array.from({ length: 12 }, (_, i) => [1, 2, 5].map((digit) => digit * 10 ** (i - 1))).flat()
+  const lastBelow = allTicks.findLastIndex((tick) => values.every((value) => value >= tick))
+  const firstAbove = allTicks.findIndex((tick) => values.every((value) => value <= tick))
+  const first = Math.max(0, lastBelow)
+  const last = Math.max(first + 1, firstAbove)
+
+  const low = allTicks[first] ?? least
+  const high = allTicks[last] ?? 1
   const share = (value: number): number => Math.log10(Math.max(low, value) / low) / Math.log10(high / low)
-  return { ticks: ones.slice(first, last + 1), place: (value) => Math.round(from + share(value) * (to - from)) }
+
+  return { ticks: allTicks.slice(first, last + 1), place: (value) => Math.round(from + share(value) * (to - from)) }
 }
 
 function tickText(tick: number): string {

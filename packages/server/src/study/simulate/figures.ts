@@ -12,14 +12,19 @@ export interface Measured {
   readonly p99: number
 }
 
-/** The combined measurements of runs. */
+/**
+ * The combined measurements of a campaign's runs. A series is what was measured, such as one failure detector with one
+ * timeout. A quantity is what was measured about it, such as its detection time.
+ */
 export class Figures {
+  /** The values by series, and then by quantity. */
   private readonly samples = new Map<string, Map<string, { readonly unit: string; readonly values: number[] }>>()
 
   add(figures: readonly Figure[]): void {
     for (const { series, quantity, unit, values } of figures) {
       const quantities = this.samples.get(series) ?? new Map<string, { unit: string; values: number[] }>()
       this.samples.set(series, quantities)
+
       const known = quantities.get(quantity) ?? { unit, values: [] }
       quantities.set(quantity, known)
       known.values.push(...values)
@@ -38,7 +43,9 @@ export class Figures {
   /** In the order of their first samples. */
   get quantities(): readonly string[] {
     const names = new Set<string>()
-    for (const quantities of this.samples.values()) for (const name of quantities.keys()) names.add(name)
+    for (const quantities of this.samples.values()) {
+      for (const name of quantities.keys()) names.add(name)
+    }
     return [...names]
   }
 
@@ -46,6 +53,7 @@ export class Figures {
   measured(series: string, quantity: string): Measured | undefined {
     const { unit = '', values = [] } = this.samples.get(series)?.get(quantity) ?? {}
     if (values.length === 0) return undefined
+
     const sorted = values.toSorted((a, b) => a - b)
     const sum = sorted.reduce((total, value) => total + value, 0)
     const p99 = sorted[Math.ceil(sorted.length * 0.99) - 1] ?? 0
@@ -60,12 +68,12 @@ export class Figures {
 
   text(): string {
     if (this.isEmpty) return ''
+
     const { quantities } = this
-    const units = quantities.map(
-      (quantity) =>
-        this.series.map((series) => this.measured(series, quantity)?.unit).find((unit) => unit !== undefined) ?? '',
-    )
-    const head = ['Measurements: median (p99)', ...quantities.map((quantity, i) => `${quantity}, ${units[i]}`)]
+    const head = [
+      'Measurements: median (p99)',
+      ...quantities.map((quantity) => `${quantity}, ${this.unitOf(quantity)}`),
+    ]
     const rows = this.series.map((series) => [
       series,
       ...quantities.map((quantity) => {
@@ -73,6 +81,12 @@ export class Figures {
         return measured === undefined ? '-' : `${rough(measured.median)} (${rough(measured.p99)})`
       }),
     ])
+
     return `\n${table([head, ...rows])}\n`
+  }
+
+  private unitOf(quantity: string): string {
+    const units = this.series.map((series) => this.measured(series, quantity)?.unit)
+    return units.find((unit) => unit !== undefined) ?? ''
   }
 }

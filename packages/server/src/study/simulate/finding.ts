@@ -12,7 +12,10 @@ import type { Result, ShrunkRun } from './tasks.ts'
 import { ThreadDied } from '../../simulation/task-thread.ts'
 import type { Thread } from './thread.ts'
 
-/** A number of simulated events. A limit on real time would give a worse result on a busy machine. */
+// What `synod simulate` does with a failed seed: it shrinks the run by removing events for as long as the same invariant
+// fails, saves the result as a replay file, and describes it.
+
+/** The limit on shrinking, in simulated events. A limit on real time would give a worse result on a busy machine. */
 const shrinkWork = 5_000_000
 
 /** Shrinking statistics. `from` and `to` are the event counts before and after. */
@@ -29,7 +32,9 @@ interface Shrinking {
 export interface SavedFailure extends Pick<Result, 'plan' | 'trace'> {
   readonly violation: NonNullable<Result['violation']>
   readonly shrunk: Shrinking | undefined
+  /** Why the run was not shrunk. */
   readonly unshrunk: string | undefined
+  /** The replay file, or why it was not written. `needsModule` means that the run was too long to record. */
   readonly place:
     | { readonly file: string; readonly bytes: number; readonly needsModule: boolean }
     | { readonly file?: undefined; readonly why: string }
@@ -48,27 +53,22 @@ export async function saveFailure(
 ): Promise<SavedFailure> {
   const { plan, trace, violation } = result
   if (violation === undefined) throw new TypeError(`seed ${seed} has no violation`)
+
   const began = performance.now()
   const smallest = interruption.happened
     ? 'it was interrupted'
     : await shrinkIn(thread, plan, violation.invariant, progress, interruption)
   const seconds = (performance.now() - began) / 1000
-  const stoppedBy: Shrinking['stoppedBy'] = interruption.happened ? 'interruption' : 'time limit'
-  const what =
-    typeof smallest === 'string'
-      ? { plan, trace, violation, shrunk: undefined, unshrunk: smallest }
-      : {
-          ...smallest,
-          shrunk: {
-            from: sizeOf(plan),
-            to: sizeOf(smallest.plan),
-            runs: smallest.runs,
-            seconds,
-            ...(smallest.stoppedEarly && { stoppedBy }),
-          },
-          unshrunk: undefined,
-        }
-  return { ...what, place: written(file, what, protocol) }
+
+  if (typeof smallest === 'string') {
+    const place = writeReplayFile(file, { plan, trace, violation }, protocol)
+    return { plan, trace, violation, shrunk: undefined, unshrunk: smallest, place }
+  }
+
+  const statistics = { from: sizeOf(plan), to: sizeOf(smallest.plan), runs: smallest.runs, seconds }
+  const stoppedBy = interruption.happened ? 'interruption' : 'time limit'
+  const shrunk: Shrinking = smallest.stoppedEarly ? { ...statistics, stoppedBy } : statistics
+  return { ...smallest, shrunk, unshrunk: undefined, place: writeReplayFile(file, smallest, protocol) }
 }
 
 /** Returns the shrunk run, or the reason why shrinking failed. */
@@ -79,10 +79,13 @@ async function shrinkIn(
   progress: ProgressLine,
   interruption: Interruption,
 ): Promise<ShrunkRun | string> {
+  // The thread receives no messages while it shrinks, so Ctrl-C reaches it through shared memory.
   const enough = new Int32Array(new SharedArrayBuffer(4))
   interruption.endBy(() => void Atomics.store(enough, 0, 1))
+
   let text = `shrinking: ${counted(sizeOf(plan), 'event')}`
   progress.become(() => text)
+
   try {
     const smallest = await thread?.shrink({ plan, invariant, work: shrinkWork, enough }, (events, runs) => {
       text = `shrinking: ${counted(events, 'event')} after ${counted(runs, 'run')}`
@@ -94,12 +97,13 @@ async function shrinkIn(
   }
 }
 
-function written(
+function writeReplayFile(
   file: string,
   { plan, trace, violation }: Pick<SavedFailure, 'plan' | 'trace' | 'violation'>,
   { record }: Protocol,
 ): SavedFailure['place'] {
   const { invariant, message } = violation
+
   try {
     const tape = record?.(plan)
     const bytes = writeArtefactFile(file, { plan, trace, violation: { invariant, message } }, tape)
@@ -110,7 +114,7 @@ function written(
   }
 }
 
-/** The command that replays it. */
+/** The command that replays a failed seed: from its file if that was written, and otherwise from the seed. */
 export function replayCommand(
   saved: SavedFailure | undefined,
   seed: number,
@@ -118,28 +122,41 @@ export function replayCommand(
   scenario?: string,
 ): string {
   const { name, argument } = protocol
-  if (saved?.place.file !== undefined)
-    return `${invocation()} simulate ${name === argument ? '' : `${quoted(argument)} `}--artefact ${quoted(saved.place.file)}`
-  const fixed = scenario === undefined ? '' : ` --scenario ${quoted(scenario)}`
-  return `${invocation()} simulate ${quoted(argument)} --seed ${seed}${fixed}`
+  if (saved?.place.file !== undefined) {
+    // A replay file names a built-in protocol, but not the file of a user's protocol.
+    const module = name === argument ? '' : `${quoted(argument)} `
+    return `${invocation()} simulate ${module}--artefact ${quoted(saved.place.file)}`
+  }
+
+  const scenarioFlag = scenario === undefined ? '' : ` --scenario ${quoted(scenario)}`
+  return `${invocation()} simulate ${quoted(argument)} --seed ${seed}${scenarioFlag}`
 }
 
 /** Describes how the run was shrunk, what happens in it, and where it was saved. */
 export function savedFailureText(saved: SavedFailure, protocol: Protocol): string {
-  const { plan, violation, shrunk, unshrunk, place } = saved
-  const made =
-    shrunk === undefined
-      ? `Not shrunk, because ${unshrunk}.`
-      : `Shrunk from ${counted(shrunk.from, 'event')} to ${grouped(shrunk.to)}, in ${counted(shrunk.runs, 'run')} and ${grouped(shrunk.seconds, 1)} s.`
-  const why = shrunk?.stoppedBy === 'time limit' ? 'reached its work limit' : 'was interrupted'
-  const unfinished = shrunk?.stoppedBy === undefined ? '' : ` Shrinking ${why}, so a smaller run may also fail.`
+  const { plan, violation, place } = saved
+  const run = `${headingText(plan)}${eventsText(plan, protocol)}${violationText(violation)}`
+  return `${shrinkingText(saved)}\n${run}\n\n${placeText(place, protocol)}\n`
+}
+
+function shrinkingText({ shrunk, unshrunk }: SavedFailure): string {
+  if (shrunk === undefined) return `Not shrunk, because ${unshrunk}.`
+
+  const { from, to, runs, seconds, stoppedBy } = shrunk
+  const text = `Shrunk from ${counted(from, 'event')} to ${grouped(to)}, in ${counted(runs, 'run')} and ${grouped(seconds, 1)} s.`
+  if (stoppedBy === undefined) return text
+
+  const reason = stoppedBy === 'time limit' ? 'reached its work limit' : 'was interrupted'
+  return `${text} Shrinking ${reason}, so a smaller run may also fail.`
+}
+
+function placeText(place: SavedFailure['place'], protocol: Protocol): string {
+  if (place.file === undefined) return `Not written: ${place.why}`
+
   // The target does not apply to a file with a recording.
-  const target = protocol.record === undefined ? artefactBytes : Infinity
-  const where =
-    place.file === undefined
-      ? `Not written: ${place.why}`
-      : `Written to ${place.file}, ${counted(place.bytes, 'byte')}${place.bytes > target ? ` (above the target of ${grouped(target)})` : ''}.`
-  return `${made}${unfinished}\n${headingText(plan)}${eventsText(plan, protocol)}${violationText(violation)}\n\n${where}\n`
+  const isLarge = protocol.record === undefined && place.bytes > artefactBytes
+  const remark = isLarge ? ` (above the target of ${grouped(artefactBytes)})` : ''
+  return `Written to ${place.file}, ${counted(place.bytes, 'byte')}${remark}.`
 }
 
 /** The JSON form of `savedFailureText`. */

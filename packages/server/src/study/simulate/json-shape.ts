@@ -2,7 +2,10 @@ import * as v from 'valibot'
 import { messageOf, UsageError } from '../../base/exit.ts'
 import { readText } from '../../base/input.ts'
 
-/** Throws `UsageError`. */
+// Validators for the JSON files that `synod simulate` and `synod play` read. They wrap Valibot, so that an error names
+// the wrong value's path and says what was expected.
+
+/** Reads and parses a file. Throws `UsageError`. */
 export function readJson(file: string): unknown {
   const text = readText(file)
   try {
@@ -20,18 +23,25 @@ type Fields = Readonly<Record<string, Shape>>
 export function parse<Value>(where: string, shape: Shape<Value>, value: unknown): Value {
   const { success, output, issues } = v.safeParse(shape, value)
   if (success) return output
-  // A misspelled field is both unknown and missing. The first error is the more helpful one.
+
+  // Valibot expects `never` for an unknown field. A misspelled field is both unknown and missing, and the first of
+  // these errors is the more helpful one.
   const { path = [], input, expected, message } = issues.find((issue) => issue.expected === 'never') ?? issues[0]
-  const at = where + path.map(({ key }) => (typeof key === 'number' ? `[${key}]` : `.${String(key)}`)).join('')
+  const segments = path.map(({ key }) => (typeof key === 'number' ? `[${key}]` : `.${String(key)}`))
+  const at = where + segments.join('')
   if (expected === 'never') throw new UsageError(`${at} is unknown: the valid fields are ${message}`)
-  throw input === undefined || path.at(-1)?.origin === 'key'
-    ? new UsageError(`${at} is missing`)
-    : mismatch(at, message, input)
+
+  const isMissing = input === undefined || path.at(-1)?.origin === 'key'
+  if (isMissing) throw new UsageError(`${at} is missing`)
+
+  throw mismatch(at, message, input)
 }
 
+/** Returns the error for a wrong value. It quotes at most 80 characters of the value. */
 export function mismatch(where: string, expected: string, found: unknown): UsageError {
   const text = JSON.stringify(found)
-  return new UsageError(`${where}: expected ${expected}, not ${text.length > 80 ? `${text.slice(0, 77)}...` : text}`)
+  const quotation = text.length > 80 ? `${text.slice(0, 77)}...` : text
+  return new UsageError(`${where}: expected ${expected}, not ${quotation}`)
 }
 
 export function isObject(json: unknown): json is Record<string, unknown> {
@@ -39,7 +49,9 @@ export function isObject(json: unknown): json is Record<string, unknown> {
 }
 
 /** An object with these fields and no others. */
-export function object<Own extends Fields>(fields: Own): Shape<v.InferOutput<v.StrictObjectSchema<Own, undefined>>> {
+export function object<Given extends Fields>(
+  fields: Given,
+): Shape<v.InferOutput<v.StrictObjectSchema<Given, undefined>>> {
   const strict = v.strictObject(fields, Object.keys(fields).join(', ') || 'none')
   // Valibot would accept an array as an object.
   return v.lazy((value) => (isObject(value) ? strict : v.custom<never>(isObject, 'an object')))
@@ -47,11 +59,16 @@ export function object<Own extends Fields>(fields: Own): Shape<v.InferOutput<v.S
 
 /** An object whose field `tag` decides which other fields it has. */
 export function tagged(tag: string, kinds: Readonly<Record<string, Fields>>): Shape {
-  const options = Object.entries(kinds).map(
-    ([kind, fields]) => [kind, object({ [tag]: v.string(), ...fields })] as const,
+  const shapes = new Map<unknown, Shape>(
+    Object.entries(kinds).map(([kind, fields]) => [kind, object({ [tag]: v.string(), ...fields })]),
   )
+  // This shape rejects every value that it gets, with a message that lists the valid tags.
   const unknownKind = v.object({ [tag]: oneOf(Object.keys(kinds)) }, 'an object')
-  return v.lazy((value) => options.find(([kind]) => isObject(value) && value[tag] === kind)?.[1] ?? unknownKind)
+
+  return v.lazy((value) => {
+    const shape = isObject(value) ? shapes.get(value[tag]) : undefined
+    return shape ?? unknownKind
+  })
 }
 
 export function list<Item>(item: Shape<Item>): Shape<Item[]> {
@@ -85,16 +102,19 @@ const boundedSettings: Fields = {
   leaderPriorities: v.record(v.string(), integer(0, 1000), 'an object'),
 }
 
-/** The shape of `sample`, in which any field may be missing. */
+/** Infers the shape of a protocol's settings from a sample of them. Any field may be missing. */
 export function like(sample: unknown, setting = ''): Shape {
-  if (isObject(sample))
-    return object(
-      Object.fromEntries(
-        Object.entries(sample).map(([name, field]) => [name, v.optional(boundedSettings[name] ?? like(field, name))]),
-      ),
-    )
+  if (isObject(sample)) {
+    const fields = Object.entries(sample).map(([name, field]) => {
+      const shape = boundedSettings[name] ?? like(field, name)
+      return [name, v.optional(shape)] as const
+    })
+    return object(Object.fromEntries(fields))
+  }
+
   if (typeof sample !== 'number') return v.custom((value) => typeof value === typeof sample, `a ${typeof sample}`)
   if (sample === 0 || mayBeZero.has(setting)) return amount
+
   // A setting with a positive sample must stay positive: with 0, nothing would happen, or everything at once.
   return number(Number.MIN_VALUE, Number.MAX_SAFE_INTEGER, 'a number above 0')
 }

@@ -8,7 +8,8 @@ import { introductions } from './introductions.ts'
 import { usualSeeds } from './seed-range.ts'
 import { inProgressText, seedsText, type CampaignInfo } from './summary.ts'
 
-// The default report on a campaign. It must fit on one screen, and need no knowledge of the simulator.
+// The default report on a campaign of `synod simulate`. It must fit on one screen, and need no knowledge of the
+// simulator. summary.ts has the reports for `--verbose` and `--json`.
 
 const namedChecksMax = 4
 /** Every run has this check of the simulator's own machinery, which says little about a protocol. */
@@ -61,17 +62,15 @@ export function checksText(coverage: Coverage, argument: string): string {
   const named = main.filter((name) => tested.includes(name)).slice(0, namedChecksMax)
 
   const unreached = coverage.situations.size - coverage.reached
-  const gaps = [
-    ...(untested.length === 0 ? [] : [counted(untested.length, 'other check')]),
-    ...(unreached === 0 ? [] : [`${unreached} of ${counted(coverage.situations.size, 'coverage goal')}`]),
-  ]
+  const gaps: string[] = []
+  if (untested.length > 0) gaps.push(counted(untested.length, 'other check'))
+  if (unreached > 0) gaps.push(`${unreached} of ${counted(coverage.situations.size, 'coverage goal')}`)
 
-  return [
-    `${counted(tested.length, 'check')} passed${named.length === 0 ? '.' : ', including:'}`,
-    ...named.map((name) => `  ${describe(name)}`),
-    ...(gaps.length === 0 ? [] : [`These runs did not exercise ${gaps.join(' and ')}. --verbose lists them.`]),
-    ...(coverage.figures.isEmpty ? [] : ['--verbose also prints the measurements, and --svg FILE plots them.']),
-  ].join('\n')
+  const lines = [`${counted(tested.length, 'check')} passed${named.length === 0 ? '.' : ', including:'}`]
+  for (const name of named) lines.push(`  ${describe(name)}`)
+  if (gaps.length > 0) lines.push(`These runs did not exercise ${gaps.join(' and ')}. --verbose lists them.`)
+  if (!coverage.figures.isEmpty) lines.push('--verbose also prints the measurements, and --svg FILE plots them.')
+  return lines.join('\n')
 }
 
 /** Suggests commands to run after a first look. */

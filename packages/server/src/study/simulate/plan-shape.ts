@@ -10,6 +10,7 @@ export const dayMs = 86_400_000
 
 const count = integer(0, Number.MAX_SAFE_INTEGER)
 const text = v.string('a string')
+// Names are used as keys of objects, so one like `constructor` is refused.
 const nodeName = v.custom<string>(
   (name) => typeof name === 'string' && /^[\w-]{1,64}$/.test(name) && !(name in {}),
   'a node name',
@@ -20,7 +21,8 @@ const nodeNames = v.pipe(
 )
 
 /**
- * Validates a whole plan, which may have been edited by hand. An invalid plan could crash its run, or never finish.
+ * Validates the plan of a replay file, which describes a whole run and may have been edited by hand. An invalid plan
+ * could crash its run, or never finish.
  * Throws `UsageError` with the path of the invalid value.
  */
 export function checkPlan(
@@ -38,11 +40,13 @@ export function checkPlan(
       `an admin operation of ${protocol.name}`,
     ),
   })
+
   // These two fields name the nodes to which the others may refer.
   const world = { nodes: nodeNames, errands: list(adminOperation) }
   const { nodes, errands } = parse(where, v.object(world, 'an object'), plan)
-  const all = [...nodes, ...errands.flatMap(({ newcomers }) => newcomers.map(({ id }) => id))]
-  const operation = readableBy((one) => protocol.describe(one), `an operation of ${protocol.name}`)
+  const allNodes = [...nodes, ...errands.flatMap(({ newcomers }) => newcomers.map(({ id }) => id))]
+
+  const operation = readableBy((candidate) => protocol.describe(candidate), `an operation of ${protocol.name}`)
   const shape = object({
     ...world,
     protocol: v.unknown(),
@@ -51,15 +55,17 @@ export function checkPlan(
     latency: distribution,
     diskTime: distribution,
     syncTime: distribution,
-    bottlenecks: v.optional(list(bottleneckOn(all))),
+    bottlenecks: v.optional(list(bottleneckOn(allNodes))),
     fromVersion: v.optional(integer(2, 3)),
     skew: object(Object.fromEntries(nodes.map((node) => [node, v.optional(number(-longest, longest))]))),
     duration: number(1, dayMs),
     patience: number(0, dayMs),
-    faults: faultsOn(all),
-    strikes: v.optional(strikesOn(all)),
-    operations: list(object({ at: time, client: text, node: oneOf(all), operation })),
-    deviations: list(object({ link: linkBetween(all), frame: count, fate: oneOf(['lost', 'doubled', 'damaged']) })),
+    faults: faultsOn(allNodes),
+    strikes: v.optional(strikesOn(allNodes)),
+    operations: list(object({ at: time, client: text, node: oneOf(allNodes), operation })),
+    deviations: list(
+      object({ link: linkBetween(allNodes), frame: count, fate: oneOf(['lost', 'doubled', 'damaged']) }),
+    ),
     outage: v.optional(list(object({ type: oneOf(lastingFaultTypes), role: oneOf(['leader', 'follower']) }))),
     slowdown: v.optional(object({ syncTime: number(1, dayMs), crashesLeader: v.boolean('true or false') })),
   })
@@ -77,6 +83,7 @@ function bottleneckOn(nodes: readonly string[]): Shape {
   return v.lazy((value) => (isObject(value) && value['type'] === 'link' ? ofLink : ofNode))
 }
 
+/** Accepts an operation if the protocol can describe it, because only the protocol knows its operations. */
 function readableBy(describe: (operation: unknown) => unknown, what: string): Shape {
   return v.custom((operation) => {
     try {

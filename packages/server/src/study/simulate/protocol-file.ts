@@ -9,6 +9,8 @@ import { messageOf, UsageError } from '../../base/exit.ts'
 import { isExecutable } from '../../base/package-files.ts'
 import { printError } from '../../terminal/output.ts'
 
+// Loads the modules that users pass to `synod simulate`, `explore`, `play` and `exercise`, and explains why one fails.
+
 const extensions: ReadonlySet<string> = new Set(['.js', '.mjs', '.ts', '.mts'])
 /** The name becomes part of file names. */
 const nameShape = /^[\w-]{1,40}$/
@@ -22,17 +24,20 @@ export function isFile(name: string): boolean {
 export async function subjectOfFile(file: string): Promise<Subject> {
   if (!existsSync(file)) throw new UsageError(`${file} does not exist: expected a module that exports a protocol`)
   if (isMainThread) warnOfCopies(file)
+
   const { subject } = await moduleOf(file)
   if (!isSubject(subject)) {
     throw new UsageError(
       `${file} exports no protocol: expected \`export const subject = describeProtocol({ … })\`, using synod/simulator`,
     )
   }
+
   if (!nameShape.test(subject.name)) {
     throw new UsageError(
       `${file}: the protocol name ${JSON.stringify(subject.name)} must consist of at most 40 letters, digits, _ and -`,
     )
   }
+
   return subject
 }
 
@@ -47,10 +52,12 @@ function libraryOf(module: string): string | undefined {
 
 /** One copy of the library does not recognize another's error classes, so an expected halt can look like a bug. */
 function warnOfCopies(file: string): void {
-  const [theirs, own] = [libraryOf(resolve(file)), libraryOf(import.meta.filename)]
-  if (theirs === undefined || own === undefined || theirs === own) return
+  const modulesCopy = libraryOf(resolve(file))
+  const commandsCopy = libraryOf(import.meta.filename)
+  if (modulesCopy === undefined || commandsCopy === undefined || modulesCopy === commandsCopy) return
+
   printError(
-    `warning: ${file} imports another copy of synod (${theirs}) than this command (${own}), which can cause false ` +
+    `warning: ${file} imports another copy of synod (${modulesCopy}) than this command (${commandsCopy}), which can cause false ` +
       `violations. Run \`npx synod\` in ${dirname(resolve(file))}`,
   )
 }
@@ -60,6 +67,7 @@ export async function moduleOf(file: string): Promise<Readonly<Record<string, un
   // The module would import a second copy of the library, which can cause false violations.
   if (isExecutable())
     throw new UsageError(`the single executable cannot load ${file}: run \`npx synod\` in the project that has it`)
+
   try {
     return (await import(pathToFileURL(resolve(file)).href)) as Readonly<Record<string, unknown>>
   } catch (error) {
@@ -67,17 +75,21 @@ export async function moduleOf(file: string): Promise<Readonly<Record<string, un
   }
 }
 
-/** The TypeScript file may be the module itself, or one that it imports. */
+/** Explains a failed import of `file`, and says what to do if the cause is a common one. */
 function whyNotLoaded(file: string, error: unknown): string {
   const message = messageOf(error)
+
   if (statSync(file, { throwIfNoEntry: false })?.isDirectory() === true) return 'it is a directory. Name a file in it'
   if (/^Cannot use import statement|^Unexpected token 'export'/.test(message))
     return 'Node.js reads it as CommonJS. Rename it to end in .mts or .mjs, or set "type": "module" in package.json'
   if (message.startsWith("Cannot find package 'synod'"))
     return `${message}. Move the file into a project in which synod is installed`
+
   // Node.js puts the position and the source line of a syntax error before the stack trace.
   const position = isInstance(error, SyntaxError) ? /^(\S+:\d+\n.*?)\s+^SyntaxError/ms.exec(error.stack ?? '') : null
   if (position !== null) return `${message}\n\n${position[1]}`
+
+  // The TypeScript file may be the module itself, or one that it imports.
   if (!/^Unknown file extension "\.[cm]?ts"/.test(message)) return message
   return (
     `Node.js ${process.versions.node} does not run TypeScript here. ` +
@@ -87,7 +99,8 @@ function whyNotLoaded(file: string, error: unknown): string {
 
 function isSubject(value: unknown): value is Subject {
   if (typeof value !== 'object' || value === null) return false
+
   const { name, play, operation, settings, sizes } = value as Partial<Subject>
-  const functions = [play, operation, settings].every((method) => typeof method === 'function')
-  return typeof name === 'string' && functions && Array.isArray(sizes)
+  const hasMethods = [play, operation, settings].every((method) => typeof method === 'function')
+  return typeof name === 'string' && hasMethods && Array.isArray(sizes)
 }

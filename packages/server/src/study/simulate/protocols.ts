@@ -31,15 +31,17 @@ export interface Listener extends Pick<RunOptions, 'beat' | 'isCheckEnabled'> {
   readonly onEntry?: OnEntry | undefined
 }
 
-/** A protocol as the command uses it, without the types of its members and nodes. */
+/** A protocol as `synod simulate` uses it: the simulator's `Subject`, without the types of its members and nodes. */
 export interface Protocol {
   readonly name: string
   /** Its name on the command line. */
   readonly argument: string
   /** All settings that a scenario may fix, each with a sample value. Undefined if they are not known. */
   readonly settings: unknown
+  /** Generates the plan of a seed, which describes a whole run. */
   draw(seed: number, options: SwarmOptions): Plan
   run(plan: Plan, listener?: Listener): Played
+  /** Removes events from a failing plan. Returns undefined if the plan does not violate the invariant. */
   shrink(plan: Plan, invariant: string, options: ShrinkOptions): Shrunk | undefined
   /** Only for a user's protocol: records a run for the playground. Returns null if the run is too long. */
   readonly record?: (plan: Plan) => Tape | null
@@ -62,6 +64,7 @@ export const protocols: readonly Protocol[] = ownSubjects.map(({ subject, settin
 /** Returns a built-in protocol, or loads one from a file. Throws `UsageError`. */
 export async function findProtocol(argument: string): Promise<Protocol> {
   if (!isFile(argument)) return protocolNamed(argument)
+
   const subject = await subjectOfFile(argument)
   return {
     ...protocolOf(subject, { argument, settings: undefined, describe: valueText }),
@@ -73,36 +76,39 @@ export async function findProtocol(argument: string): Promise<Protocol> {
 export function protocolNamed(name: string): Protocol {
   const found = protocols.find((protocol) => protocol.name === name)
   if (found !== undefined) return found
+
   const names = protocols.map((protocol) => protocol.name)
-  const meant = closest(name, names)
-  throw new UsageError(
-    `unknown protocol ${JSON.stringify(name)}: ${meant === undefined ? `use one of ${names.join(', ')}, or a file such as ./${name}.ts` : `did you mean ${meant}?`}`,
-  )
+  const suggestion = closest(name, names)
+  const hint =
+    suggestion === undefined
+      ? `use one of ${names.join(', ')}, or a file such as ./${name}.ts`
+      : `did you mean ${suggestion}?`
+  throw new UsageError(`unknown protocol ${JSON.stringify(name)}: ${hint}`)
 }
 
 /** Adds what the command needs beyond the subject itself. */
 export function protocolOf<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
-  words: Pick<Protocol, 'argument' | 'settings' | 'describe'>,
+  details: Pick<Protocol, 'argument' | 'settings' | 'describe'>,
 ): Protocol {
   return {
-    ...words,
+    ...details,
     name: subject.name,
     describeAdminOperation: (operation) => subject.administration?.describe(operation) ?? valueText(operation),
     draw: (seed, options) => drawPlan(subject, seed, options),
     run(plan, { onEntry, ...options } = {}) {
       const situations: string[] = []
-      const observed = instrumented(subject, situations, words.describe, onEntry)
-      return {
-        ...simulate(observed, plan, { ...(onEntry === undefined ? {} : logOf(onEntry)), ...options }),
-        situations,
-      }
+      const observed = instrumented(subject, situations, details.describe, onEntry)
+      const logging = onEntry === undefined ? {} : logOf(onEntry)
+
+      const outcome = simulate(observed, plan, { ...logging, ...options })
+      return { ...outcome, situations }
     },
     shrink: (plan, invariant, options) => shrink(subject, plan, invariant, options),
   }
 }
 
-/** Wraps a subject so that it also reports its coverage goals and its clients' operations. */
+/** Wraps a subject, so that a run adds the names of its coverage goals to `situations`, and reports its operations. */
 function instrumented<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   situations: string[],
@@ -115,6 +121,7 @@ function instrumented<Simulated extends SimulatedNode, Node>(
       const play = subject.play(plan, stage)
       situations.push(...play.situations.map(({ name }) => name))
       if (onEntry === undefined) return play
+
       const submit = play.submit.bind(play)
       const abandoned = play.abandoned.bind(play)
       play.submit = (id, client, operation, respond) => {
@@ -124,6 +131,7 @@ function instrumented<Simulated extends SimulatedNode, Node>(
           respond(how, response)
         })
       }
+
       const administer = play.administer?.bind(play)
       if (administer !== undefined) {
         play.administer = (id, operation, respond) =>
@@ -132,6 +140,7 @@ function instrumented<Simulated extends SimulatedNode, Node>(
             respond(how)
           })
       }
+
       play.abandoned = (client) => {
         onEntry({ at: stage.now(), who: client, text: 'gives up waiting' })
         abandoned(client)
@@ -141,13 +150,12 @@ function instrumented<Simulated extends SimulatedNode, Node>(
   }
 }
 
+/** The option that adds the members' log messages to the timeline. */
 function logOf(onEntry: OnEntry): RunOptions {
   return {
-    log: (at, who, level, message, fields) =>
-      onEntry({
-        at,
-        who,
-        text: `${level === 'warn' || level === 'error' ? `${level}: ` : ''}${logText(message, fields)}`,
-      }),
+    log: (at, who, level, message, fields) => {
+      const prefix = level === 'warn' || level === 'error' ? `${level}: ` : ''
+      onEntry({ at, who, text: prefix + logText(message, fields) })
+    },
   }
 }

@@ -10,7 +10,7 @@ import type { Result } from './tasks.ts'
 import { ThreadDied } from '../../simulation/task-thread.ts'
 import type { Thread } from './thread.ts'
 
-/** Runs the plan of a replay file, and reports whether it fails in the same way. */
+/** `synod simulate --artefact`: runs the plan of a replay file, and reports whether it fails in the same way. */
 export async function replay(
   artefact: Artefact,
   protocol: Protocol,
@@ -20,10 +20,12 @@ export async function replay(
 ): Promise<number> {
   interruption.endBy(() => void thread.stop())
   const quiet = options.quiet === true || options.json === true
-  const result = await played(thread, artefact, !quiet)
+  const result = await runPlan(thread, artefact, !quiet)
   if (result === undefined) return exitCodes.interrupted
+
   const outcome = compare(artefact, result)
   const found = result.violation
+
   if (options.json === true) {
     const { invariant, message } = artefact.violation ?? {}
     printJson({
@@ -35,18 +37,19 @@ export async function replay(
     })
   } else {
     // A second replay tells changed code from a protocol that is not deterministic.
-    const again = result.trace === artefact.trace ? result : await played(thread, artefact, false)
+    const again = result.trace === artefact.trace ? result : await runPlan(thread, artefact, false)
     if (again === undefined) return exitCodes.interrupted
-    printLine(
-      `${headingText(artefact.plan)}${quiet ? eventsText(artefact.plan, protocol) : fullTimelineText(result, protocol)}` +
-        `${endingText(result)}\n\n${runText(artefact, result, again)}\n${outcomeText(outcome, artefact, result)}`,
-    )
+
+    const events = quiet ? eventsText(artefact.plan, protocol) : fullTimelineText(result, protocol)
+    printLine(`${headingText(artefact.plan)}${events}${endingText(result)}\n`)
+    printLine(`${runText(artefact, result, again)}\n${outcomeText(outcome, artefact, result)}`)
   }
+
   return found === undefined ? exitCodes.ok : exitCodes.failed
 }
 
-/** A run that crashes its thread has no result. */
-async function played(thread: Thread, { plan }: Artefact, withTimeline: boolean): Promise<Result | undefined> {
+/** Resolves to undefined after Ctrl-C. Throws `CommandError` if the run crashes its thread. */
+async function runPlan(thread: Thread, { plan }: Artefact, withTimeline: boolean): Promise<Result | undefined> {
   try {
     return await thread.replay(plan, withTimeline)
   } catch (error) {
@@ -55,6 +58,7 @@ async function played(thread: Thread, { plan }: Artefact, withTimeline: boolean)
   }
 }
 
+/** Which violation the replay had, compared with the recorded one. */
 type Outcome = 'same' | 'another' | 'none'
 
 function compare({ violation }: Artefact, result: Result): Outcome {
@@ -79,7 +83,9 @@ function outcomeText(outcome: Outcome, { violation }: Artefact, result: Result):
       return `The violation was reproduced: ${violation?.invariant}.`
     case 'another':
       return `A different violation occurred: ${result.violation?.invariant}. The replay file recorded ${expected}.`
-    case 'none':
-      return `No violation occurred. The replay file recorded ${expected}.${violation === undefined ? '' : ' Either the bug is fixed, or this run no longer triggers it.'}`
+    case 'none': {
+      const remark = violation === undefined ? '' : ' Either the bug is fixed, or this run no longer triggers it.'
+      return `No violation occurred. The replay file recorded ${expected}.${remark}`
+    }
   }
 }

@@ -37,7 +37,7 @@ export function report(protocol: Protocol, options: SimulateOptions, result: Cam
 
   const { lastRun } = coverage
   if (showsTimeline(options) && lastRun !== undefined)
-    process.stdout.write(printableLines(detail(lastRun, protocol, options.quiet === true)))
+    process.stdout.write(printableLines(runDetailText(lastRun, protocol, options.quiet === true)))
 
   if (finding === undefined) return reportSuccess(protocol, options, result)
 
@@ -72,11 +72,11 @@ function reportSaved(protocol: Protocol, saved: SavedFailure): void {
   printLine(`\nView it in a browser:\n  npx synod play ${quoted(place.file)}${module}`)
 }
 
-function detail(result: Result, protocol: Protocol, quiet: boolean): string {
+function runDetailText(result: Result, protocol: Protocol, quiet: boolean): string {
   const { plan } = result
-  const happened = quiet ? eventsText(plan, protocol) : fullTimelineText(result, protocol)
+  const events = quiet ? eventsText(plan, protocol) : fullTimelineText(result, protocol)
   const ending = result.violation === undefined ? `${endingText(result)}\n` : ''
-  return `${headingText(plan)}${happened}${ending}\n`
+  return `${headingText(plan)}${events}${ending}\n`
 }
 
 function findingText({ result, death }: Finding): string {
@@ -90,6 +90,7 @@ function findingJson(
   replayHint: string | undefined,
 ): object | null {
   if (finding === undefined) return null
+
   const { seed, result, death } = finding
   return {
     seed,

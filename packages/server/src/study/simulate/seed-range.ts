@@ -2,9 +2,10 @@ import type { SeedRange } from './campaign.ts'
 import { introductions } from './introductions.ts'
 import type { SimulateOptions } from './settings.ts'
 
+/** The number of seeds that `synod simulate` runs by default, unless it is a first look. */
 export const usualSeeds = 100
 
-/** Whether the command leaves the size of the campaign open, and prints only text for a person to read. */
+/** A first look is a command that leaves the size of the campaign open, and prints only text for a person to read. */
 export function isFirstLook({ seeds, seed, hours, scenario, artefact, svg, json }: SimulateOptions): boolean {
   return json !== true && [seeds, seed, hours, scenario, artefact, svg].every((value) => value === undefined)
 }

@@ -4,7 +4,7 @@ import type { Protocol, TimelineEntry } from './protocols.ts'
 import { planOf } from './scenario.ts'
 import type { Reply, Result, ShrunkRun, Task, ThreadData } from './tasks.ts'
 
-/** Executes the parent thread's tasks, one at a time. */
+/** The main function of a worker thread of `synod simulate`. It executes the parent thread's tasks, one at a time. */
 export function serve(protocol: Protocol, data: ThreadData): void {
   parentPort?.on('message', (task: Task) => {
     parentPort?.postMessage(execute(protocol, data, task), [])
@@ -12,43 +12,44 @@ export function serve(protocol: Protocol, data: ThreadData): void {
 }
 
 function execute(protocol: Protocol, { scenario, beats }: ThreadData, task: Task): Reply {
+  // The parent takes the thread for hung if this counter stops changing.
   const beat = (): void => void Atomics.add(beats, 0, 1)
   switch (task.type) {
     case 'run':
-      return { type: 'ran', result: play(protocol, planOf(protocol, task.seed, scenario), task.withTimeline, beat) }
+      return { type: 'ran', result: runPlan(protocol, planOf(protocol, task.seed, scenario), task.withTimeline, beat) }
     case 'replay':
-      return { type: 'ran', result: play(protocol, task.plan, task.withTimeline, beat) }
+      return { type: 'ran', result: runPlan(protocol, task.plan, task.withTimeline, beat) }
     case 'shrink':
       return { type: 'shrunk', small: shrinkRun(protocol, task, beat) }
   }
 }
 
-function play(protocol: Protocol, plan: Plan, withTimeline: boolean, beat: () => void): Result {
+function runPlan(protocol: Protocol, plan: Plan, withTimeline: boolean, beat: () => void): Result {
   const timeline: TimelineEntry[] = []
-  const outcome = protocol.run(plan, { onEntry: withTimeline ? (one) => void timeline.push(one) : undefined, beat })
-  const { violation, trace, simulated, answers, errands, situations, reached, fired, silent, progress, figures } =
-    outcome
-  const { hash, count } = trace
+  const onEntry = withTimeline ? (entry: TimelineEntry) => void timeline.push(entry) : undefined
+  const outcome = protocol.run(plan, { onEntry, beat })
+
   return {
     plan,
-    violation,
-    trace: hash,
-    events: count,
-    simulated,
-    answers,
-    errands,
-    situations,
-    reached,
-    fired,
-    silent,
+    violation: outcome.violation,
+    trace: outcome.trace.hash,
+    events: outcome.trace.count,
+    simulated: outcome.simulated,
+    answers: outcome.answers,
+    errands: outcome.errands,
+    situations: outcome.situations,
+    reached: outcome.reached,
+    fired: outcome.fired,
+    silent: outcome.silent,
     faultsOverlapped: outcome.faultsOverlapped,
-    progress,
-    figures,
+    progress: outcome.progress,
+    figures: outcome.figures,
     checks: outcome.checks,
     timeline,
   }
 }
 
+/** Shrinks a failing plan, until the task's limit or Ctrl-C. Returns undefined if the plan does not fail again. */
 export function shrinkRun(
   protocol: Protocol,
   task: Extract<Task, { type: 'shrink' }>,
@@ -66,6 +67,7 @@ export function shrinkRun(
     },
   })
   if (shrunk === undefined) return undefined
+
   const { plan, outcome, runs, stoppedEarly } = shrunk
   return { plan, violation: outcome.violation, trace: outcome.trace.hash, runs, stoppedEarly }
 }

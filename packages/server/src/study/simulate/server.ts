@@ -12,6 +12,7 @@ import { TaskThread } from '../../simulation/task-thread.ts'
 
 const hourMs = 3_600_000
 
+/** The sums over the finished runs of the server's campaign. */
 class Totals implements Tally<ServerRun> {
   seeds = 0
   hours = 0
@@ -49,10 +50,12 @@ export async function simulateServer(
   const unsupported = (['scenario', 'artefact', 'svg'] as const).find((flag) => options[flag] !== undefined)
   if (unsupported !== undefined)
     throw new UsageError(`--${unsupported} cannot be used with server. Replay a run with --seed`)
+
   const showsTimeline = seedRange.seeds === 1 && options.json !== true && options.quiet !== true
   const totals = new Totals()
   const interruption = new Interruption()
   const progress = new ProgressLine(() => totals.text)
+
   const threads = Array.from(
     { length: jobs },
     () => new TaskThread<ServerTask, ServerRun>(program, { protocol: 'server' }, hangsAfter),
@@ -62,6 +65,7 @@ export async function simulateServer(
   const runners = threads.map((thread) => ({
     run: async (seed: number, withTimeline: boolean) => thread.ask({ seed, withTimeline }),
   }))
+
   let finding: Finding<ServerRun> | undefined
   try {
     finding = await campaign(runners, seedRange, totals, showsTimeline)
@@ -70,6 +74,7 @@ export async function simulateServer(
     await stop()
     interruption.release()
   }
+
   report(options, seedRange, totals, finding)
   if (finding !== undefined) return exitCodes.failed
   return interruption.happened ? exitCodes.interrupted : exitCodes.ok
@@ -82,10 +87,13 @@ function report(options: SimulateOptions, { first }: SeedRange, totals: Totals, 
     seed: finding.seed,
     report: finding.result?.violation ?? `Seed ${finding.seed} crashed its thread: ${finding.death}`,
   }
+
   if (options.json === true) {
     const sums = { seeds, hours, faults, checks: Object.fromEntries(checks), ...totals.inForce.json() }
-    return printJson({ protocol: 'server', first, ...sums, violation: violation ?? null })
+    printJson({ protocol: 'server', first, ...sums, violation: violation ?? null })
+    return
   }
+
   if (timeline !== undefined) printLine(`${timeline}\n`)
   printLine(`server: ${totals.text}`)
   for (const [what, count] of checks) printLine(`${grouped(count).padStart(12)}  ${what}`)

@@ -6,9 +6,13 @@ import type { Coverage } from './coverage.ts'
 import { faultMeaning } from './fault-text.ts'
 import { median, rough } from './numbers.ts'
 
+// The detailed reports on a campaign of `synod simulate`: `--verbose`, `--json`, and the progress line. overview.ts has
+// the default report.
+
 /** The facts about a campaign that `Coverage` does not hold. */
 export interface CampaignInfo {
   readonly protocol: string
+  /** The first seed. */
   readonly first: number
   readonly threads: number
   readonly seconds: number
@@ -47,6 +51,7 @@ export function summaryJson(
   }
 }
 
+/** Rounds to six decimals. */
 function rounded(value: number): number {
   return Math.round(value * 1e6) / 1e6
 }
@@ -56,21 +61,33 @@ export function summaryText(
   coverage: Coverage,
   { protocol, first, threads, seconds, interrupted }: CampaignInfo,
 ): string {
-  const { seeds, hours, events, operations, errands, last, progress, overlap } = coverage
-  const lines = [
-    `${interrupted ? 'Interrupted. ' : ''}${protocol}, ${seedsText(first, last)}: ${counted(seeds, 'run')} in ${grouped(seconds, 1)} s on ${counted(threads, 'thread')} (${rough(seeds / seconds)} runs/s)`,
-    ...(interrupted ? [inProgressText(coverage)] : []),
-    `${grouped(hours, 2)} simulated hours (${rough(hours / seconds)} hours/s), ${counted(events, 'event')}`,
-    `Client operations: ${tallyText(operations)}`,
-    ...(Object.values(errands).some((count) => count > 0) ? [`Admin operations: ${tallyText(errands)}`] : []),
-    ...(overlap.measured === 0
-      ? []
-      : [
-          `Faults overlapped the protocol's work in ${grouped(overlap.overlapped)} of ${counted(overlap.measured, 'run')} with faults`,
-        ]),
-    `Liveness: ${progress.length === 0 ? 'not confirmed in any run' : `checked in ${counted(progress.length, 'run')}; progress took ${milliseconds(median(progress) ?? 0)} (median), ${milliseconds(Math.max(...progress))} (worst)`}`,
-  ]
-  return `${lines.join('\n')}\n${faultsTable(coverage)}${checksTable(coverage)}${goalsTable(coverage)}${coverage.figures.text()}`
+  const { seeds, hours, events, operations, errands, last, overlap } = coverage
+  const runs = `${counted(seeds, 'run')} in ${grouped(seconds, 1)} s on ${counted(threads, 'thread')}`
+  const heading = `${protocol}, ${seedsText(first, last)}: ${runs} (${rough(seeds / seconds)} runs/s)`
+
+  const lines = interrupted ? [`Interrupted. ${heading}`, inProgressText(coverage)] : [heading]
+  lines.push(`${grouped(hours, 2)} simulated hours (${rough(hours / seconds)} hours/s), ${counted(events, 'event')}`)
+  lines.push(`Client operations: ${tallyText(operations)}`)
+
+  const hasAdminOperations = Object.values(errands).some((count) => count > 0)
+  if (hasAdminOperations) lines.push(`Admin operations: ${tallyText(errands)}`)
+
+  if (overlap.measured > 0) {
+    const share = `${grouped(overlap.overlapped)} of ${counted(overlap.measured, 'run')}`
+    lines.push(`Faults overlapped the protocol's work in ${share} with faults`)
+  }
+  lines.push(`Liveness: ${livenessText(coverage)}`)
+
+  const tables = [faultsTable(coverage), checksTable(coverage), goalsTable(coverage), coverage.figures.text()]
+  return `${lines.join('\n')}\n${tables.join('')}`
+}
+
+function livenessText({ progress }: Coverage): string {
+  if (progress.length === 0) return 'not confirmed in any run'
+
+  const typical = milliseconds(median(progress) ?? 0)
+  const worst = milliseconds(Math.max(...progress))
+  return `checked in ${counted(progress.length, 'run')}; progress took ${typical} (median), ${worst} (worst)`
 }
 
 export function seedsText(first: number, last: number | undefined): string {
@@ -81,7 +98,8 @@ export function seedsText(first: number, last: number | undefined): string {
 /** Returns a warning if most runs have passed only because their faults missed the protocol's work. */
 export function overlapWarning({ overlap }: Coverage, isBuiltIn: boolean): string | undefined {
   const { measured, overlapped } = overlap
-  if (3 * overlapped >= measured) return undefined
+  const isWellTested = 3 * overlapped >= measured
+  if (isWellTested) return undefined
 
   const runs = measured === 1 ? 'this run' : `${grouped(measured - overlapped)} of ${counted(measured, 'run')}`
   const advice = isBuiltIn
@@ -108,6 +126,7 @@ function milliseconds(value: number): string {
 
 function faultsTable(coverage: Coverage): string {
   if (coverage.faults.size === 0) return '\nNo faults or admin operations were planned.\n'
+
   const rows = byName(coverage.faults).map(([name, { runs, fired, silentRuns }]) => [
     name,
     grouped(runs),
@@ -115,10 +134,11 @@ function faultsTable(coverage: Coverage): string {
     silentRuns === 0 ? '' : grouped(silentRuns),
     faultMeaning(name) ?? '',
   ])
+  const head = ['Fault or admin operation', 'Runs', 'Took effect', 'Runs without effect', 'Meaning']
+
   const never = withoutEffect(coverage)
-  return `\n${table([['Fault or admin operation', 'Runs', 'Took effect', 'Runs without effect', 'Meaning'], ...rows])}\n${
-    never.length === 0 ? '' : `Planned, but never took effect: ${never.join(', ')}\n`
-  }`
+  const remark = never.length === 0 ? '' : `Planned, but never took effect: ${never.join(', ')}\n`
+  return `\n${table([head, ...rows])}\n${remark}`
 }
 
 function checksTable({ checks }: Coverage): string {
@@ -142,10 +162,12 @@ function runsTable(
   return `\n${table([['Runs', heading], ...rows])}\n`
 }
 
+/** The faults and admin operations that were planned, but took effect in no run. */
 function withoutEffect({ faults }: Coverage): string[] {
   return byName(faults).flatMap(([name, { fired, silentRuns }]) => (fired === 0 && silentRuns > 0 ? [name] : []))
 }
 
+/** The coverage goals that no run has reached. */
 function unreached({ situations }: Coverage): string[] {
   return [...situations].flatMap(([name, runs]) => (runs === 0 ? [name] : []))
 }
@@ -164,6 +186,7 @@ export function progressText(coverage: Coverage): string {
     `${counted(fired, 'fault')} injected`,
     `${reached} of ${situations.size} goals`,
   ]
+
   if (longest !== undefined && longest.seconds > 10)
     parts.push(`seed ${longest.seed} for ${Math.round(longest.seconds)} s`)
   return parts.join(' · ')

@@ -2,6 +2,8 @@ import type { Outcome, Plan, Violation } from 'synod/internal/simulator'
 import type { TimelineEntry } from './protocols.ts'
 import type { Scenario } from './scenario.ts'
 
+// The messages between the main thread of `synod simulate` (thread.ts) and its worker threads (serve.ts).
+
 /** The `workerData` of a campaign's thread. */
 export interface ThreadData {
   /** The protocol's name or file, as given on the command line. */
@@ -35,15 +37,22 @@ export interface Result {
   /** The trace hash. */
   readonly trace: string
   readonly events: number
-  /** In milliseconds. */
+  /** The simulated time, in milliseconds. */
   readonly simulated: number
+  /** The clients' operations, counted by outcome. */
   readonly answers: Outcome['answers']
+  /** The admin operations, counted by outcome. */
   readonly errands: Outcome['errands']
+  /** The names of all coverage goals. */
   readonly situations: readonly string[]
+  /** The coverage goals that this run reached. */
   readonly reached: readonly string[]
+  /** How often each type of fault took effect. */
   readonly fired: ReadonlyMap<string, number>
+  /** The types of faults that were planned, but never took effect. */
   readonly silent: readonly string[]
   readonly faultsOverlapped?: boolean | undefined
+  /** The result of the liveness check, if it was passed. */
   readonly progress: Outcome['progress']
   readonly figures: Outcome['figures']
   /** Each check by name, with whether it was in force. */

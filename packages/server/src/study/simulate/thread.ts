@@ -1,8 +1,9 @@
 import { TaskThread } from '../../simulation/task-thread.ts'
 import type { Reply, Result, ShrunkRun, Task } from './tasks.ts'
 
-/** A thread of a protocol's campaign. Its program gets a `ThreadData`. */
+/** The main thread's handle on a worker thread of a protocol's campaign. The worker's program gets a `ThreadData`. */
 export class Thread extends TaskThread<Task, Reply> {
+  /** Resolves to undefined if the thread was stopped. Rejects with `ThreadDied`. */
   async run(seed: number, withTimeline: boolean): Promise<Result | undefined> {
     return resultOf(await this.ask({ type: 'run', seed, withTimeline }))
   }
@@ -15,12 +16,17 @@ export class Thread extends TaskThread<Task, Reply> {
   /** Resolves to undefined if the plan did not fail again. Rejects with `ThreadDied`. */
   async shrink(
     task: Omit<Extract<Task, { type: 'shrink' }>, 'type'>,
-    smaller: (events: number, runs: number) => void,
+    onSmaller: (events: number, runs: number) => void,
   ): Promise<ShrunkRun | undefined> {
-    const reply = await this.ask({ type: 'shrink', ...task }, (one) => {
-      if (one.type === 'smaller') smaller(one.events, one.runs)
-      return one.type === 'smaller'
-    })
+    // Returns true for a progress report, after which `ask` keeps waiting for the final reply.
+    const handleProgress = (message: Reply): boolean => {
+      if (message.type !== 'smaller') return false
+
+      onSmaller(message.events, message.runs)
+      return true
+    }
+
+    const reply = await this.ask({ type: 'shrink', ...task }, handleProgress)
     return reply?.type === 'shrunk' ? reply.small : undefined
   }
 }

@@ -15,8 +15,10 @@ import type { Bottleneck, Plan } from 'synod/internal/simulator'
 import type { Protocol, TimelineEntry } from './protocols.ts'
 import type { Result } from './tasks.ts'
 
+// Describes one run of `synod simulate` for people: its setup, its events, and how it ended.
+
 /** Above this many events, client operations are counted instead of listed. */
-const readable = 200
+const listedEvents = 200
 /** Above this many bottlenecks, only their ranges are shown. A random plan has one for every link. */
 const listedBottlenecks = 12
 
@@ -28,48 +30,57 @@ export function headingText(
   >,
 ): string {
   const { nodes, duration, latency, syncTime, settings, seed, bottlenecks = [], outage = [], slowdown } = plan
-  return [
+  const lines = [
     `${counted(nodes.length, 'node')} ${nodes.join(', ')}, ${grouped(duration)} ms, seed ${seed}`,
     `messages take ${durationText(latency)}; syncs take ${durationText(syncTime)}`,
-    ...(bottlenecks.length > listedBottlenecks ? bottleneckRanges(bottlenecks) : bottlenecks.map(bottleneckText)),
-    ...(settings === null ? [] : [`settings: ${valueText(settings)}`]),
-    ...outage.map((fault) => `in the final outage, ${lastingFaultText(fault)}`),
-    ...(slowdown === undefined ? [] : [`at the end, ${slowdownText(slowdown)}`]),
+    ...bottleneckLines(bottlenecks),
   ]
-    .map((line) => `  ${line}\n`)
-    .join('')
+  if (settings !== null) lines.push(`settings: ${valueText(settings)}`)
+  for (const fault of outage) lines.push(`in the final outage, ${lastingFaultText(fault)}`)
+  if (slowdown !== undefined) lines.push(`at the end, ${slowdownText(slowdown)}`)
+
+  return indented(lines)
 }
 
-function bottleneckRanges(all: readonly Bottleneck[]): string[] {
-  const links = all.filter((one) => one.type === 'link')
-  const syncs = all.flatMap((one) => (one.type === 'sync' ? one.time : []))
-  const steps = all.flatMap((one) => (one.type === 'apply' ? one.time : []))
-  const delay = rangeText(links.map(({ roundTrip }) => roundTrip))
-  const bandwidth = rangeText(links.map(({ megabits }) => megabits))
-  return [
-    ...(links.length === 0
-      ? []
-      : [`round trips take ${delay} ms longer on ${counted(links.length, 'link')} of ${bandwidth} Mbit/s`]),
-    ...(syncs.length === 0 ? [] : [`syncs take ${rangeText(syncs)} ms longer on ${counted(syncs.length, 'disk')}`]),
-    ...(steps.length === 0
-      ? []
-      : [`applying takes about ${rangeText(steps)} ms per step at ${counted(steps.length, 'node')}`]),
-  ]
+function indented(lines: readonly string[]): string {
+  return lines.map((line) => `  ${line}\n`).join('')
+}
+
+/** Describes the links, disks and state machines that are slow for the whole run. */
+function bottleneckLines(all: readonly Bottleneck[]): string[] {
+  if (all.length <= listedBottlenecks) return all.map(bottleneckText)
+
+  const links = all.filter((bottleneck) => bottleneck.type === 'link')
+  const syncs = all.flatMap((bottleneck) => (bottleneck.type === 'sync' ? bottleneck.time : []))
+  const steps = all.flatMap((bottleneck) => (bottleneck.type === 'apply' ? bottleneck.time : []))
+
+  const lines: string[] = []
+  if (links.length > 0) {
+    const delay = rangeText(links.map(({ roundTrip }) => roundTrip))
+    const bandwidth = rangeText(links.map(({ megabits }) => megabits))
+    lines.push(`round trips take ${delay} ms longer on ${counted(links.length, 'link')} of ${bandwidth} Mbit/s`)
+  }
+  if (syncs.length > 0) lines.push(`syncs take ${rangeText(syncs)} ms longer on ${counted(syncs.length, 'disk')}`)
+  if (steps.length > 0)
+    lines.push(`applying takes about ${rangeText(steps)} ms per step at ${counted(steps.length, 'node')}`)
+  return lines
 }
 
 function rangeText(values: readonly number[]): string {
-  const [min, max] = [Math.min(...values), Math.max(...values)]
+  const min = Math.min(...values)
+  const max = Math.max(...values)
   return min === max ? `${min}` : `${min} to ${max}`
 }
 
 /** Lists the plan's faults and operations in time order, one per line. */
 export function eventsText(plan: Plan, protocol: Protocol): string {
   const { nodes, faults, strikes = [], errands, operations, deviations } = plan
-  const asked = operations.map(({ at, client, node, operation }) => ({
+  const requests = operations.map(({ at, client, node, operation }) => ({
     at,
     text: `${client} asks ${node}: ${protocol.describe(operation)}`,
   }))
-  const tooMany = asked.length + faults.length + errands.length > readable
+  const listsRequests = requests.length + faults.length + errands.length <= listedEvents
+
   const events = [
     ...faults.map((fault) => ({ at: fault.at, text: faultText(fault, nodes) })),
     ...strikes.map((strike) => ({ at: strike.at, text: strikeText(strike) })),
@@ -77,16 +88,14 @@ export function eventsText(plan: Plan, protocol: Protocol): string {
       at: adminOperation.at,
       text: `administrator ${adminOperationText(adminOperation, protocol.describeAdminOperation)}`,
     })),
-    ...(tooMany ? [] : asked),
-  ]
-  const width = Math.max(0, ...events.map(({ at }) => grouped(at).length))
-  const lines = events
-    .toSorted((a, b) => a.at - b.at)
-    .map(({ at, text }) => `  at ${grouped(at).padStart(width)} ms  ${text}`)
-  if (tooMany) lines.push(`  and ${counted(asked.length, 'client operation')}`)
-  return [...lines, ...deviations.map((deviation) => `  ${deviationText(deviation)}`)]
-    .map((line) => `${line}\n`)
-    .join('')
+    ...(listsRequests ? requests : []),
+  ].toSorted((a, b) => a.at - b.at)
+
+  const timeWidth = Math.max(0, ...events.map(({ at }) => grouped(at).length))
+  const lines = events.map(({ at, text }) => `at ${grouped(at).padStart(timeWidth)} ms  ${text}`)
+  if (!listsRequests) lines.push(`and ${counted(requests.length, 'client operation')}`)
+
+  return indented([...lines, ...deviations.map((deviation) => deviationText(deviation))])
 }
 
 /** The full timeline: faults, client and admin requests with their responses, and the members' logs. */
@@ -101,17 +110,20 @@ export function fullTimelineText({ plan, timeline }: Result, protocol: Protocol)
     who: 'administrator',
     text: adminOperationText(adminOperation, protocol.describeAdminOperation),
   }))
-  // The effects of a fault come after it.
-  const lines = [...faults, ...errands, ...timeline].toSorted((a, b) => a.at - b.at)
-  const width = Math.max(0, ...lines.map(({ at }) => grouped(at, 1).length))
-  const whoWidth = Math.max(0, ...lines.map(({ who }) => who.length))
-  const text = withoutRepetitions(lines).map(
-    ({ at, who, text: said, times }) =>
-      `  at ${grouped(at, 1).padStart(width)} ms  ${who.padEnd(whoWidth)}  ${said}${times === 1 ? '' : ` (${grouped(times)} times)`}\n`,
-  )
-  return [...text, ...plan.deviations.map((deviation) => `  ${deviationText(deviation)}\n`)].join('')
+
+  // The sort is stable, so a fault comes before its effects.
+  const entries = [...faults, ...errands, ...timeline].toSorted((a, b) => a.at - b.at)
+  const timeWidth = Math.max(0, ...entries.map(({ at }) => grouped(at, 1).length))
+  const whoWidth = Math.max(0, ...entries.map(({ who }) => who.length))
+
+  const lines = withoutRepetitions(entries).map(({ at, who, text, times }) => {
+    const repetitions = times === 1 ? '' : ` (${grouped(times)} times)`
+    return `at ${grouped(at, 1).padStart(timeWidth)} ms  ${who.padEnd(whoWidth)}  ${text}${repetitions}`
+  })
+  return indented([...lines, ...plan.deviations.map((deviation) => deviationText(deviation))])
 }
 
+/** Merges consecutive entries that differ only in their time. */
 function withoutRepetitions(lines: readonly TimelineEntry[]): readonly (TimelineEntry & { readonly times: number })[] {
   const kept: (TimelineEntry & { times: number })[] = []
   for (const line of lines) {
@@ -123,15 +135,16 @@ function withoutRepetitions(lines: readonly TimelineEntry[]): readonly (Timeline
 }
 
 /** Summarizes the result of a run in one line. */
-export function endingText({ violation, simulated, progress, plan }: Result): string {
-  if (violation !== undefined) return violationText(violation)
-  const core =
-    progress === undefined
-      ? plan.patience > 0
-        ? 'too few nodes were left to check liveness'
-        : 'liveness was not checked'
-      : `the healed core (${progress.core.join(', ')}) made progress within ${grouped(Math.ceil(progress.took))} ms`
-  return `No violation in ${grouped(Math.round(simulated))} ms; ${core}.`
+export function endingText(result: Result): string {
+  if (result.violation !== undefined) return violationText(result.violation)
+  return `No violation in ${grouped(Math.round(result.simulated))} ms; ${livenessText(result)}.`
+}
+
+function livenessText({ progress, plan }: Result): string {
+  if (progress !== undefined)
+    return `the healed core (${progress.core.join(', ')}) made progress within ${grouped(Math.ceil(progress.took))} ms`
+
+  return plan.patience > 0 ? 'too few nodes were left to check liveness' : 'liveness was not checked'
 }
 
 /** The violation, and when it happened. */

@@ -3,7 +3,12 @@ import { findProtocol } from './protocols.ts'
 import { serve } from './serve.ts'
 import type { ThreadData } from './tasks.ts'
 
-// A thread of a campaign.
+// The program of each worker thread of `synod simulate`. The command is bundled as CommonJS, which has no top-level
+// `await`. A rejection ends the thread.
 const data = workerData as ThreadData
-if (data.protocol === 'server') void import('./serve-server.ts').then(({ serveServer }) => serveServer(data.beats))
-else void findProtocol(data.protocol).then((protocol) => serve(protocol, data))
+
+if (data.protocol === 'server') {
+  void import('./serve-server.ts').then(({ serveServer }) => serveServer(data.beats))
+} else {
+  void findProtocol(data.protocol).then((protocol) => serve(protocol, data))
+}

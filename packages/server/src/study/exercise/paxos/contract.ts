@@ -1,6 +1,7 @@
 import * as v from 'valibot'
 
-// The parts of skeletons/paxos.mts that a solution must keep. It may add fields, and messages of other types.
+// The parts of skeletons/paxos.mts that a student's solution must keep, because the checks read them. A solution may
+// add fields, and messages of other types.
 
 export interface Proposal {
   readonly ballot: number
@@ -34,18 +35,19 @@ const fixedMessage = v.variant('type', [
   v.looseObject({ type: v.literal('accepted'), ...proposal }),
 ])
 
+/** Validates a node's state, and copies the fields that the checks read. */
 export const stateShape: v.GenericSchema<unknown, State> = v.object({ promised: v.number(), accepted })
 
 export const messageShape: v.GenericSchema<unknown, Message> = v.lazy((message) =>
   v.is(otherMessage, message) ? otherMessage : fixedMessage,
 )
 
-export function isSame(one: Proposal | null, other: Proposal | null): boolean {
-  return one?.ballot === other?.ballot && one?.value === other?.value
+export function isSame(a: Proposal | null, b: Proposal | null): boolean {
+  return a?.ballot === b?.ballot && a?.value === b?.value
 }
 
-export function proposalText(one: Proposal | null): string {
-  return one === null ? 'nothing' : `"${one.value}" in ballot ${one.ballot}`
+export function proposalText(given: Proposal | null): string {
+  return given === null ? 'nothing' : `"${given.value}" in ballot ${given.ballot}`
 }
 
 export function stateText(state: State): string {

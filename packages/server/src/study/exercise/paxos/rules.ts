@@ -2,27 +2,35 @@ import { majority, type NodeId } from 'synod/internal/core'
 import type { Rule, Step } from '../exercise.ts'
 import { isSame, proposalText, type Message, type Proposal, type State } from './contract.ts'
 
+// The rules of "Paxos Made Simple". The monitor of `synod exercise paxos` calls each `check` after every step of a
+// student's node, with the node's state `before` and `after` it. A returned text is the mistake.
+
 type PaxosRule = Rule<State, Message>
 type PaxosStep = Step<State, Message>
 
+/** Returns the first message of this type that the step sent. */
 function sentBy<Type extends Message['type']>(
   step: PaxosStep,
   type: Type,
 ): Extract<Message, { type: Type }> | undefined {
-  return step.sent.find(({ message }) => message.type === type)?.message as Extract<Message, { type: Type }> | undefined
+  const envelope = step.sent.find(({ message }) => message.type === type)
+  return envelope?.message as Extract<Message, { type: Type }> | undefined
 }
 
 /** What each acceptor has reported to a proposer. The proposer may ask its own acceptor without a message. */
 function promisesFor(id: NodeId, ballot: number, history: readonly PaxosStep[]): Map<NodeId, Proposal | null> {
   const promises = new Map<NodeId, Proposal | null>()
   for (const { from, received, before, after } of history.filter((step) => step.id === id)) {
-    if (before.promised < ballot && after.promised === ballot) promises.set(id, before.accepted)
+    const hasPromisedItself = before.promised < ballot && after.promised === ballot
+    if (hasPromisedItself) promises.set(id, before.accepted)
+
     if (from !== undefined && received?.type === 'promise' && received.ballot === ballot && !promises.has(from))
       promises.set(from, received.accepted)
   }
   return promises
 }
 
+/** Returns the position in `history` at which the step's node last started. */
 function lastStart(step: PaxosStep, history: readonly PaxosStep[]): number {
   return history.findLastIndex(({ id, handler }) => id === step.id && handler === 'start')
 }
@@ -32,9 +40,12 @@ const acceptorState: PaxosRule = {
   text: 'An acceptor records its promise in state.promised, and the proposal that it accepts in state.accepted.',
   check(step) {
     const { id, after } = step
-    const [promise, accepted] = [sentBy(step, 'promise'), sentBy(step, 'accepted')]
+
+    const promise = sentBy(step, 'promise')
     if (promise !== undefined && after.promised < promise.ballot)
       return `${id} promised ballot ${promise.ballot}, but its state.promised is ${after.promised}.`
+
+    const accepted = sentBy(step, 'accepted')
     if (accepted === undefined || (after.accepted?.ballot ?? 0) >= accepted.ballot) return undefined
     return `${id} announced that it accepted ${proposalText(accepted)}, but its state.accepted holds ${proposalText(after.accepted)}.`
   },
@@ -47,8 +58,10 @@ const majorityOfPromises: PaxosRule = {
     const { id, nodes, from, received } = step
     const ballot = sentBy(step, 'accept')?.ballot
     if (ballot === undefined) return undefined
+
     const promised = [...promisesFor(id, ballot, history).keys()]
     if (promised.length >= majority(nodes.length)) return undefined
+
     const text = `${id} sent accept for ballot ${ballot} with ${promised.length} of ${nodes.length} promises (${promised.join(', ') || 'none'}).`
     const isStale = received?.type === 'promise' && received.ballot !== ballot
     return isStale ? `${text} It counted ${from}’s promise for ballot ${received.ballot}.` : text
@@ -61,8 +74,10 @@ const oneValuePerBallot: PaxosRule = {
   check(step, history) {
     const accept = sentBy(step, 'accept')
     if (accept === undefined) return undefined
-    const own = history.slice(lastStart(step, history)).filter(({ id }) => id === step.id)
-    const first = own.map((one) => sentBy(one, 'accept')).find((one) => one?.ballot === accept.ballot)
+
+    const sinceStart = history.slice(lastStart(step, history)).filter(({ id }) => id === step.id)
+    const accepts = sinceStart.map((earlier) => sentBy(earlier, 'accept'))
+    const first = accepts.find((earlier) => earlier?.ballot === accept.ballot)
     if (first?.value === accept.value) return undefined
     return `${step.id} proposed both "${first?.value}" and "${accept.value}" in ballot ${accept.ballot}.`
   },
@@ -76,13 +91,17 @@ const decideWhatIsChosen: PaxosRule = {
     if (decision === undefined) return undefined
     if (decidedBefore + decided.length > 1) return `${id} decided a second time.`
     if (decision.index !== 1) return `${id} decided at index ${decision.index}.`
+
+    // For each ballot, collect the nodes that have ever accepted the decided value in it.
     const acceptors = new Map<number, Set<NodeId>>()
     for (const step of history) {
       const { accepted } = step.after
       if (accepted !== null && accepted.value === decision.value)
         acceptors.set(accepted.ballot, new Set(acceptors.get(accepted.ballot)).add(step.id))
     }
-    if ([...acceptors.values()].some(({ size }) => size >= majority(nodes.length))) return undefined
+    const isChosen = [...acceptors.values()].some(({ size }) => size >= majority(nodes.length))
+    if (isChosen) return undefined
+
     const votes = [...acceptors].map(([ballot, ids]) => `${[...ids].join(' and ')} in ballot ${ballot}`)
     return `${id} decided ${JSON.stringify(decision.value)}, which is not chosen. Of ${nodes.length} nodes, it was accepted by ${votes.join(', and by ') || 'none'}.`
   },
@@ -99,10 +118,10 @@ const uniqueBallots: PaxosRule = {
   source: '§2.2 and §2.5',
   text: 'No two proposers use the same ballot. For example, use round * nodes.length + nodes.indexOf(env.self).',
   check(step, history) {
-    const other = earlierUse(step, history)?.from ?? step.id
-    return other === step.id
-      ? undefined
-      : `${other} and ${step.id} both used ballot ${sentBy(step, 'prepare')?.ballot}.`
+    const earlierProposer = earlierUse(step, history)?.from
+    if (earlierProposer === undefined || earlierProposer === step.id) return undefined
+
+    return `${earlierProposer} and ${step.id} both used ballot ${sentBy(step, 'prepare')?.ballot}.`
   },
 }
 
@@ -114,8 +133,10 @@ const keepPromises: PaxosRule = {
     const { promised, accepted } = after
     if (accepted !== null && !isSame(accepted, before.accepted) && accepted.ballot < before.promised)
       return `${id} accepted ${proposalText(accepted)}, although it had promised ballot ${before.promised}.`
+
     const lowest = Math.min(promised, sentBy(step, 'promise')?.ballot ?? promised)
     if (lowest < before.promised) return `${id} promised ballot ${lowest} after ballot ${before.promised}.`
+
     if (accepted === null || accepted.ballot <= promised) return undefined
     return `${id} accepted ${proposalText(accepted)}, but left state.promised at ${promised}.`
   },
@@ -128,6 +149,7 @@ const reportAccepted: PaxosRule = {
     const { id, before, after } = step
     if (before.accepted !== null && after.accepted === null)
       return `${id} forgot that it had accepted ${proposalText(before.accepted)}.`
+
     const promise = sentBy(step, 'promise')
     if (promise === undefined || isSame(promise.accepted, before.accepted)) return undefined
     return `${id}’s promise reports ${proposalText(promise.accepted)}, but it had accepted ${proposalText(before.accepted)}.`
@@ -140,12 +162,15 @@ const adoptHighest: PaxosRule = {
   check(step, history) {
     const accept = sentBy(step, 'accept')
     if (accept === undefined) return undefined
+
     const promises = promisesFor(step.id, accept.ballot, history)
     const ascending = [...promises.values()].toSorted((a, b) => (a?.ballot ?? 0) - (b?.ballot ?? 0))
     // Any majority of the promises will do, and each of these reports is the highest in some majority.
     const highest = ascending.slice(majority(step.nodes.length) - 1)
-    if (highest.some((one) => one === null || one.value === accept.value)) return undefined
-    const reports = [...promises].map(([id, one]) => `${id} had accepted ${proposalText(one)}`)
+    const isAllowed = highest.some((report) => report === null || report.value === accept.value)
+    if (isAllowed) return undefined
+
+    const reports = [...promises].map(([id, report]) => `${id} had accepted ${proposalText(report)}`)
     return `${step.id} proposed ${proposalText(accept)}, although the promises said: ${reports.join('; ')}.`
   },
 }
@@ -156,6 +181,7 @@ const persistBeforeSending: PaxosRule = {
   check({ id, sent }) {
     for (const { message, durable } of sent) {
       if (message.type !== 'promise' && message.type !== 'accepted') continue
+
       const text = `${id} sent ${message.type} for ballot ${message.ballot}, but a crash at that moment would bring it back`
       if (message.type === 'accepted' && (durable.accepted?.ballot ?? 0) < message.ballot)
         return `${text} having accepted ${proposalText(durable.accepted)}.`
@@ -171,7 +197,9 @@ const freshBallots: PaxosRule = {
   check(step, history) {
     const use = earlierUse(step, history)
     if (use === undefined) return undefined
-    if (history.indexOf(use) > lastStart(step, history)) return undefined
+
+    const isSinceRestart = history.indexOf(use) > lastStart(step, history)
+    if (isSinceRestart) return undefined
     return `${step.id} used ballot ${sentBy(step, 'prepare')?.ballot} again after a restart.`
   },
 }

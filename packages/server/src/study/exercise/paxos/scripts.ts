@@ -3,17 +3,24 @@ import type { Scripted } from '../exercise.ts'
 import { among, type Filter, type Script } from '../script.ts'
 import type { Message, State } from './contract.ts'
 
+// The scripts of the Paxos exercise. Each leads the student's nodes into a situation that invites one mistake. They
+// assert only progress, because the monitor checks every step against rules.ts.
+
 type PaxosScript = Script<State, Message>
 type Scripts = readonly Scripted<State, Message>[]
 
 const retryHint = 'Until it has decided, a proposer retries on a timer with a higher ballot (§2.4).'
 
+/** Selects all messages between these nodes, except those of phase 2. */
 function phaseOneAmong(...ids: NodeId[]): Filter<Message> {
-  return (one) => among(...ids)(one) && one.message.type !== 'accept' && one.message.type !== 'accepted'
+  return (envelope) =>
+    among(...ids)(envelope) && envelope.message.type !== 'accept' && envelope.message.type !== 'accepted'
 }
 
+/** Returns the highest ballot that these nodes have sent in such a message, or 0. */
 function highestBallot(script: PaxosScript, type: 'prepare' | 'accept', ids = script.nodes): number {
-  return Math.max(0, ...ids.flatMap((id) => script.sent(id, type)).map(({ message }) => message.ballot))
+  const sent = ids.flatMap((id) => script.sent(id, type))
+  return Math.max(0, ...sent.map(({ message }) => message.ballot))
 }
 
 function hasDecided(script: PaxosScript, id: NodeId): boolean {
@@ -44,6 +51,7 @@ function prepare(script: PaxosScript, id: NodeId, ...acceptors: NodeId[]): void 
   })
 }
 
+/** Runs until a proposer that can reach only these acceptors has decided. */
 function decide(script: PaxosScript, id: NodeId, ...acceptors: NodeId[]): void {
   script.run({
     clocks: [id],
@@ -58,7 +66,9 @@ function decide(script: PaxosScript, id: NodeId, ...acceptors: NodeId[]): void {
 function choose(script: PaxosScript, id: NodeId, value: string, acceptor: NodeId): void {
   propose(script, id, value)
   prepare(script, id, acceptor)
-  script.deliver((one) => among(id, acceptor)(one) && (one.to === id || one.message.type === 'accept'))
+  script.deliver(
+    (envelope) => among(id, acceptor)(envelope) && (envelope.to === id || envelope.message.type === 'accept'),
+  )
 }
 
 /** Leaves a with "red" from an older ballot, while b and c have chosen "blue". */
@@ -66,29 +76,36 @@ function overtake(script: PaxosScript): void {
   script.note('a completes phase 1 for "red", but its accept reaches no other node.')
   propose(script, 'a', 'red')
   prepare(script, 'a', 'b')
+
   script.note('c gets "blue" chosen with b, in a higher ballot.')
   choose(script, 'c', 'blue', 'b')
 }
 
+/** An acceptor gets an old ballot's accept after it has promised a higher one. With `restarts`, it restarts in between. */
 function lateAccept(script: PaxosScript, restarts: boolean): void {
   script.note('a completes phase 1 for "red" with b, but its accept is delayed.')
   propose(script, 'a', 'red')
   prepare(script, 'a', 'b')
+
   script.note('c completes phase 1 for "blue" with b, in a higher ballot.')
   propose(script, 'c', 'blue')
   prepare(script, 'c', 'b')
+
   script.note(`${restarts ? 'b restarts. ' : ''}A duplicate of a’s prepare reaches b, and then a’s accept.`)
   if (restarts) script.restart('b')
   script.deliverLate([...script.sent('a', 'prepare', 'b'), ...script.sent('a', 'accept', 'b')])
   script.deliver(({ from, to }) => from === 'b' && to === 'a')
+
   script.note('c’s accept reaches b.')
   script.deliverLate(script.sent('c', 'accept', 'b'))
   decide(script, 'c', 'b')
 }
 
+/** A second proposer meets an acceptor of the chosen value. With `restarts`, that acceptor has restarted. */
 function secondProposer(script: PaxosScript, restarts: boolean): void {
   script.note('a gets "red" chosen with b.')
   choose(script, 'a', 'red', 'b')
+
   script.note(`${restarts ? 'b restarts. ' : ''}c proposes "blue", and can reach only b.`)
   if (restarts) script.restart('b')
   propose(script, 'c', 'blue')
@@ -116,6 +133,7 @@ export const phaseScripts: Scripts = [
       propose(script, 'a', 'red')
       script.deliver(among('a'))
       prepare(script, 'a', 'b', 'c')
+
       script.note('Its first accept messages are lost too.')
       script.deliver(among('a'))
       decide(script, 'a', 'b', 'c')
@@ -131,6 +149,7 @@ export const phaseScripts: Scripts = [
       propose(script, 'a', 'red')
       script.deliver(among('a', 'b'))
       script.deliverLate(script.sent('b', 'promise', 'a'))
+
       script.note('a completes phase 1. Its accept reaches only b, whose response arrives twice.')
       prepare(script, 'a', 'b', 'c')
       script.deliver(among('a', 'b'))
@@ -158,6 +177,7 @@ export const competitionScripts: Scripts = [
     nodes: 3,
     play(script) {
       overtake(script)
+
       script.note('a tries again, and can reach b.')
       decide(script, 'a', 'b')
     },
@@ -168,6 +188,7 @@ export const competitionScripts: Scripts = [
     nodes: 3,
     play(script) {
       overtake(script)
+
       script.note('b proposes "green", and can reach a.')
       propose(script, 'b', 'green')
       decide(script, 'b', 'a')
@@ -181,6 +202,7 @@ export const competitionScripts: Scripts = [
       overtake(script)
       const old = script.sent('b', 'promise', 'a')
       const ballot = highestBallot(script, 'accept')
+
       script.note('a tries again with a higher ballot. Then a duplicate of b’s first promise arrives.')
       script.run({
         clocks: ['a'],
@@ -189,6 +211,7 @@ export const competitionScripts: Scripts = [
         otherwise: `a did not try a ballot above ${ballot}.`,
         hint: retryHint,
       })
+
       script.deliverLate(old)
       decide(script, 'a', 'b')
     },
@@ -199,6 +222,7 @@ export const competitionScripts: Scripts = [
     nodes: 3,
     play(script) {
       overtake(script)
+
       script.note('c’s prepare now reaches a, whose promise reports "red".')
       script.deliverLate(script.sent('c', 'prepare', 'a'))
       script.deliver(among('a', 'c'))
@@ -212,10 +236,12 @@ export const competitionScripts: Scripts = [
       script.note('a completes phase 1 for "red" with b and c. Its accept messages are delayed.')
       propose(script, 'a', 'red')
       prepare(script, 'a', 'b', 'c')
+
       script.note('e completes phase 1 for "blue" with c and d. Its accept reaches b, which missed the prepare, and d.')
       propose(script, 'e', 'blue')
       prepare(script, 'e', 'c', 'd')
       script.deliver(among('e', 'b', 'd'))
+
       script.note('a’s old accept reaches b. Then a tries again with b and c.')
       script.deliverLate(script.sent('a', 'accept', 'b'))
       decide(script, 'a', 'b', 'c')
@@ -230,12 +256,15 @@ export const competitionScripts: Scripts = [
       propose(script, 'a', 'red')
       prepare(script, 'a', 'b', 'c')
       script.deliver(among('a', 'b'))
+
       script.note('e proposes "blue" in a higher ballot, which only e accepts.')
       propose(script, 'e', 'blue')
       prepare(script, 'e', 'c', 'd')
+
       script.note('a tries "red" again in a still higher ballot, which only a and c accept.')
       prepare(script, 'a', 'c', 'd')
       script.deliver(among('a', 'c'))
+
       script.note('e tries again with b and d.')
       decide(script, 'e', 'b', 'd')
     },
@@ -265,6 +294,7 @@ export const persistenceScripts: Scripts = [
       script.crash('a')
       script.deliver(among('a', 'b'))
       script.start('a')
+
       script.note('A client proposes "blue" at a.')
       propose(script, 'a', 'blue')
       decide(script, 'a', 'b')

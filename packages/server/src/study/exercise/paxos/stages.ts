@@ -4,6 +4,7 @@ import { messageShape, stateShape, stateText, type Message, type State } from '.
 import { competitionRules, persistenceRules, phaseRules } from './rules.ts'
 import { competitionScripts, persistenceScripts, phaseScripts } from './scripts.ts'
 
+/** The Paxos exercise: single-decree Paxos from Lamport's "Paxos Made Simple", in three stages. */
 export const paxos: Exercise<State, Message> = {
   name: 'paxos',
   className: 'Paxos',

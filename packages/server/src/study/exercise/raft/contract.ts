@@ -1,6 +1,7 @@
 import * as v from 'valibot'
 
-// The parts of skeletons/raft.mts that a solution must keep. It may add fields.
+// The parts of skeletons/raft.mts that a student's solution must keep, because the checks read them. A solution may
+// add fields.
 
 const count = v.pipe(v.number(), v.integer(), v.minValue(0))
 const entries = v.array(v.object({ term: count, command: v.nullish(v.unknown(), null) }))
@@ -32,6 +33,7 @@ export type Message = { readonly term: number } & (
   | { readonly type: 'AppendEntriesReply'; readonly success: boolean; readonly matchIndex: number }
 )
 
+/** Validates a node's state, and copies the fields that the checks read. */
 export const stateShape: v.GenericSchema<unknown, State> = v.object({
   role: v.picklist(['follower', 'candidate', 'leader']),
   currentTerm: count,
@@ -61,13 +63,13 @@ export function termAt({ log }: State, index: number): number | undefined {
 }
 
 /** The number of entries at the start of both lists that are equal. */
-export function commonLength(one: readonly Entry[], other: readonly Entry[]): number {
-  const at = one.findIndex(({ term, command }, i) => other[i]?.term !== term || !isEqual(other[i].command, command))
-  return at < 0 ? one.length : at
+export function commonLength(a: readonly Entry[], b: readonly Entry[]): number {
+  const firstDifference = a.findIndex(({ term, command }, i) => b[i]?.term !== term || !isEqual(b[i].command, command))
+  return firstDifference < 0 ? a.length : firstDifference
 }
 
-function isEqual(one: unknown, other: unknown): boolean {
-  return one === other || JSON.stringify(one) === JSON.stringify(other)
+function isEqual(a: unknown, b: unknown): boolean {
+  return a === b || JSON.stringify(a) === JSON.stringify(b)
 }
 
 export function logText(log: readonly Entry[]): string {

@@ -2,6 +2,9 @@ import { majority, type NodeId } from 'synod/internal/core'
 import type { Rule } from '../exercise.ts'
 import { termAt, type Message, type State } from './contract.ts'
 
+// The rules of the Raft paper about terms and votes. The monitor of `synod exercise raft` calls each `check` after
+// every step of a student's node, with the node's state `before` and `after` it. A returned text is the mistake.
+
 type RaftRule = Rule<State, Message>
 
 const newerTerm: RaftRule = {
@@ -10,6 +13,7 @@ const newerTerm: RaftRule = {
   check({ id, received, before, after }) {
     if (after.currentTerm < before.currentTerm)
       return `${id} went back from term ${before.currentTerm} to term ${after.currentTerm}.`
+
     if (received === undefined || received.term <= before.currentTerm) return undefined
     if (after.currentTerm === received.term && after.role === 'follower') return undefined
     return `${id} received ${received.type} with the higher term ${received.term}, but is a ${after.role} in term ${after.currentTerm} afterwards.`
@@ -23,10 +27,11 @@ const olderTerm: RaftRule = {
     for (const { message } of sent) {
       if (message.term !== after.currentTerm)
         return `${id} sent ${message.type} with term ${message.term}, but its currentTerm is ${after.currentTerm}.`
-      const agrees =
+
+      const isAccepting =
         (message.type === 'RequestVoteReply' && message.voteGranted) ||
         (message.type === 'AppendEntriesReply' && message.success)
-      if (agrees && received !== undefined && received.term < before.currentTerm)
+      if (isAccepting && received !== undefined && received.term < before.currentTerm)
         return `${id} is in term ${before.currentTerm}, but accepted ${from}’s ${received.type} from term ${received.term}.`
     }
     return undefined
@@ -39,11 +44,16 @@ const oneVote: RaftRule = {
   check({ id, received, from, before, after, sent }) {
     const { currentTerm: term, votedFor } = after
     const isSameTerm = term === before.currentTerm
-    if (isSameTerm && before.votedFor !== null && votedFor !== before.votedFor)
+    const hasChangedVote = isSameTerm && before.votedFor !== null && votedFor !== before.votedFor
+    if (hasChangedVote)
       return `${id} had voted for ${before.votedFor} in term ${term}, and changed votedFor to ${votedFor} in the same term.`
+
     if (after.role === 'candidate' && votedFor !== id) return `${id} is a candidate, but its votedFor is ${votedFor}.`
-    if (!isSameTerm && received?.type === 'RequestVote' && votedFor !== null && votedFor !== from)
+
+    const hasKeptOldVote = !isSameTerm && received?.type === 'RequestVote' && votedFor !== null && votedFor !== from
+    if (hasKeptOldVote)
       return `${id} entered term ${term}, but kept its vote for ${votedFor} from term ${before.currentTerm}.`
+
     const grant = sent.find(({ message }) => message.type === 'RequestVoteReply' && message.voteGranted)
     if (grant === undefined || grant.to === votedFor) return undefined
     return `${id} granted its vote to ${grant.to} in term ${term}, but its votedFor is ${votedFor}.`
@@ -56,17 +66,23 @@ const majorityOfVotes: RaftRule = {
   check({ id, nodes, from, received, before, after, inbox, handler }) {
     if (after.role !== 'leader') return undefined
     if (handler === 'start') return `${id} is a leader right after it started. Every node starts as a follower.`
+
     const term = after.currentTerm
-    if (before.role === 'leader' && before.currentTerm === term) return undefined
+    const wasAlreadyLeader = before.role === 'leader' && before.currentTerm === term
+    if (wasAlreadyLeader) return undefined
+
     const votes = inbox
       .filter(({ message }) => message.type === 'RequestVoteReply' && message.voteGranted && message.term === term)
       .map((vote) => vote.from)
     const voters = new Set<NodeId>([id, ...votes])
     if (voters.size >= majority(nodes.length)) return undefined
+
+    // Name the likely cause, if the messages show it.
     const text = `${id} became leader of term ${term} with ${voters.size} of ${nodes.length} votes (${[...voters].join(', ')}).`
     if (received !== undefined && received.term < term)
       return `${text} It counted ${from}’s vote from term ${received.term}.`
-    return new Set(votes).size < votes.length ? `${text} One of these votes arrived twice.` : text
+    const hasDuplicate = new Set(votes).size < votes.length
+    return hasDuplicate ? `${text} One of these votes arrived twice.` : text
   },
 }
 
@@ -76,6 +92,7 @@ const onlyLeadersAppend: RaftRule = {
   check({ id, from, received, after, sent }) {
     if (after.role !== 'leader' && sent.some(({ message }) => message.type === 'AppendEntries'))
       return `${id} sent AppendEntries as a ${after.role}.`
+
     if (after.role === 'candidate' && received?.type === 'AppendEntries' && received.term === after.currentTerm)
       return `${id} heard from ${from}, the leader of term ${received.term}, but is still a candidate.`
     return undefined
@@ -88,19 +105,26 @@ export const electionRestriction: RaftRule = {
   source: 'Figure 2, RequestVote step 2; §5.4.1',
   text: 'A node gives its free vote to a candidate exactly if the candidate’s log is at least as up to date as its own. Compare the terms of the last entries first, and the lengths only if those terms are equal.',
   check({ id, from, received, before, after, sent }) {
-    const [index, term = 0] = [after.log.length, termAt(after, after.log.length)]
-    const own = `Its own log ends at index ${index} with term ${term}.`
+    const index = after.log.length
+    const term = termAt(after, index) ?? 0
+    const ownLog = `Its own log ends at index ${index} with term ${term}.`
+
     for (const { message } of sent) {
       if (message.type === 'RequestVote' && (message.lastLogIndex !== index || message.lastLogTerm !== term))
-        return `${id} asked for votes with lastLogIndex ${message.lastLogIndex} and lastLogTerm ${message.lastLogTerm}. ${own}`
+        return `${id} asked for votes with lastLogIndex ${message.lastLogIndex} and lastLogTerm ${message.lastLogTerm}. ${ownLog}`
+
       if (message.type !== 'RequestVoteReply' || received?.type !== 'RequestVote') continue
       const { lastLogIndex, lastLogTerm } = received
       const isUpToDate = lastLogTerm === term ? lastLogIndex >= index : lastLogTerm > term
       const candidate = `${from}, whose log ends at index ${lastLogIndex} with term ${lastLogTerm}`
+
+      // A node may repeat a vote that it has already given, even if its log has grown since.
       const isRepeated = before.votedFor === from && before.currentTerm === received.term
-      if (message.voteGranted && !isUpToDate && !isRepeated) return `${id} voted for ${candidate}. ${own}`
-      if (!message.voteGranted && isUpToDate && after.votedFor === null && received.term === after.currentTerm)
-        return `${id} had not voted yet, but refused ${candidate}. ${own}`
+      if (message.voteGranted && !isUpToDate && !isRepeated) return `${id} voted for ${candidate}. ${ownLog}`
+
+      const hasFreeVote = after.votedFor === null && received.term === after.currentTerm
+      if (!message.voteGranted && isUpToDate && hasFreeVote)
+        return `${id} had not voted yet, but refused ${candidate}. ${ownLog}`
     }
     return undefined
   },

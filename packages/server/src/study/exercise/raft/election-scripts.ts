@@ -3,6 +3,10 @@ import { among, everything } from '../script.ts'
 import type { Message, State } from './contract.ts'
 import { campaign, depose, elect, votesAmong } from './moves.ts'
 
+/**
+ * The scripts of the Raft exercise's first stage. Each leads the student's nodes into a situation that invites one
+ * mistake. Most of them assert nothing, because the monitor checks every step against election-rules.ts.
+ */
 export const electionScripts: readonly Scripted<State, Message>[] = [
   {
     name: 'first-election',
@@ -11,6 +15,7 @@ export const electionScripts: readonly Scripted<State, Message>[] = [
     play(script) {
       script.note('Time passes at a, which hears from no leader.')
       campaign(script, 'a')
+
       script.note('a can reach b, but not c.')
       elect(script, 'a', 'b')
     },
@@ -24,7 +29,10 @@ export const electionScripts: readonly Scripted<State, Message>[] = [
       elect(script, 'a', 'b', 'c')
       const { currentTerm } = script.state('a')
       const candidate = (): string | undefined => script.nodes.find((id) => script.state(id).currentTerm > currentTerm)
-      if (script.runFor(3000, { clocks: script.nodes, network: everything, until: () => candidate() !== undefined })) {
+
+      const phase = { clocks: script.nodes, network: everything, until: () => candidate() !== undefined }
+      const hasCampaigned = script.runFor(3000, phase)
+      if (hasCampaigned) {
         script.fail(
           `${candidate()} started an election, although a was leader and no message was lost.`,
           'A leader sends AppendEntries several times per election timeout, and does not time out itself. A timer fires only once, so set it again. A follower restarts its election timer whenever it hears from the leader (§5.2).',
@@ -39,6 +47,7 @@ export const electionScripts: readonly Scripted<State, Message>[] = [
     play(script) {
       script.note('All three nodes time out at once, and each votes for itself.')
       for (const id of script.nodes) campaign(script, id)
+
       script.run({
         clocks: script.nodes,
         network: everything,
@@ -57,9 +66,11 @@ export const electionScripts: readonly Scripted<State, Message>[] = [
       campaign(script, 'c')
       elect(script, 'a', 'b')
       script.runFor(100, { clocks: ['a'], network: among('a', 'b') })
+
       script.note('Now c’s request reaches b.')
       script.deliverLate(script.sent('c', 'RequestVote', 'b'))
       script.deliver(votesAmong('b', 'c'))
+
       script.note('a’s heartbeats reach c.')
       script.runFor(200, { clocks: ['a'], network: everything })
     },
@@ -72,8 +83,10 @@ export const electionScripts: readonly Scripted<State, Message>[] = [
       script.note('a is elected and then cut off. b is elected in a later term.')
       elect(script, 'a', 'b', 'c')
       elect(script, 'b', 'c')
+
       script.note('a can reach c again.')
       depose(script, 'a', 'c')
+
       script.note('b is cut off, and time passes at a.')
       campaign(script, 'a')
       elect(script, 'a', 'c')
@@ -99,8 +112,10 @@ export const electionScripts: readonly Scripted<State, Message>[] = [
       script.note('a stands for election, and reaches only b.')
       campaign(script, 'a')
       script.deliver(votesAmong('a', 'b'))
+
       script.note('The network delivers b’s vote a second time.')
       script.deliverLate(script.sent('b', 'RequestVoteReply', 'a'))
+
       script.note('e stands in the same term, and reaches c and d.')
       elect(script, 'e', 'c', 'd')
     },
@@ -113,9 +128,11 @@ export const electionScripts: readonly Scripted<State, Message>[] = [
       script.note('b votes for a, but its reply is delayed.')
       campaign(script, 'a')
       script.deliver(({ to }) => to === 'b')
+
       script.note('a times out and stands in the next term. Then b’s old vote arrives.')
       campaign(script, 'a')
       script.deliverLate(script.sent('b', 'RequestVoteReply', 'a'))
+
       script.note('c stands in that term too, and reaches b.')
       elect(script, 'c', 'b')
     },
@@ -130,6 +147,7 @@ export const electionScripts: readonly Scripted<State, Message>[] = [
         campaign(script, 'a')
         script.deliver(votesAmong('a', voter))
       }
+
       script.note('e stands in that term too, and reaches b and d.')
       elect(script, 'e', 'b', 'd')
     },

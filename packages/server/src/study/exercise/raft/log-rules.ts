@@ -2,6 +2,10 @@ import { majority, type NodeId } from 'synod/internal/core'
 import type { Rule, Step } from '../exercise.ts'
 import { commonLength, logText, termAt, type Message, type State } from './contract.ts'
 
+// The rules of the Raft paper about logs, committing and persistence. The monitor of `synod exercise raft` calls each
+// `check` after every step of a student's node, with the node's state `before` and `after` it. A returned text is the
+// mistake.
+
 type RaftRule = Rule<State, Message>
 
 export const noPlaceholder: RaftRule = {
@@ -15,8 +19,10 @@ const clientCommands: RaftRule = {
   text: 'In propose, a leader appends the command to its log with its current term, and returns true. Any other node returns false.',
   check({ id, handler, result, before, after }) {
     if (handler !== 'propose') return undefined
+
     const isLeader = before.role === 'leader'
     if (result !== isLeader) return `${id} is a ${before.role}, and its propose returned ${String(result)}.`
+
     const hasAppended = after.log[before.log.length]?.term === after.currentTerm
     if (hasAppended === isLeader) return undefined
     return `${id} is a ${before.role}, and appended ${hasAppended ? 'an' : 'no'} entry of term ${after.currentTerm} for a client.`
@@ -29,6 +35,7 @@ const requestsMatchLog: RaftRule = {
   check({ id, after, sent }) {
     for (const { message } of sent) {
       if (message.type !== 'AppendEntries') continue
+
       const { prevLogIndex, prevLogTerm, entries } = message
       if (termAt(after, prevLogIndex) !== prevLogTerm)
         return `${id} sent prevLogIndex ${prevLogIndex} with prevLogTerm ${prevLogTerm}, but has ${logText(after.log)}.`
@@ -45,15 +52,21 @@ const deleteOnlyConflicts: RaftRule = {
   check({ id, received, before, after }) {
     const kept = commonLength(before.log, after.log)
     if (kept === before.log.length) return undefined
+
+    const firstDeleted = kept + 1
     if (received?.type === 'AppendEntries' && received.term === after.currentTerm) {
+      // The request gives the leader's term at that index either as `prevLogTerm` or in an entry, if at all.
       const { prevLogIndex, prevLogTerm, entries } = received
-      const leaders = kept + 1 === prevLogIndex ? prevLogTerm : entries[kept - prevLogIndex]?.term
-      if (leaders !== undefined && leaders !== termAt(before, kept + 1)) {
+      const leaderTerm = firstDeleted === prevLogIndex ? prevLogTerm : entries[kept - prevLogIndex]?.term
+      const isConflict = leaderTerm !== undefined && leaderTerm !== termAt(before, firstDeleted)
+
+      if (isConflict) {
         if (after.log.length <= prevLogIndex + entries.length) return undefined
-        return `${id} replaced its entry ${kept + 1}, but kept old entries after it. It now has ${logText(after.log)}.`
+        return `${id} replaced its entry ${firstDeleted}, but kept old entries after it. It now has ${logText(after.log)}.`
       }
     }
-    return `${id} deleted its entry ${kept + 1}, although no entry from the leader conflicted with it.`
+
+    return `${id} deleted its entry ${firstDeleted}, although no entry from the leader conflicted with it.`
   },
 }
 
@@ -63,15 +76,20 @@ const consistencyCheck: RaftRule = {
   check({ id, received, before, after, sent }) {
     const reply = sent.map(({ message }) => message).find((message) => message.type === 'AppendEntriesReply')
     if (received?.type !== 'AppendEntries' || reply?.success !== true) return undefined
+
     const { prevLogIndex, prevLogTerm, entries, term } = received
     const end = prevLogIndex + entries.length
     if (termAt(before, prevLogIndex) !== prevLogTerm)
       return `${id} accepted a request with prevLogIndex ${prevLogIndex} and prevLogTerm ${prevLogTerm}, although it had ${logText(before.log)}.`
+
     if (after.log.length > Math.max(before.log.length, end))
       return `${id}’s log grew to ${after.log.length} entries, although the request ended at index ${end}.`
+
     const stored = prevLogIndex + commonLength(entries, after.log.slice(prevLogIndex))
     if (stored < Math.min(end, reply.matchIndex))
       return `${id} acknowledged entry ${stored + 1}, but does not have the leader’s entry at that index.`
+
+    // A follower may report another index than the end of the request, if that entry is committed or from this leader.
     const isKnownToMatch = reply.matchIndex <= before.commitIndex || termAt(after, reply.matchIndex) === term
     if (reply.matchIndex === end || (isKnownToMatch && reply.matchIndex > prevLogIndex)) return undefined
     return `${id} replied with matchIndex ${reply.matchIndex}, but the request shows that the logs match up to index ${end}.`
@@ -84,29 +102,34 @@ const followerCommit: RaftRule = {
   check({ id, handler, received, before, after }) {
     const { commitIndex } = after
     if (handler === 'start' || commitIndex === before.commitIndex) return undefined
+
     if (commitIndex < before.commitIndex) {
       // Taken literally, step 5 lowers commitIndex if a request ends early. That does no harm.
       const isLiteral = received?.type === 'AppendEntries' && received.leaderCommit > before.commitIndex
       return isLiteral ? undefined : `${id} lowered its commitIndex from ${before.commitIndex} to ${commitIndex}.`
     }
+
     if (after.role === 'leader') return undefined
     const text = `${id} raised its commitIndex to ${commitIndex}`
     if (received?.type !== 'AppendEntries') return `${text} as a ${after.role}, without a request from the leader.`
+
     const { prevLogIndex, prevLogTerm, entries, leaderCommit, term } = received
     if (commitIndex > leaderCommit) return `${text}, but leaderCommit was ${leaderCommit}.`
+
     // An entry from this leader's term implies that the whole log before it matches.
     if (commitIndex <= after.log.length && after.log.at(-1)?.term === term) return undefined
+
     if (termAt(before, prevLogIndex) !== prevLogTerm) return `${text} for a request that does not match its log.`
     const end = prevLogIndex + entries.length
-    return commitIndex > end
-      ? `${text}, but its log is known to match the leader’s only up to index ${end}.`
-      : undefined
+    if (commitIndex <= end) return undefined
+    return `${text}, but its log is known to match the leader’s only up to index ${end}.`
   },
 }
 
 /** Whether the leader has learned in its current term that a node stores an entry. */
 function isAcknowledged({ id, after, inbox }: Step<State, Message>, node: NodeId, index: number): boolean {
   if (node === id || index === 0) return true
+
   const reply = inbox.findLast(
     ({ from, message }) =>
       from === node &&
@@ -124,8 +147,11 @@ const matchIndexIsAcknowledged: RaftRule = {
   check(step) {
     const { id, received, before, after } = step
     if (after.role !== 'leader') return undefined
+
     for (const [peer, index] of Object.entries(after.matchIndex)) {
       if (isAcknowledged(step, peer, index)) continue
+
+      // Name the likely cause, if the step shows it.
       const text = `${id} has matchIndex ${index} for ${peer}, but ${peer} has not acknowledged that entry in term ${after.currentTerm}.`
       if (before.role !== 'leader') return `${text} ${id} has just been elected.`
       if (received?.type !== 'AppendEntriesReply') return text
@@ -143,6 +169,7 @@ const majorityCommit: RaftRule = {
   check(step) {
     const { id, nodes, before, after } = step
     if (after.role !== 'leader' || after.commitIndex <= before.commitIndex) return undefined
+
     const holders = nodes.filter((node) => isAcknowledged(step, node, after.commitIndex))
     if (holders.length >= majority(nodes.length)) return undefined
     return `${id} committed entry ${after.commitIndex}, which only ${holders.length} of ${nodes.length} nodes are known to have (${holders.join(', ')}).`
@@ -157,7 +184,9 @@ const applyInOrder: RaftRule = {
       const next = decidedBefore + i + 1
       if (index !== next) return `${id} decided index ${index}, but the next index to apply was ${next}.`
       if (index > after.commitIndex) return `${id} decided index ${index}, but its commitIndex is ${after.commitIndex}.`
-      const [given, stored] = [value, after.log[index - 1]?.command].map((command) => JSON.stringify(command))
+
+      const given = JSON.stringify(value)
+      const stored = JSON.stringify(after.log[index - 1]?.command)
       if (given !== stored) return `${id} decided ${given} at index ${index}, but its log has ${stored} there.`
     }
     return undefined
@@ -180,16 +209,21 @@ export const persistBeforeSending: RaftRule = {
   text: 'currentTerm, votedFor and the log must be on disk before a message relies on them. Call env.persist before env.send, and rebuild all three in restore.',
   check({ id, after, sent }) {
     for (const { to, message, durable } of sent) {
+      // A refusal promises nothing.
       if (message.type === 'RequestVoteReply' && !message.voteGranted) continue
       if (message.type === 'AppendEntriesReply' && !message.success) continue
+
       const text = `${id} sent ${message.type} to ${to}, but a crash at that moment would bring it back with`
       if (durable.currentTerm !== message.term)
         return `${text} currentTerm ${durable.currentTerm} instead of ${message.term}.`
+
       if (message.type === 'RequestVote' || message.type === 'RequestVoteReply') {
         if (durable.votedFor !== after.votedFor)
           return `${text} votedFor ${durable.votedFor} instead of ${after.votedFor}.`
         continue
       }
+
+      // The disk must have the entries that the message relies on, and none that the node has deleted.
       const needed =
         message.type === 'AppendEntries' ? message.prevLogIndex + message.entries.length : message.matchIndex
       if (commonLength(durable.log, after.log) < Math.max(needed, durable.log.length))
@@ -207,7 +241,8 @@ export const commitOwnTerm: RaftRule = {
     const { role, commitIndex, currentTerm } = after
     const term = termAt(after, commitIndex)
     if (role !== 'leader' || commitIndex <= before.commitIndex || term === currentTerm) return undefined
-    // The paper allows this exception.
+
+    // The paper allows a leader to commit an older entry that every node has.
     if (nodes.every((node) => isAcknowledged(step, node, commitIndex))) return undefined
     return `${id}, the leader of term ${currentTerm}, committed entry ${commitIndex} from term ${term} because a majority has it.`
   },

@@ -4,6 +4,9 @@ import { among } from '../script.ts'
 import { commonLength, type Message, type State } from './contract.ts'
 import { campaign, commit, depose, elect, replicate, replicationHint, votesAmong, type RaftScript } from './moves.ts'
 
+// The scripts for stages 2 to 4 of the Raft exercise. Each leads the student's nodes into a situation that invites one
+// mistake. They assert only progress, because the monitor checks every step against log-rules.ts.
+
 type Scripts = readonly Scripted<State, Message>[]
 
 /** Leaves a with the longest log, and b as the leader of a later term. */
@@ -11,8 +14,10 @@ function diverge(script: RaftScript): void {
   script.note('a is elected, and commits "x" on all nodes.')
   elect(script, 'a', 'b', 'c')
   commit(script, 'x', 'a', 'b', 'c')
+
   script.note('a is cut off, and appends five commands that reach nobody.')
   script.propose('a', 'p', 'q', 'r', 's', 't')
+
   script.note('b is elected, and commits "y" with c.')
   elect(script, 'b', 'c')
   commit(script, 'y', 'b', 'c')
@@ -23,10 +28,12 @@ function replicateUpTo(script: RaftScript, index: number, leader: NodeId, follow
   script.run({
     clocks: [leader],
     network: among(leader, follower),
-    alter: (message) =>
-      message.type === 'AppendEntries'
-        ? { ...message, entries: message.entries.slice(0, Math.max(0, index - message.prevLogIndex)) }
-        : message,
+    alter: (message) => {
+      if (message.type !== 'AppendEntries') return message
+
+      const count = Math.max(0, index - message.prevLogIndex)
+      return { ...message, entries: message.entries.slice(0, count) }
+    },
     until: () => (script.state(leader).matchIndex[follower] ?? 0) >= index,
     otherwise: `${leader}’s matchIndex for ${follower} did not reach ${index}.`,
     hint: replicationHint,
@@ -58,6 +65,7 @@ export const replicationScripts: Scripts = [
       replicate(script, 'a', 'b')
       script.deliverLate(script.sent('b', 'AppendEntriesReply', 'a'))
       script.runFor(100, { clocks: ['a'], network: among('a', 'b') })
+
       script.note('a can reach c again, and gets the command "y".')
       commit(script, 'y', 'a', 'b', 'c')
     },
@@ -68,6 +76,7 @@ export const replicationScripts: Scripts = [
     nodes: 3,
     play(script) {
       diverge(script)
+
       script.note('c is elected, can reach a again, and gets the command "z".')
       elect(script, 'c', 'b')
       commit(script, 'z', 'c', 'a', 'b')
@@ -82,9 +91,11 @@ export const replicationScripts: Scripts = [
       elect(script, 'a', 'b', 'c')
       commit(script, 'x', 'a', 'b', 'c')
       commit(script, 'y', 'a', 'b')
+
       script.note('c times out, and asks b for its vote.')
       campaign(script, 'c')
       script.deliver(votesAmong('b', 'c'))
+
       script.note('b times out, asks c for its vote, and gets the command "z".')
       elect(script, 'b', 'c')
       commit(script, 'z', 'b', 'c')
@@ -96,10 +107,12 @@ export const replicationScripts: Scripts = [
     nodes: 3,
     play(script) {
       diverge(script)
+
       script.note('a can reach c again. It steps down, times out, and asks c for its vote.')
       depose(script, 'a', 'c')
       campaign(script, 'a')
       script.deliver(votesAmong('a', 'c'))
+
       script.note('c times out, and asks a for its vote.')
       elect(script, 'c', 'a')
     },
@@ -115,8 +128,10 @@ export const replicationScripts: Scripts = [
       const early = script.sent('a', 'AppendEntries', 'b').filter(({ message }) => message.entries.length > 0)
       script.propose('a', 'y')
       replicate(script, 'a', 'b')
+
       script.note('Duplicates of a’s earlier requests reach b.')
       script.deliverLate(early.toReversed())
+
       script.note('c times out, and asks b for its vote.')
       campaign(script, 'c')
       script.deliver(votesAmong('b', 'c'))
@@ -128,8 +143,10 @@ export const replicationScripts: Scripts = [
     nodes: 3,
     play(script) {
       diverge(script)
+
       script.note('b reaches a again. Its requests are cut short, and end before the first entry that differs.')
-      replicateUpTo(script, commonLength(script.state('a').log, script.state('b').log), 'b', 'a')
+      const matching = commonLength(script.state('a').log, script.state('b').log)
+      replicateUpTo(script, matching, 'b', 'a')
     },
   },
   {
@@ -140,9 +157,11 @@ export const replicationScripts: Scripts = [
       script.note('a is elected, and appends twelve commands.')
       elect(script, 'a', 'b', 'c')
       script.propose('a', ...'opqrstuvwxyz'.split(''))
+
       script.note('Only the first two entries reach b. (Without a comparison function, sort puts 12 before 2.)')
       replicateUpTo(script, 2, 'a', 'b')
       script.runFor(100, { clocks: ['a'] })
+
       script.note('b is elected by c.')
       elect(script, 'b', 'c')
     },
@@ -156,8 +175,10 @@ export const replicationScripts: Scripts = [
       elect(script, 'a', 'b', 'c')
       commit(script, 'x', 'a', 'b', 'c')
       script.propose('a', 'y')
+
       script.note('Duplicates of b’s earlier replies reach a.')
       script.deliverLate(script.sent('b', 'AppendEntriesReply', 'a'))
+
       script.note('c is elected by b.')
       elect(script, 'c', 'b')
     },
@@ -171,15 +192,19 @@ export const replicationScripts: Scripts = [
       elect(script, 'a', 'b', 'c')
       script.propose('a', 'p', 'q', 'r')
       replicate(script, 'a', 'b')
+
       script.note('c is elected. Its command "x" replaces those entries in a’s log, but not in b’s.')
       elect(script, 'c', 'd', 'e')
       commit(script, 'x', 'c', 'a', 'd', 'e')
+
       script.note('a is elected again, and replicates "y" to d only.')
       elect(script, 'a', 'd', 'e')
       script.propose('a', 'y')
       replicate(script, 'a', 'd')
+
       script.note('Duplicates of b’s replies from a’s first term arrive.')
       script.deliverLate(script.sent('b', 'AppendEntriesReply', 'a'))
+
       script.note('e is elected by b and c.')
       elect(script, 'e', 'b', 'c')
     },
@@ -194,6 +219,7 @@ export const persistenceScripts: Scripts = [
     play(script) {
       script.note('a is elected with b’s vote.')
       elect(script, 'a', 'b')
+
       script.note('b restarts. Then c asks for its vote in the same term.')
       script.restart('b')
       campaign(script, 'c')
@@ -208,6 +234,7 @@ export const persistenceScripts: Scripts = [
       script.note('a is elected, and commits "x" with b.')
       elect(script, 'a', 'b', 'c')
       commit(script, 'x', 'a', 'b')
+
       script.note('All nodes restart. b is elected, and gets the command "y".')
       script.restart('a', 'b', 'c')
       elect(script, 'b', 'c')
@@ -220,8 +247,10 @@ export const persistenceScripts: Scripts = [
     nodes: 3,
     play(script) {
       diverge(script)
+
       script.note('b repairs a’s log.')
       replicate(script, 'b', 'a')
+
       script.note('a restarts, is elected, and gets the command "z".')
       script.restart('a')
       elect(script, 'a', 'c')
@@ -238,13 +267,16 @@ function spreadOldEntry(script: RaftScript): void {
   replicate(script, 'a', 'b')
   const index = script.state('a').log.length
   script.restart('a')
+
   script.note('e is elected by c and d. It appends "y", which reaches nobody, and restarts.')
   elect(script, 'e', 'c', 'd')
   script.propose('e', 'y')
   script.restart('e')
+
   script.note('a is elected again, and appends "z".')
   elect(script, 'a', 'b', 'c')
   script.propose('a', 'z')
+
   script.note('a’s requests are cut short after "x". So b and c have "x", but no entry of a’s new term.')
   for (const id of ['b', 'c']) replicateUpTo(script, index, 'a', id)
   script.runFor(100, { clocks: ['a'] })
@@ -257,6 +289,7 @@ export const commitScripts: Scripts = [
     nodes: 5,
     play(script) {
       spreadOldEntry(script)
+
       script.note('a is cut off. c and d elect e, because its last entry has a later term than "x".')
       elect(script, 'e', 'c', 'd')
       commit(script, 'w', 'e', 'b', 'c', 'd')
@@ -268,6 +301,7 @@ export const commitScripts: Scripts = [
     nodes: 5,
     play(script) {
       spreadOldEntry(script)
+
       script.note('a gets the command "w", and replicates its whole log to b and c.')
       commit(script, 'w', 'a', 'b', 'c')
     },

@@ -7,8 +7,9 @@ import { commonLength, type Message, type State } from './contract.ts'
 
 export type RaftScript = Script<State, Message>
 
+/** Selects the vote requests and their replies between these nodes. */
 export function votesAmong(...ids: NodeId[]): Filter<Message> {
-  return (one) => among(...ids)(one) && one.message.type.startsWith('RequestVote')
+  return (envelope) => among(...ids)(envelope) && envelope.message.type.startsWith('RequestVote')
 }
 
 /** Lets a node time out. Its requests stay in flight. */
@@ -51,6 +52,7 @@ export const replicationHint =
 export function replicate(script: RaftScript, leader: NodeId, ...followers: NodeId[]): void {
   const { log } = script.state(leader)
   const phase = { clocks: [leader], network: among(leader, ...followers), hint: replicationHint }
+
   for (const id of followers) {
     script.run({
       ...phase,
@@ -69,6 +71,7 @@ export function replicate(script: RaftScript, leader: NodeId, ...followers: Node
 export function commit(script: RaftScript, command: string, leader: NodeId, ...followers: NodeId[]): void {
   script.propose(leader, command)
   replicate(script, leader, ...followers)
+
   for (const id of [leader, ...followers]) {
     script.run({
       clocks: [leader, ...followers],

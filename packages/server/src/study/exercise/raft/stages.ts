@@ -9,10 +9,12 @@ import { commitScripts, persistenceScripts, replicationScripts } from './log-scr
 import { progressHint } from './progress-hint.ts'
 import { slowRepair, timerScripts } from './timer-scripts.ts'
 
+/** The five safety properties in Figure 3 of the Raft paper. */
 const figure3 = raftInvariants(({ role, currentTerm, log, commitIndex }: State) => {
   return { isLeader: role === 'leader', currentTerm, log, commitIndex }
 })
 
+/** The Raft exercise: Figure 2 of Ongaro and Ousterhout's paper, in four stages. */
 export const raft: Exercise<State, Message> = {
   name: 'raft',
   className: 'Raft',

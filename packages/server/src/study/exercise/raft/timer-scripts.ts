@@ -3,12 +3,14 @@ import type { Scripted } from '../exercise.ts'
 import type { Message, State } from './contract.ts'
 import { campaign, commit, elect, type RaftScript } from './moves.ts'
 
-// Which messages restart the election timer. A mistake here only delays elections, so random runs rarely fail.
+// The scripts of the Raft exercise that check which messages restart the election timer. A mistake here only delays
+// elections, so random runs rarely fail.
 // The scripts watch for elections instead of calls of setTimer, because a solution may compare deadlines on each tick.
 
 const hint =
   'A follower restarts its election timer when it grants a vote, and on every AppendEntries from the current leader, even if the logs do not match. Refusing a vote or an outdated leader is not a reason to restart it (Figure 2, Followers).'
 
+// Together, these last several times as long as the longest election timeout.
 const intervalMs = 50
 const intervals = 40
 
@@ -16,7 +18,8 @@ const intervals = 40
 function timesOut(script: RaftScript, id: NodeId, disturb: () => void): boolean {
   for (let i = 0; i < intervals; i++) {
     disturb()
-    if (script.runFor(intervalMs, { clocks: [id], until: () => script.state(id).role === 'candidate' })) return true
+    const hasTimedOut = script.runFor(intervalMs, { clocks: [id], until: () => script.state(id).role === 'candidate' })
+    if (hasTimedOut) return true
   }
   return false
 }
@@ -46,6 +49,7 @@ export const timerScripts: readonly Scripted<State, Message>[] = [
         campaign(script, 'a')
         repeat(script, 'a', 'RequestVote', 'b')
       }
+
       if (timesOut(script, 'b', ask))
         script.fail(`b started an election within ${intervalMs} ms of a request that deserved its vote.`, hint)
     },
@@ -58,6 +62,7 @@ export const timerScripts: readonly Scripted<State, Message>[] = [
       script.note('a and c stand in the same term. b votes for a, which is then cut off.')
       campaign(script, 'c')
       elect(script, 'a', 'b')
+
       script.note(`A duplicate of c’s request reaches b every ${intervalMs} ms.`)
       if (!timesOut(script, 'b', () => repeat(script, 'c', 'RequestVote', 'b')))
         script.fail('b did not start an election, although it heard only from a candidate that it refused.', hint)
@@ -72,6 +77,7 @@ export const timerScripts: readonly Scripted<State, Message>[] = [
       elect(script, 'a', 'b', 'c')
       awaitHeartbeat(script, 'a', 'c')
       elect(script, 'b', 'c')
+
       script.note(`a’s heartbeat reaches c every ${intervalMs} ms. The replies are lost.`)
       if (!timesOut(script, 'c', () => repeat(script, 'a', 'AppendEntries', 'c')))
         script.fail('c did not start an election, although it heard only from the leader of an earlier term.', hint)
@@ -89,6 +95,7 @@ export const slowRepair: Scripted<State, Message> = {
     commit(script, 'x', 'a', 'b')
     elect(script, 'b', 'c')
     awaitHeartbeat(script, 'b', 'c')
+
     script.note(`b’s AppendEntries reaches c every ${intervalMs} ms. The replies are lost.`)
     if (timesOut(script, 'c', () => repeat(script, 'b', 'AppendEntries', 'c')))
       script.fail(`c started an election within ${intervalMs} ms of hearing from its leader b.`, hint)
