@@ -22,22 +22,23 @@ const applyAdvice = 'Whenever commitIndex advances, a node calls env.decide for 
  * follows a command from the election to the state machine, and names the first stage that is stuck.
  */
 export function progressHint(states: ReadonlyMap<NodeId, State>): string {
-  const nodes = [...states].map(([id, state]) => ({ id, ...state }))
-  const latestTerm = Math.max(...nodes.map(({ currentTerm }) => currentTerm))
-  const leader = nodes.find(({ role, currentTerm }) => role === 'leader' && currentTerm === latestTerm)
-  if (leader === undefined) return `These nodes have no leader in term ${latestTerm}. ${electionAdvice}`
+  const latestTerm = Math.max(...Array.from(states.values(), ({ currentTerm }) => currentTerm))
+  const elected = [...states].find(([, { role, currentTerm }]) => role === 'leader' && currentTerm === latestTerm)
+  if (elected === undefined) return `These nodes have no leader in term ${latestTerm}. ${electionAdvice}`
+  const [leaderId, leader] = elected
 
-  for (const { id, log } of nodes) {
+  for (const [id, { log }] of states) {
     const missing = leader.log.length - commonLength(leader.log, log)
-    if (missing > backlogMax) return `${id} lacks ${missing} entries of its leader ${leader.id}. ${replicationAdvice}`
+    if (missing > backlogMax) return `${id} lacks ${missing} entries of its leader ${leaderId}. ${replicationAdvice}`
   }
 
   if (leader.log.length - leader.commitIndex > backlogMax)
-    return `The leader ${leader.id} has replicated its log, but has not committed entry ${leader.commitIndex + 1}. ${commitAdvice}`
+    return `The leader ${leaderId} has replicated its log, but has not committed entry ${leader.commitIndex + 1}. ${commitAdvice}`
 
-  const lagging = nodes.find(({ commitIndex }) => leader.commitIndex - commitIndex > backlogMax)
-  if (lagging !== undefined)
-    return `The leader has committed entry ${leader.commitIndex}, but ${lagging.id}’s commitIndex is ${lagging.commitIndex}. ${followerAdvice}`
+  for (const [id, { commitIndex }] of states) {
+    if (leader.commitIndex - commitIndex > backlogMax)
+      return `The leader has committed entry ${leader.commitIndex}, but ${id}’s commitIndex is ${commitIndex}. ${followerAdvice}`
+  }
 
   return `The logs are replicated and committed, but not every node has applied them. ${applyAdvice}`
 }
