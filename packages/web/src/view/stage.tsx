@@ -28,6 +28,18 @@ export function Stage({ picture: Drawing, omitted, focus, ...shown }: StageProps
     measure()
     return () => observer.disconnect()
   }, [])
+
+  useLayoutEffect(() => {
+    const element = holder.current
+    if (element === null || focus.length === 0) return
+
+    scrollToHighlights(element)
+
+    // Two runs at once are in a frame that scrolls too.
+    const comparison = element.closest('.comparison')
+    if (comparison !== null) scrollToHighlights(comparison)
+  }, [focus, size])
+
   const part = (...names: readonly string[]): string => (focus.some((each) => matches(each, names)) ? 'lit' : '')
   return (
     <div class="stage">
@@ -44,4 +56,23 @@ export function Stage({ picture: Drawing, omitted, focus, ...shown }: StageProps
       </div>
     </div>
   )
+}
+
+/** The space to keep between a highlight and the edge of its frame, in pixels. */
+const highlightMargin = 8
+
+/**
+ * On a small screen, a picture is taller than its frame. This scrolls down just far enough to show the highlighted
+ * parts. If they do not quite fit, they are centered.
+ */
+function scrollToHighlights(frame: Element): void {
+  frame.scrollTop = 0
+  const visible = frame.getBoundingClientRect()
+  const boxes = Array.from(frame.querySelectorAll('.lit'), (highlight) => highlight.getBoundingClientRect())
+
+  const hiddenBelow = Math.max(...boxes.map(({ bottom }) => bottom)) + highlightMargin - visible.bottom
+  const spareAbove = Math.min(...boxes.map(({ top }) => top)) - highlightMargin - visible.top
+  if (hiddenBelow <= 0) return
+
+  frame.scrollTop = hiddenBelow <= spareAbove ? hiddenBelow : (hiddenBelow + spareAbove) / 2
 }

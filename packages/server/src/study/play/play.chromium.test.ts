@@ -56,22 +56,24 @@ interface Screen {
 async function open(hash: string, { width, height, ...options }: Screen = screens[0]): Promise<Page> {
   const context = await browser.newContext({ viewport: { width, height }, ...options })
   const page = await context.newPage()
+
   const unwanted: string[] = []
-  page.on(
-    'request',
-    (request) => void (request.url().startsWith(new URL(address).origin) || unwanted.push(request.url())),
-  )
+  page.on('request', (request) => {
+    if (!request.url().startsWith(new URL(address).origin)) unwanted.push(request.url())
+  })
   page.on('pageerror', (error) => void unwanted.push(error.message))
   page.on('console', (message) => void unwanted.push(message.text()))
   onTestFinished(async () => {
     await context.close()
     expect(unwanted).toEqual([])
   })
+
   await page.goto(`${address}${hash}`)
   await page.locator('h1').waitFor()
   return page
 }
 
+/** Presses Save, and returns the text of the downloaded replay file. */
 async function saved(page: Page): Promise<string> {
   const saving = page.waitForEvent('download')
   await page.getByRole('button', { name: 'Save' }).click()
@@ -115,19 +117,22 @@ const playSteps = `(async () => {
 describe.each(screens)('on $name', (screen) => {
   test('each lesson plays to its end, and the front page remembers it', { timeout: 300_000 }, async () => {
     const page = await open('', screen)
-    const own = lessons.filter((_, i) => screens[i % 2] === screen)
-    for (const name of own) {
+    const assigned = lessons.filter((_, i) => screens[i % 2] === screen)
+
+    for (const name of assigned) {
       await page.evaluate(`location.hash = 's=${name}'`)
       await page.locator(`header a[href^="#s=${name}&"]`).waitFor({ state: 'attached' })
       expect(await page.evaluate(playSteps), name).toEqual([])
+
       await page.evaluate(`document.querySelectorAll('.quiz button').forEach((answer) => answer.click())`)
       expect(await accessibilityViolations(page), name).toEqual([])
       await page.keyboard.press('ArrowRight')
       expect(await heading(page), name).toBe('Your turn')
     }
+
     await page.getByRole('link', { name: '‹ Lessons' }).click()
     await page.reload()
-    await page.getByText(`${own.length} of ${lessons.length} lessons finished`).waitFor()
+    await page.getByText(`${assigned.length} of ${lessons.length} lessons finished`).waitFor()
     expect(await isTooWide(page)).toBe(false)
     expect(await accessibilityViolations(page)).toEqual([])
   })
@@ -136,6 +141,7 @@ describe.each(screens)('on $name', (screen) => {
     const page = await open('#s=a-leader-is-lost&step=99', screen)
     const source = await page.getByRole('link', { name: 'raft/election.ts' }).getAttribute('href')
     expect(await (await fetch(`${address}${source}`)).text()).toContain(`id="${source?.split('#')[1]}"`)
+
     await page.getByRole('link', { name: 'Try the challenge' }).click()
     await page.getByRole('button', { name: 'Freeze' }).click()
     await expect.poll(() => heading(page)).toBe('a freezes')
@@ -143,6 +149,7 @@ describe.each(screens)('on $name', (screen) => {
     await page.locator('.solved .explanation').waitFor()
     expect(await isTooWide(page)).toBe(false)
     expect(await accessibilityViolations(page)).toEqual([])
+
     await page.getByRole('link', { name: '‹ Lessons' }).click()
     await page.getByText(`1 of ${lessons.length} lessons finished`).waitFor()
   })
@@ -150,9 +157,11 @@ describe.each(screens)('on $name', (screen) => {
   test('several rules that are off share one banner', async () => {
     const page = await open('#s=a-leader-is-lost&t=0', screen)
     for (let i = 0; i < 3; i++) await page.locator('.rules input').nth(i).click()
+
     const summary = page.getByText('3 rules are off')
     await summary.waitFor()
     expect(await page.locator('.rule-off:visible').count()).toBe(0)
+
     await summary.click()
     expect(await page.locator('.rule-off:visible').count()).toBe(3)
   })
@@ -161,9 +170,11 @@ describe.each(screens)('on $name', (screen) => {
     const [name, , edits = {}] = classicMistakes['counts a duplicate vote'] ?? []
     const checks = checksOf(raft, 1).filter((check) => check.name === name)
     const failure = await firstFailure(checks, solutionOf('raft', edits))
+
     const page = await open('', screen)
     const buffer = Buffer.from(failure?.replay ?? '')
     await page.locator('input[type=file]').setInputFiles({ name: 'run.json', mimeType: 'application/json', buffer })
+
     const button = page.getByRole('button', { name: 'Go back to the mistake' })
     expect((await button.boundingBox())?.y).toBeLessThan(screen.height / 2)
     await button.click()
@@ -173,47 +184,75 @@ describe.each(screens)('on $name', (screen) => {
   test('a click on a message opens it, with Drop and Delay on screen', async () => {
     const page = await open('#s=a-leader-is-lost&t=900', screen)
     await page.getByRole('button', { name: 'Write' }).click()
+
     await page.locator('.message-target').last().click()
     for (const name of ['Drop', 'Delay']) {
       const box = await page.getByRole('button', { name }).boundingBox()
       expect(box && box.y + box.height).toBeLessThan(screen.height)
     }
     expect(await accessibilityViolations(page)).toEqual([])
+
     await page.getByRole('button', { name: 'Drop' }).click()
     await page.getByText(/^Sent at .*, lost$/).waitFor()
   })
 })
 
+// These steps are taller than the screen, because of banners, a second run, or highlights that are far apart.
+test.each(['figure-8&step=10', 'joint-consensus&step=5', 'raft-and-multi-paxos&step=3', 'proof-of-stake&step=8'])(
+  'the highlights of %s are in view on a phone with the browser’s bars',
+  async (step) => {
+    const page = await open(`#s=${step}`, { ...screens[1], height: 664 })
+    await page.locator('.lit').first().waitFor()
+
+    const smallestVisibleShare = (): Promise<number> =>
+      page.evaluate<number>(`new Promise((resolve) => {
+        const observer = new IntersectionObserver((entries) => resolve(Math.min(...entries.map((entry) => entry.intersectionRatio))))
+        for (const highlight of document.querySelectorAll('.lit')) observer.observe(highlight)
+      })`)
+
+    await expect.poll(smallestVisibleShare).toBeGreaterThan(0.5)
+  },
+)
+
 test('the arrow keys turn the pages of a lesson, which highlights a step when its animation ends', async () => {
   const page = await open('', { ...screens[0], reducedMotion: 'no-preference' })
   await page.locator('li a[href="#s=figure-8"]').click()
   await page.locator('.lit').first().waitFor()
+
   await page.keyboard.press('ArrowRight')
   await page.locator('.log-entry.lit').first().waitFor()
   expect(page.url()).toMatch(/#s=figure-8&step=2$/)
+
   await page.keyboard.press('ArrowLeft')
   expect(page.url()).toMatch(/#s=figure-8$/)
 })
 
 test('free play works by keyboard', async () => {
   const page = await open('#s=a-leader-is-lost&t=800')
+
   for (const name of ['Pause (Space)', 'Play (Space)']) {
     await page.keyboard.press('Space')
     await page.getByRole('button', { name }).waitFor()
   }
+
   const before = await heading(page)
+  // Select the third member, and cut it off.
   await page.keyboard.press('3')
   await page.keyboard.press('x')
   await expect.poll(() => heading(page)).toBe('The network is cut between c and the others')
+
+  // Undo.
   await page.keyboard.press('z')
   await expect.poll(() => heading(page)).toBe(before)
 })
 
 test('switching a rule off shows the damage, and links to the line of code', async () => {
   const page = await open('#s=figure-8&t=4500')
+
   await page.getByLabel('Commit only entries of the current term').click()
   await expect.poll(() => page.locator('.banners').textContent()).toContain('Invariant violated: leader completeness')
   expect(await heading(page)).toBe('The committed write x\u00A0=\u00A01 is lost')
+
   const expression = await page.locator('.rule-off del').textContent()
   await page.goto(`${address}${await page.getByRole('link', { name: 'Source' }).getAttribute('href')}`)
   expect(await page.locator(':target').textContent()).toContain(expression)
@@ -222,10 +261,12 @@ test('switching a rule off shows the damage, and links to the line of code', asy
 
 test('neither the last page nor “Show me” finishes a lesson', async () => {
   const page = await open('#s=a-leader-is-lost&step=99')
+
   await page.getByRole('link', { name: 'Try the challenge' }).click()
   await page.getByRole('button', { name: 'Show me' }).click()
   await page.getByRole('button', { name: 'See the result' }).click()
   await expect.poll(() => heading(page)).toContain('both believe that they lead')
+
   await page.getByRole('link', { name: '‹ Lessons' }).click()
   await page.getByText(`0 of ${lessons.length} lessons finished`).waitFor()
 })
@@ -233,19 +274,24 @@ test('neither the last page nor “Show me” finishes a lesson', async () => {
 test('the moves in a challenge survive Back, Copy link and a reload, and the focus is not lost', async () => {
   const page = await open('#s=a-leader-is-lost&challenge')
   const moved = page.getByRole('heading', { name: 'a freezes' })
+
   await page.getByRole('button', { name: 'Freeze' }).click()
   await moved.waitFor()
+
   await page.getByRole('link', { name: '‹ Lessons' }).click()
   await moved.waitFor({ state: 'detached' })
   await page.goBack()
   await moved.waitFor()
+
   await page.getByRole('button', { name: 'Copy link' }).click()
   await page.waitForURL(/#r=/)
   await page.reload()
   await moved.waitFor()
+
   await page.getByRole('button', { name: 'Undo' }).press('Enter')
   await moved.waitFor({ state: 'detached' })
   expect(await page.locator(':focus').textContent()).toBe('Undo')
+
   await page.getByRole('button', { name: 'Show me' }).press('Enter')
   await page.locator('.challenge:focus .solution').waitFor()
 })
@@ -254,10 +300,12 @@ test('a lesson that loads slowly says so, and a failure is explained on screen',
   const page = await browser.newPage()
   onTestFinished(() => page.close())
   await page.goto(address)
+
   await page.route(/raft-subject/, async (route) => {
     await page.getByText('Loading…').waitFor()
     await route.abort()
   })
+
   await page.locator('li a[href="#s=figure-8"]').click()
   const note = page.getByText('Part of the playground could not be loaded')
   await note.waitFor()
@@ -268,6 +316,7 @@ test('the manual opens, and all of its links lead to a file', async () => {
   const page = await open('')
   await page.getByRole('link', { name: 'Manual' }).click()
   await page.getByRole('heading', { name: 'Playground', exact: true }).waitFor()
+
   const manual = join(site, 'manual')
   for (const name of readdirSync(manual).filter((file) => file.endsWith('.html'))) {
     const html = readFileSync(join(manual, name), 'utf8')
@@ -279,10 +328,12 @@ test('the manual opens, and all of its links lead to a file', async () => {
 
 test('a link from a phone shows the same run elsewhere, and the simulator replays a saved one', async () => {
   const page = await open('#s=cut-in-two&t=1250', screens[1])
+
   await page.getByRole('button', { name: 'b', exact: true }).click()
   await page.getByRole('button', { name: 'Crash', exact: true }).click()
   await expect.poll(() => heading(page)).toBe('b crashes')
   const story = await page.locator('.story').textContent()
+
   await page.getByRole('button', { name: 'Copy link' }).click()
   await expect.poll(() => page.url()).toContain('#r=')
   const there = await open(new URL(page.url()).hash)
@@ -294,12 +345,14 @@ test('a link from a phone shows the same run elsewhere, and the simulator replay
 
 test('the browser and the command line compute the same trace for each protocol', async () => {
   const page = await open('')
+
   const byProtocol = new Map(
     lessons.flatMap((name) => {
       const { plan } = JSON.parse(readFileSync(join(web, 'scenarios', `${name}.json`), 'utf8')) as { plan?: Plan }
       return plan === undefined || 'without' in plan ? [] : [[plan.protocol, name] as const]
     }),
   )
+
   for (const [protocol, name] of byProtocol) {
     await page.goto(`${address}#s=${name}&t=1000`)
     await page.locator(`header a[href="#s=${name}"]`).waitFor()
@@ -312,32 +365,35 @@ test.each([
   ['two-liars.json', 'Both values are proposed in round 1'],
   ['two-registers.json', 'No order of the operations explains the answers'],
 ])('synod play %s shows what is wrong', async (file, violation) => {
-  const own = synod(['play', join(web, 'testdata', file), '--no-open'])
-  const [, url = ''] = await own.said(/at (http:\S+)#file/)
+  const command = synod(['play', join(web, 'testdata', file), '--no-open'])
+  const [, url = ''] = await command.said(/at (http:\S+)#file/)
   const page = await browser.newPage()
+
   await page.goto(`${url}#file`)
   await expect.poll(() => page.locator('h1').textContent()).toBe(violation)
+
   await page.close()
-  own.signal('SIGINT')
-  await own.ended()
+  command.signal('SIGINT')
+  await command.ended()
 })
 
 test('synod play opens the first lesson of a chapter, even beside a folder of that name', async () => {
   using folder = temporaryFolder()
   mkdirSync(join(folder.path, 'raft'))
 
-  const own = synod(['play', 'raft', '--no-open'], { directory: folder.path })
-  onTestFinished(() => own.kill())
+  const command = synod(['play', 'raft', '--no-open'], { directory: folder.path })
+  onTestFinished(() => command.kill())
 
-  const [, lesson] = await own.said(/#s=(\S+)\n/)
+  const [, lesson] = await command.said(/#s=(\S+)\n/)
   expect(lesson).toBe('a-leader-is-lost')
 })
 
 test('synod play opens a lesson by its name, and suggests one for a typo', async () => {
-  const own = synod(['play', 'figure-8', '--no-open'])
-  await own.said(/at http:\S+#s=figure-8\n/)
-  own.signal('SIGINT')
-  await own.ended()
+  const command = synod(['play', 'figure-8', '--no-open'])
+  await command.said(/at http:\S+#s=figure-8\n/)
+  command.signal('SIGINT')
+  await command.ended()
+
   expect(await runHere(['play', 'figure-9'])).toMatchObject({
     code: 2,
     stderr: expect.stringContaining('did you mean figure-8?'),
@@ -346,26 +402,32 @@ test('synod play opens a lesson by its name, and suggests one for a typo', async
 
 test('synod play shows a run of a user’s protocol that shares its name with a built-in one', async () => {
   using folder = temporaryFolder()
-  const [file, module] = [join(folder.path, 'run.json'), join(web, '../../examples/paxos.ts')]
+  const file = join(folder.path, 'run.json')
+  const module = join(web, '../../examples/paxos.ts')
   const protocol = await findProtocol(module)
   const plan = protocol.draw(1, { nodes: 3, duration: 2000, without: 'all' })
   const artefact = { plan, violation: undefined, trace: protocol.run(plan).trace.hash }
   // Older releases wrote no recording, so their files need the module.
   writeArtefactFile(file, artefact)
-  const own = synod(['play', file, '--protocol', module, '--no-open'])
-  const [, url = ''] = await own.said(/at (http:\S+#file)/)
+
+  const command = synod(['play', file, '--protocol', module, '--no-open'])
+  const [, url = ''] = await command.said(/at (http:\S+#file)/)
   const page = await browser.newPage()
+
   await page.goto(url)
   await page.getByRole('rowheader', { name: 'promises' }).waitFor()
   const decision = await heading(page)
   expect(decision).toMatch(/ decides (red|green|blue)/)
   expect(await page.locator('.note, .banners').allTextContents()).toEqual(['', ''])
+
   await page.locator('input[type=file]').setInputFiles(file)
   await expect.poll(() => page.locator('.note').textContent()).toContain('npx synod play run.json --protocol')
-  await page.close()
-  own.signal('SIGINT')
-  await own.ended()
 
+  await page.close()
+  command.signal('SIGINT')
+  await command.ended()
+
+  // With a recording, the page shows the same run without the module.
   writeArtefactFile(file, artefact, protocol.record?.(plan))
   const other = await open('')
   await other.locator('input[type=file]').setInputFiles(file)
@@ -374,7 +436,7 @@ test('synod play shows a run of a user’s protocol that shares its name with a 
 })
 
 /** Returns the compressed size of everything that the page has loaded, in kilobytes. */
-async function loaded(page: Page): Promise<number> {
+async function loadedKilobytes(page: Page): Promise<number> {
   const paths = await page.evaluate<string[]>(
     `performance.getEntriesByType('resource').map(({ name }) => new URL(name).pathname)`,
   )
@@ -384,12 +446,13 @@ async function loaded(page: Page): Promise<number> {
 
 test('the front page is small, and a lesson loads only its own protocol', async () => {
   const page = await open('')
-  expect(await loaded(page)).toBeLessThan(80)
+  expect(await loadedKilobytes(page)).toBeLessThan(80)
+
   await page.goto(`${address}#s=figure-8`)
   await page.locator('.logs').waitFor()
   const files = await page.evaluate<string>(`performance.getEntriesByType('resource').map(({ name }) => name).join()`)
   expect(new Set(files.match(/[a-z-]+-subject/g))).toEqual(new Set(['raft-subject']))
-  expect(await loaded(page)).toBeLessThan(215)
+  expect(await loadedKilobytes(page)).toBeLessThan(215)
 })
 
 test('an invalid replay file is rejected with the reason, and leaves the page unchanged', async () => {
@@ -397,6 +460,7 @@ test('an invalid replay file is rejected with the reason, and leaves the page un
   const file = join(folder.path, 'run.json')
   writeFileSync(file, '<b>no run</b>')
   const page = await open('')
+
   await page.locator('input[type=file]').setInputFiles(file)
   await expect.poll(() => page.locator('.note').textContent()).toMatch(/^run.json cannot be replayed: not JSON/)
   expect(await page.locator('h1').textContent()).not.toBe('')
