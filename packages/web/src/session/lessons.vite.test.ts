@@ -216,3 +216,11 @@ test('a stale read is drawn as a failure', async () => {
     'told: x = 1 is-failed',
   ])
 })
+
+test('the lesson in which a restarted member applies entries on its own calls that an extension of Raft', async () => {
+  const { steps } = await readLesson('log-replication')
+
+  const restart = steps.find(({ text }) => text.includes('{c} restarts'))
+
+  expect(restart?.text).toMatch(/`commitIndex`.*extension/)
+})
