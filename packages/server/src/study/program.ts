@@ -25,12 +25,18 @@ export function addLab(program: Command, done: Done): void {
  * the flags of `explore`. Loading all protocols takes time, so this does nothing unless `argv` needs those parts.
  */
 export async function addRegisteredProtocols(program: Command, argv: readonly string[]): Promise<void> {
-  const name = argv[argv[2] === 'help' ? 3 : 2]
+  // `argv` is `node synod COMMAND …` or `node synod help COMMAND`.
+  const invoked = argv[2] === 'help' ? argv[3] : argv[2]
+
   for (const command of program.commands) {
-    if (command.name() === 'explore' && (name === 'explore' || name === 'completion'))
-      (await import('./explore/help.ts')).addModels(command, argv)
-    if (command.name() === 'simulate' && name === 'simulate') {
-      const names = (await import('./simulate/protocols.ts')).protocols.map((protocol) => protocol.name)
+    if (command.name() === 'explore' && (invoked === 'explore' || invoked === 'completion')) {
+      const { addModels } = await import('./explore/help.ts')
+      addModels(command, argv)
+    }
+
+    if (command.name() === 'simulate' && invoked === 'simulate') {
+      const { protocols } = await import('./simulate/protocols.ts')
+      const names = protocols.map(({ name }) => name)
       for (const argument of command.registeredArguments)
         argument.description = `One of ${names.join(', ')}, server, or a file with your own protocol (default: raft)`
     }

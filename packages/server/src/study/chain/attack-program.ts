@@ -7,7 +7,7 @@ import type { Setting } from '../../config/options.ts'
 import type { DoubleSpendOptions, GrowthOptions, SelfishOptions, TimewarpOptions } from './attack.ts'
 import type { BalancingOptions, LeakOptions, SplitOptions, TwoBlocksOptions } from './stake-attacks.ts'
 
-/** Adds `chain attack`. Its code is loaded only when it runs. */
+/** Adds `synod chain attack`, with a subcommand for each built-in attack. Their code is loaded only when they run. */
 export function addAttack(chain: Command, done: Done): void {
   const attack = addCommand(chain, 'attack', 'Simulate an attack on a blockchain.', [])
     .addHelpText(
@@ -39,7 +39,7 @@ Examples:
     .action(async (name: string | undefined) => done(await (await import('./attack.ts')).attackNamed(name)))
 
   addCommand(attack, 'double-spend', 'Reverse a payment that has been confirmed.', [
-    share(0.3),
+    shareFlag(0.3),
     {
       flag: '--confirmations',
       argument: 'blocks',
@@ -48,13 +48,13 @@ Examples:
       description: 'Number of blocks that the merchant waits for',
       environment: false,
     },
-    ...sample('races', 1_000_000),
+    ...samplingFlags('races', 1_000_000),
   ])
     .addHelpText('after', '\nExample:\n  synod chain attack double-spend --share 0.1 --confirmations 2')
     .action(async (options: DoubleSpendOptions) => done(await (await import('./attack.ts')).doubleSpend(options)))
 
   addCommand(attack, 'selfish', 'Withhold blocks to earn more than a fair share of the chain.', [
-    share(0.35),
+    shareFlag(0.35),
     {
       flag: '--followed',
       argument: 'part',
@@ -63,12 +63,13 @@ Examples:
       description: "Fraction of honest miners that build on the attacker's block in a tie",
       environment: false,
     },
-    ...sample('rounds', 200_000),
+    ...samplingFlags('rounds', 200_000),
   ])
     .addHelpText('after', '\nExample:\n  synod chain attack selfish --share 0.4 --followed 0.5')
     .action(async (options: SelfishOptions) => done(await (await import('./attack.ts')).selfish(options)))
 
   addGrowth(attack, done)
+  addStakeAttacks(attack, done)
   addTimewarp(attack, done)
 }
 
@@ -90,12 +91,10 @@ function addGrowth(attack: Command, done: Done): void {
       description: 'Number of miners, all with equal hash power; the exact value assumes very many',
       environment: false,
     },
-    ...sample('blocks', 200_000),
+    ...samplingFlags('blocks', 200_000),
   ])
     .addHelpText('after', '\nExample:\n  synod chain attack growth --blocks-per-delay 0.5 --miners 4')
     .action(async (options: GrowthOptions) => done(await (await import('./attack.ts')).growth(options)))
-
-  addStakeAttacks(attack, done)
 }
 
 /** Adds the attacks on proof of stake and delegated proof of stake. */
@@ -103,21 +102,25 @@ function addStakeAttacks(attack: Command, done: Done): void {
   addCommand(attack, 'nothing-at-stake', 'Vote on both sides of a fork.', [])
     .addHelpText('after', '\nExample:\n  synod chain attack nothing-at-stake')
     .action(async () => done((await import('./stake-attacks.ts')).nothingAtStake()))
+
   addCommand(attack, 'two-blocks', 'Sign two blocks for one slot, and spend the same money in both.', [
-    count('slots', 100, 1, 1000, 'Number of slots, a quarter of which belong to the attacker'),
+    countFlag('slots', 100, 1, 1000, 'Number of slots, a quarter of which belong to the attacker'),
   ])
     .addHelpText('after', '\nExample:\n  synod chain attack two-blocks --slots 40')
     .action(async (options: TwoBlocksOptions) => done((await import('./stake-attacks.ts')).twoBlocks(options)))
+
   addCommand(attack, 'long-range', "Forge a history with former validators' keys.", [])
     .addHelpText('after', '\nExample:\n  synod chain attack long-range')
     .action(async () => done((await import('./stake-attacks.ts')).longRange()))
+
   addCommand(attack, 'balancing', 'Time a few votes to keep honest validators split.', [
-    count('slots', 64, 1, 10_000, 'Maximum number of slots'),
+    countFlag('slots', 64, 1, 10_000, 'Maximum number of slots'),
   ])
     .addHelpText('after', '\nExample:\n  synod chain attack balancing --slots 100')
     .action(async (options: BalancingOptions) => done((await import('./stake-attacks.ts')).balancing(options)))
+
   addCommand(attack, 'leak', 'Partition the network until both halves finalize blocks.', [
-    count(
+    countFlag(
       'quotient',
       100,
       1,
@@ -127,11 +130,12 @@ function addStakeAttacks(attack: Command, done: Done): void {
   ])
     .addHelpText('after', '\nExample:\n  synod chain attack leak --quotient 1000')
     .action(async (options: LeakOptions) => done((await import('./stake-attacks.ts')).leak(options)))
+
   addCommand(
     attack,
     'split',
     "Delay honest producers' blocks until two branches are irreversible.",
-    sample('runs', 5000, 10),
+    samplingFlags('runs', 5000, 10),
   )
     .addHelpText(
       'after',
@@ -144,7 +148,7 @@ Example:
     .action(async (options: SplitOptions) => done(await (await import('./stake-attacks.ts')).split(options)))
 }
 
-function count(name: string, fallback: number, min: number, max: number, description: string): Setting {
+function countFlag(name: string, fallback: number, min: number, max: number, description: string): Setting {
   return {
     flag: `--${name}`,
     argument: 'count',
@@ -170,7 +174,8 @@ function addTimewarp(attack: Command, done: Done): void {
     .action(async (options: TimewarpOptions) => done((await import('./attack.ts')).timewarpAttack(options)))
 }
 
-function share(fallback: number): Setting {
+/** The attacker's share of the hash power. */
+function shareFlag(fallback: number): Setting {
   return {
     flag: '--share',
     argument: 'part',
@@ -181,7 +186,8 @@ function share(fallback: number): Setting {
   }
 }
 
-function sample(unit: string, fallback: number, min = 1000): Setting[] {
+/** The flags of an attack that is measured by random trials: their number, and the seed. */
+function samplingFlags(unit: string, fallback: number, min = 1000): Setting[] {
   return [
     {
       flag: `--${unit}`,
@@ -202,11 +208,12 @@ function sample(unit: string, fallback: number, min = 1000): Setting[] {
   ]
 }
 
+/** Returns a parser for a number in this range. */
 function between(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = Number(text)
-    if (text.trim() === '' || !(value >= min && value <= max))
-      throw new InvalidArgumentError(`Expected a number from ${min} to ${max}.`)
+    const isInRange = text.trim() !== '' && value >= min && value <= max
+    if (!isInRange) throw new InvalidArgumentError(`Expected a number from ${min} to ${max}.`)
     return value
   }
 }

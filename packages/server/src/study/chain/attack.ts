@@ -20,27 +20,37 @@ import { exitCodes, UsageError } from '../../base/exit.ts'
 import { ProgressLine } from '../../terminal/progress-line.ts'
 import { isFile, moduleOf } from '../simulate/protocol-file.ts'
 
+// The attacks of `synod chain attack` on proof of work. Most print the exact value from theory beside a measured one,
+// and each returns the exit code. attack-program.ts explains their options, and stake-attacks.ts has the other attacks.
+
 interface Sampled {
   readonly seed: number
 }
+
 export interface DoubleSpendOptions extends Sampled {
   readonly share: number
   readonly confirmations: number
   readonly races: number
 }
+
 export interface SelfishOptions extends Sampled {
   readonly share: number
   readonly followed: number
   readonly rounds: number
 }
+
 export interface TimewarpOptions {
   readonly periods: number
 }
+
 export interface GrowthOptions extends Sampled {
   readonly blocksPerDelay: number
   readonly miners: number
   readonly blocks: number
 }
+
+/** The width of the column that names a table's rows. */
+const labelWidth = 22
 
 /** Each attack's target protocol and effect. */
 const attacks: Readonly<Record<string, readonly [string, string]>> = {
@@ -58,11 +68,12 @@ const attacks: Readonly<Record<string, readonly [string, string]>> = {
 
 /** Lists the attacks, or runs a user's module. Built-in attacks are subcommands, so any other name is an error. */
 export async function attackNamed(name?: string): Promise<number> {
-  if (name !== undefined && isFile(name)) return ownAttack(name)
+  if (name !== undefined && isFile(name)) return runOwnAttack(name)
   if (name !== undefined)
     throw new UsageError(
       `unknown attack ${name}: use one of ${Object.keys(attacks).join(', ')}, or a file with your own`,
     )
+
   printLine(table(Object.entries(attacks).map(([attack, [protocol, what]]) => [attack, protocol, what])))
   printLine('\nRun `synod chain attack NAME --help` for the options of an attack.')
   return exitCodes.ok
@@ -79,24 +90,30 @@ interface OwnAttack {
   readonly attempts?: number
 }
 
-async function ownAttack(file: string): Promise<number> {
-  const { attack: own } = await moduleOf(file)
-  if (!isOwnAttack(own))
+/** Measures the attack that a user's module exports. */
+async function runOwnAttack(file: string): Promise<number> {
+  const { attack } = await moduleOf(file)
+  if (!isOwnAttack(attack))
     throw new UsageError(
       `${file} exports no attack: expected \`export const attack = { name, attempt: (stream) => … }\``,
     )
-  const { name, exact, attempts = 100_000 } = own
+
+  const { name, exact, attempts = 100_000 } = attack
   const stream = seeded(1)
-  const measured = await measure(attempts, 'attempts', () => Number(own.attempt(stream)))
+  const measured = await measure(attempts, 'attempts', () => Number(attack.attempt(stream)))
+
   const width = Math.max(20, name.length) + 2
-  printLine(`${' '.repeat(width)}${exact === undefined ? '' : 'exact     '}measured, ${grouped(attempts)} attempts`)
-  printLine(`${name.padEnd(width)}${exact === undefined ? '' : `${percent(exact)}   `}${withMargin(measured)}`)
+  const exactHeading = exact === undefined ? '' : 'exact     '
+  const exactCell = exact === undefined ? '' : `${percent(exact)}   `
+  printLine(`${' '.repeat(width)}${exactHeading}measured, ${grouped(attempts)} attempts`)
+  printLine(`${name.padEnd(width)}${exactCell}${withMargin(measured)}`)
   return exitCodes.ok
 }
 
 function isOwnAttack(value: unknown): value is OwnAttack {
   if (typeof value !== 'object' || value === null) return false
   const { name, attempt, exact, attempts } = value as Partial<Record<keyof OwnAttack, unknown>>
+
   const isCount = attempts === undefined || (Number.isSafeInteger(attempts) && Number(attempts) >= 2 * groups)
   return (
     typeof name === 'string' &&
@@ -113,74 +130,94 @@ const samplesPerTick = 500
 
 /** Averages `count` results of `draw`, and shows the progress. */
 async function measure(count: number, unit: string, draw: () => number): Promise<Mean> {
-  const progress = new ProgressLine(() => `${grouped(done)} of ${grouped(count)} ${unit}`)
   const means: number[] = []
   let done = 0
+  const progress = new ProgressLine(() => `${grouped(done)} of ${grouped(count)} ${unit}`)
+
   try {
     const perGroup = Math.ceil(count / groups)
     for (let group = 0; group < groups; group++) {
       let sum = 0
       for (let i = 0; i < perGroup; i++) {
         sum += draw()
-        if (++done % samplesPerTick === 0) await nextTick()
+        done++
+        if (done % samplesPerTick === 0) await nextTick()
       }
       means.push(sum / perGroup)
     }
   } finally {
     progress.end()
   }
+
   return mean(means)
 }
 
+/** How often an attacker's secret branch overtakes a payment's confirmations. */
 export async function doubleSpend({ share, confirmations, races, seed }: DoubleSpendOptions): Promise<number> {
   const rows: [string, DoubleSpend][] = [
     ['no head start', 'get-ahead'],
     ['one pre-mined block', 'one-block-in-advance'],
   ]
   const stream = seeded(seed)
-  printLine(`${' '.repeat(22)}exact     measured, ${grouped(races)} races`)
+
+  printLine(`${' '.repeat(labelWidth)}exact     measured, ${grouped(races)} races`)
   for (const [name, attack] of rows) {
     const exact = doubleSpendProbability(share, confirmations, attack)
     const attempt = { share, confirmations, attack }
     const measured = await measure(races, 'races', () => (doubleSpendSucceeds(attempt, stream) ? 1 : 0))
-    printLine(`${name.padEnd(22)}${percent(exact)}   ${withMargin(measured)}`)
+    printLine(`${name.padEnd(labelWidth)}${percent(exact)}   ${withMargin(measured)}`)
   }
-  const [ahead, advance] = rows.map(([, attack]) => confirmationsBelow(0.001, share, attack) ?? Infinity)
+
+  const riskMax = 0.001
+  const withoutHeadStart = confirmationsBelow(riskMax, share, 'get-ahead') ?? Infinity
+  const withHeadStart = confirmationsBelow(riskMax, share, 'one-block-in-advance') ?? Infinity
   printLine(
-    `For a risk below 0.1 %, wait for ${counted(ahead ?? 0, 'confirmation')}, or ${advance ?? 0} against a pre-mined block.`,
+    `For a risk below 0.1 %, wait for ${counted(withoutHeadStart, 'confirmation')}, or ${withHeadStart} against a pre-mined block.`,
   )
   return exitCodes.ok
 }
 
+/** How far false timestamps raise the target, under two ways of timing a difficulty period. */
 export function timewarpAttack({ periods }: TimewarpOptions): number {
   const rows: [string, DifficultyRules['timedFrom']][] = [
     ['from its first block, as in Bitcoin', 'first'],
     ['from the last block before it', 'last-of-previous'],
   ]
+
   printLine(`${'Each period is timed'.padEnd(39)}Target after ${counted(periods, 'period')}`)
-  for (const [name, timedFrom] of rows)
-    printLine(`${name.padEnd(39)}${grouped(Math.round(timewarp({ periods, timedFrom })))} times as high`)
+  for (const [name, timedFrom] of rows) {
+    const factor = Math.round(timewarp({ periods, timedFrom }))
+    printLine(`${name.padEnd(39)}${grouped(factor)} times as high`)
+  }
   return exitCodes.ok
 }
 
+/** The share of the chain that a miner earns by withholding its blocks. */
 export async function selfish({ share, followed, rounds, seed }: SelfishOptions): Promise<number> {
   const stream = seeded(seed)
-  const [own, all]: [number[], number[]] = [[], []]
+  const attackerBlocks: number[] = []
+  const allBlocks: number[] = []
+  // The result is a ratio of two sums, so `measure` only runs the rounds and shows the progress.
   await measure(rounds, 'rounds', () => {
     const revenue = selfishRound({ share, followed }, stream)
-    own.push(revenue.own)
-    all.push(revenue.all)
+    attackerBlocks.push(revenue.own)
+    allBlocks.push(revenue.all)
     return revenue.own
   })
-  const measured = ratio(own, all)
-  printLine(`${' '.repeat(22)}exact     measured, ${grouped(all.reduce((sum, one) => sum + one, 0))} blocks`)
-  printLine(`${'share of the chain'.padEnd(22)}${percent(selfishRevenue(share, followed))}   ${withMargin(measured)}`)
+
+  const exact = selfishRevenue(share, followed)
+  const measured = ratio(attackerBlocks, allBlocks)
+  const total = allBlocks.reduce((sum, blocks) => sum + blocks, 0)
+
+  printLine(`${' '.repeat(labelWidth)}exact     measured, ${grouped(total)} blocks`)
+  printLine(`${'share of the chain'.padEnd(labelWidth)}${percent(exact)}   ${withMargin(measured)}`)
   printLine(
     `An honest miner gets ${percent(share).trim()}. Selfish mining pays above ${percent(selfishThreshold(followed)).trim()} of the hash power.`,
   )
   return exitCodes.ok
 }
 
+/** The share of honest blocks that end up in the chain, when blocks take time to propagate. */
 export async function growth({ blocksPerDelay, miners, blocks, seed }: GrowthOptions): Promise<number> {
   const heights = delayedGrowth({ blocksPerDelay, miners }, seeded(seed))
   let before = 0
@@ -190,8 +227,10 @@ export async function growth({ blocksPerDelay, miners, blocks, seed }: GrowthOpt
     before = height
     return grown
   })
-  printLine(`${' '.repeat(22)}exact     measured, ${grouped(blocks)} blocks`)
-  printLine(`${'blocks in the chain'.padEnd(22)}${percent(chainGrowth(blocksPerDelay))}   ${withMargin(measured)}`)
+
+  const exact = chainGrowth(blocksPerDelay)
+  printLine(`${' '.repeat(labelWidth)}exact     measured, ${grouped(blocks)} blocks`)
+  printLine(`${'blocks in the chain'.padEnd(labelWidth)}${percent(exact)}   ${withMargin(measured)}`)
   printLine(
     'The exact value assumes very many miners. Fewer miners waste less, because each sees its own blocks at once.',
   )

@@ -9,33 +9,40 @@ import { printLine } from '../../terminal/output.ts'
 import { exitCodes } from '../../base/exit.ts'
 import { ProgressLine } from '../../terminal/progress-line.ts'
 
+// The attacks of `synod chain attack` on proof of stake and delegated proof of stake. Each function prints the outcome
+// without and with the defense, and returns the exit code. attack-program.ts explains their options.
+
 export interface BalancingOptions {
   readonly slots: number
 }
+
 export interface TwoBlocksOptions {
   readonly slots: number
 }
+
 export interface LeakOptions {
   readonly quotient: number
 }
+
 export interface SplitOptions {
   readonly runs: number
   readonly seed: number
 }
 
-const column = 24
+const defenseWidth = 24
 
 /** Prints one row of a table that compares outcomes with and without a defense. */
-function row(defense: string, outcome: string): void {
-  printLine(`${defense.padEnd(column)}${outcome}`)
+function printRow(defense: string, outcome: string): void {
+  printLine(`${defense.padEnd(defenseWidth)}${outcome}`)
 }
 
 export function nothingAtStake(): number {
   printLine('Two of four validators vote on both sides of a partition. Both sides finalize blocks.')
+
   for (const slashing of [false, true]) {
     const { splitsFinality, kept } = voteOnBothSides({ slashing })
     const outcome = splitsFinality ? 'the final blocks conflict' : 'the final blocks agree'
-    row(
+    printRow(
       slashing ? 'with slashing' : 'without slashing',
       `${outcome}; the attackers keep ${100 * kept} % of their stake`,
     )
@@ -45,6 +52,7 @@ export function nothingAtStake(): number {
 
 export function twoBlocks({ slots }: TwoBlocksOptions): number {
   printLine('One of four producers makes two blocks in each of its slots, and spends the same money in both.')
+
   for (const [protocol, spend] of [
     ['proof of stake', spendAsValidator],
     ['delegated proof of stake', spendAsProducer],
@@ -52,7 +60,7 @@ export function twoBlocks({ slots }: TwoBlocksOptions): number {
     printLine(`\n${protocol}, ${counted(slots, 'slot')}`)
     for (const punishment of [false, true]) {
       const { paid, takenBack } = spend({ slots, punishment })
-      row(punishment ? 'with punishment' : 'without punishment', `payments reversed: ${takenBack} of ${paid}`)
+      printRow(punishment ? 'with punishment' : 'without punishment', `payments reversed: ${takenBack} of ${paid}`)
     }
   }
   return exitCodes.ok
@@ -60,8 +68,9 @@ export function twoBlocks({ slots }: TwoBlocksOptions): number {
 
 export function longRange(): number {
   printLine('Former validators have sold their keys. A new node receives the forged history first.')
+
   for (const checkpoint of [false, true])
-    row(
+    printRow(
       checkpoint ? 'with a checkpoint' : 'without a checkpoint',
       rewritePast({ checkpoint }) ? 'the node finalizes forged blocks' : 'the node follows the real chain',
     )
@@ -72,16 +81,22 @@ export function balancing({ slots }: BalancingOptions): number {
   printLine(
     'The attacker holds an eighth of the votes, and times their release to keep honest validators split in half.',
   )
+
   for (const boost of [0, 0.4]) {
-    const after = balance({ boost, slotsMax: slots })
+    const slotsToAgree = balance({ boost, slotsMax: slots })
     const name = boost === 0 ? 'without a boost' : `with a boost of ${100 * boost} %`
-    row(name, after === undefined ? `still split after ${slots} slots` : `agreement after ${counted(after, 'slot')}`)
+    const outcome =
+      slotsToAgree === undefined
+        ? `still split after ${slots} slots`
+        : `agreement after ${counted(slotsToAgree, 'slot')}`
+    printRow(name, outcome)
   }
   return exitCodes.ok
 }
 
 export function leak({ quotient }: LeakOptions): number {
   printLine('The network is split in half, and each half reduces the stake of the validators that it cannot reach.')
+
   const { epochs, punished } = leakApart(quotient)
   printLine(
     epochs === undefined
@@ -92,7 +107,8 @@ export function leak({ quotient }: LeakOptions): number {
   return exitCodes.ok
 }
 
-const rules: readonly (readonly [string, SplitFlaws])[] = [
+/** Each combination of DPoS's two defenses, with the flaws that switch the others off. */
+const defenses: readonly (readonly [string, SplitFlaws])[] = [
   ['neither', { oneStage: true, confirmsAgain: true }],
   ['heights confirmed once', { oneStage: true }],
   ['two stages', { confirmsAgain: true }],
@@ -101,17 +117,22 @@ const rules: readonly (readonly [string, SplitFlaws])[] = [
 
 export async function split({ runs, seed }: SplitOptions): Promise<number> {
   printLine('Four honest producers take turns, and half of their blocks come late.')
-  row('Defense', `Runs with two irreversible branches, of ${grouped(runs)}`)
-  for (const [name, flaws] of rules) {
+  printRow('Defense', `Runs with two irreversible branches, of ${grouped(runs)}`)
+
+  for (const [name, flaws] of defenses) {
     const stream = seeded(seed)
-    let [splits, done] = [0, 0]
+    let splits = 0
+    let done = 0
     const progress = new ProgressLine(() => `${grouped(done)} of ${grouped(runs)} runs`)
+
     for (; done < runs; done++) {
       if (producersSplit(flaws, stream)) splits++
+      // Let the progress line update.
       if (done % 50 === 0) await nextTick()
     }
+
     progress.end()
-    row(name, grouped(splits))
+    printRow(name, grouped(splits))
   }
   return exitCodes.ok
 }

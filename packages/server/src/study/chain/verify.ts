@@ -36,25 +36,32 @@ interface Inclusion {
   /** The segment of the chain that has the block. */
   readonly tree: HeaderTree
   readonly block: AcceptedHeader
+  /** What a Merkle proof has left unproven. */
   readonly open: readonly OpenQuestion[]
 }
 
-/** Verifies files of headers or blocks, and reports which block contains the transaction. */
+/**
+ * `synod chain verify`: verifies files of Bitcoin headers or blocks, and reports which block contains the transaction.
+ * If the files have gaps, the reader splits them into segments of linked headers, and `reader.tree` is the main one.
+ */
 export async function verify(files: readonly string[], options: VerifyOptions): Promise<number> {
   const transaction = await wantedTransaction(options.transaction)
-  const proof =
-    options.proof === undefined ? undefined : parsed(options.proof, readProof, await readChainFile(options.proof))
+  const proof = options.proof === undefined ? undefined : await parseFile(options.proof, readProof)
+
   const { height, network } = options
+  const searchesBlocks = transaction !== undefined && proof === undefined
   const reader = new ChainReader({
     now: Date.now() / 1000,
     network: networks.find(({ name }) => name === network),
     height,
-    transactions: transaction === undefined || proof !== undefined ? [] : [transaction.id],
+    transactions: searchesBlocks ? [transaction.id] : [],
   })
   await readInto(reader, files)
+
   const { tree } = reader
   if (tree === undefined) throw new UsageError(`${files.map(nameOf).join(', ')}: no headers found`)
-  const inclusions = proof === undefined ? inBlocks(reader, transaction) : inProof(reader, proof, transaction)
+  const inclusions = proof === undefined ? findInBlocks(reader, transaction) : findInProof(reader, proof, transaction)
+
   if (options.json === true) printJson(asJson(reader, tree, inclusions))
   else print(reader, tree, inclusions)
   return exitCodes.ok
@@ -66,10 +73,11 @@ type Wanted = Pick<Transaction, 'id'> & Partial<Transaction>
 async function wantedTransaction(text: string | undefined): Promise<Wanted | undefined> {
   if (text === undefined) return undefined
   if (/^[0-9a-f]{64}$/i.test(text)) return { id: text.toLowerCase() }
-  return parsed(text, parseTransaction, await readChainFile(text))
+  return parseFile(text, parseTransaction)
 }
 
-function parsed<T>(file: string, parse: (bytes: Uint8Array) => T, bytes: Uint8Array): T {
+async function parseFile<T>(file: string, parse: (bytes: Uint8Array) => T): Promise<T> {
+  const bytes = await readChainFile(file)
   try {
     return parse(bytes)
   } catch (error) {
@@ -89,8 +97,10 @@ async function readInto(reader: ChainReader, files: readonly string[]): Promise<
   } catch (cause) {
     if (cause instanceof Malformed) throw new UsageError(cause.message, { cause })
     if (!(cause instanceof InvalidHeader || cause instanceof InvalidBlock)) throw cause
-    const isAssumed = reader.network === undefined && cause.detail.code === 'wrong-target'
-    const hint = isAssumed ? '. The files do not name their network: add --network if it is not mainnet' : ''
+
+    // The reader assumes mainnet, where another network's targets are wrong.
+    const mayBeOtherNetwork = reader.network === undefined && cause.detail.code === 'wrong-target'
+    const hint = mayBeOtherNetwork ? '. The files do not name their network: add --network if it is not mainnet' : ''
     throw new CommandError(`not valid: ${cause.message}${hint}`, exitCodes.failed, { cause })
   }
 }
@@ -98,6 +108,7 @@ async function readInto(reader: ChainReader, files: readonly string[]): Promise<
 /** The heap that the reader uses for each header. */
 const heapBytesPerHeader = 120
 
+/** Throws `UsageError` if a file of headers would exhaust the heap. Files of blocks have too few headers to matter. */
 function checkHeap(bytes: Uint8Array, file: string): void {
   const headers = hasMagic(bytes) ? 0 : Math.floor(bytes.length / headerBytes)
   const missing = headers * heapBytesPerHeader - freeHeapBytes()
@@ -105,11 +116,14 @@ function checkHeap(bytes: Uint8Array, file: string): void {
     throw new UsageError(`${file}: not enough memory for ${headers} headers: ${largerHeapAdvice(missing)}`)
 }
 
-function inBlocks(reader: ChainReader, transaction: Wanted | undefined): Inclusion[] {
+/** Finds the transaction in the full blocks. Throws `CommandError` if it is in none. */
+function findInBlocks(reader: ChainReader, transaction: Wanted | undefined): Inclusion[] {
   if (transaction === undefined) return []
+
   const { id } = transaction
   const location = reader.locate(reader.blocksWith(id))
-  if (location !== undefined) return [{ id, ...confirmed(reader, location, `${id} is in`), open: [] }]
+  if (location !== undefined) return [{ id, ...checkConfirmed(reader, location, `${id} is in`), open: [] }]
+
   const advice = `headers do not contain transactions: add --proof FILE with the output of \`bitcoin-cli gettxoutproof '["${id}"]'\``
   if (!reader.hasBlocks) throw new CommandError(advice)
   throw new CommandError(
@@ -117,7 +131,8 @@ function inBlocks(reader: ChainReader, transaction: Wanted | undefined): Inclusi
   )
 }
 
-function inProof(reader: ChainReader, proof: MerkleProof, transaction: Wanted | undefined): Inclusion[] {
+/** Returns the transactions that a Merkle proof places in the chain, or only the wanted one. */
+function findInProof(reader: ChainReader, proof: MerkleProof, transaction: Wanted | undefined): Inclusion[] {
   const hash = headerHash(proof.header)
   const location = reader.locate([hash])
   if (location === undefined) {
@@ -125,18 +140,25 @@ function inProof(reader: ChainReader, proof: MerkleProof, transaction: Wanted | 
     const hint = gaps.length === 0 ? '' : `. It may be in a gap: the files lack heights ${gapsText(gaps)}`
     throw new CommandError(`the proof is for block ${hash}, which is not in these files${hint}`)
   }
-  const { tree, block } = confirmed(reader, location, 'the proof is for')
+
+  const { tree, block } = checkConfirmed(reader, location, 'the proof is for')
   const proven = proof.proven.filter(({ id }) => transaction === undefined || id === transaction.id)
   if (proven.length === 0) throw new CommandError(`the proof does not cover ${transaction?.id ?? 'any transaction'}`)
+
   const known = transaction?.size === undefined ? undefined : { id: transaction.id, size: transaction.size }
   return proven.map(({ id }) => ({ id, tree, block, open: openQuestions(proof, known) }))
 }
 
 /** Throws unless the block is on the best chain. If there is a chain from genesis, an unlinked block proves nothing. */
-function confirmed(reader: ChainReader, location: BlockLocation, subject: string): Pick<Inclusion, 'tree' | 'block'> {
+function checkConfirmed(
+  reader: ChainReader,
+  location: BlockLocation,
+  subject: string,
+): Pick<Inclusion, 'tree' | 'block'> {
   const { tree, header, isOnBestChain } = location
   const found = `${subject} block ${tree.hashOf(header)}`
   if (!isOnBestChain) throw new CommandError(`${found}, which is not part of the chain with the most work`)
+
   if (tree === reader.tree || reader.tree?.fromGenesis !== true) return { tree, block: header }
   throw new UsageError(
     `${found}, which is not linked to the chain from genesis: add the file with the parent of block ${tree.hashOf(tree.start)}`,
@@ -153,6 +175,7 @@ function gapsOf({ segments }: ChainReader): Gap[] {
   const gaps: Gap[] = []
   let from = 0
   const known = segments.filter(({ heightsKnown }) => heightsKnown)
+
   for (const { start, best } of known.toSorted((a, b) => a.start.height - b.start.height)) {
     if (start.height > from) gaps.push({ from, to: start.height - 1 })
     from = Math.max(from, best.height + 1)
@@ -175,33 +198,41 @@ function workAbove({ tree, block }: Inclusion): bigint {
 }
 
 /** How many headers and blocks are in other segments than the main one. */
-function leftOut({ segments, tree }: ChainReader): number {
-  return segments.reduce((sum, one) => sum + (one === tree ? 0 : one.size), 0)
+function countUnlinked({ segments, tree }: ChainReader): number {
+  return segments.reduce((sum, segment) => sum + (segment === tree ? 0 : segment.size), 0)
 }
 
 function print(reader: ChainReader, tree: HeaderTree, inclusions: readonly Inclusion[]): void {
   printLine(`${extent(tree)}, to ${time(tree.best)}: valid`)
+
   if (!tree.fromGenesis)
     printLine(`Not linked to ${chainName(tree)} genesis block: only their own proof of work supports these blocks.`)
   if (!tree.heightsKnown)
     printLine("Their targets were not checked. To check them, pass the first block's height with --height.")
-  const [others, gaps] = [leftOut(reader), gapsOf(reader)]
+
+  const others = countUnlinked(reader)
+  const gaps = gapsOf(reader)
   if (others > 0) {
     const missing = gaps.length === 0 ? 'blocks between them are missing' : `the files lack heights ${gapsText(gaps)}`
     printLine(
       `${others} more ${others === 1 ? 'block is' : 'blocks are'} checked separately, and not linked to these: ${missing}.`,
     )
   }
-  for (const one of inclusions) {
-    const place = one.tree.heightsKnown ? one.block.height : one.tree.hashOf(one.block)
-    const bits = Math.log2(Number(workAbove(one))).toFixed(1)
-    printLine(
-      `${short(one.id)} is in block ${place}, with ${counted(depth(one), 'confirmation')} and 2^${bits} hashes of work`,
-    )
-  }
-  if (inclusions.some((one) => one.tree !== tree))
+
+  for (const inclusion of inclusions) printLine(inclusionText(inclusion))
+  if (inclusions.some((inclusion) => inclusion.tree !== tree))
     printLine('That block is among those checked separately: its depth and work count only the blocks linked to it.')
-  for (const question of new Set(inclusions.flatMap(({ open }) => open))) printLine(openTexts[question])
+
+  const questions = new Set(inclusions.flatMap(({ open }) => open))
+  for (const question of questions) printLine(openTexts[question])
+}
+
+function inclusionText(inclusion: Inclusion): string {
+  const { id, tree, block } = inclusion
+  const place = tree.heightsKnown ? block.height : tree.hashOf(block)
+  const confirmations = counted(depth(inclusion), 'confirmation')
+  const bits = Math.log2(Number(workAbove(inclusion))).toFixed(1)
+  return `${short(id)} is in block ${place}, with ${confirmations} and 2^${bits} hashes of work`
 }
 
 const openTexts: Readonly<Record<OpenQuestion, string>> = {
@@ -236,21 +267,22 @@ function asJson(reader: ChainReader, tree: HeaderTree, inclusions: readonly Incl
     fromGenesis,
     targetsChecked: heightsKnown,
     blocks: best.height - tree.start.height + (fromGenesis ? 0 : 1),
-    leftOut: leftOut(reader),
+    leftOut: countUnlinked(reader),
     gaps: gapsOf(reader),
     tip: blockJson(tree, best),
     work: String(best.work),
-    transactions: inclusions.map((one) => ({
-      id: one.id,
-      block: blockJson(one.tree, one.block),
-      linkedToTip: one.tree === tree,
-      depth: depth(one),
-      work: String(workAbove(one)),
-      notProven: one.open,
+    transactions: inclusions.map((inclusion) => ({
+      id: inclusion.id,
+      block: blockJson(inclusion.tree, inclusion.block),
+      linkedToTip: inclusion.tree === tree,
+      depth: depth(inclusion),
+      work: String(workAbove(inclusion)),
+      notProven: inclusion.open,
     })),
   }
 }
 
 function blockJson(tree: HeaderTree, header: AcceptedHeader): object {
-  return { hash: tree.hashOf(header), ...(tree.heightsKnown ? { height: header.height } : {}), time: header.time }
+  const hash = tree.hashOf(header)
+  return tree.heightsKnown ? { hash, height: header.height, time: header.time } : { hash, time: header.time }
 }

@@ -8,8 +8,8 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { chromiumOptions } from '../../../../../scripts/programs.ts'
 import { runHere } from '../../../test/fixtures/processes.ts'
 
-// Opens the generated timeline in a real browser, at phone and desktop sizes. The violation must be visible at once,
-// and every operation reachable by pointer and by keyboard.
+// Opens the timeline of `synod check --html` in a real browser, at phone and desktop sizes. The violation must be
+// visible at once, and every operation reachable by pointer and by keyboard.
 
 const history = join(import.meta.dirname, '../../../../synod/testdata/histories/register-stale-read.jsonl')
 const folder = mkdtempSync(join(tmpdir(), 'synod-picture-'))
@@ -31,19 +31,22 @@ async function open(width: number, height: number): Promise<Page> {
   const page = await browser.newPage({ viewport: { width, height } })
   const url = pathToFileURL(file).href
   const unwanted: string[] = []
-  page.on('request', (request) => void (request.url() === url || unwanted.push(request.url())))
+  page.on('request', (request) => {
+    if (request.url() !== url) unwanted.push(request.url())
+  })
   page.on('pageerror', (error) => void unwanted.push(error.message))
   page.on('console', (message) => void unwanted.push(message.text()))
   onTestFinished(async () => {
     await page.close()
     expect(unwanted).toEqual([])
   })
+
   await page.goto(url)
   return page
 }
 
-/** The description of the focused operation if its left end is fully visible; otherwise what covers it. */
-const seen = `(() => {
+/** A script for the page. It returns the focused operation's label, and what covers its left end, if anything does. */
+const describeFocused = `(() => {
   const call = document.querySelector('.call[tabindex="0"]')
   const { left, top, bottom } = call.querySelector('.box').getBoundingClientRect()
   const x = Math.max(left, document.querySelector('.names').getBoundingClientRect().right) + 4
@@ -54,11 +57,12 @@ const seen = `(() => {
 
 /** Returns the focused operation's label, and checks that the operation is visible. */
 async function focusedLabel(page: Page): Promise<string> {
-  const said = await page.evaluate<string>(seen)
-  expect(said).not.toContain('is behind')
-  return said
+  const label = await page.evaluate<string>(describeFocused)
+  expect(label).not.toContain('is behind')
+  return label
 }
 
+/** Presses these keys, and checks after each that the focus is visible. Returns the last label. */
 async function press(page: Page, ...keys: readonly string[]): Promise<string> {
   for (const key of keys) {
     await page.keyboard.press(key)
@@ -76,6 +80,7 @@ async function tabToCalls(page: Page): Promise<void> {
   throw new Error('ten Tabs do not lead to an operation')
 }
 
+/** The label of the history's stale read. */
 const blocked = 'client 1, read → null, from 250 to 255: cannot be placed'
 
 describe.each([
@@ -84,10 +89,14 @@ describe.each([
 ])('at %d x %d', (width, height) => {
   test('the violating operation is visible at once, and the keyboard focus stays visible', async () => {
     const page = await open(width, height)
+
     expect(await focusedLabel(page)).toBe(blocked)
+
     await tabToCalls(page)
     expect(await focusedLabel(page)).toBe(blocked)
     expect(await press(page, 'ArrowDown')).toMatch(/^client 2,/)
+
+    // Move in every direction, first near the bottom and then in the top lane.
     const around = ['ArrowDown', 'ArrowDown', 'ArrowLeft', 'Home', 'End', 'ArrowRight', 'ArrowLeft']
     await press(page, ...around, ...Array.from({ length: 14 }, () => 'ArrowUp'))
     expect(await press(page, ...around, 'Home')).toMatch(/^client 3,/)
@@ -98,10 +107,13 @@ describe.each([
     const panel = page.locator('.tip .title')
     const pinned = page.locator('.call[aria-pressed="true"]')
     await tabToCalls(page)
+
     await press(page, 'Enter')
     expect(await pinned.getAttribute('aria-label')).toBe(blocked)
+
     const next = await press(page, 'ArrowDown')
     expect(await panel.textContent()).toBe(`✗ ${blocked}`)
+
     await press(page, 'Escape')
     expect(await pinned.count()).toBe(0)
     expect(await panel.textContent()).toContain(next)
@@ -111,51 +123,55 @@ describe.each([
     const page = await open(width, height)
     const panel = page.locator('.tip')
     const route = page.locator('.route circle')
-    const [one, other] = ['cas 3 to 1 → false, from 233 to 253', 'read → null, from 250 to 255'].map((name) =>
-      page.getByRole('button', { name }),
-    )
-    await one?.hover()
-    const [, place = '', length = ''] =
-      /placed(\d+)\. of (\d+) in the longest/.exec((await panel.textContent()) ?? '') ?? []
+    const placed = page.getByRole('button', { name: 'cas 3 to 1 → false, from 233 to 253' })
+    const stale = page.getByRole('button', { name: 'read → null, from 250 to 255' })
+
+    await placed.hover()
+    const details = (await panel.textContent()) ?? ''
+    const [, place = '', length = ''] = /placed(\d+)\. of (\d+) in the longest/.exec(details) ?? []
     expect(await panel.textContent()).toMatch(/before\S.*after\S/)
     expect(await route.count()).toBe(Number(length))
     expect(Number(place)).toBeGreaterThan(0)
+
     await page.mouse.move(5, 5)
     expect(await panel.textContent()).toMatch(/^Point at an operation/)
     expect(await route.count()).toBe(0)
 
-    await one?.click()
-    expect(await one?.getAttribute('aria-pressed')).toBe('true')
-    await other?.hover()
+    // While an operation is pinned, the panel ignores the pointer.
+    await placed.click()
+    expect(await placed.getAttribute('aria-pressed')).toBe('true')
+    await stale.hover()
     expect(await panel.textContent()).toContain('cas 3 to 1')
-    await one?.click()
-    await other?.hover()
+
+    await placed.click()
+    await stale.hover()
     expect(await panel.textContent()).toContain('in no partial linearization')
   })
 })
 
 test("a client's back-to-back operations do not overlap, even with zero duration", async () => {
-  const moments = [
+  const intervals = [
     [1, 5],
     [5, 5],
     [5, 5],
     [5, 9],
   ]
-  const lines = moments.flatMap(([from, to], value) => [
+  const lines = intervals.flatMap(([from, to], value) => [
     { type: 'invoke', time: from, client: 'a', operation: { type: 'write', value } },
     { type: 'ok', time: to, client: 'a', result: null },
   ])
-  const met = join(folder, 'met.jsonl')
-  writeFileSync(
-    met,
-    [{ synod: 'history', version: 1, model: 'register' }, ...lines].map((line) => JSON.stringify(line)).join('\n'),
-  )
-  await runHere(['check', met, '--html', join(folder, 'met.html')])
+  const adjacent = join(folder, 'adjacent.jsonl')
+  const header = { synod: 'history', version: 1, model: 'register' }
+  writeFileSync(adjacent, [header, ...lines].map((line) => JSON.stringify(line)).join('\n'))
+
+  await runHere(['check', adjacent, '--html', join(folder, 'adjacent.html')])
   const page = await browser.newPage()
   onTestFinished(() => page.close())
-  await page.goto(pathToFileURL(join(folder, 'met.html')).href)
+  await page.goto(pathToFileURL(join(folder, 'adjacent.html')).href)
+
   const edges = await page.evaluate<[number, number][]>(`[...document.querySelectorAll('.call .box')]
     .map((box) => box.getBoundingClientRect()).map(({ left, right }) => [left, right]).toSorted((a, b) => a[0] - b[0])`)
+
   expect(edges).toHaveLength(4)
   for (const [i, [left]] of edges.entries()) expect(left).toBeGreaterThan(edges[i - 1]?.[1] ?? 0)
 })

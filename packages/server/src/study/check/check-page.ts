@@ -2,7 +2,7 @@ import { extname, join } from 'node:path'
 import { readPackageFile } from '../../base/package-files.ts'
 import type { Picture } from '../picture/page.ts'
 
-/** One self-contained file with data, style and script; it loads nothing. */
+/** Returns the page of `synod check --html`. It is one file with its data, style and script, and loads nothing. */
 export function checkPage(title: string, pictures: readonly Picture[]): string {
   return `<!doctype html>
 <html lang="en">
@@ -30,12 +30,14 @@ function pageScript(): string {
   // All files of the bundle are in one folder.
   const folder = extension === '.cjs' ? '.' : '../picture'
   const code = readPackageFile(join(import.meta.dirname, folder, `page${extension}`)).toString()
+
   // Node.js 20 cannot strip types, and would fail on a static import of the function. It only runs the compiled file.
   const script =
     extension === '.ts'
       ? process.getBuiltinModule('node:module').stripTypeScriptTypes(code)
       : code.replace(/^\/\/# sourceMappingURL=.*$/m, '')
-  // The script imports types only and exports no values: a page has no modules.
+
+  // The compiler adds an empty export to a module that exports only types.
   return script.replace(/^export \{\}.*$/m, '')
 }
 

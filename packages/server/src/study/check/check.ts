@@ -30,8 +30,8 @@ const searchBytesDefault = 2 ** 30
 const searchBytesMin = 1_000_000
 
 /**
- * Checks the histories in a file, or on standard input for `-`. Exit code 1 must always mean "not linearizable", so an
- * internal error exits with 2 here, unlike in other commands.
+ * `synod check`: checks whether the histories in a file, or on standard input for `-`, are linearizable. Exit code 1
+ * must always mean "not linearizable", so an internal error exits with 2 here, unlike in other commands.
  */
 export async function checkFile(file: string, options: CheckOptions): Promise<number> {
   // The exit code is the result, even if the rest of the output is not read.
@@ -46,38 +46,52 @@ export async function checkFile(file: string, options: CheckOptions): Promise<nu
 
 async function checkHistories(file: string, options: CheckOptions): Promise<number> {
   if (options.html !== undefined) checkOutputPath(options.html, file)
+
   const name = file === '-' ? 'standard input' : basename(file)
   const bytes = file === '-' ? await readStandardBytes(inputLimit) : readBytes(file, file, inputLimit)
-  const free = freeHeapBytes() - heapNeeded(bytes)
-  if (free < searchBytesMin)
+
+  // Running out of heap would crash the process, so the search gets only what the parsed history leaves.
+  const freeBytes = freeHeapBytes() - heapNeeded(bytes)
+  if (freeBytes < searchBytesMin)
     throw new UsageError(
-      `${file}: undecided: the history does not fit in memory: ${largerHeapAdvice(searchBytesMin - free)}`,
+      `${file}: undecided: the history does not fit in memory: ${largerHeapAdvice(searchBytesMin - freeBytes)}`,
     )
-  const histories = read(decodeText(bytes, file === '-' ? name : file), file)
-  const wanted = options.maxMemory === undefined ? searchBytesDefault : options.maxMemory * 1_000_000
-  const limits = limitsOf(options, Math.min(wanted, free))
+  const wantedBytes = options.maxMemory === undefined ? searchBytesDefault : options.maxMemory * 1_000_000
+  const limits = limitsOf(options, Math.min(wantedBytes, freeBytes))
+
+  const histories = parseFile(decodeText(bytes, file === '-' ? name : file), file)
   const checked = histories.map((history) => checkHistory(history, name, options, limits, file))
-  for (const one of checked) {
-    if (options.json === true) printJson(asJson(one, file))
-    else printLine(histories.length === 1 ? one.text : `${one.heading}\n${one.text}\n`)
+  for (const result of checked) {
+    if (options.json === true) printJson(asJson(result, file))
+    else printLine(histories.length === 1 ? result.text : `${result.heading}\n${result.text}\n`)
   }
-  if (free < wanted && checked.some(({ verdict }) => verdict.outcome === 'unknown' && verdict.limit === 'memory')) {
-    const megabytes = Math.floor(free / 1_000_000)
-    printError(
-      `synod: undecided: the heap leaves only ${megabytes} MB for the search: ${largerHeapAdvice(wanted - free)}`,
-    )
+
+  const ranOutOfMemory = checked.some(({ verdict }) => verdict.outcome === 'unknown' && verdict.limit === 'memory')
+  if (ranOutOfMemory && freeBytes < wantedBytes) {
+    const megabytes = Math.floor(freeBytes / 1_000_000)
+    const advice = largerHeapAdvice(wantedBytes - freeBytes)
+    printError(`synod: undecided: the heap leaves only ${megabytes} MB for the search: ${advice}`)
   }
+
+  const worst = worstOutcome(checked)
   if (options.html !== undefined) writePage(options.html, name, checked)
-  else if (options.json !== true && checked.some(({ verdict }) => verdict.outcome === 'not-linearizable'))
-    printLine(`\n${timelineHint(file, options)}`)
+  else if (options.json !== true && worst === 'not-linearizable') printLine(`\n${timelineHint(file, options)}`)
+
+  return codes[worst]
+}
+
+function worstOutcome(checked: readonly CheckedHistory[]): Verdict['outcome'] {
   const outcomes = new Set(checked.map(({ verdict }) => verdict.outcome))
-  return codes[(['not-linearizable', 'unknown'] as const).find((one) => outcomes.has(one)) ?? 'linearizable']
+  if (outcomes.has('not-linearizable')) return 'not-linearizable'
+  return outcomes.has('unknown') ? 'unknown' : 'linearizable'
 }
 
 /** Heap usage per input byte. Punctuation also accounts for the object, field or line that it starts. */
 const heapPerByte = Uint16Array.from({ length: 256 }, (_, byte) => {
   const character = String.fromCharCode(byte)
-  return '\n\r'.includes(character) ? 300 : '{['.includes(character) ? 80 : character === ',' ? 24 : 4
+  if ('\n\r'.includes(character)) return 300
+  if ('{['.includes(character)) return 80
+  return character === ',' ? 24 : 4
 })
 
 /** An estimate, on the high side, of the heap that a history takes apart from the search. */
@@ -90,13 +104,15 @@ function heapNeeded(bytes: Uint8Array): number {
 /** Throws `UsageError`. Called first, so that an unwritable path is reported before a search that may take minutes. */
 function checkOutputPath(html: string, file: string): void {
   checkWritable(html)
-  if (file === '-' || !existsSync(html) || !existsSync(file) || realpathSync(html) !== realpathSync(file)) return
-  throw new UsageError(`--html ${html} is the history itself: choose another file`)
+
+  const isInput = file !== '-' && existsSync(html) && existsSync(file) && realpathSync(html) === realpathSync(file)
+  if (isInput) throw new UsageError(`--html ${html} is the history itself: choose another file`)
 }
 
-/** Standard input cannot be read a second time. */
+/** Says how to get a timeline. Standard input cannot be read a second time, so it gets no command. */
 function timelineHint(file: string, { model }: CheckOptions): string {
   if (file === '-') return 'With --html history.html, the same command also writes an interactive timeline.'
+
   const modelFlag = model === undefined ? '' : `--model ${quoted(model)} `
   return `For an interactive timeline, run: ${invocation()} check ${quoted(file)} ${modelFlag}--html history.html`
 }
@@ -111,6 +127,7 @@ interface CheckedHistory extends Picture {
 
 const noDrawing: Picture['drawing'] = { lanes: [], calls: [], partials: [], states: [], operations: 0 }
 
+/** Checks one history. Headings show the short name `file`, and errors show the full `path`. */
 function checkHistory(
   history: History,
   file: string,
@@ -121,10 +138,12 @@ function checkHistory(
   const where = history.name === undefined ? path : `${path}: ${printable(history.name)}`
   if (history.events.length === 0)
     throw new UsageError(`${where}: there is nothing to check: the history has no events`)
+
   const model = withUsageErrors(where, () => modelOf(history, options.model))
   const began = performance.now()
   const verdict = withUsageErrors(where, () => check(history, model, limits))
   const milliseconds = performance.now() - began
+
   const explanation = verdict.outcome === 'not-linearizable' ? explain(verdict, model, limits) : undefined
   const sign = { linearizable: '✓', 'not-linearizable': '✗', unknown: '?' }[verdict.outcome]
   return {
@@ -144,7 +163,7 @@ function limitsOf({ timeout }: CheckOptions, bytes: number): Limits {
   return timeout === undefined ? { bytes } : { bytes, milliseconds: timeout * 1000, clock: () => performance.now() }
 }
 
-function read(content: string, file: string): readonly History[] {
+function parseFile(content: string, file: string): readonly History[] {
   return withUsageErrors(file, () => parseHistories(content))
 }
 
@@ -175,7 +194,7 @@ function asJson({ verdict, explanation, name, model, milliseconds }: CheckedHist
   }
 }
 
-/** The verdict and its exit code stay valid if the timeline cannot be written. */
+/** Only prints an error if the timeline cannot be written, because the verdict and its exit code are still valid. */
 function writePage(path: string, name: string, checked: readonly CheckedHistory[]): void {
   const pictures = checked.map(({ heading, text, outcome, drawing }) => ({ heading, text, outcome, drawing }))
   try {

@@ -16,6 +16,7 @@ function reportOf(failure: Failure | undefined): string {
   return [failure?.happened, failure?.advice, failure?.consequence].join('\n')
 }
 
+/** Plants a mistake in a solution, and checks which check fails first, and what it reports. */
 async function expectFound(name: string, checks: Check[], [check, report, edits]: Variants['mistakes'][string]) {
   const failure = await firstFailure(checks, solutionOf(name, edits))
   expect(failure?.check.name).toBe(check)
@@ -38,10 +39,12 @@ describe.each([
 
   for (const [style, edits] of Object.entries(styles)) {
     test(`a solution passes exactly the stages that it has done: ${style}`, async () => {
+      // `undo` removes the work of the stages after `done`, so the next stage must be the first that fails.
       for (let done = 1; done <= undo.length; done++) {
         const failure = await firstFailure(checks(2), solutionOf(name, edits, ...undo.slice(done - 1)))
         expect(failure?.check.stage.number, failure?.happened).toBe(done + 1)
       }
+
       expect(await firstFailure(checks(5), solutionOf(name, edits))).toBeUndefined()
     })
   }
@@ -50,12 +53,15 @@ describe.each([
     test(`the first failing script explains a solution that ${title}`, () => expectFound(name, checks(0), mistake))
 })
 
+/** Selects one check of the Raft exercise. */
 function only(check: string, seeds = 0): Check[] {
   return checksOf(raft, seeds).filter(({ name }) => name === check)
 }
 
 test.each(Object.entries(classicMistakes))('a script explains a Raft that %s', async (_, [check, report, edits]) => {
-  expect(reportOf(await firstFailure(only(check), solutionOf('raft', edits)))).toMatch(report)
+  const failure = await firstFailure(only(check), solutionOf('raft', edits))
+
+  expect(reportOf(failure)).toMatch(report)
 })
 
 for (const [title, [check, , edits]] of Object.entries(classicMistakes)) {
@@ -76,7 +82,9 @@ describe('random runs', () => {
   ] as const) {
     test(`report ${title}, with a valid replay file`, async () => {
       const solution = solutionOf('raft', { 'const known': `if (state.log.length > 3) { ${code} }; const known` })
+
       const failure = await firstFailure(only('random-network', 10), solution)
+
       expect(failure?.happened).toMatch(report)
       expect(failure?.states.length).toBeGreaterThanOrEqual(3)
       checkRun('replay.json', failure?.replay ?? '')

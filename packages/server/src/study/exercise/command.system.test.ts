@@ -5,6 +5,9 @@ import { sourceOf } from '../../../test/fixtures/exercises/variants.ts'
 import { runHere, Running, temporaryFolder } from '../../../test/fixtures/processes.ts'
 import { packagePath } from '../../base/package-files.ts'
 
+// Goal: `synod exercise` writes a skeleton, loads a solution, and explains what goes wrong without harming the
+// student's files. Method: run the command in temporary projects. checks.sim.test.ts tests the checks themselves.
+
 /** Creates a project with these files, in which synod is installed. */
 function project(files: Readonly<Record<string, string>> = {}): string {
   const folder = temporaryFolder()
@@ -23,6 +26,7 @@ function exercise(directory: string, ...args: string[]): Running {
   return running
 }
 
+/** A correct Raft, except that `start` begins with this code. */
 function startingWith(code: string): string {
   return sourceOf('raft', { 'start(): void {': `start(): void { ${code}` })
 }
@@ -41,46 +45,60 @@ test.each([
 
 test('an existing file is never replaced by the skeleton', async () => {
   const file = join(project({ 'raft.mts': '// notes' }), 'raft.mts')
-  expect((await runHere(['exercise', 'raft', file])).stderr).toContain('has no `export class Raft`')
+
+  const { stderr } = await runHere(['exercise', 'raft', file])
+
+  expect(stderr).toContain('has no `export class Raft`')
   expect(readFileSync(file, 'utf8')).toBe('// notes')
 })
 
 for (const [name, hint] of Object.entries({ raft: 'did not start an election', paxos: 'did not send prepare' })) {
   test(`the empty ${name} skeleton loads, and its first check says where to begin`, async () => {
     const folder = project()
-    expect((await runHere(['exercise', name, join(folder, `${name}.mts`)])).code).toBe(0)
-    expect(await exercise(folder, name).ended()).toMatchObject({ code: 1, stdout: expect.stringContaining(hint) })
+
+    const written = await runHere(['exercise', name, join(folder, `${name}.mts`)])
+    const checked = await exercise(folder, name).ended()
+
+    expect(written.code).toBe(0)
+    expect(checked).toMatchObject({ code: 1, stdout: expect.stringContaining(hint) })
     expect(readFileSync(join(folder, `synod-${name}-exercise.json`), 'utf8')).toContain(hint)
   })
 }
 
 test('a correct solution exits with 0', async () => {
   const ended = await exercise(project({ 'paxos.mts': sourceOf('paxos') }), 'paxos', '--seeds', '1').ended()
+
   expect(ended).toMatchObject({ code: 0, stdout: expect.stringMatching(/All \d+ checks passed/) })
 })
 
 test('a syntax error is reported with its line', async () => {
   const ended = await exercise(project({ 'raft.mts': '\nconst = 1' }), 'raft').ended()
+
   expect(ended).toMatchObject({ code: 2, stderr: expect.stringContaining('raft.mts:2') })
 })
 
 test('a .ts file in a CommonJS project gets advice', async () => {
   const folder = project({ 'package.json': '{"type":"commonjs"}', 'raft.ts': sourceOf('raft') })
-  expect((await exercise(folder, 'raft', 'raft.ts').ended()).stderr).toContain('Rename it to end in .mts')
+
+  const { stderr } = await exercise(folder, 'raft', 'raft.ts').ended()
+
+  expect(stderr).toContain('Rename it to end in .mts')
 })
 
 test('an exception is reported with its line, and the replay file replaces no other file', async () => {
   const folder = project({ 'raft.mts': startingWith('this.missing()'), 'synod-raft-exercise.json': 'notes' })
+
   const { stdout } = await exercise(folder, 'raft').ended()
+
   expect(stdout).toMatch(/start threw TypeError.*\n +at Raft.start \(raft.mts:\d+/)
   expect(stdout).toContain('The run was not saved')
   expect(readFileSync(join(folder, 'synod-raft-exercise.json'), 'utf8')).toBe('notes')
 })
 
 test('Ctrl-C stops a handler, and names the check', async () => {
-  const running = exercise(
-    project({ 'raft.mts': startingWith("process.kill(process.pid, 'SIGINT'); for (;;);") }),
-    'raft',
-  )
-  expect(await running.ended()).toMatchObject({ code: 130, stderr: expect.stringContaining('during first-election') })
+  const folder = project({ 'raft.mts': startingWith("process.kill(process.pid, 'SIGINT'); for (;;);") })
+
+  const ended = await exercise(folder, 'raft').ended()
+
+  expect(ended).toMatchObject({ code: 130, stderr: expect.stringContaining('during first-election') })
 })

@@ -20,10 +20,12 @@ interface Output {
   readonly error: string
 }
 
-function synod(...words: readonly string[]): Promise<Output> {
+/** Runs `synod explore`. */
+function explore(...words: readonly string[]): Promise<Output> {
   return command('explore', ...words)
 }
 
+/** Runs any command in this process, and captures its output. */
 async function command(...words: readonly string[]): Promise<Output> {
   const output = { out: '', error: '' }
   const listen = (stream: NodeJS.WriteStream, to: 'out' | 'error'): { mockRestore(): void } =>
@@ -32,6 +34,7 @@ async function command(...words: readonly string[]): Promise<Output> {
       return true
     })
   const spies = [listen(process.stdout, 'out'), listen(process.stderr, 'error')]
+
   try {
     return { code: await run(['node', 'synod', ...words], {}), ...output }
   } finally {
@@ -44,7 +47,8 @@ function file(name: string): string {
 }
 
 test('reports the published number of states, and what was not explored', async () => {
-  const { code, out } = await synod('paxos-register', '--clients', '2', '--artefact', file('paxos.json'))
+  const { code, out } = await explore('paxos-register', '--clients', '2', '--artefact', file('paxos.json'))
+
   expect(code).toBe(0)
   expect(out).toContain('16,668 distinct states')
   expect(out).toMatch(/^Not explored:\n( {2}.*\n)* {2}crashes$/m)
@@ -53,19 +57,23 @@ test('reports the published number of states, and what was not explored', async 
 
 test('a violation exits with 1, prints the shortest counterexample, and saves a replay file', async () => {
   const artefact = file('single.json')
-  const { code, out } = await synod('single-copy-register', '--servers', '2', '--artefact', artefact)
+
+  const { code, out } = await explore('single-copy-register', '--servers', '2', '--artefact', artefact)
+
   expect(code).toBe(1)
   expect(out).toContain('Violated: linearizable')
   expect(out).toContain('Counterexample (4 events)')
   expect(out).toContain(`\nView it in a browser:\n  npx synod play ${artefact}\n`)
-  const again = await synod('--artefact', artefact)
+
+  const again = await explore('--artefact', artefact)
   expect(again.code).toBe(1)
   expect(again.out).toContain('c receives getOk request=4 value="-" from b')
   expect(again.out).toContain('Violated: linearizable')
 })
 
 test('Dolev-Strong with f rounds gives a counterexample to agreement', async () => {
-  const { code, out } = await synod('dolev-strong', '--rounds', '1', '--artefact', file('dolev-strong.json'))
+  const { code, out } = await explore('dolev-strong', '--rounds', '1', '--artefact', file('dolev-strong.json'))
+
   expect(code).toBe(1)
   expect(out).toContain('Violated: IC1: all honest nodes decide the same\n  b decides the default, and d decides 1')
   expect(out).toContain('4  round 1: d hears 1 (signed a)')
@@ -73,20 +81,25 @@ test('Dolev-Strong with f rounds gives a counterexample to agreement', async () 
 
 test('a replay reports an event that is no longer possible', async () => {
   const artefact = file('gone.json')
-  await synod('single-copy-register', '--servers', '2', '--artefact', artefact)
+  await explore('single-copy-register', '--servers', '2', '--artefact', artefact)
   writeFileSync(artefact, readFileSync(artefact, 'utf8').replace('b receives', 'b forgets'))
-  const { code, out } = await synod('--artefact', artefact)
+
+  const { code, out } = await explore('--artefact', artefact)
+
   expect(code).toBe(0)
   expect(out).toContain('This event is no longer possible: b forgets')
 })
 
 test('flp finds, saves and replays a run that never decides', async () => {
   const artefact = file('flp.json')
-  const { code, out } = await synod('flp', '--steps', '30', '--artefact', artefact)
+
+  const { code, out } = await explore('flp', '--steps', '30', '--artefact', artefact)
+
   expect(code).toBe(0)
   expect(out).toContain('001 is bivalent')
   expect(out).toContain('no process crashed, and none decided')
-  const again = await synod('--artefact', artefact)
+
+  const again = await explore('--artefact', artefact)
   expect(again.code).toBe(1)
   expect(again.out).toContain('Violated: somebody has decided\n  no process has decided')
 })
@@ -94,16 +107,17 @@ test('flp finds, saves and replays a run that never decides', async () => {
 describe('`synod simulate` also replays a counterexample', () => {
   test('with the same output, or as JSON', async () => {
     const artefact = file('simulated.json')
-    await synod('single-copy-register', '--servers', '2', '--artefact', artefact)
-    const [explored, simulated] = [
-      await synod('--artefact', artefact),
-      await command('simulate', '--artefact', artefact),
-    ]
+    await explore('single-copy-register', '--servers', '2', '--artefact', artefact)
+
+    const explored = await explore('--artefact', artefact)
+    const simulated = await command('simulate', '--artefact', artefact)
     expect(simulated).toEqual(explored)
     expect(simulated.code).toBe(1)
+
     const { code, out } = await command('simulate', '--artefact', artefact, '--json')
     expect(code).toBe(1)
     expect(JSON.parse(out)).toMatchObject({ model: 'single-copy-register', property: 'linearizable', stopsAt: null })
+
     const quiet = await command('simulate', 'single-copy-register', '--artefact', artefact, '--quiet')
     expect(quiet.out).not.toContain('c receives getOk')
     expect(quiet.out).toContain('Violated: linearizable')
@@ -111,55 +125,86 @@ describe('`synod simulate` also replays a counterexample', () => {
 
   test('but not for another protocol, or with campaign flags', async () => {
     const artefact = file('of-single.json')
-    await synod('single-copy-register', '--servers', '2', '--artefact', artefact)
+    await explore('single-copy-register', '--servers', '2', '--artefact', artefact)
+
     const ofRaft = await command('simulate', 'raft', '--artefact', artefact)
     expect(ofRaft).toMatchObject({ code: 2, error: expect.stringContaining('for single-copy-register, not for raft') })
+
     const campaign = await command('simulate', 'raft', '--seeds', '1', '--artefact', artefact)
     expect(campaign).toMatchObject({ code: 2, error: expect.stringContaining('already exists') })
   })
 })
 
 test('overwrites an old replay file, but no other file', async () => {
-  const [other, older] = [file('other.json'), file('older.json')]
-  writeFileSync(other, '{"synod":"artefact"}')
-  writeFileSync(older, '{\n "format": "synod exploration 1"\n}')
-  const words = ['single-copy-register', '--servers', '2', '--artefact']
-  expect(await synod(...words, other)).toMatchObject({ code: 2, error: expect.stringContaining('is not overwritten') })
-  expect(await synod('--artefact', older)).toMatchObject({
+  const foreignFile = file('other.json')
+  const oldReplayFile = file('older.json')
+  writeFileSync(foreignFile, '{"synod":"artefact"}')
+  writeFileSync(oldReplayFile, '{\n "format": "synod exploration 1"\n}')
+  const findViolation = ['single-copy-register', '--servers', '2', '--artefact']
+
+  const refused = await explore(...findViolation, foreignFile)
+  expect(refused).toMatchObject({ code: 2, error: expect.stringContaining('is not overwritten') })
+
+  // The old file cannot be replayed until a search has replaced it.
+  expect(await explore('--artefact', oldReplayFile)).toMatchObject({
     code: 2,
     error: expect.stringContaining('it has format version 1, but this release uses version 2'),
   })
-  expect(await synod(...words, older)).toMatchObject({ code: 1 })
-  expect(await synod('--artefact', older)).toMatchObject({ code: 1 })
+  expect(await explore(...findViolation, oldReplayFile)).toMatchObject({ code: 1 })
+  expect(await explore('--artefact', oldReplayFile)).toMatchObject({ code: 1 })
 })
 
-test('random walks and --max-states report an incomplete search', async () => {
-  const walked = await synod('raft', '--order', 'random', '--max-states', '500', '--json', '--artefact', file('r.json'))
+test('random walks report an incomplete search', async () => {
+  const walked = await explore(
+    'raft',
+    '--order',
+    'random',
+    '--max-states',
+    '500',
+    '--json',
+    '--artefact',
+    file('r.json'),
+  )
+
   expect(walked.code).toBe(0)
   expect(JSON.parse(walked.out)).toMatchObject({ model: 'raft', complete: false })
-  const { out } = await synod('raft', '--max-states', '500', '--artefact', file('r.json'))
+})
+
+test('a search that stops at --max-states is reported as incomplete', async () => {
+  const { out } = await explore('raft', '--max-states', '500', '--artefact', file('r.json'))
+
   expect(out).toMatch(/Not explored:\n {2}the successors of [\d,]+ states?/)
   expect(out).toMatch(/\nNo violation so far, but the search is incomplete: stopped at --max-states\.\n$/)
 })
 
-test('sleep sets reach the same states with fewer transitions, and still find a violation', async () => {
+test('sleep sets reach the same states with fewer transitions', async () => {
   const words = ['paxos', '--proposers', '1', '--retries', '0', '--json', '--artefact', file('s.json')]
-  const [all, fewer] = [await synod(...words), await synod(...words, '--sleep-sets')].map(
-    ({ out }) => JSON.parse(out) as { states: number; generated: number; complete: boolean },
-  )
-  expect(fewer).toMatchObject({ states: all?.states, complete: true })
-  expect(fewer?.generated).toBeLessThan(all?.generated ?? 0)
+  const countsOf = ({ out }: Output) => JSON.parse(out) as { states: number; generated: number; complete: boolean }
+
+  const plain = countsOf(await explore(...words))
+  const reduced = countsOf(await explore(...words, '--sleep-sets'))
+
+  expect(reduced).toMatchObject({ states: plain.states, complete: true })
+  expect(reduced.generated).toBeLessThan(plain.generated)
+})
+
+test('sleep sets still find a violation, which replays', async () => {
   const artefact = file('asleep.json')
-  const { code } = await synod('single-copy-register', '--servers', '2', '--sleep-sets', '--artefact', artefact)
-  expect(code).toBe(1)
-  expect((await synod('--artefact', artefact)).code).toBe(1)
+
+  const found = await explore('single-copy-register', '--servers', '2', '--sleep-sets', '--artefact', artefact)
+  const replayed = await explore('--artefact', artefact)
+
+  expect(found.code).toBe(1)
+  expect(replayed.code).toBe(1)
 })
 
 test('Ctrl-C exits with 130 and reports partial results', async () => {
-  const going = synod('raft', '--crashes', '2', '--elections', '9', '--artefact', file('i.json'))
+  const search = explore('raft', '--crashes', '2', '--elections', '9', '--artefact', file('i.json'))
+
   await expect.poll(() => process.listenerCount('SIGINT')).toBeGreaterThan(0)
   process.emit('SIGINT')
-  const { code, out } = await going
+
+  const { code, out } = await search
   expect(code).toBe(130)
   expect(out).toMatch(/Checked [\d,]+ distinct states?/)
   expect(out).toMatch(/Not explored:\n {2}the successors of [\d,]+ states?/)
@@ -167,19 +212,22 @@ test('Ctrl-C exits with 130 and reports partial results', async () => {
 })
 
 test('running out of memory exits with 3', async () => {
-  const Narrow = new Proxy(Int32Array, {
+  // The search keeps its states in typed arrays. Make the allocation of a large one fail.
+  const LimitedArray = new Proxy(Int32Array, {
     construct(array, [length]: [number]) {
       if (length > 65_536) throw new RangeError('Array buffer allocation failed')
       return new array(length)
     },
   })
-  vi.stubGlobal('Int32Array', Narrow)
+  vi.stubGlobal('Int32Array', LimitedArray)
+
   try {
-    const { code, out } = await synod('raft', '--artefact', file('m.json'))
+    const { code, out } = await explore('raft', '--artefact', file('m.json'))
     expect(code).toBe(3)
     expect(out).toMatch(/Not explored:\n {2}the successors of [\d,]+ states?/)
     expect(out).toMatch(/\nNo violation so far, but the search is incomplete: out of memory\.\n$/)
-    const walked = await synod('raft', '--order', 'random', '--artefact', file('m.json'))
+
+    const walked = await explore('raft', '--order', 'random', '--artefact', file('m.json'))
     expect(walked.code).toBe(3)
     expect(walked.out).toContain('Not explored:\n  states that the walks did not reach')
   } finally {
@@ -218,7 +266,8 @@ describe('invalid arguments exit with 2', () => {
     [['flp', '--sleep-sets'], 'not supported for flp'],
     [['--artefact', '/dev/null'], 'cannot be replayed: it does not begin with'],
   ])('%j', async (words, text) => {
-    const { code, error } = await synod(...words)
+    const { code, error } = await explore(...words)
+
     expect(code).toBe(2)
     expect(error).toContain(text)
   })
@@ -235,14 +284,15 @@ test.each([
 })
 
 test.each(models)("synod explore $name --help lists only that model's bounds", async ({ name, parameters }) => {
-  const { code, out } = await synod(name, '--help')
+  const { code, out } = await explore(name, '--help')
+
   const listed = [...boundNames].filter((bound) => out.includes(`\n  --${bound} <`))
-  expect(listed.toSorted()).toEqual(parameters.map((one) => one.name).toSorted())
+  expect(listed.toSorted()).toEqual(parameters.map((parameter) => parameter.name).toSorted())
   expect(code).toBe(0)
 })
 
 test('the list has one line for each model', async () => {
-  const { code, out } = await synod()
+  const { code, out } = await explore()
 
   const names = out.split('\n').map((line) => line.split(' ')[0])
   expect(names.slice(0, models.length)).toEqual(models.map(({ name }) => name))
@@ -257,8 +307,8 @@ test('the shell completes the bounds', async () => {
 
 test('a search leaves its statistics and the text of its prepared events to --json', async () => {
   const words = ['raft', '--begin', '1', '--max-states', '100']
-  const { out } = await synod(...words, '--artefact', file('prepared.json'))
-  const json = await synod(...words, '--artefact', file('prepared.json'), '--json')
+  const { out } = await explore(...words, '--artefact', file('prepared.json'))
+  const json = await explore(...words, '--artefact', file('prepared.json'), '--json')
 
   expect(out).not.toMatch(/fingerprint|handler|"type"|--reads 0/)
   expect(out).toContain('runs that do not start with the events of --begin')

@@ -17,6 +17,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }))
 const artefact = join(folder, 'found.json')
 
 let copies = 0
+/** Writes a copy of the example with one replacement. Each copy has a new path, because modules are cached. */
 function variant(old: string, replacement: string): string {
   const text = readFileSync(example, 'utf8')
   expect(text).toContain(old)
@@ -25,6 +26,7 @@ function variant(old: string, replacement: string): string {
   return file
 }
 
+/** Runs the model checker with small bounds. */
 function explore(file: string, ...flags: string[]): ReturnType<typeof runHere> {
   return runHere([
     'explore',
@@ -41,24 +43,28 @@ async function simulated(file: string): Promise<string | undefined> {
   const subject = await subjectOfFile(file)
   for (let seed = 1; seed <= 3; seed++) {
     const plan = drawPlan(subject, seed, { nodes: 2, duration: 1000, load: 100 })
-    const deviations = Array.from(
-      { length: 20 },
-      (_, frame) =>
+    // Duplicate b's first messages to a, and lose a's first messages to b.
+    const frames = Array.from({ length: 20 }, (_, frame) => frame)
+    const deviations = frames.flatMap(
+      (frame) =>
         [
           { link: 'b>a', frame, fate: 'doubled' },
           { link: 'a>b', frame, fate: 'lost' },
         ] as const,
-    ).flat()
+    )
+
     const { violation } = simulate(subject, { ...plan, deviations })
     if (violation !== undefined) return violation.invariant
   }
   return undefined
 }
 
+/** The start of a comment in the example's method `request`, where the tests insert their code. */
 const inRequest = '// Reads go through'
 
 test('a correct log passes both, and the model checker states its bounds', async () => {
   expect(await simulated(example)).toBeUndefined()
+
   const { code, stdout } = await explore(example, '--crashes', '1')
   expect(stdout).toMatch(/^sequencer --nodes 2 --inputs 2 --timeouts 1 .*more timeouts than 1.*within these bounds/s)
   expect(code).toBe(0)
@@ -73,10 +79,14 @@ test.each([
   ['a command that is applied twice', 'log.some(({ id }) => id === request.id)', 'false'],
 ])('both find %s, and the counterexample replays and has a recording', async (_, old, replacement) => {
   const file = variant(old, replacement)
+
   expect(await simulated(file)).toBe('linearizability')
   expect((await explore(file, '--duplicates', '1')).stdout).toContain('Violated: linearizability')
+
   const tape = stepTapeIn(artefact, readFileSync(artefact, 'utf8'))
   expect(tape?.violation).toMatchObject({ invariant: 'linearizability', at: tape?.steps?.length })
+
+  // The counterexample fails with the bug, passes without it, and needs one of the two modules.
   const replay = ['explore', '--artefact', artefact]
   expect((await runHere([...replay, '--protocol', file])).code).toBe(1)
   expect((await runHere([...replay, '--protocol', example])).code).toBe(0)
@@ -102,27 +112,33 @@ test.each([
   ['request.missing.field', 1, 'Violated: assertions'],
 ])('the model checker explains `%s` in a handler', async (statement, exitCode, message) => {
   const { code, stdout, stderr } = await explore(variant(inRequest, `${statement} //`), '--inputs', '1')
+
   expect(stdout + stderr).toContain(message)
   expect(code).toBe(exitCode)
 })
 
 test('the model checker refuses a random value that is drawn only at startup', async () => {
   const { code, stderr } = await explore(variant('start(): void {', 'start(): void { Math.random();'))
+
   expect([code, stderr]).toEqual([2, expect.stringContaining('it called Math.random')])
 })
 
 test('an invariant that must see every event is skipped, instead of raising a false alarm', async () => {
+  // This invariant fails if it first sees a node whose log is not empty, as it does when it is created for each state.
   const watch =
     "(seen = new Set()) => ({ id, state }) => seen.has(id) || state.log.length === 0 ? void seen.add(id) : 'no'"
+
   const { code, stdout } = await explore(
     variant('pace: 100,', `invariants: [{ name: 'starts empty', watch: ${watch} }],`),
   )
+
   expect(stdout).toContain('\n  the invariant "starts empty"')
   expect(code).toBe(0)
 })
 
 test('random walks find the bug in the Paxos example, which is too deep for the default search', async () => {
   const { code, stdout } = await runHere(['explore', join(root, 'examples/paxos.ts'), '--artefact', artefact])
+
   expect(stdout).toMatch(/Random walks then.*Violated: (agreement|integrity)/s)
   expect(code).toBe(1)
 })

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { readable } from './readable.ts'
 
+// Each pair is a text of the model checker, and how `synod explore` prints it.
 test.each([
   [
     'b receives {"prevLogIndex":1,"term":2,"type":"appendEntries"} from a',
@@ -20,6 +21,6 @@ test.each([
   ['more timeouts of election than 2, 484191 times', 'more election timeouts than 2'],
   ['239697 transitions beyond term 1 or 1 rounds', 'states beyond term 1 or 1 round'],
   ['a: what was written is durable', 'a: the disk sync completes'],
-])('%j', (text, expected) => {
+])('%j is rewritten for people', (text, expected) => {
   expect(readable(text)).toBe(expected)
 })

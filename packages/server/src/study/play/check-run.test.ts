@@ -5,6 +5,9 @@ import { expect, test } from 'vitest'
 import { protocols } from '../simulate/protocols.ts'
 import { checkRun } from './check-run.ts'
 
+// Goal: the validation of replay files is not so strict that it rejects Synod's own runs.
+
+/** A lesson of the playground, or one of its variants, which overrides parts of the lesson's plan. */
 interface Run {
   readonly plan?: Plan
   readonly variants?: Readonly<Record<string, Run>>
@@ -16,6 +19,7 @@ test.each(readdirSync(lessons))('a run that is saved from the lesson %s is accep
   const lesson = JSON.parse(readFileSync(join(lessons, file), 'utf8')) as Run
   const plans = [lesson, ...Object.values(lesson.variants ?? {})].flatMap(({ plan }) => plan ?? [])
   expect(plans).not.toEqual([])
+
   for (const plan of plans) {
     const text = writeArtefact({ plan: { ...lesson.plan, ...plan }, violation: undefined, trace: '' })
     expect(() => checkRun(file, text)).not.toThrow()
@@ -25,5 +29,6 @@ test.each(readdirSync(lessons))('a run that is saved from the lesson %s is accep
 test.each(protocols)('the sample settings of $name are accepted', (protocol) => {
   const drawn = protocol.draw(1, { duration: 1000 })
   const plan = { ...drawn, settings: protocol.settings ?? drawn.settings }
+
   expect(() => checkRun('run.json', writeArtefact({ plan, violation: undefined, trace: '' }))).not.toThrow()
 })

@@ -10,24 +10,31 @@ import { runHere, temporaryFolder } from '../../../test/fixtures/processes.ts'
 import { siteOf } from '../../http/site.ts'
 import { serveSite } from './site.ts'
 
-// The server must serve the page's files and nothing else from the machine.
+// Goal: the server of `synod play` serves the page's files, and nothing else from the machine.
 
-async function served(): Promise<
-  (path: string, method?: string, host?: string) => Promise<{ status?: number; type?: string; body: string }>
-> {
+interface Response {
+  readonly status?: number
+  readonly type?: string
+  readonly body: string
+}
+
+/** Serves a small site from a folder that has a secret file beside it. Returns a function that makes a request. */
+async function startSite(): Promise<(path: string, method?: string, host?: string) => Promise<Response>> {
   using folder = temporaryFolder()
   mkdirSync(join(folder.path, 'site/assets'), { recursive: true })
   writeFileSync(join(folder.path, 'secret'), 'secret')
   writeFileSync(join(folder.path, 'site/index.html'), '<p>page</p>')
   writeFileSync(join(folder.path, 'site/assets/a.js'), 'run()')
+
   const server = serveSite(siteOf(join(folder.path, 'site')))
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
   onTestFinished(() => void server.close())
   const { port } = server.address() as AddressInfo
+
   return async (path, method = 'GET', host = `127.0.0.1:${port}`) => {
-    const asked = request({ port, host: '127.0.0.1', path, method, headers: { host }, agent: false }).end()
-    const [response] = await once(asked, 'response')
+    const sent = request({ port, host: '127.0.0.1', path, method, headers: { host }, agent: false }).end()
+    const [response] = await once(sent, 'response')
     let body = ''
     for await (const chunk of response) body += String(chunk)
     return { status: response.statusCode, type: response.headers['content-type'], body }
@@ -35,18 +42,23 @@ async function served(): Promise<
 }
 
 test('the files of the folder are served, and no others', async () => {
-  const ask = await served()
-  expect(await ask('/?a')).toEqual({ status: 200, type: 'text/html; charset=utf-8', body: '<p>page</p>' })
-  expect(await ask('/assets/a.js')).toMatchObject({ status: 200, type: 'text/javascript; charset=utf-8' })
+  const fetchFile = await startSite()
+
+  expect(await fetchFile('/?a')).toEqual({ status: 200, type: 'text/html; charset=utf-8', body: '<p>page</p>' })
+  expect(await fetchFile('/assets/a.js')).toMatchObject({ status: 200, type: 'text/javascript; charset=utf-8' })
+
   for (const path of ['/../secret', '/%2e%2e/secret', '/assets', '//secret'])
-    expect((await ask(path)).status, path).toBe(404)
-  expect((await ask('/', 'POST')).status).toBe(405)
+    expect((await fetchFile(path)).status, path).toBe(404)
+
+  expect((await fetchFile('/', 'POST')).status).toBe(405)
 })
 
 test('a request with a foreign Host header is refused', async () => {
-  const ask = await served()
-  expect((await ask('/', 'GET', 'localhost:80')).status).toBe(200)
-  for (const host of ['example.org', '127.0.0.1.example.org']) expect((await ask('/', 'GET', host)).status).toBe(403)
+  const fetchFile = await startSite()
+
+  expect((await fetchFile('/', 'GET', 'localhost:80')).status).toBe(200)
+  for (const host of ['example.org', '127.0.0.1.example.org'])
+    expect((await fetchFile('/', 'GET', host)).status).toBe(403)
 })
 
 test.each([
@@ -59,9 +71,10 @@ test.each([
     writeArtefact({ plan: { ...drawPlan(raftSubject, 1), settings: null }, violation: undefined, trace: '' }),
     'your own protocol that is also called raft',
   ],
-])('%.20s is refused before anything is served', async (text, why) => {
+])('%.20s is refused before anything is served', async (text, reason) => {
   using folder = temporaryFolder()
   const file = join(folder.path, 'run.json')
   writeFileSync(file, text)
-  expect(await runHere(['play', file])).toMatchObject({ code: 2, stderr: expect.stringContaining(why) })
+
+  expect(await runHere(['play', file])).toMatchObject({ code: 2, stderr: expect.stringContaining(reason) })
 })

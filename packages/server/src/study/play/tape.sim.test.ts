@@ -6,6 +6,8 @@ import { checkRun } from './check-run.ts'
 import { withTape, type Tape } from './tape-format.ts'
 import { recordTape } from './tape.ts'
 
+// Goal: a recording lets the playground show a run of a user's protocol without its module.
+
 // This protocol has the name of a built-in one, and different settings.
 const subject = await subjectOfFile(join(import.meta.dirname, '../../../../../examples/paxos.ts'))
 const plan = drawPlan(subject, 1, { nodes: 3, duration: 2000, without: 'all' })
@@ -22,6 +24,7 @@ test('a replay file with a recording is accepted without its module, and still h
 
 test('a run that is too long to record needs its module', () => {
   const file = withTape(text, recordTape(subject, plan, 100))
+
   expect(() => checkRun('run.json', file)).toThrow(/too long.*--protocol/)
 })
 
@@ -34,9 +37,12 @@ test.each([
 })
 
 test('a restarted node is not shown with the state that it lost', () => {
-  const crashed = recordTape(subject, { ...plan, faults: [{ type: 'crash', at: 1500, node: 'a', for: 100 }] }, Infinity)
-  const states = crashed?.changes.filter(({ id }) => id === 'a').map(({ node }) => node?.state) ?? []
-  const down = states.indexOf(undefined)
-  expect(down).toBeGreaterThan(0)
-  expect(states[down + 1]).not.toEqual(states[down - 1])
+  const withCrash = { ...plan, faults: [{ type: 'crash', at: 1500, node: 'a', for: 100 } as const] }
+
+  const recording = recordTape(subject, withCrash, Infinity)
+
+  const states = recording?.changes.filter(({ id }) => id === 'a').map(({ node }) => node?.state) ?? []
+  const whileDown = states.indexOf(undefined)
+  expect(whileDown).toBeGreaterThan(0)
+  expect(states[whileDown + 1]).not.toEqual(states[whileDown - 1])
 })

@@ -12,10 +12,11 @@ import { ThreadDied } from '../../simulation/task-thread.ts'
 
 const violation = { invariant: 'safety', message: 'it broke', at: 1, event: 1 }
 
-function result(seed: number, broken: boolean): Result {
+/** A run of one simulated hour. Only seed 1 reaches a coverage goal. */
+function result(seed: number, isViolated: boolean): Result {
   return {
     plan: planOf(protocolNamed('raft'), seed, { duration: 1, without: 'all' }),
-    violation: broken ? violation : undefined,
+    violation: isViolated ? violation : undefined,
     trace: '',
     events: 10,
     simulated: 3_600_000,
@@ -37,11 +38,12 @@ class Threads {
   private readonly held = new Map<number, PromiseWithResolvers<Result | undefined>>()
   private readonly failing: readonly number[]
 
-  constructor(held: readonly number[], failing: readonly number[]) {
+  constructor({ held = [], failing = [] }: { held?: readonly number[]; failing?: readonly number[] } = {}) {
     for (const seed of held) this.held.set(seed, Promise.withResolvers())
     this.failing = failing
   }
 
+  /** Returns this many threads. */
   of(count: number): Runner[] {
     return Array.from({ length: count }, () => ({ run: async (seed) => this.run(seed) }))
   }
@@ -51,6 +53,7 @@ class Threads {
     return this.held.get(seed)?.promise ?? result(seed, this.failing.includes(seed))
   }
 
+  /** Ends a seed that was held back. Undefined stands for a stopped thread. */
   release(seed: number, outcome: Result | undefined | ThreadDied): void {
     const held = this.held.get(seed)
     if (outcome instanceof ThreadDied) held?.reject(outcome)
@@ -58,57 +61,72 @@ class Threads {
   }
 }
 
-const all = { first: 1, seeds: 9, hours: undefined }
+const nineSeeds = { first: 1, seeds: 9, hours: undefined }
 
 describe('a campaign', () => {
   test('hands out every seed once, in order', async () => {
-    const threads = new Threads([], [])
+    const threads = new Threads()
     const coverage = new Coverage(() => 0)
-    expect(await campaign(threads.of(3), { ...all, first: 5 }, coverage, false)).toBeUndefined()
+
+    const finding = await campaign(threads.of(3), { ...nineSeeds, first: 5 }, coverage, false)
+
+    expect(finding).toBeUndefined()
     expect(threads.started).toEqual([5, 6, 7, 8, 9, 10, 11, 12, 13])
     expect(coverage.seeds).toBe(9)
   })
 
   test('finds the lowest seed that fails, though a higher one failed first', async () => {
-    const threads = new Threads([2], [3])
-    const found = campaign(threads.of(2), all, new Coverage(() => 0), false)
+    const threads = new Threads({ held: [2], failing: [3] })
+
+    const found = campaign(threads.of(2), nineSeeds, new Coverage(() => 0), false)
     // Lets all other seeds finish.
     await nextTick()
     threads.release(2, result(2, true))
+
     expect((await found)?.seed).toBe(2)
     expect(threads.started).toEqual([1, 2, 3])
   })
 
   test('waits for lower seeds, and hands out no more, once one has failed', async () => {
-    const threads = new Threads([1], [2])
+    const threads = new Threads({ held: [1], failing: [2] })
     const coverage = new Coverage(() => 0)
-    const found = campaign(threads.of(2), all, coverage, false)
+
+    const found = campaign(threads.of(2), nineSeeds, coverage, false)
     // Lets all other seeds finish.
     await nextTick()
     threads.release(1, result(1, false))
+
     expect((await found)?.seed).toBe(2)
-    expect([threads.started, coverage.seeds]).toEqual([[1, 2], 2])
+    expect(threads.started).toEqual([1, 2])
+    expect(coverage.seeds).toBe(2)
   })
 
   test('treats a crashed thread as a failed seed', async () => {
-    const threads = new Threads([1], [])
-    const found = campaign(threads.of(1), all, new Coverage(() => 0), false)
+    const threads = new Threads({ held: [1] })
+
+    const found = campaign(threads.of(1), nineSeeds, new Coverage(() => 0), false)
     threads.release(1, new ThreadDied('out of memory'))
+
     expect(await found).toEqual({ seed: 1, death: 'out of memory' })
   })
 
   test('ends when its threads are stopped', async () => {
-    const threads = new Threads([1, 2], [])
+    const threads = new Threads({ held: [1, 2] })
     const coverage = new Coverage(() => 0)
-    const found = campaign(threads.of(2), all, coverage, false)
+
+    const found = campaign(threads.of(2), nineSeeds, coverage, false)
     threads.release(1, undefined)
     threads.release(2, undefined)
-    expect([await found, coverage.seeds]).toEqual([undefined, 0])
+
+    expect(await found).toBeUndefined()
+    expect(coverage.seeds).toBe(0)
   })
 
   test('ends when the requested hours have been simulated', async () => {
-    const threads = new Threads([], [])
+    const threads = new Threads()
+
     await campaign(threads.of(1), { first: 1, seeds: undefined, hours: 2.5 }, new Coverage(() => 0), false)
+
     expect(threads.started).toEqual([1, 2, 3])
   })
 })
@@ -117,11 +135,13 @@ describe('coverage', () => {
   test('is the sum of all runs, and ignores faults that a failed run did not reach', () => {
     let now = 0
     const coverage = new Coverage(() => now)
-    for (const seed of [1, 2, 3]) {
-      coverage.begin(seed)
-      if (seed < 3) coverage.add(seed, result(seed, seed === 2))
-    }
+
+    // Seed 1 passes, seed 2 fails, and seed 3 is still running.
+    for (const seed of [1, 2, 3]) coverage.begin(seed)
+    coverage.add(1, result(1, false))
+    coverage.add(2, result(2, true))
     now = 4000
+
     expect(coverage).toMatchObject({ seeds: 2, events: 20, fired: 4, hours: 2, seconds: 4, reached: 1, last: 2 })
     expect(coverage.operations).toEqual({ ok: 2, rejected: 0, unknown: 0, unsent: 0 })
     expect(coverage.faults.get('crash')).toEqual({ runs: 2, fired: 4, silentRuns: 0 })
@@ -130,6 +150,8 @@ describe('coverage', () => {
       ['a', 1],
       ['b', 0],
     ])
+
+    // A seed that has crashed its thread is no longer in progress.
     coverage.begin(4)
     coverage.begin(5)
     coverage.died(5)

@@ -8,6 +8,7 @@ import { Figures } from './figures.ts'
 // Goal: the measurements of runs are combined, printed and drawn. Method: given samples; and the command with failure
 // detectors.
 
+// Two runs, each of which measures two quantities of two series.
 const figures = new Figures()
 for (let run = 1; run <= 2; run++) {
   figures.add([
@@ -35,6 +36,7 @@ test('prints a table with the series in numeric order', () => {
 
 test('plots one point per series, and escapes markup in names', () => {
   const svg = plotOf(figures, 'quality')
+
   expect(svg.match(/<circle/g)).toHaveLength(2)
   expect(svg).toContain('φ &lt;8&gt;')
   expect(svg).toContain('>time, ms<')
@@ -45,10 +47,12 @@ test('the command prints and plots measurements, and rejects --svg if there are 
   const svg = join(folder.path, 'quality.svg')
   const command = async (name: string): ReturnType<typeof run> =>
     run(['simulate', name, '--seeds', '2', '--jobs', '1', '--verbose', '--svg', svg])
+
   const measured = await command('failure-detectors')
   expect(measured.code).toBe(0)
   expect(measured.stdout).toMatch(/^Measurements: median \(p99\) +detection time, ms +mistake rate/m)
   expect(readFileSync(svg, 'utf8')).toMatch(/^<svg .*<\/svg>\n$/s)
+
   const nothing = await command('chandra-toueg')
   expect(nothing.code).toBe(2)
   expect(nothing.stderr).toContain('chandra-toueg has no measurements for --svg to plot')

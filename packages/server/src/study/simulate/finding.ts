@@ -12,8 +12,8 @@ import type { Result, ShrunkRun } from './tasks.ts'
 import { ThreadDied } from '../../simulation/task-thread.ts'
 import type { Thread } from './thread.ts'
 
-// What `synod simulate` does with a failed seed: it shrinks the run by removing events for as long as the same invariant
-// fails, saves the result as a replay file, and describes it.
+// What `synod simulate` does with a failed seed: it shrinks the run by removing events for as long as the same
+// invariant fails, saves the result as a replay file, and describes it.
 
 /** The limit on shrinking, in simulated events. A limit on real time would give a worse result on a busy machine. */
 const shrinkWork = 5_000_000

@@ -7,7 +7,11 @@ import { planOf, scenarioOf } from './scenario.ts'
 // path.
 
 const raft = protocolNamed('raft')
+
+/** Validates a scenario for Raft, as if it came from the file s.json. */
 const read = (scenario: unknown) => scenarioOf('s.json', scenario, raft)
+
+/** The plan of a seed in a scenario for Raft. */
 const plan = (seed: number, scenario: unknown) => planOf(raft, seed, read(scenario))
 
 describe('a scenario', () => {
@@ -16,18 +20,23 @@ describe('a scenario', () => {
   })
 
   test('fixes nodes, duration and load, while the rest varies by seed', () => {
-    const [one, two] = [1, 2].map((seed) => plan(seed, { nodes: 4, duration: 60_000, load: 10 }))
-    expect(one?.nodes).toEqual(['a', 'b', 'c', 'd'])
-    expect(one?.duration).toBe(60_000)
-    expect(one?.operations.length).toBeGreaterThan(450)
-    expect(one?.operations.length).toBeLessThan(750)
-    expect(two?.nodes).toEqual(one?.nodes)
-    expect(two?.faults).not.toEqual(one?.faults)
+    const scenario = { nodes: 4, duration: 60_000, load: 10 }
+
+    const first = plan(1, scenario)
+    const second = plan(2, scenario)
+
+    expect(first.nodes).toEqual(['a', 'b', 'c', 'd'])
+    expect(first.duration).toBe(60_000)
+    expect(first.operations.length).toBeGreaterThan(450)
+    expect(first.operations.length).toBeLessThan(750)
+    expect(second.nodes).toEqual(first.nodes)
+    expect(second.faults).not.toEqual(first.faults)
   })
 
   test('leaves out some fault types, or all of them', () => {
     const types = (without: unknown): string[] =>
       [1, 2, 3, 4, 5].flatMap((seed) => plan(seed, { without }).faults.map(({ type }) => type))
+
     expect(types([])).toContain('partition')
     expect(types(['partition'])).not.toContain('partition')
     expect(types(['partition'])).toContain('crash')
@@ -37,11 +46,13 @@ describe('a scenario', () => {
   test('injects exactly its own faults, in time order', () => {
     const crash = { type: 'crash', at: 900, for: 100, node: 'b' }
     const cut = { type: 'partition', shape: 'mute', at: 100, for: 50, links: ['a>b'] }
+
     expect(plan(3, { nodes: 2, faults: [crash, cut] }).faults).toEqual([cut, crash])
   })
 
   test('lasts until its last fault ends, unless it sets a duration', () => {
     const crash = { type: 'crash', at: 500_000, for: 100, node: 'b' }
+
     expect(plan(3, { nodes: 2, faults: [crash] }).duration).toBe(500_100)
     expect(plan(3, { nodes: 2, duration: 500_001, faults: [crash] }).duration).toBe(500_001)
   })
@@ -49,10 +60,12 @@ describe('a scenario', () => {
   test('overrides the generated settings', () => {
     const drawn = plan(3, {}).settings as { raft: object; member: object }
     const settings = { raft: { preVote: false }, member: { snapshots: { entries: 7 } } }
-    const laid = plan(3, { settings }).settings
-    expect(laid).toMatchObject(settings)
-    expect(laid).toMatchObject({ raft: drawn.raft })
-    expect(laid).not.toEqual(drawn)
+
+    const merged = plan(3, { settings }).settings
+
+    expect(merged).toMatchObject(settings)
+    expect(merged).toMatchObject({ raft: drawn.raft })
+    expect(merged).not.toEqual(drawn)
   })
 })
 
@@ -64,12 +77,11 @@ test.each(protocols)('each plan that $name draws can be replayed', (protocol) =>
 })
 
 test('admin operations can be left out like faults', () => {
-  const adminOperationCount = (without?: string): number =>
-    [1, 2, 3, 4, 5, 6].reduce((sum, seed) => {
-      const raft = protocolNamed('raft')
-      const options = without === undefined ? {} : scenarioOf('s.json', { without: [without] }, raft)
-      return sum + planOf(raft, seed, options).errands.length
-    }, 0)
+  const adminOperationCount = (without?: string): number => {
+    const scenario = without === undefined ? {} : { without: [without] }
+    return [1, 2, 3, 4, 5, 6].flatMap((seed) => plan(seed, scenario).errands).length
+  }
+
   expect(adminOperationCount()).toBeGreaterThan(10)
   expect(adminOperationCount('crash')).toBe(adminOperationCount())
   expect(adminOperationCount('errands')).toBe(0)
@@ -77,7 +89,9 @@ test('admin operations can be left out like faults', () => {
 
 describe('an invalid scenario is reported with the path of the error', () => {
   const at = { at: 0, for: 10 }
-  const fault = (one: object) => ({ nodes: 3, faults: [{ type: 'crash', ...at, node: 'a' }, one] })
+  /** A scenario in which a valid fault is followed by this one. */
+  const fault = (second: object) => ({ nodes: 3, faults: [{ type: 'crash', ...at, node: 'a' }, second] })
+
   const wrong: [string, unknown, string][] = [
     ['a list', [], 's.json: expected an object, not []'],
     ['an unknown field', { node: 3 }, 's.json.node is unknown: the valid fields are nodes, duration'],
@@ -141,6 +155,7 @@ describe('an invalid scenario is reported with the path of the error', () => {
       's.json.settings.raft.preVote: expected a boolean, not 1',
     ],
   ]
+
   test.each(wrong)('%s', (_, scenario, message) => {
     expect(() => read(scenario)).toThrow(message)
   })

@@ -4,6 +4,7 @@ import { findProtocol } from './protocols.ts'
 import { shrinkRun } from './serve.ts'
 
 test('shrinking stops at the same plan, however slow the machine is', async () => {
+  // The example has a bug, which seed 1 finds.
   const protocol = await findProtocol(join(import.meta.dirname, '../../../../../examples/paxos.ts'))
   const plan = protocol.draw(1, {})
   const invariant = protocol.run(plan).violation?.invariant ?? ''
@@ -14,9 +15,14 @@ test('shrinking stops at the same plan, however slow the machine is', async () =
     work: 5000,
     enough: new Int32Array(new SharedArrayBuffer(4)),
   } as const
-  const fast = shrinkRun(protocol, task, () => undefined)
-  expect(fast?.stoppedEarly).toBe(true)
+
+  const onFastMachine = shrinkRun(protocol, task, () => undefined)
+
+  // Now every simulated event takes a minute.
   vi.useFakeTimers({ toFake: ['performance', 'Date'] })
   onTestFinished(() => void vi.useRealTimers())
-  expect(shrinkRun(protocol, task, () => void vi.advanceTimersByTime(60_000))).toEqual(fast)
+  const onSlowMachine = shrinkRun(protocol, task, () => void vi.advanceTimersByTime(60_000))
+
+  expect(onFastMachine?.stoppedEarly).toBe(true)
+  expect(onSlowMachine).toEqual(onFastMachine)
 })

@@ -44,6 +44,7 @@ function file(name: string, text: string | Uint8Array): string {
   return path
 }
 
+/** Writes a scenario file, and returns its path. */
 function scenario(content: unknown): string {
   return file('scenario.json', JSON.stringify(content))
 }
@@ -66,7 +67,9 @@ function timedOutRun(): Artefact {
 describe('a campaign', () => {
   test('ends by saying that it found no violation', async () => {
     const { code, stdout } = await run(['simulate', 'raft', '--seeds', '2', '--scenario', scenario(small)])
-    expect([code, stdout.trimEnd().split('\n').at(-1)]).toEqual([0, 'No violation in 2 runs.'])
+
+    expect(stdout.trimEnd().split('\n').at(-1)).toBe('No violation in 2 runs.')
+    expect(code).toBe(0)
   })
 
   test('without flags prints the overview that the manual shows', async () => {
@@ -84,14 +87,17 @@ describe('a campaign', () => {
 
   test('reports the same coverage with one thread and with two', async () => {
     const args = ['simulate', 'raft', '--seeds', '3', '--scenario', scenario(small), '--json']
-    const [one, two] = await Promise.all(['1', '2'].map(async (jobs) => run([...args, '--jobs', jobs])))
-    const counts = [one, two].map((ended) => {
-      expect(ended?.code).toBe(0)
-      const { seconds: _, hoursPerSecond: __, threads: ___, ...rest } = JSON.parse(ended?.stdout ?? '')
+
+    const [oneThread, twoThreads] = await Promise.all([run([...args, '--jobs', '1']), run([...args, '--jobs', '2'])])
+
+    const withoutSpeed = ({ stdout }: Ended) => {
+      const { seconds: _, hoursPerSecond: __, threads: ___, ...rest } = JSON.parse(stdout)
       return rest
-    })
-    expect(counts[0]).toEqual(counts[1])
-    expect(counts[0]).toMatchObject({
+    }
+    expect([oneThread.code, twoThreads.code]).toEqual([0, 0])
+    const coverage = withoutSpeed(oneThread)
+    expect(coverage).toEqual(withoutSpeed(twoThreads))
+    expect(coverage).toMatchObject({
       seeds: { run: 3, first: 1, last: 3 },
       interrupted: false,
       violation: null,
@@ -100,13 +106,14 @@ describe('a campaign', () => {
       situations: { 'a restart found a log': 3, 'a hole was found in a log': 0 },
       liveness: { runs: 3 },
     })
-    expect(counts[0].unreached).toContain('a hole was found in a log')
-    expect(counts[0].operations.ok).toBeGreaterThan(10)
+    expect(coverage.unreached).toContain('a hole was found in a log')
+    expect(coverage.operations.ok).toBeGreaterThan(10)
   })
 
   test('with --verbose prints the seeds, the faults, and the coverage goals that were never reached', async () => {
-    const idle = { type: 'loss', at: 1500, for: 300, links: ['a>b'], share: 0 }
-    const tame = { ...small, faults: [...(small.faults ?? []), idle] }
+    const lossWithoutEffect = { type: 'loss', at: 1500, for: 300, links: ['a>b'], share: 0 }
+    const path = scenario({ ...small, faults: [...(small.faults ?? []), lossWithoutEffect] })
+
     const { code, stdout, stderr } = await run([
       'simulate',
       '--seeds',
@@ -115,8 +122,9 @@ describe('a campaign', () => {
       '7',
       '--verbose',
       '--scenario',
-      scenario(tame),
+      path,
     ])
+
     expect(stderr).toMatch(/^raft: seeds 7 to 8, on \d+ threads?\n/)
     expect(stdout).toMatch(/^raft, seeds 7 to 8: 2 runs in /)
     expect(stdout).toMatch(/^Liveness: checked in 2 runs; progress took [\d,]+ ms \(median\)/m)
@@ -128,15 +136,11 @@ describe('a campaign', () => {
   })
 
   test('runs until the requested hours have been simulated', async () => {
-    const args = [
-      'simulate',
-      '--hours',
-      '0.003',
-      '--scenario',
-      scenario({ ...small, duration: 1000, faults: [] }),
-      '--json',
-    ]
-    const { seeds, simulatedHours } = JSON.parse((await run(args)).stdout)
+    const path = scenario({ ...small, duration: 1000, faults: [] })
+
+    const { stdout } = await run(['simulate', '--hours', '0.003', '--scenario', path, '--json'])
+
+    const { seeds, simulatedHours } = JSON.parse(stdout)
     expect(simulatedHours).toBeGreaterThanOrEqual(0.003)
     expect(seeds.run).toBeGreaterThan(1)
     expect(seeds.run).toBeLessThan(20)
@@ -144,7 +148,9 @@ describe('a campaign', () => {
 
   test('is divided among machines by index', async () => {
     const args = ['simulate', '--scenario', scenario({ ...small, duration: 500, faults: [] }), '--json', '--jobs', '1']
+
     const { stdout } = await runHere([...args, '--seed-index', '3', '--seed-count', '1', '--seed', '101'])
+
     expect(JSON.parse(stdout).seeds).toMatchObject({ run: 1, first: 104 })
   })
 
@@ -154,13 +160,16 @@ describe('a campaign', () => {
     [['--seed-index', '3000', '--seed-count', '1000000'], 'beyond the last seed, 2147483647'],
   ])('rejects an invalid share: %s', async (args, cause) => {
     const { code, stderr } = await runHere(['simulate', ...args])
+
     expect(stderr).toContain(cause)
     expect(code).toBe(2)
   })
 
   test('of one seed prints a timeline of faults, requests, responses and logs', async () => {
     const args = ['simulate', '--seed', '2', '--scenario', scenario(small)]
+
     const [timeline, quiet] = await Promise.all([run(args), run([...args, '--quiet'])])
+
     expect(timeline.stdout).toMatch(/^ {2}3 nodes a, b, c, 4,000 ms, seed 2$/m)
     expect(timeline.stdout).toMatch(/^ {2}at 1,500\.0 ms +fault +crash of b, for 300 ms$/m)
     expect(timeline.stdout).toMatch(/^ {2}at +[\d.,]+ ms +client1 +asks [abc]: (put|get|delete|txn) /m)
@@ -169,6 +178,7 @@ describe('a campaign', () => {
     expect(timeline.stdout).toMatch(
       /^No violation in [\d,]+ ms; the healed core \(., .\) made progress within \d+ ms\.$/m,
     )
+
     expect(quiet.stdout).toMatch(/^ {2}at 1,500 ms {2}crash of b, for 300 ms$/m)
     expect(quiet.stdout).not.toMatch(/response: |formatted/)
     expect([timeline.code, quiet.code]).toEqual([0, 0])
@@ -178,8 +188,10 @@ describe('a campaign', () => {
     const running = synod(['simulate', '--hours', '100000'])
     onTestFinished(() => running.kill())
     await running.said(/on \d+ thread/)
+
     running.signal('SIGINT')
     const { code, stdout } = await running.ended()
+
     expect(stdout).toMatch(/^Interrupted\. Still running: seed \d+ for [\d.]+ s/)
     expect(stdout).toMatch(/^(No run of raft has finished\.\n$|Simulated \d+ runs? of raft )/m)
     expect(code).toBe(130)
@@ -187,11 +199,13 @@ describe('a campaign', () => {
 })
 
 describe('a violation', () => {
-  const directory = (): RunOptions => ({ directory: folder() })
+  const inNewFolder = (): { readonly directory: string } => ({ directory: folder() })
 
   test('is reported, shrunk, saved, and replayed by the printed command', async () => {
-    const place = directory()
+    const place = inNewFolder()
+
     const { code, stdout, stderr } = await faulty('starts-once', { seeds: 3, scenario: scenario(small) }, place).ended()
+
     expect(code).toBe(1)
     expect(stderr).toContain('seed 1 fails: a node starts once')
     expect(stdout).toMatch(
@@ -200,11 +214,13 @@ describe('a violation', () => {
     expect(stdout).toMatch(/^Shrunk from \d+ events to 1, in \d+ runs and [\d.]+ s\.$/m)
     expect(stdout).toMatch(/^ {2}at [\d,]+ ms {2}crash of b, for \d+ ms$/m)
     expect(stdout).toMatch(/Replay it:\n {2}npx synod simulate --artefact \.\/synod-starts-once-1\.json\n$/)
+
     const artefact = 'synod-starts-once-1.json'
     const [again, json] = await Promise.all([
       faulty('starts-once', { artefact }, place).ended(),
       faulty('starts-once', { artefact, json: true }, place).ended(),
     ])
+
     expect(again.stdout).toMatch(/^ {2}at [\d.,]+ ms {2}fault {2}crash of b/m)
     expect(again.stdout).toMatch(/recorded one \(\d+ events\)\.\nThe violation was reproduced: a node starts once\.\n$/)
     expect(JSON.parse(json.stdout)).toMatchObject({ outcome: 'same', sameRun: true })
@@ -212,11 +228,14 @@ describe('a violation', () => {
   })
 
   test('that no longer occurs is reported as not reproduced', async () => {
-    const place = directory()
-    const file = join(place.directory ?? '', 'kept.json')
+    const place = inNewFolder()
+    const file = join(place.directory, 'kept.json')
     await faulty('starts-once', { seed: 1, quiet: true, scenario: scenario(small), artefact: file }, place).ended()
+    // Real Raft stands in for the fixed protocol.
     writeFileSync(file, readFileSync(file, 'utf8').replace('"protocol":"starts-once"', '"protocol":"raft"'))
+
     const { code, stdout } = await run(['simulate', '--artefact', file, '--quiet'])
+
     expect(stdout).toMatch(
       /crash of b[\s\S]*No violation occurred\. The replay file recorded a violation of "a node starts once"/,
     )
@@ -227,23 +246,25 @@ describe('a violation', () => {
   test('in real Raft is replayed, and distinguished from a different recorded violation', async () => {
     const same = timedOutRun()
     const other = { ...same, violation: { invariant: 'election safety', message: 'two leaders' } }
-    const [one, two] = await Promise.all(
-      [same, other].map(async (artefact) =>
-        run(['simulate', 'raft', '--artefact', file('a.json', writeArtefact(artefact))]),
-      ),
-    )
-    expect(one?.stdout).toMatch(/made no progress within 1 ms[\s\S]*The violation was reproduced: progress\.$/m)
-    expect(one?.stdout).toMatch(/The run differs from the recorded one.* hash is now [0-9a-f]{16}\./)
-    expect(two?.stdout).toContain(
+    const replay = async (artefact: Artefact): Promise<Ended> =>
+      run(['simulate', 'raft', '--artefact', file('a.json', writeArtefact(artefact))])
+
+    const [reproduced, different] = await Promise.all([replay(same), replay(other)])
+
+    expect(reproduced.stdout).toMatch(/made no progress within 1 ms[\s\S]*The violation was reproduced: progress\.$/m)
+    expect(reproduced.stdout).toMatch(/The run differs from the recorded one.* hash is now [0-9a-f]{16}\./)
+    expect(different.stdout).toContain(
       'A different violation occurred: progress. The replay file recorded a violation of "election safety"',
     )
-    expect([one?.code, two?.code]).toEqual([1, 1])
+    expect([reproduced.code, different.code]).toEqual([1, 1])
   })
 
   test('of a protocol that is not deterministic is not blamed on changed code', async () => {
     const recorded = timedOutRun()
     const artefact = file('a.json', writeArtefact({ ...recorded, plan: { ...recorded.plan, protocol: 'varies' } }))
+
     const { stdout } = await faulty('varies', { artefact, quiet: true }).ended()
+
     expect(stdout).toContain('and from a second replay, so the protocol is not deterministic')
   })
 
@@ -259,16 +280,20 @@ describe('a violation', () => {
     const artefact = timedOutRun()
     const plan = { ...artefact.plan, errands: [adminOperation], faults: [crash] }
     const place = file('a.json', writeArtefact({ ...artefact, plan }))
+
     const { stdout } = await run(['simulate', '--artefact', place])
+
     expect(stdout).toMatch(/administrator +asks a: add n1 as a voter; n1 is a new machine, started 10 ms later$/m)
     expect(stdout).toMatch(/administrator +response from a: (ok|rejected|unknown)$/m)
     expect(stdout).toMatch(/fault +crash of n1, for 10 ms$/m)
   })
 
   test('is printed as one JSON object with the replay file and command', async () => {
-    const place = directory()
+    const place = inNewFolder()
     const options = { seeds: 2, json: true, scenario: scenario(small), artefact: 'kept.json' }
+
     const { code, stdout } = await faulty('starts-once', options, place).ended()
+
     expect(JSON.parse(stdout).violation).toMatchObject({
       seed: 1,
       invariant: 'a node starts once',
@@ -277,29 +302,33 @@ describe('a violation', () => {
       artefact: 'kept.json',
       replay: 'npx synod simulate --artefact kept.json',
     })
-    expect(readArtefact(readFileSync(join(place.directory ?? '', 'kept.json'), 'utf8')).plan.faults).toHaveLength(1)
+    expect(readArtefact(readFileSync(join(place.directory, 'kept.json'), 'utf8')).plan.faults).toHaveLength(1)
     expect(code).toBe(1)
   })
 
   test('is saved as far as it was shrunk when Ctrl-C is pressed', async () => {
-    const place = directory()
+    const place = inNewFolder()
     const running = faulty('starts-once', { seeds: 1 }, place)
     await running.said(/seed 1 fails/)
+
     running.signal('SIGINT')
     const { code, stdout } = await running.ended()
+
     expect(stdout).toMatch(/^Shrunk from [\d,]+ events to [\d,]+, in /m)
     expect(stdout).toContain('Written to ./synod-starts-once-1.json')
-    const { violation } = readArtefact(readFileSync(join(place.directory ?? '', 'synod-starts-once-1.json'), 'utf8'))
+    const { violation } = readArtefact(readFileSync(join(place.directory, 'synod-starts-once-1.json'), 'utf8'))
     expect(violation?.invariant).toBe('a node starts once')
     expect(code).toBe(1)
   })
 
   test('is replayed by its seed if the default file name is taken', async () => {
-    const place = directory()
-    const taken = join(place.directory ?? '', 'synod-starts-once-1.json')
+    const place = inNewFolder()
+    const taken = join(place.directory, 'synod-starts-once-1.json')
     writeFileSync(taken, 'mine')
     const options = { seeds: 1, scenario: scenario(small) }
+
     const { code, stdout } = await faulty('starts-once', options, place).ended()
+
     expect(stdout).toContain(
       'Not written: ./synod-starts-once-1.json is not overwritten, because it is not a replay file',
     )
@@ -309,22 +338,22 @@ describe('a violation', () => {
   })
 
   test('is reported if a thread dies', async () => {
-    const place = directory()
-    const { code, stdout } = await faulty(
-      'dies',
-      { seeds: 3, jobs: 1, verbose: true, scenario: scenario(small) },
-      place,
-    ).ended()
+    const place = inNewFolder()
+    const options = { seeds: 3, jobs: 1, verbose: true, scenario: scenario(small) }
+
+    const { code, stdout } = await faulty('dies', options, place).ended()
+
     expect(stdout).toMatch(/^seed 2: the worker thread died\n {2}it exited with code 7$/m)
     expect(stdout).toMatch(/^dies, seed 1: 1 run /m)
     expect(stdout).toMatch(/synod simulate dies --seed 2 --scenario \S+\n$/)
-    expect(existsSync(join(place.directory ?? '', 'synod-dies-2.json'))).toBe(false)
+    expect(existsSync(join(place.directory, 'synod-dies-2.json'))).toBe(false)
     expect(code).toBe(1)
   })
 })
 
 test('a run that hangs is stopped and reported', async () => {
   const { code, stdout } = await faulty('hangs', { seeds: 1, scenario: scenario(small) }).ended()
+
   expect(stdout).toMatch(/^seed 1: the worker thread died\n {2}it hung, with no event for 2 s$/m)
   expect(stdout).toMatch(/synod simulate hangs --seed 1 --scenario \S+\n$/)
   expect(code).toBe(1)
@@ -342,30 +371,35 @@ test('a protocol that imports another copy of the library is run with a warning'
   mkdirSync(copy, { recursive: true })
   writeFileSync(join(copy, 'index.js'), '')
   writeFileSync(join(directory, 'x.mjs'), '')
+
   const { stderr } = await run(['simulate', 'x.mjs'], { directory })
+
   expect(stderr).toMatch(/^warning: x\.mjs imports another copy of synod \(.*node_modules\/synod\/index\.js\)/)
   expect(stderr).toContain('x.mjs exports no protocol')
 })
 
 describe('invalid input is reported before anything is simulated', () => {
   const raftArtefact = (): string => file('raft.json', writeArtefact(timedOutRun()))
+  /** Writes a valid replay file after editing its text, and returns its path. */
   const changed = (change: (text: string) => string): string => file('x.json', change(writeArtefact(timedOutRun())))
-  const wrong: { name: string; args: () => string[]; says: RegExp }[] = [
-    { name: 'an unknown protocol', args: () => ['rafft'], says: /unknown protocol "rafft": did you mean raft\?/ },
+
+  // The arguments are functions, because the files that they write belong to one test.
+  const wrong: { name: string; args: () => string[]; message: RegExp }[] = [
+    { name: 'an unknown protocol', args: () => ['rafft'], message: /unknown protocol "rafft": did you mean raft\?/ },
     {
       name: 'a missing module',
       args: () => ['./zab.ts'],
-      says: /zab\.ts does not exist: expected a module/,
+      message: /zab\.ts does not exist: expected a module/,
     },
     {
       name: 'a module without a protocol',
       args: () => [file('x.mjs', 'export const subject = {}')],
-      says: /x\.mjs exports no protocol: expected `export const subject = describeProtocol/,
+      message: /x\.mjs exports no protocol: expected `export const subject = describeProtocol/,
     },
     {
       name: 'a module that throws',
       args: () => [file('x.mjs', 'throw new Error("oh")')],
-      says: /cannot be loaded: oh/,
+      message: /cannot be loaded: oh/,
     },
     {
       name: 'a protocol name that is not a valid file name',
@@ -375,75 +409,76 @@ describe('invalid input is reported before anything is simulated', () => {
           `export const subject = { name: '../x', play, operation: play, settings: play, sizes: [] }\nfunction play() {}`,
         ),
       ],
-      says: /the protocol name "\.\.\/x" must consist of/,
+      message: /the protocol name "\.\.\/x" must consist of/,
     },
-    { name: 'a non-numeric seed count', args: () => ['--seeds', 'many'], says: /--seeds.* from 1 to/ },
-    { name: 'zero hours', args: () => ['--hours', '0'], says: /--hours.*a number above 0/ },
-    { name: 'an unknown flag', args: () => ['--sede', '1'], says: /unknown option '--sede'[\s\S]*--seed/ },
+    { name: 'a non-numeric seed count', args: () => ['--seeds', 'many'], message: /--seeds.* from 1 to/ },
+    { name: 'zero hours', args: () => ['--hours', '0'], message: /--hours.*a number above 0/ },
+    { name: 'an unknown flag', args: () => ['--sede', '1'], message: /unknown option '--sede'[\s\S]*--seed/ },
     {
       name: 'a missing replay file',
       args: () => ['--artefact', '/nowhere/x'],
-      says: /\/nowhere\/x cannot be read/,
+      message: /\/nowhere\/x cannot be read/,
     },
     {
       name: 'JSON that is not a replay file',
       args: () => ['--artefact', file('x.json', '{}')],
-      says: /x\.json cannot be replayed: not a replay file/,
+      message: /x\.json cannot be replayed: not a replay file/,
     },
     {
       name: 'a replay file with invalid UTF-8',
       args: () => ['--artefact', file('x.json', Buffer.from('{"synod":"ä"}', 'latin1'))],
-      says: /x\.json: line 1: expected UTF-8, found the byte 0xe4 at offset 10 of the file/,
+      message: /x\.json: line 1: expected UTF-8, found the byte 0xe4 at offset 10 of the file/,
     },
     {
       name: 'a scenario with invalid UTF-8',
       args: () => ['--scenario', file('x.json', Buffer.from('\n\n{"nodes":"ä"}', 'latin1'))],
-      says: /x\.json: line 3: expected UTF-8, found the byte 0xe4 at offset 12 of the file/,
+      message: /x\.json: line 3: expected UTF-8, found the byte 0xe4 at offset 12 of the file/,
     },
     {
       name: 'a replay file for an unknown protocol',
       args: () => ['--artefact', changed((text) => text.replace('"raft"', '"zab"'))],
-      says: /is a run of "zab", which is not a built-in protocol\. Pass the protocol's file/,
+      message: /is a run of "zab", which is not a built-in protocol\. Pass the protocol's file/,
     },
     {
       name: "a replay file for a user's protocol that has a built-in name",
       args: () => ['--artefact', changed(withoutSettings)],
-      says: /plan\.settings: expected an object, not null\nIf it comes from your own protocol that is also called raft, pass/,
+      message:
+        /plan\.settings: expected an object, not null\nIf it comes from your own protocol that is also called raft, pass/,
     },
     {
       name: 'a replay file with an unknown fault type',
       args: () => ['--artefact', changed((text) => text.replace('"faults":[]', '"faults":[{"type":"quake"}]'))],
-      says: /plan\.faults\[0\]\.type: expected one of partition, .*not "quake"/,
+      message: /plan\.faults\[0\]\.type: expected one of partition, .*not "quake"/,
     },
     {
       name: 'a replay file with an incomplete admin operation',
       args: () => ['--artefact', changed((text) => text.replace('"errands":[]', '"errands":[{"at":1}]'))],
-      says: /plan\.errands\[0\]\.nodes is missing/,
+      message: /plan\.errands\[0\]\.nodes is missing/,
     },
     {
       name: 'a replay file with an excessive duration',
       args: () => ['--artefact', changed((text) => text.replace('"duration":4000', '"duration":1e300'))],
-      says: /plan\.duration: expected a number from 1 to/,
+      message: /plan\.duration: expected a number from 1 to/,
     },
     {
       name: 'a replay file with a zero retry interval',
       args: () => ['--artefact', changed((text) => text.replace('"retry":300', '"retry":0'))],
-      says: /plan\.settings\.member\.retry: expected a number above 0/,
+      message: /plan\.settings\.member\.retry: expected a number above 0/,
     },
     {
       name: 'a replay file with journal segments that would exhaust memory',
       args: () => ['--artefact', changed((text) => text.replace(/"segmentBytes":\d+/, '"segmentBytes":4294967296'))],
-      says: /plan\.settings\.member\.segmentBytes: expected .* from 1 to 16777216/,
+      message: /plan\.settings\.member\.segmentBytes: expected .* from 1 to 16777216/,
     },
     {
       name: 'a replay file with an unknown field',
       args: () => ['--artefact', changed((text) => text.replace('"latency":{', '"latency":null,"x":{'))],
-      says: /plan\.x is unknown/,
+      message: /plan\.x is unknown/,
     },
     {
       name: 'a replay file with no nodes',
       args: () => ['--artefact', changed((text) => text.replace('"nodes":["a","b","c"]', '"nodes":[]'))],
-      says: /plan\.nodes: expected a non-empty list of distinct nodes/,
+      message: /plan\.nodes: expected a non-empty list of distinct nodes/,
     },
     {
       name: 'a replay file with a null operation',
@@ -453,7 +488,7 @@ describe('invalid input is reported before anything is simulated', () => {
           text.replace('"operations":[]', '"operations":[{"at":1,"client":"c","node":"a","operation":null}]'),
         ),
       ],
-      says: /operations\[0\]\.operation: expected an operation of raft/,
+      message: /operations\[0\]\.operation: expected an operation of raft/,
     },
     {
       name: 'a replay file with an operation on an unknown node',
@@ -466,7 +501,7 @@ describe('invalid input is reported before anything is simulated', () => {
           ),
         ),
       ],
-      says: /operations\[0\]\.node: expected one of a, b, c/,
+      message: /operations\[0\]\.node: expected one of a, b, c/,
     },
     {
       name: 'a replay file with an unknown message fate',
@@ -474,12 +509,12 @@ describe('invalid input is reported before anything is simulated', () => {
         '--artefact',
         changed((text) => text.replace('"deviations":[]', '"deviations":[{"link":"a>b","frame":1,"fate":"late"}]')),
       ],
-      says: /deviations\[0\]\.fate: expected one of lost, doubled, damaged/,
+      message: /deviations\[0\]\.fate: expected one of lost, doubled, damaged/,
     },
     {
       name: 'a replay file with a null violation',
       args: () => ['--artefact', changed((text) => text.replace('"violation":{', '"violation":null,"x":{'))],
-      says: /violation should have an invariant and a message/,
+      message: /violation should have an invariant and a message/,
     },
     {
       name: 'a replay file with a null admin operation',
@@ -492,7 +527,7 @@ describe('invalid input is reported before anything is simulated', () => {
           ),
         ),
       ],
-      says: /errands\[0\]\.operation: expected an admin operation of raft/,
+      message: /errands\[0\]\.operation: expected an admin operation of raft/,
     },
     {
       name: 'a replay file with an unknown type of admin operation',
@@ -505,7 +540,7 @@ describe('invalid input is reported before anything is simulated', () => {
           ),
         ),
       ],
-      says: /errands\[0\]\.operation: expected an admin operation of raft/,
+      message: /errands\[0\]\.operation: expected an admin operation of raft/,
     },
     {
       name: 'a replay file with an invalid name for a joining member',
@@ -518,32 +553,33 @@ describe('invalid input is reported before anything is simulated', () => {
           ),
         ),
       ],
-      says: /newcomers\[0\]\.id: expected a node name/,
+      message: /newcomers\[0\]\.id: expected a node name/,
     },
     {
       name: 'a scenario with settings that the protocol refuses',
       args: () => ['--scenario', scenario({ settings: { raft: { electionTimeoutMin: 1, heartbeatInterval: 500 } } })],
-      says: /settings: expected settings that raft accepts \(/,
+      message: /settings: expected settings that raft accepts \(/,
     },
     {
       name: 'an output path that holds a binary file',
       args: () => ['--seeds', '1', '--artefact', file('photo.png', Uint8Array.of(0x89, 0x50))],
-      says: /photo\.png already exists\. With --seeds, --artefact names a new file/,
+      message: /photo\.png already exists\. With --seeds, --artefact names a new file/,
     },
     {
       name: 'an output path that holds a text file',
       args: () => ['--seeds', '1', '--artefact', file('notes.txt', 'mine')],
-      says: /notes\.txt already exists\. With --seeds, --artefact names a new file/,
+      message: /notes\.txt already exists\. With --seeds, --artefact names a new file/,
     },
     {
       name: 'an output path in a missing directory',
       args: () => ['--seeds', '1', '--artefact', '/nowhere/x.json'],
-      says: /\/nowhere\/x\.json cannot be written/,
+      message: /\/nowhere\/x\.json cannot be written/,
     },
-    { name: 'a scenario that is not JSON', args: () => ['--scenario', file('s', '{')], says: /is not JSON/ },
+    { name: 'a scenario that is not JSON', args: () => ['--scenario', file('s', '{')], message: /is not JSON/ },
   ]
-  for (const { name, args, says } of wrong) {
-    test(name, async () => expectUsage(await runHere(['simulate', ...args()]), says))
+
+  for (const { name, args, message } of wrong) {
+    test(name, async () => expectUsage(await runHere(['simulate', ...args()]), message))
   }
 
   test('no campaign flag lets --artefact overwrite a replay file', async () => {
@@ -555,15 +591,17 @@ describe('invalid input is reported before anything is simulated', () => {
       ['--hours', '1'],
       ['--scenario', scenario(small)],
     ]
+
     for (const [flag = '', value = ''] of campaigns) {
       const ended = await runHere(['simulate', 'raft', flag, value, '--artefact', path])
       expectUsage(ended, new RegExp(`raft\\.json already exists\\. With ${flag}, .* To replay the file, omit ${flag};`))
     }
+
     expect(readFileSync(path, 'utf8')).toBe(before)
   })
 })
 
-function expectUsage({ code, stderr }: Ended, says: RegExp): void {
-  expect(stderr).toMatch(says)
+function expectUsage({ code, stderr }: Ended, message: RegExp): void {
+  expect(stderr).toMatch(message)
   expect(code).toBe(2)
 }

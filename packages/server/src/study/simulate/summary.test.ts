@@ -5,11 +5,12 @@ import { protocolNamed } from './protocols.ts'
 import { planOf } from './scenario.ts'
 import { overlapWarning, summaryJson, summaryText } from './summary.ts'
 
-// Goal: the output says when a result is weaker than it looks.
+// Goal: the output of `synod simulate` says when a result is weaker than it looks.
 
 const protocol = protocolNamed('paxos')
 const plan = planOf(protocol, 1, { duration: 1, without: 'all' })
 
+/** Each argument is a run: whether its faults overlapped the protocol's work, or undefined if it had none. */
 function coverageOf(...overlaps: (boolean | undefined)[]): Coverage {
   const coverage = new Coverage(() => 0)
   const run = { ...protocol.run({ ...plan, patience: 0 }), plan, trace: '', events: 0, timeline: [] }
@@ -19,9 +20,10 @@ function coverageOf(...overlaps: (boolean | undefined)[]): Coverage {
 
 test('the summary counts the runs whose faults overlapped the work', () => {
   const coverage = coverageOf(true, false, undefined)
-  const frame = { protocol: 'paxos', first: 0, threads: 1, seconds: 1, interrupted: false }
-  expect(summaryText(coverage, frame)).toContain("Faults overlapped the protocol's work in 1 of 2 runs with faults")
-  expect(summaryJson(coverage, frame)).toMatchObject({ faultOverlap: { measured: 2, overlapped: 1 } })
+  const info = { protocol: 'paxos', first: 0, threads: 1, seconds: 1, interrupted: false }
+
+  expect(summaryText(coverage, info)).toContain("Faults overlapped the protocol's work in 1 of 2 runs with faults")
+  expect(summaryJson(coverage, info)).toMatchObject({ faultOverlap: { measured: 2, overlapped: 1 } })
 })
 
 test('there is a warning if faults overlapped the work in less than a third of the runs', () => {
@@ -42,7 +44,7 @@ test.each([
   [{ stoppedBy: 'time limit' }, /57.0 s\. Shrinking reached its work limit, so a smaller run may also fail\.\n/],
   [{ stoppedBy: 'interruption' }, /57.0 s\. Shrinking was interrupted, /],
 ] as const)('a shrunk run says whether shrinking had finished: %o', (stopped, text) => {
-  const kept: SavedFailure = {
+  const saved: SavedFailure = {
     plan,
     trace: '',
     violation: { invariant: 'safety', message: 'it broke', at: 1, event: 1 },
@@ -50,5 +52,6 @@ test.each([
     unshrunk: undefined,
     place: { file: 'kept.json', bytes: 1, needsModule: false },
   }
-  expect(savedFailureText(kept, protocol)).toMatch(text)
+
+  expect(savedFailureText(saved, protocol)).toMatch(text)
 })

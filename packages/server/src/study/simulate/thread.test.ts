@@ -7,10 +7,11 @@ import { Thread } from './thread.ts'
 
 const timeout = 500
 
-/** `signals` is shared with the program, which has it as `signals` too. */
+/** Starts a thread that runs the code `onTask` for each task. That code can use `beats` and `signals`. */
 function threadOf(onTask: string, signals = new Int32Array(new SharedArrayBuffer(8))): Thread {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
   onTestFinished(() => void vi.useRealTimers())
+
   const program = `
     import { parentPort, workerData } from 'node:worker_threads'
     const { beats, signals } = workerData
@@ -34,19 +35,24 @@ test('a thread that produces events may run longer than the timeout', async () =
      parentPort.close()`,
     signals,
   )
+
   const reply = thread.run(1, false)
+  // Let three timeouts pass, with a heartbeat in each half of one.
   for (let waited = 0; waited < 3 * timeout; waited += timeout / 2) {
     Atomics.store(signals, 0, 1)
     // A thread that was terminated too early would never reset the signal.
     await Promise.race([Atomics.waitAsync(signals, 0, 1).value, reply])
     vi.advanceTimersByTime(timeout / 2)
   }
+
   Atomics.store(signals, 1, 1)
   expect(await reply).toBe('a reply')
 })
 
 test('a thread without events is reported as hung', async () => {
   const run = threadOf('').run(1, false)
+
   vi.advanceTimersByTime(timeout)
+
   await expect(run).rejects.toThrow(new ThreadDied('it hung, with no event for 0.5 s'))
 })

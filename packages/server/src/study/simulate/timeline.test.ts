@@ -4,6 +4,7 @@ import { headingText } from './timeline.ts'
 
 // Goal: the heading of a run stays short. Method: plans with a bottleneck on every disk and link.
 
+/** The heading of a run in which the disks and links of later nodes are slower by 1 ms each. */
 function heading(nodes: readonly string[]): string {
   const bottlenecks = nodes.flatMap((node, i): Bottleneck[] => [
     { type: 'sync', node, time: i + 1 },
@@ -15,9 +16,14 @@ function heading(nodes: readonly string[]): string {
   return headingText({ nodes, duration: 1000, seed: 1, latency, syncTime: latency, settings: null, bottlenecks })
 }
 
-test('a few bottlenecks are listed, and many are summarized', () => {
+test('a few bottlenecks are listed', () => {
   expect(heading(['a', 'b'])).toContain('a – b adds 1 ms to a round trip')
-  expect(heading(['a', 'b', 'c', 'd', 'e']).split('\n').slice(2, -1)).toEqual([
+})
+
+test('many bottlenecks are summarized as ranges', () => {
+  const bottleneckLines = heading(['a', 'b', 'c', 'd', 'e']).split('\n').slice(2, -1)
+
+  expect(bottleneckLines).toEqual([
     '  round trips take 1 to 4 ms longer on 10 links of 100 Mbit/s',
     '  syncs take 1 to 5 ms longer on 5 disks',
   ])

@@ -12,6 +12,6 @@ test.each([
   ['elect a b at', 'expected a vote such as: elect a b c e'],
   ['elect a e', 'unknown node e: type join e first'],
   ['elect a a', 'each of them once'],
-])('%s is refused instead of being run in part', (line, says) => {
-  expect(() => parseCommand(line, ['a', 'b', 'c', 'd'], ['alice', 'bob'])).toThrow(says)
+])('%s is refused instead of being run in part', (line, message) => {
+  expect(() => parseCommand(line, ['a', 'b', 'c', 'd'], ['alice', 'bob'])).toThrow(message)
 })

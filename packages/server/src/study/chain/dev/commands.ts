@@ -1,6 +1,6 @@
 import { UsageError } from '../../../base/exit.ts'
 
-/** A line of standard input. */
+/** A command of `synod chain dev`, which reads one from each line of standard input. `helpText` explains them. */
 export type DevCommand =
   | { readonly type: 'pay'; readonly from: string; readonly to: string; readonly amount: number; readonly at: string }
   | { readonly type: 'partition'; readonly groups: readonly (readonly string[])[] }
@@ -31,7 +31,9 @@ export function parseCommand(
   members: readonly string[],
   accounts: readonly string[],
 ): DevCommand | undefined {
-  const [name = '', ...words] = line.replace(/#.*/, '').replaceAll('|', ' | ').trim().split(/\s+/)
+  const withoutComment = line.replace(/#.*/, '')
+  const [name = '', ...words] = withoutComment.replaceAll('|', ' | ').trim().split(/\s+/)
+
   switch (name.toLowerCase()) {
     case '':
       return undefined
@@ -58,27 +60,34 @@ export function parseCommand(
   }
 }
 
+/** Parses `FROM TO AMOUNT`, which may be followed by `at NODE`. */
 function parsePayment(words: readonly string[], members: readonly string[], accounts: readonly string[]): DevCommand {
   const [from = '', to = '', amount = '', preposition = 'at', at = members[0] ?? ''] = words
-  if ((words.length !== 3 && words.length !== 5) || preposition !== 'at')
-    throw new UsageError('expected a payment such as: pay alice bob 10 at a')
-  for (const account of [from, to])
+  const hasValidLength = words.length === 3 || words.length === 5
+  if (!hasValidLength || preposition !== 'at') throw new UsageError('expected a payment such as: pay alice bob 10 at a')
+
+  for (const account of [from, to]) {
     if (!accounts.includes(account))
       throw new UsageError(`unknown account ${account}: use one of ${accounts.join(', ')}`)
+  }
   if (!members.includes(at)) throw new UsageError(`unknown node ${at}: use one of ${members.join(', ')}`)
+
   return { type: 'pay', from, to, amount: parseCount(amount, 'pay'), at }
 }
 
 function parseJoin(words: readonly string[], members: readonly string[]): DevCommand {
   const [node = ''] = words
   const free = joiners.filter((id) => !members.includes(id))
+
   if (words.length === 1 && members.includes(node)) throw new UsageError(`${node} is already running`)
   if (free.length === 0) throw new UsageError(`no more nodes can join: ${joiners.join(', ')} are running`)
   if (words.length !== 1 || !free.includes(node))
     throw new UsageError(`name one of ${free.join(', ')}, as in: join ${free[0]}`)
+
   return { type: 'join', node }
 }
 
+/** Parses a list of producers, which may be followed by `at` and a list of voters. */
 function parseElection(words: readonly string[], members: readonly string[]): DevCommand {
   const names = words.flatMap((word) => word.split(',')).filter((word) => word !== '')
   const preposition = names.indexOf('at')
@@ -95,20 +104,25 @@ function parseElection(words: readonly string[], members: readonly string[]): De
 
   if (producers.length > founders.length || new Set(producers).size < producers.length)
     throw new UsageError(`name at most ${founders.length} producers, each of them once`)
+
   const withoutStake = voters.find((id) => !founders.includes(id))
   if (withoutStake !== undefined) throw new UsageError(`${withoutStake} has no stake: vote at ${founders.join(', ')}`)
+
   return { type: 'elect', producers, voters }
 }
 
-/** Each member is in exactly one group. */
+/** Parses the sides of a partition, such as `a b | c d`. Each member must be on exactly one. */
 function parseGroups(words: readonly string[], members: readonly string[]): string[][] {
   const groups = words
     .join(' ')
     .split('|')
     .map((group) => group.split(/[\s,]+/).filter((word) => word !== ''))
-  const named = groups.flat().toSorted()
-  if (groups.length < 2 || groups.some((group) => group.length === 0) || named.join() !== members.toSorted().join())
+
+  const hasSides = groups.length >= 2 && groups.every((group) => group.length > 0)
+  const namesEachOnce = groups.flat().toSorted().join() === members.toSorted().join()
+  if (!hasSides || !namesEachOnce)
     throw new UsageError(`name each of ${members.join(', ')} exactly once, as in: partition a b | c d`)
+
   return groups
 }
 

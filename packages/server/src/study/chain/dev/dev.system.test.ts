@@ -20,6 +20,7 @@ accounts
 quit
 `
 
+/** The arguments that run a fast chain in this folder, on free ports. */
 async function flagsFor(folder: string, engine: ChainEngineName): Promise<string[]> {
   const port = String(await freePorts(6))
   const interval = engine === 'proof-of-work' ? '100' : '300'
@@ -27,16 +28,23 @@ async function flagsFor(folder: string, engine: ChainEngineName): Promise<string
   return [...flags.split(' '), join(folder, 'chain')]
 }
 
+/** Runs `doubleSpend`, and checks that each side accepts its own payment, and that one survives the healing. */
 async function spendTwice(engine: ChainEngineName): Promise<void> {
   using folder = temporaryFolder()
   const { code, stdout, stderr } = await synod(await flagsFor(folder.path, engine), { stdin: doubleSpend }).ended()
+
   expect(stderr).toBe('')
   expect(code).toBe(0)
+
   const accounts = stdout.split('\n').filter((line) => line.startsWith('alice '))
-  expect(accounts.slice(0, 2)).toEqual(['alice 0, bob 10, carol 0 at a, b', 'alice 0, bob 0, carol 10 at c, d'])
-  expect(accounts.slice(2)).toEqual([
+  const duringPartition = accounts.slice(0, 2)
+  const afterHealing = accounts.slice(2)
+  expect(duringPartition).toEqual(['alice 0, bob 10, carol 0 at a, b', 'alice 0, bob 0, carol 10 at c, d'])
+  expect(afterHealing).toEqual([
     expect.stringMatching(/^alice 0, bob (?:10, carol 0|0, carol 10): the same at a, b, c, d$/),
   ])
+
+  // Both payments are pending, one side reorganizes, and either payment is dropped in favor of the other.
   expect(stdout).toMatch(
     /(\w{4}): pending at a, b\n[^]*(\w{4}): pending at c, d\n[^]*reorganizes?: undo [^]*(?:\1 is dropped: payment 1 of alice is \2|\2 is dropped: payment 1 of alice is \1)\n/,
   )
@@ -50,8 +58,10 @@ test('Ctrl-C interrupts a wait', async () => {
   using folder = temporaryFolder()
   const running = synod(await flagsFor(folder.path, 'proof-of-work'), { stdin: 'wait 100000\nstatus\n' })
   await running.said(/^#1 /m)
+
   running.child.kill('SIGINT')
   const { code, stdout } = await running.ended()
+
   expect(code).toBe(0)
   expect(stdout).not.toContain('status')
 })
@@ -60,11 +70,14 @@ test('a damaged journal is reported with advice', async () => {
   using folder = temporaryFolder()
   const flags = await flagsFor(folder.path, 'proof-of-stake')
   await synod(flags, { stdin: 'wait 2\n' }).ended()
+
   const journal = openSync(join(folder.path, 'chain/proof-of-stake/b/journal-0000000001'), 'r+')
   // Damage the first record, so that valid records follow it.
   writeSync(journal, 'damaged', 4160)
   closeSync(journal)
+
   const { code, stderr } = await synod(flags, { stdin: 'status\n' }).ended()
+
   expect(code).toBe(1)
   expect(stderr).toMatch(
     /proof-of-stake\/b is damaged: .*\. Use another --data-dir, or delete .*proof-of-stake to start/,
@@ -112,17 +125,21 @@ test("a founder's missing directory ends the command with advice", async () => {
 for (const engine of chainEngineNames) {
   test(`${engine}: one payment survives, and the nodes resume one valid chain after kill -9`, async () => {
     await spendTwice(engine)
+
+    // Five times, pay 1, wait for a few blocks, and kill the process. The chain must grow each time.
     using folder = temporaryFolder()
     const flags = await flagsFor(folder.path, engine)
-    let before = 0
+    let previousHeight = 0
     for (let restarts = 0; restarts < 5; restarts++) {
       const running = synod(flags, { stdin: `pay alice bob 1 at a\nwait ${3 + restarts}\nstatus\nwait 1000\n` })
       const [, height] = await running.said(/(\d+) blocks, /)
-      expect(Number(height)).toBeGreaterThan(before)
-      before = Number(height)
+      expect(Number(height)).toBeGreaterThan(previousHeight)
+      previousHeight = Number(height)
       await running.kill()
     }
+
     const { stdout } = await synod(flags, { stdin: 'wait 2\naccounts\n' }).ended()
+
     expect(stdout).toMatch(/Resuming after block \d+\. Type help for the commands\.\n/)
     expect(stdout).not.toMatch(/^#1 /m)
     expect(stdout).toContain('alice 5, bob 5, carol 0: the same at a, b, c, d')

@@ -26,7 +26,10 @@ const defaultBlockInterval = 2000
 const balances = { alice: 10, bob: 0, carol: 0 }
 const accounts = Object.keys(balances)
 
-/** Runs four blockchain nodes and any joiners in this process, and executes commands from standard input. */
+/**
+ * `synod chain dev`: runs four blockchain nodes and any joiners in this process, and executes commands from standard
+ * input. The `Launcher` starts the nodes, and the `ChainSession` executes the commands. Returns the exit code.
+ */
 export async function chainDev({ engine: name, dataDir, basePort, ...given }: ChainDevOptions): Promise<number> {
   const engine = chainEngines[name]
   const directory = join(resolve(dataDir), name)
@@ -34,18 +37,20 @@ export async function chainDev({ engine: name, dataDir, basePort, ...given }: Ch
   const chain: ChainSettings = { balances, blockInterval, time }
   const keys = playKeys([...founders, ...joiners, ...accounts])
 
-  const ended = withResolvers<number>()
-  const terminal = new Terminal(() => ended.resolve(exitCodes.ok))
+  const exit = withResolvers<number>()
+  const terminal = new Terminal(() => exit.resolve(exitCodes.ok))
   const unlisten = onStopSignals(
-    () => ended.resolve(exitCodes.ok),
+    () => exit.resolve(exitCodes.ok),
     () => process.exit(exitCodes.failed),
   )
+
   const session: ChainSession = new ChainSession(founders, {
     keys,
     accounts,
     print: (line) => terminal.print(line),
     startJoiner: async (joiner) => launcher.start([joiner]),
   })
+
   const launcher = new Launcher({
     engine,
     chain,
@@ -55,7 +60,7 @@ export async function chainDev({ engine: name, dataDir, basePort, ...given }: Ch
     canReach: (from, to) => session.canReach(from, to),
     stopped: (id, { message }) => {
       terminal.print(`${id} has stopped: ${message}`)
-      ended.resolve(exitCodes.failed)
+      exit.resolve(exitCodes.failed)
     },
   })
 
@@ -76,13 +81,20 @@ export async function chainDev({ engine: name, dataDir, basePort, ...given }: Ch
       terminal.print(`This is a new ${name} chain. To resume the stored one instead, pass --engine ${other}.`)
 
     const earlierJoiners = joiners.filter((id) => existsSync(join(directory, id)))
-    for (const id of earlierJoiners) if (!(await session.execute(`join ${id}`))) return
-    for await (const line of terminal.commands()) if (!(await session.execute(line))) return
+    for (const id of earlierJoiners) {
+      const continues = await session.execute(`join ${id}`)
+      if (!continues) return
+    }
+
+    for await (const line of terminal.commands()) {
+      const continues = await session.execute(line)
+      if (!continues) return
+    }
   }
 
   try {
-    void run().then(() => ended.resolve(exitCodes.ok), ended.reject)
-    return await ended.promise
+    void run().then(() => exit.resolve(exitCodes.ok), exit.reject)
+    return await exit.promise
   } finally {
     unlisten()
     session.end()
@@ -102,10 +114,14 @@ function chainTiming(directory: string, given: number | undefined): Timing {
     const file = join(directory, 'chain.json')
     createDirectory(directory)
     if (existsSync(file)) return storedTiming(file, given)
+
     const blockInterval = given ?? defaultBlockInterval
     const time = Math.floor(Date.now() / 1000)
-    writeFileSync(`${file}-aside`, `${JSON.stringify({ v: version, time, blockInterval })}\n`, { mode: 0o600 })
-    renameSync(`${file}-aside`, file)
+
+    // The rename keeps a crash from leaving half a file.
+    const temporary = `${file}-aside`
+    writeFileSync(temporary, `${JSON.stringify({ v: version, time, blockInterval })}\n`, { mode: 0o600 })
+    renameSync(temporary, file)
     return { time, blockInterval }
   })
 }
@@ -114,12 +130,14 @@ function storedTiming(file: string, given: number | undefined): Timing {
   const { v, time, blockInterval: stored } = fieldsIn(readFileSync(file, 'utf8'))
   if (v !== version || typeof time !== 'number' || typeof stored !== 'number')
     throw new CommandError(`${file} cannot be read by this version: use another --data-dir, or delete ${dirname(file)}`)
+
   if (given === undefined || given === stored) return { time, blockInterval: stored }
   throw new CommandError(
     `this chain was created with --block-interval ${stored}: pass that value, use another --data-dir, or delete ${dirname(file)}`,
   )
 }
 
+/** Returns no fields if the text is not JSON. */
 function fieldsIn(text: string): Readonly<Record<string, unknown>> {
   try {
     return { ...(JSON.parse(text) as object) }

@@ -18,6 +18,8 @@ import { runParticipant } from 'synod/internal/runtime'
 import type { RunningParticipant, RunParticipantOptions } from 'synod/internal/runtime'
 import type { ChainEngineName } from './engine-names.ts'
 
+// How `synod chain dev` starts a node of each blockchain protocol, with settings for a small chain on one machine.
+
 /** The part of a node that this command uses, whichever protocol it runs. */
 export interface ChainNode {
   readonly state: ChainState<ChainBlock, unknown>
@@ -68,15 +70,17 @@ export const chainEngines: Readonly<Record<ChainEngineName, ChainEngine>> = {
   'proof-of-work': {
     verb: 'mine',
     start: async ({ time, blockInterval, balances }, { signs, reaches, joinsAt, ...member }) => {
-      const hashes = (hashRate * Object.keys(member.members).length * blockInterval) / 1000
-      const bits = bitsOf(2n ** 256n / BigInt(Math.ceil(hashes)))
+      // The target is chosen so that all nodes together find one block per interval.
+      const hashesPerBlock = (hashRate * Object.keys(member.members).length * blockInterval) / 1000
+      const bits = bitsOf(2n ** 256n / BigInt(Math.ceil(hashesPerBlock)))
       const options = { ...defaultProofOfWorkOptions, genesis: { time, bits, balances }, blockInterval, reward: 0 }
+
       return runParticipant<ProofOfWork, Message, Durable>({
         ...member,
         ...joining(joinsAt, { signs: false }),
         hashRate,
         codec: proofOfWorkCodec,
-        make: (env, nodes) => new ProofOfWork(Object.assign(partitioned(env, reaches), portOf(signs)), nodes, options),
+        make: (env, nodes) => new ProofOfWork(nodeEnvironment(env, reaches, signs), nodes, options),
       })
     },
   },
@@ -87,11 +91,12 @@ export const chainEngines: Readonly<Record<ChainEngineName, ChainEngine>> = {
       // All nodes stop together, so nobody can offer them a forged history, however long they were absent.
       const rules = { blockInterval, slotsPerEpoch, reward: 0, absenceMax: Infinity }
       const options = { ...defaultProofOfStakeOptions, genesis, ...rules }
+
       return runParticipant<ProofOfStake, StakeMessage, StakeDurable>({
         ...member,
         ...joining(joinsAt, { signs: false }),
         codec: proofOfStakeCodec,
-        make: (env, nodes) => new ProofOfStake(Object.assign(partitioned(env, reaches), portOf(signs)), nodes, options),
+        make: (env, nodes) => new ProofOfStake(nodeEnvironment(env, reaches, signs), nodes, options),
       })
     },
   },
@@ -104,12 +109,12 @@ export const chainEngines: Readonly<Record<ChainEngineName, ChainEngine>> = {
       // Earlier releases could hold no election here, so their chains can have the safe rules from the start too.
       const rules = { genesis, blockInterval, producers, reward: 0, safeElectionsFrom: 0 }
       const options = { ...defaultDelegatedProofOfStakeOptions, ...rules }
+
       return runParticipant<DelegatedProofOfStake, DelegatedMessage, DelegatedDurable>({
         ...member,
         ...joining(joinsAt, { signs: true }),
         codec: delegatedProofOfStakeCodec,
-        make: (env, nodes) =>
-          new DelegatedProofOfStake(Object.assign(partitioned(env, reaches), portOf(signs)), nodes, options),
+        make: (env, nodes) => new DelegatedProofOfStake(nodeEnvironment(env, reaches, signs), nodes, options),
       })
     },
   },
@@ -131,6 +136,11 @@ function equalStakes({ members }: Pick<MemberSettings, 'members'>): Readonly<Rec
 }
 
 type Sends = Pick<Environment<never, never>, 'self' | 'send' | 'sendAhead'>
+
+/** Adds the session's partitions and the node's keys to an environment. */
+function nodeEnvironment<Env extends Sends>(env: Env, reaches: (peer: NodeId) => boolean, signs: Signs): Env & Signs {
+  return Object.assign(partitioned(env, reaches), portOf(signs))
+}
 
 /** Messages to peers that are out of reach are lost. */
 function partitioned<Env extends Sends>(env: Env, reaches: (peer: NodeId) => boolean): Env {

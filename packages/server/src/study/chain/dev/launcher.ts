@@ -24,7 +24,7 @@ const segmentBytes = 1024 * 1024
 const pollMs = 10
 const portMax = 65_535
 
-/** Starts and stops the nodes of a chain, and explains why one cannot start. */
+/** Starts and stops the nodes of `synod chain dev`, and explains why one cannot start. */
 export class Launcher {
   private readonly parts: LauncherParts
   /** Each node that was started, and a promise that settles once it has opened its directory or has failed to. */
@@ -42,6 +42,8 @@ export class Launcher {
 
   private async startOne(member: ChainMember): Promise<void> {
     if (this.isClosed) return
+
+    // A halt before the node is connected makes the start fail. A later one is reported.
     let isRunning = false
     let refusal: Halt | undefined
     const opened = this.open(member, (reason) => {
@@ -91,6 +93,7 @@ export class Launcher {
   }
 }
 
+/** Converts an error that the user can fix to a `CommandError` with advice. Returns any other error unchanged. */
 function startError(error: unknown, id: NodeId, directory: string): unknown {
   const failure = (message: string): CommandError => new CommandError(message, exitCodes.failed, { cause: error })
 
@@ -100,11 +103,14 @@ function startError(error: unknown, id: NodeId, directory: string): unknown {
       : 'Delete that directory, and join under another name'
     return failure(`${directory} is damaged: ${error.halt.problem}. ${advice}`)
   }
+
   if (error instanceof StartFailed && error.detail.code === 'address')
     return failure(
       `port ${error.detail.port} is not available: use another --base-port, or stop the process that listens there`,
     )
-  return error instanceof StartFailed || error instanceof HaltedAtStart ? failure(messageOf(error)) : error
+
+  if (error instanceof StartFailed || error instanceof HaltedAtStart) return failure(messageOf(error))
+  return error
 }
 
 function isLostDirectory(halt: Halt): halt is LostDirectory {

@@ -32,7 +32,10 @@ export interface MemberEvents {
   reorganized(change: Reorganization): void
 }
 
-/** One node of the chain. It runs in this process, with its own directory and port. */
+/**
+ * One node of `synod chain dev`. It runs in this process, with its own directory and port. This class watches the
+ * node's chain, and reports new blocks and reorganizations to the session.
+ */
 export class ChainMember {
   readonly id: NodeId
   /** The block IDs of its chain as last reported, from height 1 on. */
@@ -40,6 +43,7 @@ export class ChainMember {
   private readonly events: MemberEvents
   private protocol: ChainNode | undefined
   private participant: RunningParticipant<ChainNode> | undefined
+  /** The height up to which its chain is final. */
   decided = 0
   /** The height of its chain at the start of this process. */
   restored = 0
@@ -69,9 +73,12 @@ export class ChainMember {
           this.events.restored(this.known)
         })
       },
-      adopts: (kept: number) => this.adopts(kept),
-      decides: (height: number) => void (this.decided = Math.max(this.decided, height)),
+      adopts: (kept: number) => this.noteChange(kept),
+      decides: (height: number) => {
+        this.decided = Math.max(this.decided, height)
+      },
     }
+
     this.participant = await engine.start(chain, { ...settings, node: this.id, observer })
   }
 
@@ -121,14 +128,17 @@ export class ChainMember {
   /** Finds the pending or confirmed payment with the same sender and sequence number. */
   paymentOf({ from, sequence }: Payment): Payment | undefined {
     const { state, chain } = this.node
-    const matches = (one: Payment): boolean => one.from === from && one.sequence === sequence
-    if (chain.ledger.account(from).sequence < sequence) return state.pool.payments.find(matches)
+    const matches = (payment: Payment): boolean => payment.from === from && payment.sequence === sequence
+
+    const isConfirmed = chain.ledger.account(from).sequence >= sequence
+    if (!isConfirmed) return state.pool.payments.find(matches)
 
     // After a long partition, the payment may be far below the head.
     const found = state.applied.findLast(({ id }) => this.block(id)?.payments.some(matches) === true)
     return found && this.block(found.id)?.payments.find(matches)
   }
 
+  /** Whether this very payment is pending or confirmed at the node. */
   has(payment: Payment): boolean {
     const found = this.paymentOf(payment)
     return found !== undefined && paymentId(found) === paymentId(payment)
@@ -139,30 +149,34 @@ export class ChainMember {
     return this.node.state.tree.entries[id]?.block
   }
 
-  /** One message may change the chain several times. */
-  private adopts(kept: number): void {
+  /** Notes that the chain has changed above this height. The changes caused by one message get one report. */
+  private noteChange(kept: number): void {
     if (this.changedAfter === Infinity) queueMicrotask(() => this.reportChanges())
     this.changedAfter = Math.min(this.changedAfter, kept)
   }
 
   private reportChanges(): void {
     const { applied } = this.node.state
-    // At startup a node reports its whole chain, which may be unchanged.
+
+    // Find the height up to which the chain is unchanged. At startup a node reports its whole chain as changed.
     let kept = Math.min(this.changedAfter, this.known.length)
     this.changedAfter = Infinity
     while (kept < applied.length && applied[kept]?.id === this.known[kept]) kept++
+
     const undone = this.known.splice(kept).map((_, i) => kept + 1 + i)
-    const redone = applied.slice(kept).map(({ id }, i) => {
-      this.known.push(id)
-      return { height: kept + 1 + i, block: this.block(id) }
-    })
+    const redone = applied.slice(kept).map(({ id }, i) => ({ id, height: kept + 1 + i, block: this.block(id) }))
+    for (const { id } of redone) this.known.push(id)
+
     if (undone.length > 0)
       this.events.reorganized({
         member: this.id,
         undone: undone.toReversed(),
         redone: redone.map(({ height }) => height),
       })
-    for (const { height, block } of redone) if (block !== undefined) this.events.found(this.id, height, block)
+
+    for (const { height, block } of redone) {
+      if (block !== undefined) this.events.found(this.id, height, block)
+    }
   }
 
   async close(): Promise<void> {

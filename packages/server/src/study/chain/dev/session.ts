@@ -26,15 +26,18 @@ export interface SessionParts {
   readonly startJoiner: (member: ChainMember) => Promise<void>
 }
 
-/** Executes commands on a chain's nodes, and reports what happens to the chain. */
+/** Executes the commands of `synod chain dev` on the chain's nodes, and prints what happens to the chain. */
 export class ChainSession implements MemberEvents {
   readonly members: Map<NodeId, ChainMember>
   private readonly startJoiner: SessionParts['startJoiner']
   private readonly keys: ReadonlyMap<string, Signs>
   private readonly accounts: readonly string[]
   private readonly print: (line: string) => void
+  /** The sides of the current partition. Without one, there is a single group. */
   private groups: readonly (readonly NodeId[])[]
+  /** The IDs of the blocks that must not be printed again. */
   private readonly reported = new Set<string>()
+  /** The reorganizations that wait to be printed together. */
   private reorganizations: Reorganization[] = []
   /** Payments that this session has made, and that may still get into a chain. */
   private readonly payments = new Set<Payment>()
@@ -60,8 +63,8 @@ export class ChainSession implements MemberEvents {
   /** The nodes that this one exchanges blocks with, including itself. Joiners hear each other only through a founder. */
   private connectedTo(id: NodeId): ChainMember[] {
     const group = this.groupOf(id)
-    const ids = group.some((one) => founders.includes(one)) ? group : [id]
-    return ids.map((one) => this.member(one))
+    const ids = group.some((peer) => founders.includes(peer)) ? group : [id]
+    return ids.map((peer) => this.member(peer))
   }
 
   private member(id: NodeId): ChainMember {
@@ -78,9 +81,12 @@ export class ChainSession implements MemberEvents {
   found(member: NodeId, height: number, { id, parent, producer, payments }: ChainBlock): void {
     if (this.reported.has(id)) return
     this.reported.add(id)
+
+    // Each side of a partition prints its blocks in its own column.
     const column = this.groups.findIndex((group) => group.includes(member))
     const names = payments.map((payment) => nameOf(payment))
-    const text = `#${height} ${producer ?? ''}${names.length === 0 ? '' : `: ${names.join(', ')}`}`
+    const contents = names.length === 0 ? '' : `: ${names.join(', ')}`
+    const text = `#${height} ${producer ?? ''}${contents}`
     this.print(column === 0 ? text : `${' '.repeat(column * columnWidth - 2)}| ${text}`)
 
     const before = this.members.get(member)?.schedule(parent)?.current.join(', ')
@@ -94,14 +100,17 @@ export class ChainSession implements MemberEvents {
   }
 
   private reportReorganizations(): void {
+    // Nodes that made the same change share a line.
     const byText = new Map<string, NodeId[]>()
     for (const { member, undone, redone } of this.reorganizations.splice(0)) {
       const text = `undo ${listed(undone)}; redo ${listed(redone)}`
       const ids = byText.get(text) ?? []
       if (!ids.includes(member)) byText.set(text, [...ids, member])
     }
+
     for (const [text, ids] of byText)
       this.print(`${ids.toSorted().join(', ')} ${ids.length === 1 ? 'reorganizes' : 'reorganize'}: ${text}`)
+
     this.reportDroppedPayments()
   }
 
@@ -110,13 +119,16 @@ export class ChainSession implements MemberEvents {
     for (const payment of this.payments) {
       const members = [...this.members.values()].filter(({ hasStarted }) => hasStarted)
       if (members.some((member) => member.has(payment))) continue
+
       this.payments.delete(payment)
-      const other = members.map((member) => member.paymentOf(payment)).find((one) => one !== undefined)
-      const why =
-        other === undefined
+
+      const rivals = members.map((member) => member.paymentOf(payment))
+      const rival = rivals.find((candidate) => candidate !== undefined)
+      const reason =
+        rival === undefined
           ? `${payment.from} can no longer make it`
-          : `payment ${payment.sequence} of ${payment.from} is ${nameOf(other)}`
-      this.print(`${nameOf(payment)} is dropped: ${why}`)
+          : `payment ${payment.sequence} of ${payment.from} is ${nameOf(rival)}`
+      this.print(`${nameOf(payment)} is dropped: ${reason}`)
     }
   }
 
@@ -160,7 +172,7 @@ export class ChainSession implements MemberEvents {
           return this.accounts.map((account) => `${account} ${ledger.account(account).balance}`).join(', ')
         })
       case 'status':
-        return this.status()
+        return this.printStatus()
       case 'wait':
         return this.wait(command.blocks)
       case 'help':
@@ -182,21 +194,26 @@ export class ChainSession implements MemberEvents {
       expiry: chain.ledger.height + lifetime,
     }
     const payment = signPayment(order, present(this.keys.get(from), `${from} has a key`))
+
     if (!member.pay(payment))
       throw new UsageError(`the payment was rejected: ${from} has ${chain.pool.account(from).balance} at node ${at}`)
+
     this.payments.add(payment)
+
     const group = this.connectedTo(at)
-    for (let waited = 0; waited < propagationMs && !group.every((one) => one.has(payment)); waited += pollMs)
-      await sleep(pollMs)
-    const having = group.filter((one) => one.has(payment)).map(({ id }) => id)
-    this.print(`${nameOf(payment)}: pending at ${having.join(', ')}`)
+    const hasSpread = (): boolean => group.every((peer) => peer.has(payment))
+    for (let waited = 0; waited < propagationMs && !hasSpread(); waited += pollMs) await sleep(pollMs)
+
+    const holders = group.filter((peer) => peer.has(payment)).map(({ id }) => id)
+    this.print(`${nameOf(payment)}: pending at ${holders.join(', ')}`)
   }
 
   /** Starts a joiner on a's side of any partition, and waits until it has that side's blocks. */
   private async join(id: NodeId): Promise<void> {
     const groupsBefore = this.groups
     const side = this.groupOf(present(founders[0], 'a chain has founders'))
-    const height = Math.min(...side.map((one) => this.member(one).height))
+    const height = Math.min(...side.map((peer) => this.member(peer).height))
+
     const joiner = new ChainMember(id, this)
     this.members.set(id, joiner)
     this.groups = this.groups.map((group) => (group === side ? [...group, id] : group))
@@ -210,6 +227,7 @@ export class ChainSession implements MemberEvents {
     }
 
     while (!this.isOver && joiner.height < height) await sleep(pollMs)
+
     // Lets its reorganizations and decisions be reported first.
     await sleep(batchMs + pollMs)
     if (!this.isOver) this.print(`${id} has joined, and has caught up to block ${joiner.height}`)
@@ -227,13 +245,13 @@ export class ChainSession implements MemberEvents {
     return [...this.members.values()].some((member) => member.schedule() !== undefined)
   }
 
-  private status(): void {
+  private printStatus(): void {
     this.printMembers(
       (member) => `${member.height} blocks, ${member.decided} of them decided`,
       // Two chains may have the same length.
       (member) => member.node.chain.head,
     )
-    if (this.hasElections) this.printMembers((member) => textOf(present(member.schedule(), 'all nodes run DPoS')))
+    if (this.hasElections) this.printMembers((member) => scheduleText(present(member.schedule(), 'all nodes run DPoS')))
   }
 
   /** Prints a description of each node. Nodes with the same description and subject share a line. */
@@ -249,10 +267,12 @@ export class ChainSession implements MemberEvents {
       group.ids.push(member.id)
       groups.set(name, group)
     }
+
     for (const { text, ids } of groups.values())
       this.print(`${text}${groups.size === 1 ? ': the same' : ''} at ${ids.join(', ')}`)
   }
 
+  /** Waits until every node that can get new blocks is this many blocks past the longest chain. */
   private async wait(blocks: number): Promise<void> {
     const members = [...this.members.values()]
     const wanted = Math.max(...members.map(({ height }) => height)) + blocks
@@ -267,7 +287,7 @@ export class ChainSession implements MemberEvents {
   }
 }
 
-function textOf({ current, next }: Schedule): string {
+function scheduleText({ current, next }: Schedule): string {
   const elected = next === undefined ? '' : ` (elected next: ${next.join(', ')})`
   return `producers ${current.join(', ')}${elected}`
 }
@@ -279,7 +299,7 @@ function nameOf(payment: Payment): string {
 
 const listedMax = 8
 
+/** Lists heights, or only their range if there are many. */
 function listed(heights: readonly number[]): string {
-  const [first, last] = [heights[0], heights.at(-1)]
-  return heights.length > listedMax ? `${first} to ${last}` : heights.join(', ')
+  return heights.length > listedMax ? `${heights[0]} to ${heights.at(-1)}` : heights.join(', ')
 }

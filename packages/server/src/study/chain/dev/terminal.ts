@@ -2,7 +2,7 @@ import { clearLine, createInterface, cursorTo } from 'node:readline'
 import type { Interface } from 'node:readline'
 import { printLine } from '../../../terminal/output.ts'
 
-/** Reads commands while events are printed. The line being typed stays below the output. */
+/** Reads the commands of `synod chain dev` while events are printed. The line being typed stays below the output. */
 export class Terminal {
   private readonly lines: Interface
   /** Created in the constructor, because lines that arrive before the iterator exists are lost. */
@@ -11,11 +11,9 @@ export class Terminal {
 
   /** `interrupted` is called on Ctrl-C. */
   constructor(interrupted: () => void) {
-    this.lines = createInterface({
-      input: process.stdin,
-      prompt: '> ',
-      ...(this.isInteractive ? { output: process.stdout } : {}),
-    })
+    const output = this.isInteractive ? process.stdout : undefined
+    this.lines = createInterface({ input: process.stdin, output, prompt: '> ' })
+
     const typed = this.lines[Symbol.asyncIterator]()
     this.typed = { [Symbol.asyncIterator]: () => typed }
     this.lines.on('SIGINT', interrupted)

@@ -81,7 +81,7 @@ function overtake(script: PaxosScript): void {
   choose(script, 'c', 'blue', 'b')
 }
 
-/** An acceptor gets an old ballot's accept after it has promised a higher one. With `restarts`, it restarts in between. */
+/** An acceptor gets an old ballot's accept after it has promised a higher one. It may restart in between. */
 function lateAccept(script: PaxosScript, restarts: boolean): void {
   script.note('a completes phase 1 for "red" with b, but its accept is delayed.')
   propose(script, 'a', 'red')
