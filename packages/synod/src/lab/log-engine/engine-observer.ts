@@ -4,21 +4,31 @@ import type { EngineEnvironment } from '../../member/index.ts'
 /** The environment that a member gives its engine. */
 export type MemberEnvironment<Message, Durable> = EngineEnvironment<Message, Durable> & TakesSnapshots
 
-/** Wraps an environment, and counts how many of its records are durable. The journal also holds the member's own. */
+/**
+ * Wraps an engine's environment, and returns it with a function that counts how many of the engine's records are
+ * durable. The journal's counts cannot be used directly, because the journal also holds the member's own records.
+ */
 export function countingDurable<Message, Durable>(
   env: MemberEnvironment<Message, Durable>,
   journal: () => { readonly appended: number; readonly durable: number },
 ): [env: MemberEnvironment<Message, Durable>, durableCount: () => number] {
+  /** For each of the engine's records that is not yet durable, the journal's record count after it was appended. */
   const positions: number[] = []
   let count = 0
+
   const persist = (record: Durable): void => {
     env.persist(record)
     positions.push(journal().appended)
   }
+
   const durableCount = (): number => {
-    for (; (positions[0] ?? Infinity) <= journal().durable; count++) positions.shift()
+    while ((positions[0] ?? Infinity) <= journal().durable) {
+      positions.shift()
+      count++
+    }
     return count
   }
+
   return [overlay(env, { persist }), durableCount]
 }
 
@@ -69,6 +79,7 @@ export abstract class EngineObserver<State, Durable> {
   protected applyDurable(): void {
     const ready = Math.min(this.durableCount() - this.applied, this.pending.length)
     if (ready <= 0) return
+
     for (const record of this.pending.splice(0, ready)) this.restore(this.disk, record)
     this.applied += ready
     this.diskChanges += ready

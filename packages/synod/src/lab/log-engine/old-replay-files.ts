@@ -16,7 +16,9 @@ const oldSettings = {
 /** Returns the settings with which a plan runs. */
 export function settingsOf({ settings, fromVersion }: Plan): unknown {
   if (fromVersion === undefined) return settings
+
   const stated = settings as Readonly<Record<string, object>>
-  const groups = Object.entries(oldSettings).map(([name, old]) => [name, { ...old, ...stated[name] }] as const)
-  return { ...stated, ...Object.fromEntries(groups) }
+  const completed = { ...stated }
+  for (const [group, defaults] of Object.entries(oldSettings)) completed[group] = { ...defaults, ...stated[group] }
+  return completed
 }

@@ -2,7 +2,10 @@ import { store, type StoreOperation } from '../../history/index.ts'
 import { defaultMemberOptions } from '../../member/index.ts'
 import type { SubjectDetails } from '../protocol-entry.ts'
 
-/** The details of a log engine that replicates the store. `settings` are samples of the engine's own settings. */
+/**
+ * Returns what the command line needs to know about a simulated log engine: a sample of each setting that a plan may
+ * have, and how to describe a client's operation. `settings` are samples of the engine's own settings.
+ */
 export function logEngineDetails(settings: object): SubjectDetails {
   return {
     settings: {

@@ -3,13 +3,17 @@ import type { Electorate, Invariant, LogEngine, NodeId } from '../../core/index.
 import type { MemberOptions } from '../../member/index.ts'
 import type { Situation } from '../../simulator/index.ts'
 import type { StoreContext } from '../../store/index.ts'
-import type { KnownMemberships } from './store/decided-membership.ts'
 import type { MayRepair } from './checks/durability-invariants.ts'
 import type { MemberEnvironment } from './engine-observer.ts'
+import type { KnownMemberships } from './store/decided-membership.ts'
 
+/** The production member that runs the store in a simulation. */
 export type StoreMember<Message, Durable> = MemberWithLeases<Message, Durable, StoreContext>
 
-/** A log engine under test, with its invariants and coverage goals. */
+/**
+ * A log engine under test, with its invariants and coverage goals (`situations`). Raft, Multi-Paxos and PBFT each
+ * provide one, and `StoreRun` simulates it.
+ */
 export interface TestedEngine<Message, Durable, Node extends MayRepair> {
   readonly engine: Engine<Message, Durable>
   readonly invariants: readonly Invariant<Node>[]

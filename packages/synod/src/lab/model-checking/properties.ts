@@ -1,6 +1,9 @@
 import type { Command, Invariant, NodeId } from '../../core/index.ts'
 import type { HistoryFold, Situation, SituationNode, StepProperty } from '../../explorer/index.ts'
 
+// Helpers with which a protocol's model reuses the invariants that were written for the simulator. There, an invariant
+// watches a whole run. The model checker instead tests a property on one global state (a `Situation`), or on one step.
+
 /** A node as the invariants of a protocol see it. */
 export interface WatchedNode<State> {
   readonly id: NodeId
@@ -30,10 +33,10 @@ export function inOneSituation<State, History>(
     kind: 'always',
     name,
     broken(situation) {
-      const look = watch()
+      const checkNode = watch()
       const all = nodesOf(situation)
       for (const node of all) {
-        const broken = look(node, all)
+        const broken = checkNode(node, all)
         if (broken !== undefined) return broken
       }
       return undefined
@@ -46,9 +49,11 @@ export function betweenTwo<State>({ name, watch }: Invariant<WatchedNode<State>>
   return {
     name,
     broken(before, after) {
-      const look = watch()
-      const [was, is] = [watched(before, before.up ? 1 : 0), watched(after, 1)]
-      return look(was, [was]) ?? look(is, [is])
+      const checkNode = watch()
+      // A node that was down gets a new incarnation, so that the invariant sees the restart.
+      const nodeBefore = watched(before, before.up ? 1 : 0)
+      const nodeAfter = watched(after, 1)
+      return checkNode(nodeBefore, [nodeBefore]) ?? checkNode(nodeAfter, [nodeAfter])
     },
   }
 }
@@ -58,8 +63,10 @@ function watched<State>({ id, state, durable }: SituationNode<State>, incarnatio
 }
 
 /** Returns a test for whether any node's state satisfies the predicate. */
-export function anyNode<State>(is: (state: State) => boolean): (situation: Situation<State, unknown>) => boolean {
-  return ({ nodes }) => nodes.some(({ state }) => is(state))
+export function anyNode<State>(
+  predicate: (state: State) => boolean,
+): (situation: Situation<State, unknown>) => boolean {
+  return ({ nodes }) => nodes.some(({ state }) => predicate(state))
 }
 
 /** All values that any node has ever decided, sorted. */
@@ -71,8 +78,10 @@ export interface DecidedValues {
 export function decidedValues(textOf: (value: Command) => string): HistoryFold<DecidedValues> {
   return {
     initial: { decided: [] },
-    record: ({ decided }, { arguments: [, , value] }) => ({
-      decided: [...new Set([...decided, textOf(value as Command)])].toSorted(),
-    }),
+    record: ({ decided }, output) => {
+      const [, , command] = output.arguments
+      const distinct = new Set([...decided, textOf(command as Command)])
+      return { decided: [...distinct].toSorted() }
+    },
   }
 }

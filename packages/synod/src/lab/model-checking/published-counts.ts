@@ -11,14 +11,22 @@ export interface PublishedCount {
   readonly levels: number
 }
 
-/** Parses a model's table from the text of verify/state-counts.md. */
+/**
+ * Parses a model's table from the text of verify/state-counts.md, so that tests can compare it with a real search. The
+ * table is in the code block that has the model's command. Each row has flags and three counts, such as
+ * `--servers 3 --terms 2   1200   4500   17`.
+ */
 export function publishedCounts(page: string, { name: model, parameters }: Explorable): readonly PublishedCount[] {
-  const usual = parameters.map(({ name, fallback }) => [name, fallback] as const)
-  const [table = ''] = page.slice(page.indexOf(`synod explore ${model} `)).split('\n```')
+  const defaults = parameters.map(({ name, fallback }) => [name, fallback] as const)
+
+  const fromCommand = page.slice(page.indexOf(`synod explore ${model} `))
+  const [table = ''] = fromCommand.split('\n```')
   const rows = [...table.matchAll(/^(--.+?) +(\d+) +(\d+) +(\d+)$/gm)]
+
   return rows.map(([, bounds = '', states, transitions, levels]) => {
-    const given = [...bounds.matchAll(/--(\S+) (\d+)/g)].map(([, name = '', value]) => [name, Number(value)] as const)
-    const chosen = Object.fromEntries([...usual, ...given])
+    const flags = [...bounds.matchAll(/--(\S+) (\d+)/g)]
+    const given = flags.map(([, name = '', value]) => [name, Number(value)] as const)
+    const chosen = Object.fromEntries([...defaults, ...given])
     return { bounds, chosen, states: Number(states), transitions: Number(transitions), levels: Number(levels) }
   })
 }

@@ -19,6 +19,11 @@ import {
   type Words,
 } from '../log-engine/model/beginning.ts'
 
+// Scripted runs after which a search of Multi-Paxos can start (`synod explore multi-paxos --begin N`). They let the model
+// checker reach states that are too far from the initial one. Each step selects an event by its text: see
+// log-engine/model/beginning.ts. The servers are a to e. A "canvass" asks for support before a ballot, like Raft's Pre-Vote.
+
+/** `receives`, restricted to the message types of Multi-Paxos. */
 const gets: (node: NodeId, type: Message['type'], from: NodeId, ...more: Words) => Words = receives
 
 /** The voters stop waiting for their leader, and give their support. The candidate then promises its own ballot. */
@@ -36,7 +41,7 @@ function campaigns(candidate: NodeId, ...voters: readonly NodeId[]): Step[] {
 /** a leads ballot 1, and all servers have decided its first slot. */
 const aLeads = [fires('a'), exchange('a', 'b', 'c', 'd', 'e'), loseAll]
 
-/** a then decides a command with b, which does not learn that. */
+/** After `aLeads`, a decides a command with b, which does not learn that. */
 const decidedWithB = [
   ...aLeads,
   asked('a', 'propose 1'),

@@ -20,9 +20,9 @@ import {
 import { engineInputs } from '../log-engine/model/engine-inputs.ts'
 import { enginePast, type AsksReads, type EnginePast } from '../log-engine/model/engine-past.ts'
 import { engineProperties } from '../log-engine/model/engine-properties.ts'
+import { nodeNames } from '../simulation/node-names.ts'
 import { beginnings } from './multi-paxos-beginnings.ts'
 import { multiPaxosProperties, multiPaxosSteps } from './multi-paxos-properties.ts'
-import { nodeNames } from '../simulation/node-names.ts'
 
 /** The bounds for exploring Multi-Paxos. */
 export interface MultiPaxosBounds extends EngineFeatures {
@@ -60,7 +60,10 @@ export interface MultiPaxosBounds extends EngineFeatures {
 
 type Env = MultiPaxosEnvironment & Partial<AsksReads>
 
-/** The production class as a server runs it, except for snapshots and the forwarding of commands. */
+/**
+ * Describes Multi-Paxos to the model checker, which explores every order of its events within the bounds. The servers run
+ * the production class as a real server does, except for snapshots and the forwarding of commands.
+ */
 export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, Env, EnginePast> {
   const nodes = nodeNames(bounds.servers)
   const { ballots, rounds, alpha, elections, begin = 0 } = bounds
@@ -72,13 +75,14 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, En
 
   const make = (env: MultiPaxosEnvironment): MultiPaxos => {
     const linked = withLinks(env, bounds)
-    const heard = rounds > 0 ? linked : withoutHeartbeats(linked)
-    return canvass ? new MultiPaxos(heard, options) : new WithoutCanvass(heard, options, nodes)
+    const filtered = rounds > 0 ? linked : withoutHeartbeats(linked)
+    return canvass ? new MultiPaxos(filtered, options) : new WithoutCanvass(filtered, options, nodes)
   }
 
   return {
     nodes,
     make,
+    // The methods of the environment whose calls are recorded in the history.
     abilities: ['decide', 'led', 'readable', 'unreadable', 'reconfigured', 'install', 'asked', 'askedLeader'],
     bootstrap: (paxos) => [paxos.bootstrap(membership)],
     network: 'set',
@@ -99,6 +103,7 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, En
         round <= Math.max(1, rounds) &&
         (role !== 'canvasser' || highestRoundSeen < ballots),
       withinText: `round ${ballots} of ballots or ${rounds} rounds of heartbeats${entriesText(bounds)}`,
+      // Timeouts that can have no effect within the bounds are left out.
       fires: (timer, { role, promised }) => {
         if (timer === 'lease') return promised.round < ballots
         return timer !== 'election' || role !== 'leader' || checkQuorum
@@ -106,12 +111,14 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, En
       firesText: checkQuorum ? lastLeaseText : `${lastLeaseText}; a leader that looks whether it still has a quorum`,
     },
     before,
+    // Dead messages can no longer have an effect, so dropping them saves states.
     dead: (message, from, state) => isIrrelevant(message, from, state),
   }
 }
 
 const lastLeaseText = 'a member that no longer hears the leader of the last ballot: nothing comes of it'
 
+/** Drops the accept messages that have no proposals. */
 function withoutHeartbeats(env: MultiPaxosEnvironment): MultiPaxosEnvironment {
   const sendAhead = (to: NodeId, message: Message): void => {
     if (message.type !== 'accept' || message.proposals.length > 0) env.sendAhead(to, message)
@@ -133,6 +140,8 @@ class WithoutCanvass extends MultiPaxos {
 
   override timeout(timer: TimerName): void {
     super.timeout(timer)
+
+    // If the timeout has started a canvass, grant it in the name of each voter until it succeeds.
     const { promised, highestRoundSeen, decided } = this.state
     const support = { type: 'support', round: highestRoundSeen + 1, granted: true, promised, decided } as const
     for (const id of this.voters) if (this.state.role === 'canvasser') this.receive(support, id)

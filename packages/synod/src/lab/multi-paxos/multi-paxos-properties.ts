@@ -10,10 +10,14 @@ import { violationOf, type EnginePast } from '../log-engine/model/engine-past.ts
 import { onEitherDisk } from '../log-engine/model/engine-properties.ts'
 import { anyNode, betweenTwo, inOneSituation } from '../model-checking/properties.ts'
 
+// The properties that `synod explore multi-paxos` checks. Most are the simulator's invariants, adapted to check either one
+// global state or one step of one server. A property of the kind `always` must hold in every state. One of the kind
+// `sometimes` must hold in at least one, which shows that the bounds are wide enough to be interesting.
+
 type MultiPaxosSituation = Situation<MultiPaxosState, EnginePast>
 
 /** This invariant compares the states of one member before and after an event. */
-const stepwise = 'monotonicity'
+const stepInvariant = 'monotonicity'
 
 /** These invariants demand that a quorum has something on disk. */
 const countingDisks: ReadonlySet<string> = new Set(['durable quorum', 'promised by a quorum'])
@@ -21,7 +25,7 @@ const countingDisks: ReadonlySet<string> = new Set(['durable quorum', 'promised 
 /** Properties between the states before and after an event. */
 export function multiPaxosSteps(alpha: number): StepProperty<MultiPaxosState>[] {
   return invariants(alpha)
-    .filter(({ name }) => name === stepwise)
+    .filter(({ name }) => name === stepInvariant)
     .map(betweenTwo<MultiPaxosState>)
 }
 
@@ -31,12 +35,12 @@ export function multiPaxosProperties(alpha: number): SystemProperty<MultiPaxosSt
     { kind: 'always', name: 'one leader a round, one value a slot', brokenHistory: violationOf('safety') },
     { kind: 'always', name: 'reads are linearizable', brokenHistory: violationOf('reads') },
     ...invariants(alpha)
-      .filter(({ name }) => name !== stepwise)
+      .filter(({ name }) => name !== stepInvariant)
       .map((invariant) => inOneSituation<MultiPaxosState, EnginePast>(invariant))
       .map((property) => (countingDisks.has(property.name) ? onEitherDisk(property) : property)),
     { kind: 'sometimes', name: 'a leader', seen: anyNode(({ role }) => role === 'leader') },
     { kind: 'sometimes', name: 'a slot is decided', seen: anyNode(({ decided }) => decided > 0) },
-    { kind: 'sometimes', name: 'a command is decided', seen: ({ history }) => says(history, 'command') },
+    { kind: 'sometimes', name: 'a command is decided', seen: ({ history }) => hasDecidedCommand(history) },
     { kind: 'sometimes', name: 'leaders of two ballots', seen: twoLeaders },
     {
       kind: 'sometimes',
@@ -52,6 +56,7 @@ function invariants(alpha: number): Invariant<Omit<MultiPaxosNode, 'alpha'>>[] {
   return multiPaxosInvariants.map((invariant) => withAlpha(invariant, alpha))
 }
 
+/** The invariants expect each node to know α, the number of slots that may be open. The model's nodes do not. */
 function withAlpha(
   { name, watch }: Invariant<MultiPaxosNode>,
   alpha: number,
@@ -59,29 +64,34 @@ function withAlpha(
   return {
     name,
     watch: () => {
-      const look = watch()
-      return (node, nodes) =>
-        look(
-          { ...node, alpha },
-          nodes.map((other) => ({ ...other, alpha })),
-        )
+      const checkInvariant = watch()
+      return (node, nodes) => {
+        const allWithAlpha = nodes.map((other) => ({ ...other, alpha }))
+        return checkInvariant({ ...node, alpha }, allWithAlpha)
+      }
     },
   }
 }
 
-function says({ decided }: EnginePast, what: string): boolean {
-  return Object.values(decided).some((text) => text.startsWith(what))
+/** The history describes each decision as either a command or a no-op. */
+function hasDecidedCommand({ decided }: EnginePast): boolean {
+  return Object.values(decided).some((text) => text.startsWith('command'))
 }
 
 function twoLeaders({ history: { leaders } }: MultiPaxosSituation): boolean {
   return Object.keys(leaders).length > 1
 }
 
+/** A value's `term` is the round in which it was first proposed. */
 function proposesAgain({ role, promised, log }: MultiPaxosState): boolean {
   const isOlder = (term: number): boolean => term > 0 && term < promised.round
-  return role === 'leader' && log.some((one) => one?.ballot.round === promised.round && isOlder(one.value.term))
+  return (
+    role === 'leader' &&
+    log.some((accepted) => accepted?.ballot.round === promised.round && isOlder(accepted.value.term))
+  )
 }
 
+/** The no-op that fills a hole has the term 0. */
 function fillsHole({ role, log }: MultiPaxosState): boolean {
-  return role === 'leader' && log.some((one) => one?.value.term === 0)
+  return role === 'leader' && log.some((accepted) => accepted?.value.term === 0)
 }

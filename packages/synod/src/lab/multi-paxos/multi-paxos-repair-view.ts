@@ -7,7 +7,12 @@ import {
 } from '../../protocols/multi-paxos/index.ts'
 import type { RepairView } from '../log-engine/checks/repair-invariants.ts'
 
-/** A candidate may lag behind, so only a value from a round beyond all ballots voids earlier promises. */
+/**
+ * Tells the repair invariants of simulated runs how to read the state of Multi-Paxos. `RepairView` documents each function.
+ *
+ * A candidate may lag behind, so only a value from a round beyond all ballots voids earlier promises. `latest` and
+ * `latestDecided` therefore compare rounds alone, with 0 for the index.
+ */
 export const multiPaxosRepairView: RepairView<MultiPaxosState, MultiPaxosNode> = {
   stage: ({ repair }) => {
     if (repair === undefined) return 'intact'

@@ -20,6 +20,8 @@ import { multiPaxosRepairView } from './multi-paxos-repair-view.ts'
 import { ObservedMultiPaxos } from './observed-multi-paxos.ts'
 import { membershipSituations, multiPaxosSituations } from './situations.ts'
 
+// Multi-Paxos as a `Subject`: the description from which the simulator draws a plan for each seed, and runs it.
+
 /** The randomly generated settings for Multi-Paxos and its members, which are stored in the plan. */
 export interface MultiPaxosSettings extends StoreSettings {
   readonly multiPaxos: Partial<MultiPaxosOptions>
@@ -35,13 +37,13 @@ const testedMultiPaxos: TestedEngine<Message, Durable, ObservedMultiPaxos> = {
   situations: multiPaxosSituations,
   membershipSituations,
   electorate: ({ state, alpha }) => electorateAt(state, state.decided + 1, alpha),
-  commandsPerSync: (settings) =>
-    ({ ...defaultMultiPaxosOptions, ...(settings as MultiPaxosSettings).multiPaxos }).alpha,
-  observe: (id, settings) =>
-    new ObservedMultiPaxos(
-      id,
-      failoverTiming({ ...defaultMultiPaxosOptions, ...(settings as MultiPaxosSettings).multiPaxos }),
-    ),
+  // At most α slots are open at a time.
+  commandsPerSync: (settings) => optionsOf(settings).alpha,
+  observe: (id, settings) => new ObservedMultiPaxos(id, failoverTiming(optionsOf(settings))),
+}
+
+function optionsOf(settings: unknown): MultiPaxosOptions {
+  return { ...defaultMultiPaxosOptions, ...(settings as MultiPaxosSettings).multiPaxos }
 }
 
 /**
@@ -60,10 +62,12 @@ export function multiPaxosJudgedBy(
   }
 }
 
+/** Draws small limits and short intervals as well as production's, so that short runs reach them. */
 function drawSettings(stream: RandomState, nodes: readonly NodeId[]): MultiPaxosSettings {
   const among = <T>(choices: readonly T[]): T => pick(stream, choices)
   const electionTimeoutMin = drawElectionTimeout(stream)
   const segmentBytes = drawSegmentBytes(stream, nodes)
+
   const drawn = {
     multiPaxos: {
       electionTimeoutMin,
@@ -80,11 +84,9 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): MultiPaxos
       segmentBytes,
       chunkBytes: among([256, 1024, 65_536]),
     }),
-    ...(random(stream) < 0.1 && { watchesAndLocks: true }),
   }
-  return {
-    ...drawn,
-    member: withHostOptions(stream, drawn.member, { isByzantine: false }),
-    ...drawPriorities(stream, nodes),
-  }
+  const extraClients = random(stream) < 0.1 ? { watchesAndLocks: true } : {}
+  const member = withHostOptions(stream, drawn.member, { isByzantine: false })
+
+  return { ...drawn, ...extraClients, member, ...drawPriorities(stream, nodes) }
 }

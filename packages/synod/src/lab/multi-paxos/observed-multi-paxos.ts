@@ -22,12 +22,16 @@ function withoutOutgoing(membership: Membership): Membership {
   return { ...membership, outgoing: [], learners, learnersNext: [], autoLeave: false }
 }
 
-/** One member's Multi-Paxos as the invariants see it. */
+/**
+ * One member's Multi-Paxos in a simulated run, as the invariants see it: its live state and its durable state, across
+ * restarts. `StoreRun` asks it for a new engine at each start. `ObservedEngine` documents the methods.
+ */
 export class ObservedMultiPaxos
   extends EngineObserver<MultiPaxosState, Durable>
   implements MultiPaxosNode, ObservedEngine<Message, Durable, ObservedMultiPaxos>
 {
   private readonly options: MultiPaxosOptions
+  /** What `changed` found at its previous call. */
   private lastSeen: { readonly numbers: readonly number[]; readonly values: readonly unknown[] } = {
     numbers: [],
     values: [],
@@ -45,19 +49,23 @@ export class ObservedMultiPaxos
   /**
    * A chosen membership counts as decided, even if other members are needed until it takes effect. The previous
    * membership therefore counts as possibly still needed, and so does one that is accepted but not yet chosen.
+   * The index Infinity marks a membership that is never decided, but whose voters may still be needed.
    */
   get known(): KnownMemberships {
     const { activeMembership, decided, log, compacted } = this.state
     const { index, membership } = activeMembership
     const memberships = [{ index, membership: withoutOutgoing(membership) }]
     if (isJoint(membership)) memberships.push({ index: Infinity, membership })
+
     for (let slot = decided + 1; slot <= compacted + log.length; slot++) {
       const accepted = log[slot - compacted - 1]?.value.membership
       if (accepted === undefined) continue
+
       memberships.push({ index: slot, membership: accepted })
       // The only member that knew it to be chosen may have restarted. Then the present voters have to choose it again.
       memberships.push({ index: Infinity, membership })
     }
+
     return { memberships, commitIndex: decided }
   }
 
@@ -94,6 +102,7 @@ export class ObservedMultiPaxos
       reads.length,
       snapshot?.index,
     ]
+
     const before = this.lastSeen
     this.lastSeen = { numbers, values }
     return !isEqual(numbers, before.numbers) || !isEqual(values, before.values)
@@ -139,11 +148,11 @@ function isSame(a: MultiPaxosState, b: MultiPaxosState): boolean {
 function describeState({ promised, compacted, log, snapshot, repair }: MultiPaxosState): string {
   const last = log.at(-1)?.ballot
   const slots = `slots ${compacted} to ${compacted + log.length}, the last in ${last?.round} ${last?.id}`
-  const whole = repair === undefined ? '' : `, damaged through ${repair.through}`
-  return `promised ${promised.round} ${promised.id}, ${slots}, snapshot ${snapshot?.index}${whole}`
+  const damage = repair === undefined ? '' : `, damaged through ${repair.through}`
+  return `promised ${promised.round} ${promised.id}, ${slots}, snapshot ${snapshot?.index}${damage}`
 }
 
-/** Calls back just before it starts. */
+/** The production class, with a callback that runs after its recovery and just before it starts. */
 class StartedMultiPaxos extends MultiPaxos {
   private readonly started: (paxos: MultiPaxos) => void
 

@@ -3,10 +3,14 @@ import type { MultiPaxosNode, MultiPaxosState } from '../../protocols/multi-paxo
 import type { Situation } from '../../simulator/index.ts'
 import { onChange, whenever } from '../simulation/situations.ts'
 
+// The coverage goals of simulated Multi-Paxos runs: situations that a campaign must reach at least once, or it would prove
+// little. `whenever` tests a node's state after an event, and `between` compares it with the state before the event.
+
 /** A node's state after its previous event. */
 interface Before {
   readonly incarnation: number
   readonly role: MultiPaxosState['role']
+  /** The last slot in the log. */
   readonly last: Index
   readonly compacted: Index
   readonly repairing: boolean
@@ -31,7 +35,7 @@ function between(
 }
 
 /** The accepted values of slots that are not decided yet. */
-function open({ log, compacted, decided }: MultiPaxosState): MultiPaxosState['log'] {
+function undecidedSlots({ log, compacted, decided }: MultiPaxosState): MultiPaxosState['log'] {
   return log.slice(Math.max(0, decided - compacted))
 }
 
@@ -48,19 +52,23 @@ export const multiPaxosSituations: readonly Situation<MultiPaxosNode>[] = [
   whenever('two were in phase 1 at once', ({ state }, nodes) => {
     return state.role === 'candidate' && nodes.filter((other) => other.state.role === 'candidate').length > 1
   }),
-  whenever('a slot was accepted before the one in front of it', ({ state }) => open(state).includes(undefined)),
+  whenever('a slot was accepted before the one in front of it', ({ state }) =>
+    undecidedSlots(state).includes(undefined),
+  ),
   whenever('a leader proposed again what an older ballot had proposed', ({ state }) => {
     const { role, promised } = state
-    return (
-      role === 'leader' &&
-      open(state).some(
-        (accepted) =>
-          accepted?.ballot.round === promised.round && accepted.value.term > 0 && accepted.value.term < promised.round,
-      )
+    if (role !== 'leader') return false
+
+    // A value's `term` is the round in which it was first proposed.
+    const isOlder = (term: number): boolean => term > 0 && term < promised.round
+    return undecidedSlots(state).some(
+      (accepted) => accepted?.ballot.round === promised.round && isOlder(accepted.value.term),
     )
   }),
   whenever('a hole was filled with a no-op', ({ state }) => {
-    return open(state).some((accepted) => accepted?.value.term === 0 && accepted.value.membership === undefined)
+    return undecidedSlots(state).some(
+      (accepted) => accepted?.value.term === 0 && accepted.value.membership === undefined,
+    )
   }),
   whenever('a candidate had to learn what others had decided', ({ state }) => {
     return state.role === 'candidate' && state.mustLearnThrough > state.decided

@@ -43,12 +43,17 @@ export interface PaxosPast {
   readonly decided: readonly string[]
 }
 
-/** A model of the production class. */
+/**
+ * Describes single-decree Paxos to the model checker, which explores every order of the production class's events within
+ * the bounds. A property of the kind `always` must hold in every state, and one of the kind `sometimes` in at least one.
+ */
 export function paxosModel(bounds: PaxosBounds): System<Paxos, PaxosEnvironment, PaxosPast> {
   const { acceptors, proposers, rounds, retries, crashes, acceptQuorum, acceptedTo, lateDisk } = bounds
   assert(proposers <= acceptors, 'there cannot be more proposers than acceptors')
+
   const nodes = nodeNames(acceptors)
   const quorums = { accept: acceptQuorum, prepare: acceptors - acceptQuorum + 1 }
+
   return {
     nodes,
     make: (env) => new Paxos(env, nodes, { ...defaultPaxosOptions, acceptedTo, quorums }),
@@ -59,7 +64,7 @@ export function paxosModel(bounds: PaxosBounds): System<Paxos, PaxosEnvironment,
     properties: [
       { kind: 'always', name: 'agreement', brokenHistory: ({ decided }) => disagreement(decided) },
       ...paxosInvariants
-        .filter(({ name }) => !stepwise.has(name))
+        .filter(({ name }) => !stepInvariants.has(name))
         .map((invariant) => inOneSituation<PaxosState, PaxosPast>(invariant)),
       { kind: 'sometimes', name: 'a value is chosen', seen: ({ history }) => history.decided.length > 0 },
       ...nodes.slice(0, proposers).map((id) => ({
@@ -70,10 +75,11 @@ export function paxosModel(bounds: PaxosBounds): System<Paxos, PaxosEnvironment,
       { kind: 'sometimes', name: 'two ballots at once', seen: twoBallots },
       { kind: 'sometimes', name: 'a value of another ballot is proposed', seen: anyNode(isAdopted) },
     ],
-    steps: paxosInvariants.filter(({ name }) => stepwise.has(name)).map(betweenTwo<PaxosState>),
+    steps: paxosInvariants.filter(({ name }) => stepInvariants.has(name)).map(betweenTwo<PaxosState>),
     bounds: {
       crashes,
       timeouts: { retry: retries },
+      // A node's `wish` is the value that it was asked to propose.
       fires: (_, state) => state.wish !== undefined,
       firesText: 'ballots of those who want to know what was chosen, and wish for nothing',
       inputs: nodes.slice(0, proposers).map((id) => ({
@@ -85,10 +91,12 @@ export function paxosModel(bounds: PaxosBounds): System<Paxos, PaxosEnvironment,
       within: ({ round }) => round <= rounds,
       withinText: `round ${rounds}`,
     },
+    // Dead messages can no longer have an effect, so dropping them saves states.
     dead: (message, from, state) => isIrrelevant(message, from, state),
   }
 }
 
+/** Each proposer's value is identified by its origin. */
 function valueOf(id: NodeId): Command {
   return { origin: id, sequence: 1, checksum: 0, bytes: new Uint8Array(0) }
 }
@@ -97,8 +105,8 @@ function disagreement(decided: readonly string[]): string | undefined {
   return decided.length > 1 ? `the values of ${decided.join(' and ')} are both decided` : undefined
 }
 
-/** These compare the states of one participant before and after an event. */
-const stepwise: ReadonlySet<string> = new Set(['promises are kept', 'ballots are new'])
+/** The invariants that compare the states of one participant before and after an event. */
+const stepInvariants: ReadonlySet<string> = new Set(['promises are kept', 'ballots are new'])
 
 function twoBallots({ nodes }: Situation<PaxosState, PaxosPast>): boolean {
   return nodes.filter(({ state }) => state.attempt !== undefined).length > 1

@@ -13,7 +13,11 @@ import {
 import type { Check } from '../../simulator/index.ts'
 import type { Referee } from '../simulation/referee.ts'
 
-/** Checks each message of one node, in its three roles, against the messages that it has received. */
+/**
+ * Checks one Paxos node in a simulated run, from the outside. Each record that it stores and each message that it sends,
+ * as proposer, acceptor or learner, must follow from the messages that it has received. The `check…` methods return
+ * the rule that was broken, or undefined.
+ */
 export class PaxosReferee implements Referee<Message, Durable> {
   private readonly id: NodeId
   private readonly quorums: Quorums
@@ -28,7 +32,8 @@ export class PaxosReferee implements Referee<Message, Durable> {
   private readonly promises = new Map<string, Map<NodeId, Proposal | undefined>>()
   /** The acceptors that have accepted, by ballot. */
   private readonly acceptances = new Map<string, Set<NodeId>>()
-  private wasTold = false
+  /** Whether another node has reported the chosen value. */
+  private hasLearnedChosen = false
 
   constructor(id: NodeId, quorums: Quorums, check: Check) {
     this.id = id
@@ -37,11 +42,11 @@ export class PaxosReferee implements Referee<Message, Durable> {
   }
 
   restored(record: Durable): void {
-    this.note(record)
+    this.applyToStored(record)
   }
 
   received(message: Message, from: NodeId): void {
-    if (message.type === 'chosen') this.wasTold = true
+    if (message.type === 'chosen') this.hasLearnedChosen = true
 
     if (message.type === 'promise') {
       const promises = this.promises.get(nameOf(message.ballot)) ?? new Map<NodeId, Proposal | undefined>()
@@ -56,7 +61,7 @@ export class PaxosReferee implements Referee<Message, Durable> {
 
   persisted(record: Durable): void {
     this.report(`stores "${record.type}"`, this.checkRecord(record))
-    this.note(record)
+    this.applyToStored(record)
   }
 
   sent(message: Message): void {
@@ -68,9 +73,9 @@ export class PaxosReferee implements Referee<Message, Durable> {
     if (broken !== undefined) this.check.fail(`${this.id} ${action}, but ${broken}`)
   }
 
-  private note(record: Durable): void {
+  private applyToStored(record: Durable): void {
     const { stored } = this
-    if (record.type === 'began') this.stored.round = record.round
+    if (record.type === 'began') stored.round = record.round
     if (record.type === 'promised' || record.type === 'accepted') stored.promised = record.ballot
     if (record.type === 'accepted') stored.accepted = record
   }
@@ -81,7 +86,7 @@ export class PaxosReferee implements Referee<Message, Durable> {
 
     if (record.type === 'chosen') {
       const count = this.acceptances.get(nameOf(record.ballot))?.size ?? 0
-      const isChosen = this.wasTold || count >= this.quorums.accept
+      const isChosen = this.hasLearnedChosen || count >= this.quorums.accept
       return isChosen ? undefined : `only ${count} acceptors have accepted ${nameOf(record.ballot)}`
     }
 
@@ -106,7 +111,7 @@ export class PaxosReferee implements Referee<Message, Durable> {
     return message.type === 'accept' ? this.checkProposal(message) : undefined
   }
 
-  /** P2c. */
+  /** Lamport's rule P2c: a proposal needs a quorum of promises, and has the value of the highest ballot that they report. */
   private checkProposal({ ballot, value }: Proposal): string | undefined {
     const reports = [...(this.promises.get(nameOf(ballot))?.values() ?? [])]
     if (reports.length < this.quorums.prepare) return `only ${reports.length} acceptors have promised ${nameOf(ballot)}`

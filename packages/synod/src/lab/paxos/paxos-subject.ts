@@ -30,7 +30,10 @@ import { mostlyLosing, withRoughStart } from '../simulation/rough-start.ts'
 import { whenever } from '../simulation/situations.ts'
 import { PaxosReferee } from './paxos-referee.ts'
 
-/** The production class; clients propose colors. */
+// Single-decree Paxos as a `Subject`: the description from which the simulator draws a plan for each seed, and runs it.
+// Clients propose colors. The runs are made rough on purpose, because on a good network the first ballot always wins.
+
+/** The production class, with the method through which a simulated client proposes a value. */
 export class AskedPaxos extends Paxos {
   ask(value: Json): void {
     this.propose(jsonCommand(value))
@@ -39,10 +42,11 @@ export class AskedPaxos extends Paxos {
 
 export interface PaxosSettings {
   readonly paxos: PaxosOptions
-  /** In ballots up to this round, most messages that tell of a proposal are lost. Default: 0. */
+  /** In ballots up to this round, most messages that carry a proposal are lost. Default: 0. */
   readonly lossyRounds?: number
 }
 
+/** The time scale of a run's faults and timeouts. */
 const pace: Milliseconds = 400
 
 const description: ProtocolDescription<AskedPaxos, Message, Durable> = {
@@ -59,6 +63,7 @@ const description: ProtocolDescription<AskedPaxos, Message, Durable> = {
     const { prepare, accept } = quorumsOf(optionsOf(settings), nodes)
     return Math.max(prepare, accept)
   },
+  // The coverage goals, which a campaign must reach at least once.
   situations: [
     whenever('two ballots at once', (_, nodes) => nodes.filter(({ state }) => state.attempt).length > 1),
     whenever('a proposer is refused', ({ state }) => state.refusals > 0),
@@ -105,14 +110,13 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
   const accept = 1 + choose(stream, nodes.length)
   const quorums = { accept, prepare: nodes.length - accept + 1 }
   const distinguished = pick(stream, nodes)
-  return {
-    paxos: {
-      ...(choose(stream, 3) === 0 && { quorums }),
-      ...(choose(stream, 3) === 0 && { distinguished }),
-      ...(choose(stream, 2) === 0 && { acceptedTo: 'proposer' }),
-    },
-    lossyRounds: pick(stream, [0, 4, 8, 12]),
-  }
+
+  const paxos: Record<string, Json> = {}
+  if (choose(stream, 3) === 0) paxos['quorums'] = quorums
+  if (choose(stream, 3) === 0) paxos['distinguished'] = distinguished
+  if (choose(stream, 2) === 0) paxos['acceptedTo'] = 'proposer'
+
+  return { paxos, lossyRounds: pick(stream, [0, 4, 8, 12]) }
 }
 
 /** Whether the node proposes a value that an acceptor has reported from an earlier ballot. */
@@ -125,16 +129,17 @@ function hasRivalReports({ attempt }: PaxosState): boolean {
   return new Set(values).size > 1
 }
 
+/** Whether the node runs a ballot only to learn the chosen value. Its `wish` is the value that it was asked to propose. */
 function isInquiry({ attempt, wish }: PaxosState): boolean {
   return attempt !== undefined && wish === undefined
 }
 
 function acceptsTwice(): (node: ParticipantNode<PaxosState>) => boolean {
-  const first = new Map<NodeId, number>()
+  const firstRound = new Map<NodeId, number>()
   return ({ id, state: { accepted } }) => {
     if (accepted === undefined) return false
-    const round = first.get(id) ?? accepted.ballot.round
-    first.set(id, round)
+    const round = firstRound.get(id) ?? accepted.ballot.round
+    firstRound.set(id, round)
     return accepted.ballot.round > round
   }
 }

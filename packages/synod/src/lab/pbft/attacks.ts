@@ -29,6 +29,9 @@ import {
   viewChangeStatement,
 } from '../../protocols/pbft/statements.ts'
 
+// The behavior of Byzantine replicas in simulated runs. `LyingPbft` runs the production protocol, and passes each
+// message that it would send through `distorted`, which replaces it according to the replica's attack.
+
 /** The ways in which a faulty replica deviates from the protocol. */
 export const attacks = [
   /** As the primary, assigns one sequence number to two requests. Votes for every proposal. */
@@ -71,7 +74,8 @@ export interface Attacker {
 export function distorted(attacker: Attacker, attack: Attack, to: NodeId, message: SingleMessage): readonly Message[] {
   switch (attack) {
     case 'equivocate':
-      return message.type === 'prePrepare' && halfOf(attacker, to) === 1 ? otherProposal(attacker, message) : [message]
+      if (message.type === 'prePrepare' && halfOf(attacker, to) === 1) return otherProposal(attacker, message)
+      return [message]
     case 'silent':
       return []
     case 'selective':
@@ -84,11 +88,11 @@ export function distorted(attacker: Attacker, attack: Attack, to: NodeId, messag
       return old === undefined ? [message] : [message, old]
     }
     case 'stale':
-      return [forgetful(attacker, message)]
+      return [withoutCertificates(attacker, message)]
     case 'huge':
-      return attacker.env.choose(2) === 0 ? [message] : alsoAs(to, enlarged(attacker, message))
+      return attacker.env.choose(2) === 0 ? [message] : withImpersonation(to, withHugeNumbers(attacker, message))
     case 'wrong-state':
-      return [corrupted(attacker, message)]
+      return [withWrongState(attacker, message)]
     case 'twins':
       return [message]
     case 'withhold':
@@ -101,13 +105,14 @@ export function agreedTo(attacker: Attacker, vote: PrePrepare | Prepare | Commit
   return [signedPhase(attacker, 'prepare', vote), signedPhase(attacker, 'commit', vote)]
 }
 
+/** Returns 0 or 1: the half of the replicas to which `to` belongs. */
 function halfOf({ replicas }: Attacker, to: NodeId): number {
   return replicas.indexOf(to) % 2
 }
 
 /** A different request for the same sequence number. It is the attacker's own, so that the attacker can sign it. */
 function otherProposal(attacker: Attacker, { view, sequence }: PrePrepare): readonly Message[] {
-  const request = ownRequest(attacker, sequence)
+  const request = forgeRequest(attacker, sequence)
   const digest = digestOf(attacker.env, request.command)
   return [request, signedPhase(attacker, 'prePrepare', { view, sequence, digest })]
 }
@@ -115,7 +120,8 @@ function otherProposal(attacker: Attacker, { view, sequence }: PrePrepare): read
 /** Forged requests have numbers above this one, which the attacker's member never reaches. */
 const forgedFrom = 2 ** 50
 
-function ownRequest({ env, options }: Attacker, sequence: number, text = 'a lie'): Request {
+/** Returns a validly signed request in the attacker's own name, which its member never made. */
+function forgeRequest({ env, options }: Attacker, sequence: number, text = 'a lie'): Request {
   const bytes = encodeUtf8(JSON.stringify(text))
   const command = { origin: env.self, sequence: forgedFrom + sequence, checksum: crc32(bytes), bytes }
   const signature = env.sign(requestStatement(options.instance, digestOf(env, command)))
@@ -133,9 +139,10 @@ function requestsForOne(attacker: Attacker, to: NodeId, { view }: Status): reado
 
   const last = Math.max(0, lastExecuted - forgedFrom)
   const sequence = last + 1 + (isPrimary ? 0 : env.choose(10))
+
   // A busy link delays the forwarding of a large request.
   const isLarge = !isPrimary && env.choose(8) === 0
-  const request = ownRequest(attacker, sequence, isLarge ? to.padEnd(freeBytes) : to)
+  const request = forgeRequest(attacker, sequence, isLarge ? to.padEnd(freeBytes) : to)
 
   // The predecessor of a pipelined request may never be sent.
   const isPipelined = env.choose(4) === 0
@@ -144,7 +151,8 @@ function requestsForOne(attacker: Attacker, to: NodeId, { view }: Status): reado
 
 const initialCheckpoint = initialState([]).stable
 
-function forgetful(attacker: Attacker, message: SingleMessage): Message {
+/** The `stale` attack. */
+function withoutCertificates(attacker: Attacker, message: SingleMessage): Message {
   if (message.type === 'viewChange') return forgetfulViewChange(attacker, message)
   return message.type === 'newView' ? forgetfulNewView(attacker, message) : message
 }
@@ -156,9 +164,11 @@ function forgetfulViewChange({ env, options }: Attacker, { view }: ViewChange): 
 }
 
 /** A new-view message that passes every check, but omits the requests that only the attacker has prepared. */
-function forgetfulNewView(attacker: Attacker, { view, viewChanges: asked }: NewView): NewView {
+function forgetfulNewView(attacker: Attacker, { view, viewChanges: original }: NewView): NewView {
   const { env, options } = attacker
-  const viewChanges = asked.map((one) => (one.signer === env.self ? forgetfulViewChange(attacker, one) : one))
+  const viewChanges = original.map((viewChange) =>
+    viewChange.signer === env.self ? forgetfulViewChange(attacker, viewChange) : viewChange,
+  )
   const { stable, digests } = inheritanceOf(viewChanges)
   const prePrepares = digests.map((digest, i) =>
     signedPhase(attacker, 'prePrepare', { view, sequence: stable.sequence + 1 + i, digest }),
@@ -168,23 +178,22 @@ function forgetfulNewView(attacker: Attacker, { view, viewChanges: asked }: NewV
 }
 
 /** Impersonates `signer`. Only view-change messages name their signer. */
-function alsoAs(signer: NodeId, message: Message): readonly Message[] {
+function withImpersonation(signer: NodeId, message: Message): readonly Message[] {
   return message.type === 'viewChange' ? [{ ...message, signer }, message] : [message]
 }
 
-function enlarged(attacker: Attacker, message: SingleMessage): Message {
+/** The `huge` attack. */
+function withHugeNumbers(attacker: Attacker, message: SingleMessage): Message {
   const far = 2 ** 40 + attacker.env.choose(2 ** 20)
   switch (message.type) {
     case 'request':
-      return ownRequest(attacker, far)
+      return forgeRequest(attacker, far)
     case 'prePrepare':
     case 'prepare':
-    case 'commit':
-      return signedPhase(
-        attacker,
-        message.type,
-        attacker.env.choose(2) === 0 ? { ...message, view: far } : { ...message, sequence: far },
-      )
+    case 'commit': {
+      const vote = attacker.env.choose(2) === 0 ? { ...message, view: far } : { ...message, sequence: far }
+      return signedPhase(attacker, message.type, vote)
+    }
     case 'checkpoint':
       return signedCheckpoint(attacker, { ...message, sequence: far * attacker.options.checkpointInterval })
     case 'viewChange':
@@ -220,7 +229,8 @@ function signedVouch({ env, options }: Attacker, message: Vouch): Vouch {
   return { ...message, vouchers: message.vouchers.map(({ signer }) => ({ signer, signature })) }
 }
 
-function corrupted(attacker: Attacker, message: SingleMessage): Message {
+/** The `wrong-state` attack. */
+function withWrongState(attacker: Attacker, message: SingleMessage): Message {
   const digest = attacker.env.digest(Uint8Array.of(attacker.env.choose(256)))
   switch (message.type) {
     case 'checkpoint':
@@ -228,15 +238,14 @@ function corrupted(attacker: Attacker, message: SingleMessage): Message {
     case 'stabilized':
       return { ...message, stable: { ...message.stable, digest } }
     case 'entries':
-      return { ...message, entries: message.entries.map((entry) => ({ ...entry, request: ownRequest(attacker, 1) })) }
+      return { ...message, entries: message.entries.map((entry) => ({ ...entry, request: forgeRequest(attacker, 1) })) }
     case 'offer':
       return { ...message, snapshot: { ...message.snapshot, id: { ...message.snapshot.id, digest } } }
     case 'vouch':
       return signedVouch(attacker, { ...message, digest })
     case 'request':
-      return message.command.origin === attacker.env.self
-        ? message
-        : { ...message, command: { ...ownRequest(attacker, 1).command, origin: message.command.origin } }
+      if (message.command.origin === attacker.env.self) return message
+      return { ...message, command: { ...forgeRequest(attacker, 1).command, origin: message.command.origin } }
     case 'prePrepare':
     case 'prepare':
     case 'commit':

@@ -16,9 +16,10 @@ type Environment = MemberEnvironment<Message, Durable>
 export const blameCheckName = 'a backup blames the primary only for a request that the primary was sent'
 
 /**
- * Watches one incarnation of an honest replica. A request may start its view-change timer, or count toward a slow
- * primary, only if the replica has sent it to the primary or has seen it ordered. Otherwise a faulty member could
- * depose an honest primary by withholding a request from it.
+ * A check of simulated PBFT runs, for one incarnation of an honest replica. A backup "blames" the primary for a request
+ * when it starts its view-change timer for it, or counts its wait toward a slow primary (`state.pace`). It may do so
+ * only if it has sent the request to the primary or has seen it ordered. Otherwise a faulty member could depose an
+ * honest primary by withholding a request from it.
  */
 export class BlameCheck {
   private readonly check: Check
@@ -54,10 +55,11 @@ export class BlameCheck {
   }
 
   private noteSent(to: NodeId, message: Message): void {
-    if (message.type === 'bundle') for (const one of message.messages) this.noteSent(to, one)
+    if (message.type === 'bundle') for (const bundled of message.messages) this.noteSent(to, bundled)
     if (message.type === 'request') this.noteGiven(to, message)
   }
 
+  /** The primary evidently has every request that it has ordered in this view. */
   private noteOrdered(state: PbftState, primary: NodeId): void {
     for (const { proposed, accepted } of Object.values(state.slots)) {
       const prePrepare = proposed ?? accepted
@@ -77,7 +79,10 @@ export class BlameCheck {
     return sequence <= (this.given.get(`${replica} ${origin}`) ?? 0)
   }
 
-  /** A replica sets its status timer at the end of each status interval. */
+  /**
+   * Checks the replica whenever it sets a timer. It sets the view-change timer when it starts to time a request, and the
+   * status timer at the end of each status interval, in which it has counted the waiting requests.
+   */
   private timerSet(timer: TimerName): void {
     const { state, env } = present(this.pbft, 'a replica sets no timer in its constructor')
     const newWaits = state.pace.waited - this.waitedBefore
@@ -86,6 +91,7 @@ export class BlameCheck {
     if (timer === 'commits' || Object.keys(state.waiting).length === 0) return
     const primary = primaryOf(state, state.view)
     if (primary === env.self) return
+
     this.noteOrdered(state, primary)
 
     if (timer === 'viewChange') this.checkAwaited(env.self, state, primary)

@@ -24,12 +24,17 @@ import {
   viewChangeStatement,
 } from '../../protocols/pbft/statements.ts'
 
+// Connects the PBFT model (pbft-model.ts) to the production class. The model's states must be small, so it keeps only a
+// summary of each replica (`ExploredReplica`) and of each message (`SentMessage`). For each step, `stepped` expands the
+// summary into a real `PbftState`, runs real messages through `Pbft`, and summarizes the result again.
+
 export const replicas: readonly NodeId[] = ['a', 'b', 'c', 'd']
 const group = { replicas }
 
 /** The possible values of sequence number 1: two requests, or none. */
 export type Value = 'x' | 'y' | 'null'
 
+/** A value for sequence number 1 in a particular view, as it is proposed, accepted or prepared. */
 export interface Claim {
   readonly view: View
   readonly value: Value
@@ -94,7 +99,7 @@ function signatureOf(signer: NodeId, statement: Uint8Array): Signature {
 const nothing = (): void => undefined
 
 /** A checksum is enough, because no replica in the model searches for collisions. */
-function digestIn(bytes: Uint8Array): Digest {
+function digestOfBytes(bytes: Uint8Array): Digest {
   return crc32(bytes).toString(16).padStart(8, '0').repeat(8)
 }
 
@@ -114,7 +119,7 @@ function environment(self: NodeId): PbftEnvironment {
     reconfigured: nothing,
     install: nothing,
     takeSnapshot: nothing,
-    digest: digestIn,
+    digest: digestOfBytes,
     sign: (statement) => signatureOf(self, statement),
     verify: (signer, statement, signature) => String(signature) === String(signatureOf(signer, statement)),
   }
@@ -123,14 +128,14 @@ function environment(self: NodeId): PbftEnvironment {
 /** An environment for each replica, including the faulty ones. */
 const signing = Object.fromEntries(replicas.map((id) => [id, { env: environment(id), options }]))
 
-function as(id: NodeId): { readonly env: PbftEnvironment; readonly options: typeof options } {
+function signerOf(id: NodeId): { readonly env: PbftEnvironment; readonly options: typeof options } {
   return signing[id] ?? { env: environment(id), options }
 }
 
 function requestNamed(origin: NodeId, text: string): Request {
   const bytes = encodeUtf8(text)
   const command = { origin, sequence: 1, checksum: crc32(bytes), bytes }
-  const { env } = as(origin)
+  const { env } = signerOf(origin)
   const signature = env.sign(requestStatement(options.instance, digestOf(env, command)))
   return { type: 'request', command, content: 'operations', signature }
 }
@@ -142,13 +147,15 @@ export const requests: Readonly<Record<Value, Request | undefined>> = {
 }
 
 const digests: Readonly<Record<Value, Digest>> = {
-  x: requests.x === undefined ? nullRequest : digestOf({ digest: digestIn }, requests.x.command),
-  y: requests.y === undefined ? nullRequest : digestOf({ digest: digestIn }, requests.y.command),
+  x: requests.x === undefined ? nullRequest : digestOf({ digest: digestOfBytes }, requests.x.command),
+  y: requests.y === undefined ? nullRequest : digestOf({ digest: digestOfBytes }, requests.y.command),
   null: nullRequest,
 }
 
 export function valueOf(digest: Digest): Value {
-  return digest === digests.x ? 'x' : digest === digests.y ? 'y' : 'null'
+  if (digest === digests.x) return 'x'
+  if (digest === digests.y) return 'y'
+  return 'null'
 }
 
 function proposalOf({ view, value }: Claim): { view: View; sequence: number; digest: Digest } {
@@ -162,11 +169,11 @@ function claimOf({ view, digest }: { readonly view: View; readonly digest: Diges
 // Conversion from the model's messages to protocol messages
 
 export function prePrepareOf(claim: Claim): Message {
-  return signedPhase(as(primaryOf(group, claim.view)), 'prePrepare', proposalOf(claim))
+  return signedPhase(signerOf(primaryOf(group, claim.view)), 'prePrepare', proposalOf(claim))
 }
 
 export function voteOf(type: 'prepare' | 'commit', by: NodeId, claim: Claim): Message {
-  return signedPhase(as(by), type, proposalOf(claim))
+  return signedPhase(signerOf(by), type, proposalOf(claim))
 }
 
 /** Builds a valid certificate. The choice of signers makes no difference. */
@@ -176,34 +183,36 @@ function certificateOf(claim: Claim): PreparedCertificate {
   const proposal = proposalOf(claim)
   return {
     ...proposal,
-    prePrepare: signedPhase(as(primary), 'prePrepare', proposal).signature,
+    prePrepare: signedPhase(signerOf(primary), 'prePrepare', proposal).signature,
     prepares: backups.map((signer) => ({
       signer,
-      signature: signedPhase(as(signer), 'prepare', proposal).signature,
+      signature: signedPhase(signerOf(signer), 'prepare', proposal).signature,
     })),
   }
 }
 
+/** A cache, because a search asks for the same few messages again and again. */
 const viewChanges = new Map<string, ViewChange>()
 
 export function viewChangeOf(by: NodeId, view: View, prepared: Claim | null): ViewChange {
   const key = `${by} ${view} ${prepared?.view} ${prepared?.value}`
   const known = viewChanges.get(key)
   if (known !== undefined) return known
+
   const { stable } = initialState(replicas)
   const claim = { view, stable, prepared: prepared === null ? [] : [certificateOf(prepared)] }
-  const signature = as(by).env.sign(viewChangeStatement(options.instance, claim))
-  const made: ViewChange = { type: 'viewChange', ...claim, signer: by, signature }
-  viewChanges.set(key, made)
-  return made
+  const signature = signerOf(by).env.sign(viewChangeStatement(options.instance, claim))
+  const viewChange: ViewChange = { type: 'viewChange', ...claim, signer: by, signature }
+  viewChanges.set(key, viewChange)
+  return viewChange
 }
 
 /** Builds a new-view message with this value. The choice of view-change messages makes no difference to receivers. */
 export function newViewOf(view: View, value: Value | null): NewView {
-  const asked = replicas
-    .slice(0, quorumOf(group))
-    .map((by) => viewChangeOf(by, view, value === null ? null : { view: view - 1, value }))
-  const primary = as(primaryOf(group, view))
+  const prepared = value === null ? null : { view: view - 1, value }
+  const asked = replicas.slice(0, quorumOf(group)).map((by) => viewChangeOf(by, view, prepared))
+
+  const primary = signerOf(primaryOf(group, view))
   const prePrepares = value === null ? [] : [signedPhase(primary, 'prePrepare', proposalOf({ view, value }))]
   const signature = primary.env.sign(newViewStatement(options.instance, { view, viewChanges: asked }))
   return { type: 'newView', view, viewChanges: asked, prePrepares, signature }
@@ -220,11 +229,13 @@ export function stepped(
   const sent: SentMessage[] = []
   let armed = false
   const capture = (_: NodeId, message: Message): void => {
-    for (const one of message.type === 'bundle' ? message.messages : [message]) {
-      const summary = summaryOf(id, one)
+    const parts = message.type === 'bundle' ? message.messages : [message]
+    for (const part of parts) {
+      const summary = summaryOf(id, part)
       if (summary !== undefined && !sent.some((other) => keyOf(other) === keyOf(summary))) sent.push(summary)
     }
   }
+
   const env: PbftEnvironment = {
     ...environment(id),
     send: capture,
@@ -232,6 +243,7 @@ export function stepped(
       armed ||= timer === 'viewChange'
     },
   }
+
   const pbft = new Pbft(env, options)
   pbft.state = stateOf(id, before)
   try {
@@ -240,9 +252,11 @@ export function stepped(
     if (!(error instanceof AssertionFailed)) throw error
     return { replica: { ...before, failed: error.message }, sent: [], armed: false }
   }
+
   return { replica: replicaOf(pbft.state), sent, armed }
 }
 
+/** Expands a replica's summary into a state of the production class. */
 function stateOf(id: NodeId, { view, changing, accepted, prepared, decided }: ExploredReplica): PbftState {
   const state = initialState(replicas)
   // The timer that ends this wait may fire at any time.
@@ -250,18 +264,22 @@ function stateOf(id: NodeId, { view, changing, accepted, prepared, decided }: Ex
   state.view = view
   if (changing) state.changing = viewChangeOf(id, view, prepared)
   if (accepted === null && prepared === null && decided === null) return state
+
   state.lastOrdered = accepted?.view === view ? 1 : 0
-  const held = [accepted, prepared].flatMap((claim) => {
-    const request = claim === null ? undefined : requests[claim.value]
-    return claim === null || request === undefined ? [] : [[digests[claim.value], request] as const]
-  })
+  const held: Record<Digest, Request> = {}
+  for (const claim of [accepted, prepared]) {
+    if (claim === null) continue
+    const heldRequest = requests[claim.value]
+    if (heldRequest !== undefined) held[digests[claim.value]] = heldRequest
+  }
+
   state.slots[1] = {
     accepted:
       accepted === null
         ? undefined
-        : signedPhase(as(primaryOf(group, accepted.view)), 'prePrepare', proposalOf(accepted)),
+        : signedPhase(signerOf(primaryOf(group, accepted.view)), 'prePrepare', proposalOf(accepted)),
     prepared: prepared === null ? undefined : certificateOf(prepared),
-    requests: Object.fromEntries(held),
+    requests: held,
     proposed: undefined,
     arrived: undefined,
     prepares: {},
@@ -269,6 +287,7 @@ function stateOf(id: NodeId, { view, changing, accepted, prepared, decided }: Ex
     committed: undefined,
   }
   if (decided === null) return state
+
   const request = requests[decided]
   state.log = [
     {
@@ -282,6 +301,7 @@ function stateOf(id: NodeId, { view, changing, accepted, prepared, decided }: Ex
   return state
 }
 
+/** Summarizes a state of the production class. */
 function replicaOf({ view, changing, slots, log }: PbftState): ExploredReplica {
   const { accepted, prepared } = slots[1] ?? {}
   const [decided] = log
@@ -295,6 +315,7 @@ function replicaOf({ view, changing, slots, log }: PbftState): ExploredReplica {
   }
 }
 
+/** Summarizes a message. Returns undefined for the kinds that the model leaves out. */
 function summaryOf(by: NodeId, message: SingleMessage): SentMessage | undefined {
   switch (message.type) {
     case 'prePrepare':

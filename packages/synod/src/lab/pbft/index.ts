@@ -1,8 +1,8 @@
 import { defaultPbftOptions } from '../../protocols/pbft/index.ts'
 import { judgeHistory } from '../log-engine/checks/judge-history.ts'
 import { WatchesAndLocks } from '../log-engine/watches-and-locks/watches-and-locks.ts'
-import { registerSubject, type ProtocolEntry } from '../protocol-entry.ts'
 import { logEngineDetails } from '../log-engine/subject-details.ts'
+import { registerSubject, type ProtocolEntry } from '../protocol-entry.ts'
 import { nodeNames } from '../simulation/node-names.ts'
 import { explorablePbft } from './pbft-model.ts'
 import { pbftJudgedBy } from './pbft-subject.ts'
@@ -11,10 +11,13 @@ export { attacks, type Attack } from './attacks.ts'
 export { pbftJudgedBy, type PbftSettings } from './pbft-subject.ts'
 export { LyingPbft } from './simulated-pbft.ts'
 
+/** A sample of the `liars` setting. It lists every node name, so that a plan may make any replica faulty. */
 const liars = Object.fromEntries(nodeNames(26).map((id) => [id, 'equivocate']))
 
+/** PBFT for the simulator, with the linearizability checker and all clients. */
 export const pbftSubject: ReturnType<typeof pbftJudgedBy> = pbftJudgedBy(judgeHistory, WatchesAndLocks)
 
+/** PBFT's entry in the registry, from which `synod simulate` and `synod explore` take their protocols. */
 export const pbftEntry: ProtocolEntry = {
   subjects: [
     registerSubject(pbftSubject, logEngineDetails({ pbft: { ...defaultPbftOptions, fastFailover: true }, liars })),

@@ -1,4 +1,4 @@
-import { choose, membersOf, type MembershipChange, type NodeId, type RandomState } from '../../core/index.ts'
+import { choose, membersOf, present, type MembershipChange, type NodeId, type RandomState } from '../../core/index.ts'
 import { writeConsent, type ChangeAnswer } from '../../member/index.ts'
 import { faultsOf, quorumOf, type Durable, type Message, type PbftState } from '../../protocols/pbft/index.ts'
 import type { Administration, AdminOperation, Answer, Plan, RunContext } from '../../simulator/index.ts'
@@ -9,6 +9,10 @@ import { pace } from '../log-engine/store/store-workload.ts'
 import type { StoreMember, TestedEngine } from '../log-engine/tested-engine.ts'
 import type { ObservedPbft } from './observed-pbft.ts'
 import { checkStoredHandover } from './stored-handover.ts'
+
+// Membership changes in simulated PBFT runs. The primary is not trusted to change the membership, so an administrator
+// asks each member to publish its consent, and the change takes effect once enough have. A "configuration" is one set of
+// voters, and they are numbered in order.
 
 const addedNodesMax = 6
 
@@ -30,17 +34,24 @@ export const pbftAdministration: Administration = {
   },
 }
 
+/** Draws the addition or removal of a member. An added node is appended to `known`, which has `added` such nodes. */
 function drawChange(stream: RandomState, at: number, known: NodeId[], added: number): AdminOperation {
   const few = choose(stream, 5) === 0
   const nodes = [...known]
-  const old = known[choose(stream, known.length)] ?? 'a'
+  const existing = present(known[choose(stream, known.length)], 'a cluster has nodes')
+  // The delay before a new machine starts. One in ten never does.
   const after = choose(stream, 10) === 0 ? null : choose(stream, pace)
-  if (added >= addedNodesMax || choose(stream, 2) === 0)
-    return { at, nodes, type: 'remove', newcomers: [], operation: { change: { type: 'remove', id: old }, few } }
+
+  if (added >= addedNodesMax || choose(stream, 2) === 0) {
+    const change = { type: 'remove', id: existing }
+    return { at, nodes, type: 'remove', newcomers: [], operation: { change, few } }
+  }
+
   const id = `n${added + 1}`
   known.push(id)
   const type = choose(stream, 4) === 0 ? 'addLearner' : 'addVoter'
-  return { at, nodes, type, newcomers: [{ id, after }], operation: { change: { type, id, contact: '{"v":1}' }, few } }
+  const change = { type, id, contact: '{"v":1}' }
+  return { at, nodes, type, newcomers: [{ id, after }], operation: { change, few } }
 }
 
 /** A run in which the membership changes by consent. */
@@ -65,38 +76,54 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
     this.context = context
   }
 
+  /** Asks the members for their consent. The response `ok` means that all have responded, not that the change is made. */
   override administer(_: NodeId, operation: unknown, answer: (how: Answer) => void): void {
     const { world } = this.context
     const { change, few } = operation as RequestedChange
     const { replicas } = newestOf(this.replicas.values())
+
     if (change.type === 'remove') {
       const staying = replicas.filter((id) => id !== change.id && !this.leaving.has(id))
-      if (!toleratesFaulty(staying, replicas, this.faulty)) return world.schedule.after(1, () => answer('rejected'))
+      if (!toleratesFaulty(staying, replicas, this.faulty)) {
+        world.schedule.after(1, () => answer('rejected'))
+        return
+      }
       this.leaving.add(change.id)
     }
+
     this.quorum?.requested([change])
     // Faulty members consent to everything.
     const asked = few ? replicas.filter((id, i) => i === 0 || this.faulty.includes(id)) : replicas
-    let left = asked.length
+
+    let unanswered = asked.length
     const answered = (): void => {
-      left--
-      if (left === 0) answer('ok')
+      unanswered--
+      if (unanswered === 0) answer('ok')
     }
     world.schedule.after(10 * pace, () => answer('unknown'))
     for (const [i, id] of asked.entries())
-      world.schedule.after(i, () => {
-        if (!world.isUp(id)) return answered()
-        const update = { type: 'update', id, contact: writeConsent(change) } as const
-        // An honest member consents to a removal only after it has surveyed the remaining voters.
-        const surveys = change.type === 'remove' && this.quorum !== undefined && !this.faulty.includes(id)
-        const removesVoter = surveys && replicas.includes(change.id)
-        const responded: ChangeAnswer = (outcome) => {
-          if (removesVoter && 'membership' in outcome)
-            checkStoredHandover(this.context, this.replicas, this.faulty, { removed: change.id, acknowledgedBy: id })
-          answered()
-        }
-        world.act(id, () => world.node(id).member?.change([surveys ? change : update], responded))
-      })
+      world.schedule.after(i, () => this.askForConsent(id, change, replicas, answered))
+  }
+
+  private askForConsent(id: NodeId, change: MembershipChange, voters: readonly NodeId[], answered: () => void): void {
+    const { world } = this.context
+    if (!world.isUp(id)) {
+      answered()
+      return
+    }
+
+    // An honest member consents to a removal only after it has surveyed the remaining voters, so it gets the change
+    // itself. Otherwise the consent is written directly to the member's metadata.
+    const surveys = change.type === 'remove' && this.quorum !== undefined && !this.faulty.includes(id)
+    const update = { type: 'update', id, contact: writeConsent(change) } as const
+
+    const removesVoter = surveys && voters.includes(change.id)
+    const responded: ChangeAnswer = (outcome) => {
+      if (removesVoter && 'membership' in outcome)
+        checkStoredHandover(this.context, this.replicas, this.faulty, { removed: change.id, acknowledgedBy: id })
+      answered()
+    }
+    world.act(id, () => world.node(id).member?.change([surveys ? change : update], responded))
   }
 
   override mayHalt(id: NodeId, code: string): boolean {
@@ -110,24 +137,32 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
     return super.settled(core.filter((id) => members.includes(id)))
   }
 
-  /** All healthy members, if they form a quorum in every configuration that can take effect without further consent. */
+  /**
+   * Returns the members that must make progress after the faults: all healthy ones, if they form a quorum in every
+   * configuration that can take effect without further consent.
+   */
   override core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
     const { replicas, next, membership, lastExecuted, configuration } = newestOf(this.replicas.values())
     // The initial members have not connected yet.
     if (replicas.length === 0) return undefined
+
+    // A joining member becomes a voter once a request of its own has been executed.
     const ready = membership.joining.filter((id) => (lastExecuted[id] ?? 0) > 0)
     const members = membersOf(membership)
     const running = candidates.filter((id) => members.includes(id) && this.takesPart(id))
     const witnesses = running.filter((id) => !this.faulty.includes(id))
+
     const core = running.filter((id) => {
-      const own = this.replicas.get(id)?.state
-      return own === undefined || own.configuration === configuration || canVerify(id, own.replicas, witnesses)
+      const state = this.replicas.get(id)?.state
+      return state === undefined || state.configuration === configuration || canVerify(id, state.replicas, witnesses)
     })
+
     const honest = new Set(core.filter((id) => !this.faulty.includes(id)))
     const isEnough = (voters: readonly NodeId[]): boolean =>
       voters.filter((id) => honest.has(id)).length >= quorumOf({ replicas: voters })
-    const ahead = [replicas, next?.voters ?? replicas, [...(next?.voters ?? replicas), ...ready]]
-    return ahead.every(isEnough) ? core : undefined
+    const nextVoters = next?.voters ?? replicas
+    const possibleVoterSets = [replicas, nextVoters, [...nextVoters, ...ready]]
+    return possibleVoterSets.every(isEnough) ? core : undefined
   }
 }
 
@@ -162,10 +197,11 @@ export function newestOf(nodes: Iterable<{ readonly state: PbftState }>): PbftSt
 }
 
 function isLater(a: PbftState, b: PbftState): boolean {
-  const [one, other] = [executedBy(a), executedBy(b)]
-  return one === other ? a.configuration > b.configuration : one > other
+  if (executedBy(a) === executedBy(b)) return a.configuration > b.configuration
+  return executedBy(a) > executedBy(b)
 }
 
+/** Returns the last executed sequence number, or -1 for a replica that has no membership yet. */
 function executedBy({ compacted, log, membership }: PbftState): number {
   return membership.voters.length === 0 ? -1 : compacted + log.length
 }

@@ -18,7 +18,10 @@ import type { ObservedEngine } from '../log-engine/tested-engine.ts'
 import type { Attack } from './attacks.ts'
 import { LyingPbft, StartedPbft } from './simulated-pbft.ts'
 
-/** One replica as the invariants see it. */
+/**
+ * One replica of a simulated run as the invariants see it: its live state and its durable state, across restarts. It
+ * also creates the replica's engine for each start, which is a `LyingPbft` if the replica has an attack.
+ */
 export class ObservedPbft
   extends EngineObserver<PbftState, Durable>
   implements PbftNode, ObservedEngine<Message, Durable, ObservedPbft>
@@ -28,6 +31,7 @@ export class ObservedPbft
   /** Undefined if the replica is honest. */
   private readonly attack: Attack | undefined
   private readonly votersNow: () => readonly NodeId[]
+  /** What `changed` found at its previous call. */
   private readonly seen = { changes: -1, failedViews: 0, reads: 0 }
   private newestStored = 0
 
@@ -71,9 +75,11 @@ export class ObservedPbft
     this.applyDurable()
     const { seen } = this
     const { failedViews, reads } = this.state
+
     // These counters never decrease, so their sum changes whenever one of them does.
     const changes = this.incarnation + this.persisted + this.diskChanges
     if (changes === seen.changes && failedViews === seen.failedViews && reads.length === seen.reads) return false
+
     seen.changes = changes
     seen.failedViews = failedViews
     seen.reads = reads.length
@@ -93,14 +99,15 @@ export class ObservedPbft
   }
 
   engine(env: MemberEnvironment<Message, Durable>, count: () => number): Pbft {
-    const whole = Object.assign(this.recording(env), this.signatures.port(this.id), virtualDigests)
-    const started = ({ state }: Pbft): void => {
+    const pbftEnv = Object.assign(this.recording(env), this.signatures.port(this.id), virtualDigests)
+    const onStart = ({ state }: Pbft): void => {
       this.started(state, durablePart(state), count)
       this.newestStored = Math.max(this.newestStored, state.configuration)
     }
+
     const options = { ...this.options, introduced: this.votersNow() }
-    if (this.attack === undefined) return new StartedPbft(whole, options, started)
-    return new LyingPbft(whole, options, started, this.attack)
+    if (this.attack === undefined) return new StartedPbft(pbftEnv, options, onStart)
+    return new LyingPbft(pbftEnv, options, onStart, this.attack)
   }
 }
 

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../core/index.ts'
+import { present, type NodeId } from '../../core/index.ts'
 import {
   describeModel,
   integer,
@@ -34,9 +34,13 @@ import {
   type Value,
 } from './explored-replica.ts'
 
-// The smallest case of PBFT: four replicas and one sequence number. Faulty replicas may send anything that they can
+// The model that `synod explore pbft` checks. It is the smallest case of PBFT: four replicas and one sequence number,
+// whose value is the request x, the request y, or the null request. Faulty replicas may send anything that they can
 // sign, to any replica, at any time. Sent messages can be delivered at any later time. A replica does nothing visible
 // until it has received enough messages, so the model delivers them in one step, in every possible combination.
+//
+// `Deliverable` works out which messages are available in a state. `Steps` delivers them to the production class,
+// through explored-replica.ts.
 
 const group = { replicas }
 const quorum = quorumOf(group)
@@ -57,9 +61,16 @@ const values: readonly Value[] = ['x', 'y', 'null']
 
 /** A model that runs the production class with every message that it can receive. */
 export function pbftModel(bounds: PbftBounds): Model<ExploredReplica, null, SentMessage> {
-  const faulty = replicas.filter((_, i) => (i - bounds.liar + replicas.length) % replicas.length < bounds.liars)
+  const distanceFromFirstLiar = (i: number): number => (i - bounds.liar + replicas.length) % replicas.length
+  const faulty = replicas.filter((_, i) => distanceFromFirstLiar(i) < bounds.liars)
   const honest = replicas.filter((id) => !faulty.includes(id))
   const steps = new Steps(honest, faulty, bounds.views)
+
+  // This property fails before agreement does. With several faulty replicas both fail, and the path to two decisions
+  // is the more interesting one.
+  const onePrepared = { kind: 'always', name: 'one request is prepared for a view', broken: twoPrepared } as const
+  const earlyWarnings = bounds.liars > 1 ? [] : [onePrepared]
+
   return {
     initial: [{ processes: honest.map(() => initialReplica), shared: null, messages: [] }],
     names: honest,
@@ -69,9 +80,9 @@ export function pbftModel(bounds: PbftBounds): Model<ExploredReplica, null, Sent
     symmetry: [
       {
         number: (process) => process,
-        process: exchanged,
+        process: withRequestsSwapped,
         shared: (shared) => shared,
-        message: exchanged,
+        message: withRequestsSwapped,
       },
     ],
     properties: [
@@ -81,11 +92,7 @@ export function pbftModel(bounds: PbftBounds): Model<ExploredReplica, null, Sent
         name: 'assertions',
         broken: ({ processes }) => processes.find(({ failed }) => failed !== null)?.failed ?? undefined,
       },
-      // This property fails before agreement does. With several faulty replicas both fail, and the path to two
-      // decisions is the more interesting one.
-      ...(bounds.liars > 1
-        ? []
-        : [{ kind: 'always', name: 'one request is prepared for a view', broken: twoPrepared } as const]),
+      ...earlyWarnings,
       {
         kind: 'sometimes',
         name: 'a request is decided',
@@ -107,16 +114,16 @@ export function pbftModel(bounds: PbftBounds): Model<ExploredReplica, null, Sent
 }
 
 /** Returns a copy with x and y swapped. */
-function exchanged<T>(value: T): T {
+function withRequestsSwapped<T>(value: T): T {
   const other = { x: 'y', y: 'x' } as Readonly<Record<string, unknown>>
   if (typeof value === 'string') return (other[value] ?? value) as T
   if (typeof value !== 'object' || value === null) return value
-  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, exchanged(field)])) as T
+  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, withRequestsSwapped(field)])) as T
 }
 
 function disagreement({ processes }: State): string | undefined {
-  const [one, other] = new Set(processes.flatMap(({ decided }) => decided ?? []))
-  return other === undefined ? undefined : `${one} and ${other} are both decided`
+  const [first, second] = new Set(processes.flatMap(({ decided }) => decided ?? []))
+  return second === undefined ? undefined : `${first} and ${second} are both decided`
 }
 
 function twoPrepared({ processes }: State): string | undefined {
@@ -135,7 +142,7 @@ class Steps {
   private readonly honest: readonly NodeId[]
   private readonly faulty: readonly NodeId[]
   private readonly views: View
-  private readonly known = new WeakMap<ExploredReplica, Map<string, Played>>()
+  private readonly cache = new WeakMap<ExploredReplica, Map<string, CachedOutcome>>()
 
   constructor(honest: readonly NodeId[], faulty: readonly NodeId[], views: View) {
     this.honest = honest
@@ -143,17 +150,18 @@ class Steps {
     this.views = views
   }
 
+  /** Passes every step that changes something to `take`. */
   all(state: State, take: TakeStep): void {
     const deliverable = new Deliverable(state.messages, this.faulty)
     for (const [i, replica] of state.processes.entries()) {
-      const id = this.honest[i] ?? ''
+      const id = present(this.honest[i], 'each process is an honest replica')
       const step = (text: string, act: (pbft: Pbft) => void): Outcome => {
-        const outcome = this.played(id, replica, text, act)
-        // The messages may have had no effect.
-        if (outcome.changed || outcome.sent.some((summary) => !deliverable.has(summary)))
-          take(outcome.action, { process: [i, outcome.replica], sends: outcome.sent })
+        const outcome = this.outcomeOf(id, replica, text, act)
+        const hasEffect = outcome.changed || outcome.sent.some((summary) => !deliverable.has(summary))
+        if (hasEffect) take(outcome.action, { process: [i, outcome.replica], sends: outcome.sent })
         return outcome
       }
+
       this.order(id, replica, deliverable, step)
       this.vote(id, replica, deliverable, step)
       this.changeView(id, replica, deliverable, step)
@@ -161,21 +169,27 @@ class Steps {
     }
   }
 
-  private played(id: NodeId, replica: ExploredReplica, text: string, act: (pbft: Pbft) => void): Played {
-    const all = this.known.get(replica) ?? new Map<string, Played>()
+  /** Runs a step, or returns its cached outcome. `text` identifies the step. */
+  private outcomeOf(id: NodeId, replica: ExploredReplica, text: string, act: (pbft: Pbft) => void): CachedOutcome {
+    const outcomes = this.cache.get(replica) ?? new Map<string, CachedOutcome>()
     const key = `${id} ${text}`
-    const known = all.get(key)
+    const known = outcomes.get(key)
     if (known !== undefined) return known
+
     const outcome = stepped(id, replica, act)
-    const played = { ...outcome, action: key, changed: JSON.stringify(outcome.replica) !== JSON.stringify(replica) }
+    const changed = JSON.stringify(outcome.replica) !== JSON.stringify(replica)
+    const cached = { ...outcome, action: key, changed }
     for (const value of [outcome.replica, ...outcome.sent]) Object.freeze(value)
-    this.known.set(replica, all.set(key, played))
-    return played
+
+    outcomes.set(key, cached)
+    this.cache.set(replica, outcomes)
+    return cached
   }
 
   /** The primary orders either request. A backup accepts its primary's proposal. */
   private order(id: NodeId, { view, changing, accepted }: ExploredReplica, deliverable: Deliverable, step: Step): void {
     if (changing || accepted?.view === view) return
+
     const primary = primaryOf(group, view)
     for (const value of values) {
       const request = requests[value]
@@ -202,13 +216,15 @@ class Steps {
           for (const by of backups) pbft.receive(voteOf('prepare', by, accepted), by)
         })
     }
+
     if (decided !== null) return
-    for (let of = 0; of <= this.views; of++) {
+    for (let commitView = 0; commitView <= this.views; commitView++) {
       for (const value of values) {
-        const claim = { view: of, value }
+        const claim = { view: commitView, value }
         const signers = deliverable.signers('commit', claim).slice(0, quorum)
         if (signers.length < quorum) continue
-        step(`hears commit ${value} in view ${of}`, (pbft) => {
+
+        step(`hears commit ${value} in view ${commitView}`, (pbft) => {
           const request = requests[value]
           // Deliver the commits first: the request alone would make the primary order it.
           for (const by of signers) pbft.receive(voteOf('commit', by, claim), by)
@@ -221,27 +237,28 @@ class Steps {
   /** The replica's timer fires, or other replicas ask for a view. */
   private changeView(id: NodeId, { view, changing }: ExploredReplica, deliverable: Deliverable, step: Step): void {
     if (!changing && view < this.views) step(`loses patience in view ${view}`, (pbft) => pbft.resign())
-    for (let of = changing ? view : view + 1; of <= this.views; of++) {
-      const asked = deliverable.askedFor(of).filter(({ signer }) => signer !== id)
-      if (asked.length === 0) continue
-      const text = asked.map(describeViewChange).join(', ')
+
+    for (let target = changing ? view : view + 1; target <= this.views; target++) {
+      const viewChanges = deliverable.askedFor(target).filter(({ signer }) => signer !== id)
+      if (viewChanges.length === 0) continue
+
+      const text = viewChanges.map(describeViewChange).join(', ')
       const receiveAll = (pbft: Pbft): void => {
         if (pbft.state.changing !== undefined) pbft.receive(pbft.state.changing, id)
-        for (const one of asked) pbft.receive(one, one.signer)
+        for (const viewChange of viewChanges) pbft.receive(viewChange, viewChange.signer)
       }
-      const isPrimary = changing && primaryOf(group, of) === id
-      // A primary's handling of view-change messages for its own view is covered below, in all combinations.
-      const { armed, replica } = isPrimary
-        ? { armed: true, replica: { view: of } }
-        : step(`hears view-changes of ${text}`, receiveAll)
-      if (
-        armed &&
-        replica.view === of &&
-        changing &&
-        of === view &&
-        view < this.views &&
-        deliverable.count(of) >= quorum
-      )
+
+      // `beginView` covers a primary's handling of view-change messages for its own view, in all combinations.
+      const isPrimary = changing && primaryOf(group, target) === id
+      let awaitsNewView = true
+      if (!isPrimary) {
+        const { armed, replica } = step(`hears view-changes of ${text}`, receiveAll)
+        awaitsNewView = armed && replica.view === target
+      }
+
+      // Once a quorum has asked for the replica's view, its timer for the new-view message may fire.
+      const isChangingToTarget = changing && target === view
+      if (awaitsNewView && isChangingToTarget && view < this.views && deliverable.count(target) >= quorum)
         step(`hears view-changes of ${text}, and loses patience`, (pbft) => {
           pbft.state.awaited = 'newView'
           pbft.timeout('viewChange')
@@ -257,9 +274,9 @@ class Steps {
         if (changing && next === view) this.beginView(id, next, deliverable, step)
         continue
       }
-      for (const value of this.faulty.includes(primary)
-        ? this.faultyNewViews(next, deliverable)
-        : deliverable.begun(next)) {
+
+      const inherited = this.faulty.includes(primary) ? this.faultyNewViews(next, deliverable) : deliverable.begun(next)
+      for (const value of inherited) {
         const request = value === null ? undefined : requests[value]
         step(`hears new-view ${next}${value === null ? '' : ` with ${value}`}`, (pbft) => {
           pbft.receive(newViewOf(next, value), primary)
@@ -273,7 +290,7 @@ class Steps {
     for (const chosen of deliverable.quorums(view)) {
       const text = chosen.map(describeViewChange).join(', ')
       step(`begins view ${view}: hears view-changes of ${text}`, (pbft) => {
-        for (const one of chosen) pbft.receive(one, one.signer)
+        for (const viewChange of chosen) pbft.receive(viewChange, viewChange.signer)
         for (const request of Object.values(requests))
           if (request !== undefined && pbft.state.missing.length > 0) pbft.receive(request, id)
       })
@@ -293,14 +310,16 @@ function describeViewChange({ signer, view, prepared: [first] }: ViewChange): st
   return `${signer} for ${view}${claim}`
 }
 
-type Played = Outcome & { readonly action: string; readonly changed: boolean }
+type CachedOutcome = Outcome & { readonly action: string; readonly changed: boolean }
 
+/** Runs `act` on the current replica, as the step that `text` describes. */
 type Step = (text: string, act: (pbft: Pbft) => void) => Outcome
 
 /** All messages that a replica can receive in a state: those already sent, and any that faulty replicas can sign. */
 class Deliverable {
   private readonly sent: readonly SentMessage[]
   private readonly faulty: readonly NodeId[]
+  /** The results of `askedFor`, by view. */
   private readonly asked: (readonly ViewChange[])[] = []
 
   constructor(sent: readonly SentMessage[], faulty: readonly NodeId[]) {
@@ -310,7 +329,7 @@ class Deliverable {
 
   has(summary: SentMessage): boolean {
     return this.sent.some(
-      (one) => one.type === summary.type && one.view === summary.view && keyOf(one) === keyOf(summary),
+      (message) => message.type === summary.type && message.view === summary.view && keyOf(message) === keyOf(summary),
     )
   }
 
@@ -318,55 +337,73 @@ class Deliverable {
   isProposed({ view, value }: Claim): boolean {
     if (this.faulty.includes(primaryOf(group, view))) return true
     return this.sent.some(
-      (one) => (one.type === 'prePrepare' || one.type === 'newView') && one.view === view && one.value === value,
+      (message) =>
+        (message.type === 'prePrepare' || message.type === 'newView') &&
+        message.view === view &&
+        message.value === value,
     )
   }
 
+  /** The replicas whose vote for this claim can be delivered. The primary sends no prepare. */
   signers(type: 'prepare' | 'commit', { view, value }: Claim): readonly NodeId[] {
     const primary = type === 'prepare' ? primaryOf(group, view) : undefined
     const signers: NodeId[] = []
-    for (const one of this.sent)
-      if (one.type === type && one.view === view && one.value === value && one.by !== primary) signers.push(one.by)
+    for (const message of this.sent)
+      if (message.type === type && message.view === view && message.value === value && message.by !== primary)
+        signers.push(message.by)
     for (const id of this.faulty) if (id !== primary) signers.push(id)
     return signers
   }
 
+  /** Whether a faulty replica could assemble a prepared certificate for this claim. */
   private isProvable(claim: Claim): boolean {
     return this.isProposed(claim) && this.signers('prepare', claim).length >= quorum - 1
   }
 
   /** For each replica, its view-change for the lowest view that is not below this one. */
   askedFor(view: View): readonly ViewChange[] {
-    return (this.asked[view] ??= this.lowestViewChanges(view))
+    this.asked[view] ??= this.lowestViewChanges(view)
+    return this.asked[view]
   }
 
   private lowestViewChanges(view: View): readonly ViewChange[] {
     const lowest = new Map<NodeId, ViewChange>(this.faulty.map((by) => [by, viewChangeOf(by, view, null)]))
-    for (const one of this.sent) {
-      if (one.type !== 'viewChange' || one.view < view || (lowest.get(one.by)?.view ?? Infinity) <= one.view) continue
-      lowest.set(one.by, viewChangeOf(one.by, one.view, one.prepared))
+    for (const message of this.sent) {
+      if (message.type !== 'viewChange' || message.view < view) continue
+      if ((lowest.get(message.by)?.view ?? Infinity) <= message.view) continue
+      lowest.set(message.by, viewChangeOf(message.by, message.view, message.prepared))
     }
     return [...lowest.values()].toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
   }
 
+  /** The number of replicas that have asked for this view or a later one. */
   count(view: View): number {
     return this.askedFor(view).length
   }
 
+  /** The inherited value of each new-view message that has been sent for this view. */
   begun(view: View): readonly (Value | null)[] {
-    return this.sent.flatMap((one) => (one.type === 'newView' && one.view === view ? [one.value] : []))
+    return this.sent.flatMap((message) => (message.type === 'newView' && message.view === view ? [message.value] : []))
   }
 
   /** All quorums of view-changes for exactly this view. */
   quorums(view: View): readonly (readonly ViewChange[])[] {
-    const honest = this.sent.flatMap((one) =>
-      one.type === 'viewChange' && one.view === view ? [[viewChangeOf(one.by, view, one.prepared)]] : [],
+    const honest = this.sent.flatMap((message) =>
+      message.type === 'viewChange' && message.view === view
+        ? [[viewChangeOf(message.by, view, message.prepared)]]
+        : [],
     )
+
+    // A faulty replica may report nothing, or anything that it can prove.
     const claims: (Claim | null)[] = [null]
-    for (let of = 0; of < view; of++)
-      for (const value of values) if (this.isProvable({ view: of, value })) claims.push({ view: of, value })
-    const liars = this.faulty.map((by) => claims.map((claim) => viewChangeOf(by, view, claim)))
-    return choices([...honest, ...liars], quorum)
+    for (let earlier = 0; earlier < view; earlier++) {
+      for (const value of values) {
+        if (this.isProvable({ view: earlier, value })) claims.push({ view: earlier, value })
+      }
+    }
+    const forged = this.faulty.map((by) => claims.map((claim) => viewChangeOf(by, view, claim)))
+
+    return choices([...honest, ...forged], quorum)
   }
 }
 
@@ -375,8 +412,11 @@ function choices<T>(lists: readonly (readonly T[])[], count: number): readonly (
   if (count === 0) return [[]]
   const [first, ...rest] = lists
   if (first === undefined) return []
-  const withFirst = choices(rest, count - 1)
-  return [...first.flatMap((one) => withFirst.map((others) => [one].concat(others))), ...choices(rest, count)]
+
+  const completions = choices(rest, count - 1)
+  const withFirst = first.flatMap((item) => completions.map((others) => [item].concat(others)))
+  const withoutFirst = choices(rest, count)
+  return [...withFirst, ...withoutFirst]
 }
 
 /** The model for `synod explore`. */
@@ -391,6 +431,7 @@ export const explorablePbft: Explorable = describeModel({
   space: (bounds) => new PbftSpace(bounds),
 })
 
+/** The model's state space, which also tells the user what the bounds exclude. */
 class PbftSpace extends ModelSpace<ExploredReplica, null, SentMessage> {
   private readonly bounds: PbftBounds
 

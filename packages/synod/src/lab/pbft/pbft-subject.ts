@@ -1,5 +1,5 @@
 import { memberPbftOptions, pbftEngine } from '../../assembly/index.ts'
-import { choose, overlay, type NodeId, type RandomState } from '../../core/index.ts'
+import { choose, overlay, present, type NodeId, type RandomState } from '../../core/index.ts'
 import { defaultMemberOptions } from '../../member/index.ts'
 import {
   pbftInvariants,
@@ -22,6 +22,8 @@ import { ObservedPbft } from './observed-pbft.ts'
 import { reportCoversCommits } from './read-invariants.ts'
 import { pbftSituations } from './situations.ts'
 
+// PBFT as a `Subject`: the description from which the simulator draws a plan for each seed, and runs it.
+
 /** The randomly generated settings for PBFT and its members, which are stored in the plan. */
 export interface PbftSettings extends StoreSettings {
   readonly pbft: Partial<PbftOptions>
@@ -37,12 +39,13 @@ function testedPbft(
 ): TestedEngine<Message, Durable, ObservedPbft> {
   const signatures = new VirtualSignatures()
   const { liars } = plan.settings as PbftSettings
-  const tooMany = Object.keys(liars).length > liarsMax(plan.nodes)
+  const hasTooManyLiars = Object.keys(liars).length > liarsMax(plan.nodes)
+
   return {
     engine: pbftEngine,
     // With more than f faulty replicas nothing is guaranteed. Check only client-visible behavior, and that the views
     // stay together.
-    invariants: tooMany ? [viewsStayTogether] : [...pbftInvariants, reportCoversCommits],
+    invariants: hasTooManyLiars ? [viewsStayTogether] : [...pbftInvariants, reportCoversCommits],
     situations: pbftSituations,
     membershipSituations: [],
     electorate: ({ state }) => ({ voters: state.replicas, outgoing: [] }),
@@ -50,15 +53,17 @@ function testedPbft(
     observe: (id, settings) => {
       const { member, pbft } = settings as PbftSettings
       const { fastFailover } = { ...defaultMemberOptions, ...member }
-      // Older replay files keep their recorded events.
+      // Earlier releases blamed the primary for requests that it was never sent. Their replay files need that behavior.
       const blamesUnforwarded = plan.fromVersion !== undefined
       const options = { ...memberPbftOptions, fastFailover: fastFailover === true, blamesUnforwarded, ...pbft }
+
       const votersNow = (): readonly NodeId[] => {
         if (plan.nodes.includes(id)) return []
         const { replicas: voters } = newestOf(replicas.values())
         // The initial members may not have connected yet.
         return voters.length === 0 ? plan.nodes : voters
       }
+
       const replica = new ObservedPbft(id, options, signatures, liars[id], votersNow)
       if (liars[id] !== undefined) return replica
 
@@ -85,15 +90,15 @@ export function pbftJudgedBy(
     sizes: [4, 4, 4, 5, 6, 7],
     pace,
     durable: true,
-    // A damaged replica abstains until it is repaired. Together with f faulty replicas that is safe, but may block
-    // progress.
+    // One disk may lose data. A damaged replica abstains until it is repaired. Together with f faulty replicas that is
+    // safe, but may block progress.
     frail: () => 1,
     settings: drawSettings,
     runsMembers: true,
     operation: drawOperation,
     administration: pbftAdministration,
     outages: true,
-    // Only without liars and changes of membership must the primary stay while all disks are slow.
+    // The primary must survive a slowdown of all disks only without liars and membership changes, so those runs get one.
     needsSlowdown: ({ settings, errands }) =>
       errands.length === 0 && Object.keys((settings as PbftSettings).liars).length === 0,
     strikes: true,
@@ -113,12 +118,16 @@ const weightedAttacks = [...attacks, 'withhold', 'withhold'] as const
 function drawSettings(stream: RandomState, nodes: readonly NodeId[]): PbftSettings {
   const among = <T>(choices: readonly [T, ...T[]]): T => choices[choose(stream, choices.length)] ?? choices[0]
   const checkpointInterval = among([1, 2, 5, 16])
-  const lying = choose(stream, liarsMax(nodes) + 1)
+
+  // Up to f consecutive nodes are faulty.
+  const liarCount = choose(stream, liarsMax(nodes) + 1)
   const first = choose(stream, nodes.length)
-  const liars = Array.from(
-    { length: lying },
-    (_, i) => [nodes[(first + i) % nodes.length] ?? '', among(weightedAttacks)] as const,
-  )
+  const liars: Record<NodeId, Attack> = {}
+  for (let i = 0; i < liarCount; i++) {
+    const id = present(nodes[(first + i) % nodes.length], 'the index is within the nodes')
+    liars[id] = among(weightedAttacks)
+  }
+
   const snapshotInterval = among([10, 40, 200, 100_000])
   const drawn = {
     pbft: {
@@ -139,8 +148,8 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): PbftSettin
       segmentBytes: among([2, 4, 16]) * 64 * 1024,
       chunkBytes: among([256, 1024, 65_536]),
     }),
-    liars: Object.fromEntries(liars),
-    ...(choose(stream, 10) === 0 && { watchesAndLocks: true }),
+    liars,
   }
-  return { ...drawn, member: withHostOptions(stream, drawn.member, { isByzantine: true }) }
+  const extraClients = choose(stream, 10) === 0 ? { watchesAndLocks: true } : {}
+  return { ...drawn, ...extraClients, member: withHostOptions(stream, drawn.member, { isByzantine: true }) }
 }

@@ -25,23 +25,28 @@ export class StartedPbft extends Pbft {
   }
 }
 
+/** The number of received messages that the `replay` attack keeps. */
 const receivedMax = 100
 
 /**
- * A faulty replica. It follows the protocol internally, but alters the messages that it sends. It has only its own key,
- * so it cannot sign for others.
+ * A Byzantine replica for simulated runs. It follows the protocol internally, but alters the messages that it sends
+ * according to its attack (see attacks.ts). It has only its own key, so it cannot sign for others.
  */
 export class LyingPbft extends StartedPbft {
   private readonly attacker: Attacker
   private readonly attack: Attack
   private readonly twin: Twin | undefined
+  /** The latest votes to which the `equivocate` attack has responded. */
   private readonly answered: string[] = []
+  /** The messages that the `slow` attack holds back until the `liar` timer fires. */
   private readonly held: { readonly to: NodeId; readonly message: Message }[]
 
   constructor(env: PbftEnvironment, options: PbftOptions, started: (pbft: Pbft) => void, attack: Attack) {
+    // `super` needs the wrapped environment, so everything that it uses is built before `this` exists.
     const held: { readonly to: NodeId; readonly message: Message }[] = []
     const later = (delay: Milliseconds, to: NodeId, message: Message): void => {
-      if (held.push({ to, message }) === 1) env.setTimer('liar', delay, delay)
+      held.push({ to, message })
+      if (held.length === 1) env.setTimer('liar', delay, delay)
     }
     const replicas = (): readonly NodeId[] => this.state.replicas
     const lastExecuted = (): number => this.state.lastExecuted[env.self] ?? 0
@@ -57,13 +62,18 @@ export class LyingPbft extends StartedPbft {
       received: [],
       later,
     }
-    const sendDistorted = (to: NodeId, message: Message): void => {
-      if (message.type === 'bundle') return message.messages.forEach((one) => sendDistorted(to, one))
-      if (to === env.self) return env.send(to, message)
-      if (twin?.speaksTo(to) === true) return
-      for (const altered of distorted(attacker, attack, to, message)) env.sendAhead(to, altered)
-    }
+
     const twin = attack === 'twins' ? new Twin(env, options) : undefined
+    const sendDistorted = (to: NodeId, message: Message): void => {
+      if (message.type === 'bundle') {
+        for (const bundled of message.messages) sendDistorted(to, bundled)
+      } else if (to === env.self) {
+        env.send(to, message)
+      } else if (twin?.speaksTo(to) !== true) {
+        for (const altered of distorted(attacker, attack, to, message)) env.sendAhead(to, altered)
+      }
+    }
+
     super(overlay(env, { send: sendDistorted, sendAhead: sendDistorted }), options, started)
     this.twin = twin
     this.attacker = attacker
@@ -73,7 +83,8 @@ export class LyingPbft extends StartedPbft {
 
   /** Its attacks may already have used up this command's number. */
   protected override request(command: Command, content: Content): boolean {
-    return command.sequence > (this.state.lastExecuted[command.origin] ?? 0) && super.request(command, content)
+    const isUnused = command.sequence > (this.state.lastExecuted[command.origin] ?? 0)
+    return isUnused && super.request(command, content)
   }
 
   override start(): void {
@@ -83,29 +94,40 @@ export class LyingPbft extends StartedPbft {
 
   override timeout(timer: TimerName): void {
     if (this.twin?.timeout(timer) === true) return
-    if (timer !== 'liar') return super.timeout(timer)
-    for (const { to, message } of this.held.splice(0)) this.attacker.env.sendAhead(to, message)
+
+    if (timer === 'liar') {
+      for (const { to, message } of this.held.splice(0)) this.attacker.env.sendAhead(to, message)
+    } else {
+      super.timeout(timer)
+    }
   }
 
-  /** Two equivocators that responded to every vote would never stop. */
+  /** Remembers a vote, and returns whether it is new. Two equivocators that responded to every vote would never stop. */
   private isNew({ view, sequence, digest }: Proposal, from: NodeId): boolean {
     const vote = `${from} ${view} ${sequence} ${digest}`
     if (from === this.attacker.env.self || this.answered.includes(vote)) return false
+
     this.answered.push(vote)
     if (this.answered.length > 10 * receivedMax) this.answered.shift()
     return true
   }
 
   override receive(message: Message, from: NodeId): void {
-    if (message.type === 'bundle') return message.messages.forEach((one) => this.receive(one, from))
+    if (message.type === 'bundle') {
+      for (const bundled of message.messages) this.receive(bundled, from)
+      return
+    }
+
     const { env, received } = this.attacker
     if (this.attack === 'replay') {
       received.push(message)
       if (received.length > receivedMax) received.splice(env.choose(receivedMax), 1)
     }
+
     const isProposal = message.type === 'prePrepare' || message.type === 'prepare' || message.type === 'commit'
     if (this.attack === 'equivocate' && isProposal && this.isNew(message, from))
       for (const vote of agreedTo(this.attacker, message)) env.sendAhead(from, vote)
+
     if (this.twin?.speaksTo(from) === true) this.twin.receive(message, from)
     else super.receive(message, from)
   }

@@ -4,7 +4,10 @@ import { whenever } from '../simulation/situations.ts'
 
 type Node = PbftNode & { readonly incarnation: number }
 
-/** The coverage goals of a PBFT simulation campaign. */
+/**
+ * The coverage goals of a PBFT simulation campaign: situations that some run must reach, or the campaign would prove
+ * little. `whenever` makes a goal that is reached as soon as its condition holds at a replica.
+ */
 export const pbftSituations: readonly Situation<Node>[] = [
   whenever('a view after the first', ({ state }) => state.newView !== undefined),
   whenever('a view that was skipped', ({ state }) => (state.newView?.view ?? 0) > 1 && state.failedViews > 1),
@@ -15,8 +18,8 @@ export const pbftSituations: readonly Situation<Node>[] = [
   ),
   whenever('a stable checkpoint', ({ state }) => state.stable.sequence > 0),
   whenever('behind the stable checkpoint', ({ state }) => decidedOf(state) < state.stable.sequence),
-  whenever('a snapshot of others replaced the log', ({ state }) => isInstalled(state)),
-  whenever('a request ordered twice is executed once', ({ state }) => isVoid(state)),
+  whenever('a snapshot of others replaced the log', ({ state }) => hasInstalledSnapshot(state)),
+  whenever('a request ordered twice is executed once', ({ state }) => endsWithSkippedRequest(state)),
   whenever(
     'a view change goes on after a restart',
     ({ state, incarnation }) => incarnation > 1 && state.changing !== undefined,
@@ -32,12 +35,12 @@ function watchRepairs(): (node: Node) => boolean {
   }
 }
 
-function isVoid({ log }: PbftState): boolean {
+function endsWithSkippedRequest({ log }: PbftState): boolean {
   const last = log.at(-1)
   return last?.request !== undefined && !last.executed
 }
 
 /** An empty log implies an installed snapshot, because a replica keeps some requests after taking its own. */
-function isInstalled({ snapshot, log }: PbftState): boolean {
+function hasInstalledSnapshot({ snapshot, log }: PbftState): boolean {
   return snapshot !== undefined && log.length === 0
 }

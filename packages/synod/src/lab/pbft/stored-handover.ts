@@ -11,8 +11,9 @@ interface Removal {
 }
 
 /**
- * Checks that a removed voter is no longer needed, even if all members lose power now. A quorum of the new voters must
- * have the new configuration on disk. Faulty voters count toward it, because they can claim anything.
+ * Checks that a removed voter is no longer needed, even if all members lose power now. A simulated PBFT run calls it
+ * when an honest member acknowledges a removal. A quorum of the new voters must have the new configuration on disk.
+ * Faulty voters count toward it, because they can claim anything.
  */
 export function checkStoredHandover(
   context: CheckContext,
@@ -25,7 +26,10 @@ export function checkStoredHandover(
 
   const { state } = present(replicas.get(acknowledgedBy), 'a member that responds must have a replica')
   const acknowledged = `${acknowledgedBy} acknowledged the removal of ${removed}`
-  if (state.replicas.includes(removed)) return check.fail(`${acknowledged}, which is still a voter`)
+  if (state.replicas.includes(removed)) {
+    check.fail(`${acknowledged}, which is still a voter`)
+    return
+  }
 
   const hasStored = (id: NodeId): boolean => (replicas.get(id)?.storedConfiguration ?? 0) >= state.configuration
   const lacking = state.replicas.filter((id) => !faulty.includes(id) && !hasStored(id))

@@ -2,12 +2,15 @@ import type { NodeId } from '../../core/index.ts'
 import { durablePart, Pbft, type Message, type PbftEnvironment, type PbftOptions } from '../../protocols/pbft/index.ts'
 
 const nothing = (): void => undefined
-const prefix = 'twin '
+/** Distinguishes the twin's timers from those of the other instance. */
+const timerPrefix = 'twin '
 
 /**
  * A second instance with a replica's identity and key (Bano et al., "Twins: BFT Systems Made Robust", 2020). Both
  * instances follow the protocol, unaware of each other. They talk to different halves of the replicas, and the halves
  * change with the view. Together they equivocate, using only messages that an honest replica could have sent.
+ *
+ * `LyingPbft` is the first instance, and creates this one for the `twins` attack.
  */
 export class Twin {
   private readonly env: PbftEnvironment
@@ -40,8 +43,8 @@ export class Twin {
 
   /** Returns false if the timer does not belong to this instance. */
   timeout(timer: string): boolean {
-    if (!timer.startsWith(prefix)) return false
-    this.pbft.timeout(timer.slice(prefix.length))
+    if (!timer.startsWith(timerPrefix)) return false
+    this.pbft.timeout(timer.slice(timerPrefix.length))
     this.drainInbox()
     return true
   }
@@ -54,17 +57,17 @@ export class Twin {
   /** The twin has no state machine, and persists nothing. */
   private environment(): PbftEnvironment {
     const { env } = this
-    const tell = (to: NodeId, message: Message): void => {
+    const send = (to: NodeId, message: Message): void => {
       if (to === env.self) this.inbox.push(message)
       else if (this.speaksTo(to)) env.sendAhead(to, message)
     }
     return {
       self: env.self,
       persist: nothing,
-      send: tell,
-      sendAhead: tell,
-      setTimer: (timer, min, max) => env.setTimer(prefix + timer, min, max),
-      clearTimer: (timer) => env.clearTimer(prefix + timer),
+      send,
+      sendAhead: send,
+      setTimer: (timer, min, max) => env.setTimer(timerPrefix + timer, min, max),
+      clearTimer: (timer) => env.clearTimer(timerPrefix + timer),
       choose: (alternatives) => env.choose(alternatives),
       decide: nothing,
       led: nothing,

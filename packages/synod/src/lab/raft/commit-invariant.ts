@@ -2,8 +2,9 @@ import type { Index, Invariant, NodeId, Term } from '../../core/index.ts'
 import type { RaftNode } from '../../protocols/raft/index.ts'
 
 /**
- * §5.4.2: a leader never commits an entry of an earlier term by counting its replicas. Such an entry is lost only after
- * two more elections with the right winners (Figure 8), so the loss itself is rarely seen.
+ * An invariant of simulated runs, from §5.4.2 of the Raft paper: a leader never commits an entry of an earlier term by
+ * counting its replicas. Such an entry is lost only after two more elections with the right winners (Figure 8), so the
+ * loss itself is rarely seen.
  */
 export const commitsOwnTerm: Invariant<RaftNode> = {
   name: 'a leader commits through an entry of its own term',
@@ -15,6 +16,7 @@ export const commitsOwnTerm: Invariant<RaftNode> = {
       const { role, currentTerm, commitIndex, log, compacted } = state
       const before = leaders.get(id)
       if (role !== 'leader') return undefined
+
       leaders.set(id, { term: currentTerm, commitIndex })
       if (before?.term !== currentTerm || before.commitIndex === commitIndex) return undefined
 

@@ -15,11 +15,15 @@ import {
 import { EngineObserver, type MemberEnvironment } from '../log-engine/engine-observer.ts'
 import type { ObservedEngine } from '../log-engine/tested-engine.ts'
 
-/** One member's Raft as the invariants see it. */
+/**
+ * One member's Raft in a simulated run, as the invariants see it: its live state and its durable state, across restarts.
+ * `StoreRun` asks it for a new engine at each start. `ObservedEngine` documents the methods.
+ */
 export class ObservedRaft
   extends EngineObserver<RaftState, Durable>
   implements RaftNode, ObservedEngine<Message, Durable, ObservedRaft>
 {
+  /** Every vote that has ever reached this member's disk. */
   readonly durableVotes: { readonly term: Term; readonly vote: NodeId }[] = []
   private readonly options: RaftOptions
   private readonly lastSeen = new WatchedStateChanges()
@@ -56,9 +60,11 @@ export class ObservedRaft
 
   protected restore(disk: RaftState, record: Durable): void {
     restore(disk, record)
+
     const { currentTerm: term, votedFor: vote } = disk
     const last = this.durableVotes.at(-1)
-    if (vote !== undefined && (last?.term !== term || last.vote !== vote)) this.durableVotes.push({ term, vote })
+    const isNewVote = vote !== undefined && (last?.term !== term || last.vote !== vote)
+    if (isNewVote) this.durableVotes.push({ term, vote })
   }
 
   engine(env: MemberEnvironment<Message, Durable>, count: () => number): Raft {
@@ -84,11 +90,11 @@ function isSame(a: RaftState, b: RaftState): boolean {
 function describeState({ currentTerm, votedFor, log, compacted, snapshot, repair }: RaftState): string {
   const last = compacted.index + log.length
   const entries = `log ${compacted.index}/${compacted.term} to ${last}/${log.at(-1)?.term}`
-  const whole = repair === undefined ? '' : `, damaged through ${repair.through}`
-  return `term ${currentTerm}, vote ${votedFor}, ${entries}, snapshot ${snapshot?.index}${whole}`
+  const damage = repair === undefined ? '' : `, damaged through ${repair.through}`
+  return `term ${currentTerm}, vote ${votedFor}, ${entries}, snapshot ${snapshot?.index}${damage}`
 }
 
-/** Calls back just before it starts. */
+/** The production class, with a callback that runs after its recovery and just before it starts. */
 class StartedRaft extends Raft {
   private readonly started: (raft: Raft) => void
 

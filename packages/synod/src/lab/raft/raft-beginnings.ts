@@ -19,6 +19,11 @@ import {
   type Words,
 } from '../log-engine/model/beginning.ts'
 
+// Scripted runs after which a search of Raft can start (`synod explore raft --begin N`). They let the model checker reach
+// states that are too far from the initial one. Each step selects an event by its text: see
+// log-engine/model/beginning.ts. The servers are a to e.
+
+/** `receives`, restricted to Raft's message types. */
 const gets: (node: NodeId, type: Message['type'], from: NodeId, ...more: Words) => Words = receives
 
 function synced(node: NodeId): Words {
@@ -70,7 +75,7 @@ function campaigns(candidate: NodeId, ...voters: readonly NodeId[]): Step[] {
   ]
 }
 
-/** a then decides a command with b, which does not learn that. */
+/** After `aLeads`, a decides a command with b, which does not learn that. */
 const decidedWithB = [...aLeads, asked('a', 'propose 1'), ...decided('a', 'b'), loseAll]
 
 /** The leader of term 1 has sent a heartbeat of round 2, which is still on its way to c, and has restarted. */
@@ -96,7 +101,7 @@ const dRemoved = [
   gets('a', 'appended', 'c'),
 ]
 
-/** What d does as a leader. Its election alone shows whether it lacks a committed entry. */
+/** The events of d as a leader, which searches exclude. Its election alone shows whether it lacks a committed entry. */
 const dLeads = [
   ['d is asked'],
   fires('d', 'heartbeat'),

@@ -16,6 +16,7 @@ export interface RaftInputs {
   readonly transfers?: number
 }
 
+/** Returns the requests that the model checker may make of a Raft server: those of every log engine, and snapshots. */
 export function raftInputs(nodes: readonly NodeId[], inputs: RaftInputs): readonly Input<Raft>[] {
   const snapshots = times(inputs.snapshots, (i) => ({ name: `take snapshot ${i}`, call: takeSnapshot }))
   return [...engineInputs(nodes, inputs), ...snapshots]

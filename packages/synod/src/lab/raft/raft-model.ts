@@ -76,31 +76,38 @@ export const plainRaft: Omit<RaftBounds, 'servers' | 'terms' | 'rounds' | 'elect
 /** Figure 8 takes this many terms. Shorter searches would only report it as never reached. */
 const figure8Terms = 4
 
-/** The production class as a server runs it, except for the forwarding of commands. */
+/**
+ * Describes Raft to the model checker, which explores every order of its events within the bounds. The servers run the
+ * production class as a real server does, except for the forwarding of commands.
+ */
 export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & AsksReads, EnginePast> {
   const nodes = nodeNames(bounds.servers)
   const { preVote, checkQuorum, terms, rounds, elections, crashes, duplicates, lateDisk, symmetric } = bounds
   const maxMessageBytes = bounds.oneEntry ? 1 : defaultRaftOptions.maxMessageBytes
   const options: RaftOptions = { ...defaultRaftOptions, preVote, checkQuorum, maxMessageBytes }
+
   const { events: before = [], excluded } = beginnings[bounds.begin - 1] ?? {}
   const damage = damageOf(nodes, bounds)
+
   const Engine = bounds.oldRejections === true ? RaftWithOldRejections : Raft
   const make = (env: RaftEnvironment): Raft => new Engine(withLinks(env, bounds), options)
+
+  const properties = [...raftProperties, ...engineProperties(make, bounds)]
+  if (terms >= figure8Terms) properties.push(majorityOverruled)
+
   return {
     nodes,
     make,
+    // The methods of the environment whose calls are recorded in the history.
     abilities: ['decide', 'led', 'readable', 'unreadable', 'reconfigured', 'install', 'asked', 'askedLeader'],
     bootstrap: (raft) => bootstrap(raft, nodes, bounds.behind),
     network: 'set',
     symmetric,
+    // These fields hold sorted lists of servers, which are sorted again when symmetry renames the servers.
     sets: ['voters', 'outgoing', 'learners', 'learnersNext'],
     sync: lateDisk ? 'event' : 'at once',
     history: enginePast,
-    properties: [
-      ...raftProperties,
-      ...engineProperties(make, bounds),
-      ...(terms >= figure8Terms ? [majorityOverruled] : []),
-    ],
+    properties,
     steps: raftSteps,
     bounds: {
       crashes,
@@ -111,6 +118,7 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
       inputs: raftInputs(nodes, bounds),
       within: ({ currentTerm, round, compacted, log }) =>
         currentTerm <= terms && round <= rounds && isWithinEntries(compacted.index + log.length, bounds),
+      // Without CheckQuorum, a leader's election timer has no effect.
       ...(!checkQuorum && {
         fires: (timer: string, { role }: RaftState) => timer !== 'election' || role !== 'leader',
         firesText: 'a leader that looks whether it still has a quorum: nothing comes of it',
@@ -118,6 +126,7 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
       withinText: `term ${terms} or ${rounds} rounds${entriesText(bounds)}`,
     },
     before,
+    // Dead messages can no longer have an effect, so dropping them saves states.
     ...(!bounds.dead && { dead: (message, from, state) => isIrrelevant(message, from, state) }),
   }
 }
@@ -127,19 +136,24 @@ class RaftWithOldRejections extends Raft {
   override receive(message: Message, from: NodeId): void {
     const { currentTerm: term } = this.state
     const isFromLeader = message.type === 'appendEntries' || message.type === 'installSnapshot'
-    if (!isFromLeader || message.term >= term || this.status.repairing) return super.receive(message, from)
+    if (!isFromLeader || message.term >= term || this.status.repairing) {
+      super.receive(message, from)
+      return
+    }
 
     const rejection = { prevLogIndex: 0, conflictTerm: undefined, conflictIndex: 1 }
     this.env.send(from, { type: 'appended', term, matchIndex: 0, rejection, round: message.round })
   }
 }
 
-/** The initial membership, and a snapshot of `behind` entries. */
+/** Returns a server's first records: the initial membership, and a snapshot of `behind` entries. */
 function bootstrap(raft: Raft, nodes: readonly string[], behind: number): Durable[] {
   const membership = simpleMembership(nodes)
-  const begun = raft.bootstrap(membership)
-  if (behind === 0) return [begun]
-  const [index, term] = [behind, 0]
+  const initialRecord = raft.bootstrap(membership)
+  if (behind === 0) return [initialRecord]
+
+  const index = behind
+  const term = 0
   const snapshot = { index, term, membership }
   return [
     {

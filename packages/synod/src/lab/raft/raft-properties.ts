@@ -5,11 +5,17 @@ import { anyNode, betweenTwo, inOneSituation, watchedNodes, type WatchedNode } f
 import { onEitherDisk } from '../log-engine/model/engine-properties.ts'
 import { violationOf, type EnginePast } from '../log-engine/model/engine-past.ts'
 
-type RaftInvariant = (typeof raftInvariants)[number]
-type Seen = Situation<RaftState, EnginePast>
+// The properties that `synod explore raft` checks. Most are the simulator's invariants (`raftInvariants`), which watch a
+// whole run. A search has no single run, so each is adapted to check either one global state or one step of one server.
+// A property of the kind `always` must hold in every state. One of the kind `sometimes` must hold in at least one, which
+// shows that the bounds are wide enough to be interesting.
 
-/** These compare the states of one member before and after an event. */
-const stepwise: ReadonlySet<string> = new Set([
+type RaftInvariant = (typeof raftInvariants)[number]
+/** One global state of the search: all servers, and the history that led there. */
+type GlobalState = Situation<RaftState, EnginePast>
+
+/** The invariants that compare the states of one member before and after an event. */
+const stepInvariants: ReadonlySet<string> = new Set([
   'leader append-only',
   'monotonicity',
   'one vote a term',
@@ -22,10 +28,10 @@ const stepwise: ReadonlySet<string> = new Set([
 ])
 
 /**
- * These compare several members. The invariants that need earlier states (the vote of an earlier term, the membership
- * that a snapshot replaced) are restated below for a single state or step.
+ * The invariants that compare several members in one state. Those that need earlier states (the vote of an earlier term,
+ * the membership that a snapshot replaced) are restated below for a single state or step.
  */
-const situational: ReadonlySet<string> = new Set([
+const stateInvariants: ReadonlySet<string> = new Set([
   'election safety',
   'log matching',
   'state machine safety',
@@ -35,7 +41,7 @@ const situational: ReadonlySet<string> = new Set([
 
 /** Properties between the states before and after an event. */
 export const raftSteps: readonly StepProperty<RaftState>[] = [
-  ...raftInvariants.filter(({ name }) => stepwise.has(name)).map(betweenTwo<RaftState>),
+  ...raftInvariants.filter(({ name }) => stepInvariants.has(name)).map(betweenTwo<RaftState>),
   { name: 'a vote is kept in its term', broken: lostVote },
   { name: 'membership of a snapshot', broken: wrongSnapshotMembership },
 ]
@@ -45,7 +51,7 @@ export const raftProperties: readonly SystemProperty<RaftState, Message, EngineP
   { kind: 'always', name: 'election safety, state machine safety', brokenHistory: violationOf('safety') },
   { kind: 'always', name: 'reads are linearizable', brokenHistory: violationOf('reads') },
   ...raftInvariants
-    .filter(({ name }) => situational.has(name))
+    .filter(({ name }) => stateInvariants.has(name))
     .map((invariant) => {
       if (invariant.name !== 'durable quorum') return inOneSituation(invariant, inOrder)
       return onEitherDisk(inOneSituation(byEitherMembership(invariant), inOrder))
@@ -56,7 +62,7 @@ export const raftProperties: readonly SystemProperty<RaftState, Message, EngineP
   { kind: 'sometimes', name: 'an entry is decided', seen: anyNode(({ commitIndex }) => commitIndex > 0) },
   { kind: 'sometimes', name: 'a command is decided', seen: anyNode(({ commitIndex }) => commitIndex > 1) },
   { kind: 'sometimes', name: 'leaders of two terms', seen: twoLeaders },
-  { kind: 'sometimes', name: 'an entry is overwritten', seen: ({ nodes }) => nodes.some(isBehind) },
+  { kind: 'sometimes', name: 'an entry is overwritten', seen: ({ nodes }) => nodes.some(hasOverwrittenEntry) },
 ]
 
 /** The coverage goal of Figure 8 (d), which shows why counting the replicas of an earlier term's entry is unsafe. */
@@ -91,7 +97,9 @@ function byEitherMembership({ name, watch }: RaftInvariant): RaftInvariant {
   return {
     name,
     watch: () => {
-      const [byNewest, byCommitted] = [watch(), watch()]
+      const byNewest = watch()
+      const byCommitted = watch()
+
       return (node, nodes) => {
         const { state } = node
         const memberships = state.memberships.filter(({ index }) => index <= state.commitIndex)
@@ -106,12 +114,13 @@ function byEitherMembership({ name, watch }: RaftInvariant): RaftInvariant {
 }
 
 /** Caches each state's sorted nodes, which several properties need. */
-const ordered = new WeakMap<Seen, readonly WatchedNode<RaftState>[]>()
+const ordered = new WeakMap<GlobalState, readonly WatchedNode<RaftState>[]>()
 
-/** Followers first, and each leader after those of earlier terms. */
-function inOrder(situation: Seen): readonly WatchedNode<RaftState>[] {
+/** Sorts the nodes as an invariant must see them: followers first, and each leader after those of earlier terms. */
+function inOrder(situation: GlobalState): readonly WatchedNode<RaftState>[] {
   const known = ordered.get(situation)
   if (known !== undefined) return known
+
   const leaderTerm = ({ state }: WatchedNode<RaftState>): number => (state.role === 'leader' ? state.currentTerm : 0)
   const nodes = watchedNodes(situation).toSorted((a, b) => leaderTerm(a) - leaderTerm(b))
   ordered.set(situation, nodes)
@@ -120,35 +129,38 @@ function inOrder(situation: Seen): readonly WatchedNode<RaftState>[] {
 
 /** A vote is never erased within its term (Figure 2), not even in memory. */
 function lostVote(before: SituationNode<RaftState>, after: SituationNode<RaftState>): string | undefined {
-  const [{ currentTerm, votedFor }, now] = [before.state, after.state]
-  if (!before.up || votedFor === undefined || now.currentTerm !== currentTerm || now.votedFor === votedFor)
-    return undefined
+  const { currentTerm, votedFor } = before.state
+  const now = after.state
+  if (!before.up || votedFor === undefined) return undefined
+  if (now.currentTerm !== currentTerm || now.votedFor === votedFor) return undefined
+
   return `${after.id} voted for ${votedFor} in term ${currentTerm}, and now for ${now.votedFor ?? 'nobody'}`
 }
 
 /** A snapshot has the membership that the log has at its index, and not a later one. */
 function wrongSnapshotMembership(
-  { state: was }: SituationNode<RaftState>,
+  { state: before }: SituationNode<RaftState>,
   { id, state }: SituationNode<RaftState>,
 ): string | undefined {
   const { snapshot } = state
-  if (snapshot === undefined || snapshot.index === was.snapshot?.index || snapshot.index > was.commitIndex)
-    return undefined
-  const expected = membershipBefore(was, snapshot.index)
-  return JSON.stringify(expected) === JSON.stringify(snapshot.membership)
-    ? undefined
-    : `${id} has a snapshot at ${snapshot.index} with the voters ${snapshot.membership.voters.join(', ')}, which are not in force there`
+  if (snapshot === undefined || snapshot.index === before.snapshot?.index) return undefined
+  // A snapshot from the leader covers entries that this server's log cannot confirm.
+  if (snapshot.index > before.commitIndex) return undefined
+
+  const expected = membershipAt(before, snapshot.index)
+  if (JSON.stringify(expected) === JSON.stringify(snapshot.membership)) return undefined
+  return `${id} has a snapshot at ${snapshot.index} with the voters ${snapshot.membership.voters.join(', ')}, which are not in force there`
 }
 
-function membershipBefore({ memberships }: RaftState, index: number): Membership | undefined {
-  return memberships.findLast((placed) => placed.index <= index)?.membership
+function membershipAt({ memberships }: RaftState, index: number): Membership | undefined {
+  return memberships.findLast((logged) => logged.index <= index)?.membership
 }
 
 /**
  * A leader has the votes of a quorum of the membership by which it was elected (Ongaro §4.3). A member in a later term
  * may have voted for it. A member that is not in its term yet, or has voted for another candidate, has not.
  */
-function minorityElected({ nodes }: Seen): string | undefined {
+function minorityElected({ nodes }: GlobalState): string | undefined {
   for (const node of nodes) {
     const broken = node.up && node.state.role === 'leader' ? electedByFew(node, nodes) : undefined
     if (broken !== undefined) return broken
@@ -156,15 +168,16 @@ function minorityElected({ nodes }: Seen): string | undefined {
   return undefined
 }
 
-function electedByFew({ id, state }: SituationNode<RaftState>, nodes: Seen['nodes']): string | undefined {
+function electedByFew({ id, state }: SituationNode<RaftState>, nodes: GlobalState['nodes']): string | undefined {
   const { currentTerm, termStart } = state
   const mayHaveVoted = ({ durable }: SituationNode<RaftState>): boolean =>
     durable.currentTerm > currentTerm || (durable.currentTerm === currentTerm && durable.votedFor === id)
+
   const voted = nodes.filter(mayHaveVoted).map((node) => node.id)
-  const { voters = [], outgoing = [] } = membershipBefore(state, termStart - 1) ?? {}
-  return [voters, outgoing].every((half) => isQuorum(half, voted))
-    ? undefined
-    : `${id} leads term ${currentTerm} with votes from ${voted.join(', ')}, which is not a quorum of ${[...voters, ...outgoing].join(', ')}`
+
+  const { voters = [], outgoing = [] } = membershipAt(state, termStart - 1) ?? {}
+  if (isQuorum(voters, voted) && isQuorum(outgoing, voted)) return undefined
+  return `${id} leads term ${currentTerm} with votes from ${voted.join(', ')}, which is not a quorum of ${[...voters, ...outgoing].join(', ')}`
 }
 
 /**
@@ -172,7 +185,7 @@ function electedByFew({ id, state }: SituationNode<RaftState>, nodes: Seen['node
  * because no later membership could be in effect before that commit (Ongaro §4.1). The durable quorum invariant covers
  * the entries after it.
  */
-function minorityChanged({ nodes }: Seen): string | undefined {
+function minorityChanged({ nodes }: GlobalState): string | undefined {
   for (const node of nodes) {
     const broken = node.state.role === 'leader' ? changedByFew(node, nodes) : undefined
     if (broken !== undefined) return broken
@@ -180,32 +193,34 @@ function minorityChanged({ nodes }: Seen): string | undefined {
   return undefined
 }
 
-function changedByFew({ id, state }: SituationNode<RaftState>, nodes: Seen['nodes']): string | undefined {
-  const placed = state.memberships.findLast(({ index }) => index <= state.commitIndex)
-  if (placed === undefined || placed.index <= state.compacted.index) return undefined
-  const { index, membership } = placed
-  const has = ({ durable }: SituationNode<RaftState>): boolean =>
+function changedByFew({ id, state }: SituationNode<RaftState>, nodes: GlobalState['nodes']): string | undefined {
+  const logged = state.memberships.findLast(({ index }) => index <= state.commitIndex)
+  if (logged === undefined || logged.index <= state.compacted.index) return undefined
+
+  const { index, membership } = logged
+  const hasEntry = ({ durable }: SituationNode<RaftState>): boolean =>
     index <= durable.compacted.index || termAt(durable, index) === termAt(state, index)
-  const holders = nodes.filter(has).map((node) => node.id)
+  const holders = nodes.filter(hasEntry).map((node) => node.id)
+
   const { voters, outgoing } = membership
-  return [voters, outgoing].every((half) => isQuorum(half, holders))
-    ? undefined
-    : `${id} commits the membership at ${index}, which only ${holders.join(', ')} have: not a quorum of ${[...voters, ...outgoing].join(', ')}`
+  if (isQuorum(voters, holders) && isQuorum(outgoing, holders)) return undefined
+  return `${id} commits the membership at ${index}, which only ${holders.join(', ')} have: not a quorum of ${[...voters, ...outgoing].join(', ')}`
 }
 
 function termAt({ log, compacted }: RaftState, index: number): number | undefined {
   return log[index - compacted.index - 1]?.term
 }
 
+/** Whether `voted` includes a majority of one half of a joint membership. An empty half needs none. */
 function isQuorum(half: readonly NodeId[], voted: readonly NodeId[]): boolean {
   return half.length === 0 || 2 * half.filter((id) => voted.includes(id)).length > half.length
 }
 
-function twoLeaders({ history: { leaders } }: Seen): boolean {
+function twoLeaders({ history: { leaders } }: GlobalState): boolean {
   return Object.keys(leaders).length > 1
 }
 
 /** The disk has an entry that was replaced in memory. */
-function isBehind({ state, durable }: SituationNode<RaftState>): boolean {
+function hasOverwrittenEntry({ state, durable }: SituationNode<RaftState>): boolean {
   return durable.log.some((entry, i) => state.log[i] !== undefined && state.log[i].term !== entry.term)
 }

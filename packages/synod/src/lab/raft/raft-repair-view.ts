@@ -1,7 +1,12 @@
 import { lastPosition, openMemberships, termAt, type RaftState } from '../../protocols/raft/index.ts'
 import type { RepairView } from '../log-engine/checks/repair-invariants.ts'
 
-/** A candidate needs an up-to-date log, so an entry beyond all logs voids earlier votes. */
+/**
+ * Tells the repair invariants of simulated runs how to read Raft's state. `RepairView` documents each function.
+ *
+ * A candidate needs an up-to-date log, so an entry beyond all logs voids earlier votes. `latest` is therefore the position
+ * of the last entry.
+ */
 export const raftRepairView: RepairView<RaftState, { readonly state: RaftState }> = {
   stage: ({ repair }) => {
     if (repair === undefined) return 'intact'

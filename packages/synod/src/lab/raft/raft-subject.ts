@@ -20,6 +20,8 @@ import { ObservedRaft } from './observed-raft.ts'
 import { raftRepairView } from './raft-repair-view.ts'
 import { membershipSituations, raftSituations } from './situations.ts'
 
+// Raft as a `Subject`: the description from which the simulator draws a plan for each seed, and runs it.
+
 /** The randomly generated settings for Raft and its members, which are stored in the plan. */
 export interface RaftSettings extends StoreSettings {
   readonly raft: Partial<RaftOptions>
@@ -55,12 +57,14 @@ export function raftJudgedBy(
   }
 }
 
+/** Draws small limits and short intervals as well as production's, so that short runs reach them. */
 function drawSettings(stream: RandomState, nodes: readonly NodeId[]): RaftSettings {
   const among = <T>(choices: readonly T[]): T => pick(stream, choices)
   const electionTimeoutMin = drawElectionTimeout(stream)
   const entries = among([20, 50, 200, 100_000])
   const keepEntries = among([5, 20, 1000])
   const segmentBytes = drawSegmentBytes(stream, nodes)
+
   const drawn = {
     raft: {
       electionTimeoutMin,
@@ -77,11 +81,9 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): RaftSettin
       segmentBytes,
       chunkBytes: among([256, 1024, 65_536]),
     }),
-    ...(random(stream) < 0.1 && { watchesAndLocks: true }),
   }
-  return {
-    ...drawn,
-    member: withHostOptions(stream, drawn.member, { isByzantine: false }),
-    ...drawPriorities(stream, nodes),
-  }
+  const extraClients = random(stream) < 0.1 ? { watchesAndLocks: true } : {}
+  const member = withHostOptions(stream, drawn.member, { isByzantine: false })
+
+  return { ...drawn, ...extraClients, member, ...drawPriorities(stream, nodes) }
 }

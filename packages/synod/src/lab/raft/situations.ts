@@ -3,10 +3,14 @@ import type { RaftNode, WatchedState } from '../../protocols/raft/index.ts'
 import type { Situation } from '../../simulator/index.ts'
 import { whenever } from '../simulation/situations.ts'
 
+// The coverage goals of simulated Raft runs: situations that a campaign must reach at least once, or it would prove
+// little. `whenever` tests a node's state after an event, and `between` compares it with the state before the event.
+
 /** A node's state after its previous event. */
 interface Before {
   incarnation: number
   role: WatchedState['role']
+  /** The index of the last log entry. */
   last: Index
   commitIndex: Index
   compacted: Index
@@ -25,9 +29,10 @@ function between(name: string, happened: (before: Before, state: WatchedState) =
           seen.set(id, remembered(state, incarnation))
           return false
         }
-        const did = before.incarnation === incarnation && happened(before, state)
+
+        const hasHappened = before.incarnation === incarnation && happened(before, state)
         remember(before, state, incarnation)
-        return did
+        return hasHappened
       }
     },
   }
@@ -53,17 +58,15 @@ function remember(before: Before, state: WatchedState, incarnation: number): voi
 export const raftSituations: readonly Situation<RaftNode>[] = [
   between('a leader was deposed', ({ role }, { role: after }) => role === 'leader' && after !== 'leader'),
   whenever('two led at once, in different terms', ({ state }, nodes) => {
-    return (
-      state.role === 'leader' &&
-      nodes.some((other) => other.state.role === 'leader' && other.state.currentTerm !== state.currentTerm)
-    )
+    if (state.role !== 'leader') return false
+    return nodes.some((other) => other.state.role === 'leader' && other.state.currentTerm !== state.currentTerm)
   }),
   whenever('two campaigned in one term', ({ state }, nodes) => {
-    return (
-      state.role === 'candidate' &&
-      nodes.filter((other) => other.state.role === 'candidate' && other.state.currentTerm === state.currentTerm)
-        .length > 1
+    if (state.role !== 'candidate') return false
+    const candidates = nodes.filter(
+      (other) => other.state.role === 'candidate' && other.state.currentTerm === state.currentTerm,
     )
+    return candidates.length > 1
   }),
   between(
     'a follower cut off what a deposed leader had sent it',
@@ -74,8 +77,8 @@ export const raftSituations: readonly Situation<RaftNode>[] = [
     ({ commitIndex, role, compacted }, state) => {
       if (role !== 'leader' || state.role !== 'leader' || state.commitIndex <= commitIndex) return false
       if (compacted !== state.compacted.index) return false
-      const first = state.log[commitIndex - state.compacted.index]
-      return first !== undefined && first.term < state.currentTerm
+      const firstNewlyCommitted = state.log[commitIndex - state.compacted.index]
+      return firstNewlyCommitted !== undefined && firstNewlyCommitted.term < state.currentTerm
     },
   ),
   whenever('a leader offered a snapshot', ({ state }) => {
@@ -106,9 +109,12 @@ export const membershipSituations: readonly Situation<RaftNode>[] = [
     const [newest, before] = lastTwo(state)
     if (state.role !== 'leader' || newest === undefined || before === undefined) return false
     if (isJoint(newest) || !isJoint(before)) return false
-    const [left, entered] = [state.memberships.at(-1), state.memberships.at(-2)]
-    const terms = [left, entered].map((placed) => state.log[(placed?.index ?? 0) - state.compacted.index - 1]?.term)
-    return terms[0] === state.currentTerm && terms[1] !== undefined && terms[1] < state.currentTerm
+
+    const termOf = (logged: { readonly index: Index } | undefined): number | undefined =>
+      state.log[(logged?.index ?? 0) - state.compacted.index - 1]?.term
+    const leftIn = termOf(state.memberships.at(-1))
+    const enteredIn = termOf(state.memberships.at(-2))
+    return leftIn === state.currentTerm && enteredIn !== undefined && enteredIn < state.currentTerm
   }),
   whenever('a leader removed itself', ({ id, state }) => {
     const [newest] = lastTwo(state)
@@ -123,6 +129,7 @@ export const membershipSituations: readonly Situation<RaftNode>[] = [
   {
     name: 'a change of the membership was taken back',
     watch: () => {
+      /** The index of each node's newest membership. It goes back only if that entry is overwritten. */
       const newest = new Map<NodeId, { readonly incarnation: number; readonly index: Index }>()
       return ({ id, state, incarnation }) => {
         const index = state.memberships.at(-1)?.index ?? 0

@@ -15,6 +15,7 @@ export class RememberedDecisions {
     this.check = declareCheck(context, 'a decision is reported again after a restart')
   }
 
+  /** Creates the referee that watches one incarnation of a node. It counts the records that the node reads and writes. */
   refereeOf(id: NodeId): Referee<unknown, unknown> {
     const { check, recordsAtDecision } = this
     let restored = 0
@@ -22,8 +23,12 @@ export class RememberedDecisions {
     let hasDecided = false
 
     return {
-      restored: () => void restored++,
-      persisted: () => void persisted++,
+      restored: () => {
+        restored++
+      },
+      persisted: () => {
+        persisted++
+      },
       decided: () => {
         hasDecided = true
         if (!recordsAtDecision.has(id)) recordsAtDecision.set(id, restored + persisted)
@@ -31,7 +36,10 @@ export class RememberedDecisions {
       started: () => {
         const needed = recordsAtDecision.get(id)
         if (needed === undefined) return
-        if (restored < needed) return void recordsAtDecision.delete(id)
+        if (restored < needed) {
+          recordsAtDecision.delete(id)
+          return
+        }
 
         check.inForce()
         if (!hasDecided) check.fail(`${id} had decided, but did not report its decision when it restarted`)

@@ -8,10 +8,10 @@ export function whenever<Node>(name: string, holds: (node: Node, nodes: readonly
   return { name, watch: () => holds }
 }
 
-/** A coverage goal that tests how an event changes a node. `see` picks the value that is compared before and after. */
+/** A coverage goal that tests how an event changes a node. `select` picks the value that is compared before and after. */
 export function onChange<Node extends { readonly id: NodeId }, Seen>(
   name: string,
-  see: (node: Node) => Seen,
+  select: (node: Node) => Seen,
   happened: (before: Seen, after: Seen, node: Node) => boolean,
 ): Situation<Node> {
   return {
@@ -19,7 +19,8 @@ export function onChange<Node extends { readonly id: NodeId }, Seen>(
     watch: () => {
       const seen = new Map<NodeId, Seen>()
       return (node) => {
-        const [before, after] = [seen.get(node.id), see(node)]
+        const before = seen.get(node.id)
+        const after = select(node)
         seen.set(node.id, after)
         return before !== undefined && happened(before, after, node)
       }

@@ -1,5 +1,8 @@
 import type { Invariant, NodeId } from '../../../core/index.ts'
 
+// Two invariants about a member's disk. `StoreRun` adds them to the invariants of every log engine. A "hole" is a
+// stretch of durable records that recovery found missing, which the member then repairs from its peers.
+
 /** The part of a node that these invariants read, for any engine. */
 export interface MayRepair {
   readonly id: NodeId
@@ -22,7 +25,9 @@ export function noHoleWithoutDamage(isDamaged: (id: NodeId) => boolean): Invaria
     watch:
       () =>
       ({ id, state, durable }) => {
-        if ((state.repair ?? durable.repair) === undefined || isDamaged(id)) return undefined
+        const isRepairing = (state.repair ?? durable.repair) !== undefined
+        if (!isRepairing || isDamaged(id)) return undefined
+
         return `${id} found a hole in its log, although its disk was never damaged`
       },
   }

@@ -23,6 +23,7 @@ export const judgeHistory: HistoryJudge = (history, stage) => {
     return 0
   }
   const verdict = check(history, model, { steps: 20_000_000, milliseconds: Infinity, clock })
+
   if (verdict.outcome === 'unknown')
     stage.violation(
       'judged in time',

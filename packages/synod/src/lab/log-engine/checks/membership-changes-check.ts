@@ -3,20 +3,23 @@ import { declareCheck, type Answer, type CheckContext } from '../../../simulator
 import { checkNames } from './store-checks.ts'
 
 /**
- * Compares the responses to membership changes with their actual effects. Each ID is added and removed at most once, so
- * the final membership shows which changes took effect.
+ * Compares the responses to membership changes with their actual effects. `StoreRun` reports each request to `asked`
+ * and each response to `answered`, and calls `judge` at the end of the run. Each ID is added and removed at most once,
+ * so the final membership shows which changes took effect.
  */
 export class MembershipChangesCheck {
+  /** The response to each request to add a node. */
   private readonly added = new Map<NodeId, Answer>()
   /** Nodes that were to be added. Without a successful response, a node may never have become a member. */
   private readonly requestedAdditions = new Set<NodeId>()
   /** For each node, the number of removal requests that were not rejected. */
   private readonly requestedRemovals = new Map<NodeId, number>()
+  /** The nodes whose removal was acknowledged. */
   private readonly removed = new Set<NodeId>()
 
   asked(changes: readonly MembershipChange[]): void {
     for (const { type, id } of changes) {
-      if (type === 'remove') this.count(id, 1)
+      if (type === 'remove') this.countRemoval(id, 1)
       if (type === 'addVoter' || type === 'addLearner') this.requestedAdditions.add(id)
     }
   }
@@ -25,11 +28,11 @@ export class MembershipChangesCheck {
     for (const { type, id } of changes) {
       if (type === 'addVoter' || type === 'addLearner') this.added.set(id, outcome)
       if (type === 'remove' && outcome === 'ok') this.removed.add(id)
-      if (type === 'remove' && outcome === 'rejected') this.count(id, -1)
+      if (type === 'remove' && outcome === 'rejected') this.countRemoval(id, -1)
     }
   }
 
-  private count(id: NodeId, removals: 1 | -1): void {
+  private countRemoval(id: NodeId, removals: 1 | -1): void {
     this.requestedRemovals.set(id, this.removals(id) + removals)
   }
 
@@ -48,27 +51,34 @@ export class MembershipChangesCheck {
 
     const check = declareCheck(context, checkNames.changes)
     check.inForce()
-    const broken = this.verdict(decided)
-    if (broken !== undefined) check.fail(broken)
+    const problem = this.verdict(decided)
+    if (problem !== undefined) check.fail(problem)
   }
 
   /** Describes an incorrect response, or returns undefined if there was none. */
   verdict(decided: Membership | undefined): string | undefined {
     if (decided === undefined) return undefined
+
     const members = membersOf(decided)
-    const are = `members are ${members.join(', ')}`
+    const memberList = `members are ${members.join(', ')}`
+
     for (const [id, outcome] of this.added) {
-      if (outcome === 'rejected' && members.includes(id)) return `${id} was certainly not added, but the ${are}`
-      if (outcome === 'ok' && this.removals(id) === 0 && !members.includes(id)) return `${id} was added, but the ${are}`
+      if (outcome === 'rejected' && members.includes(id)) return `${id} was certainly not added, but the ${memberList}`
+      if (outcome === 'ok' && this.removals(id) === 0 && !members.includes(id))
+        return `${id} was added, but the ${memberList}`
     }
+
     // Whether an outgoing voter may still be listed is up to `checkReleasedVoters`.
     const staying = new Set([...decided.voters, ...decided.learners, ...decided.learnersNext])
-    for (const id of this.removed) if (staying.has(id)) return `${id} was removed, but the ${are}`
+    for (const id of this.removed) if (staying.has(id)) return `${id} was removed, but the ${memberList}`
+
+    // A member must remain if every request to remove it was rejected.
     for (const id of this.requestedRemovals.keys()) {
       const wasMember = !this.requestedAdditions.has(id) || this.added.get(id) === 'ok'
       if (wasMember && this.removals(id) === 0 && !members.includes(id))
-        return `${id} was certainly not removed, but the ${are}`
+        return `${id} was certainly not removed, but the ${memberList}`
     }
+
     return undefined
   }
 }

@@ -16,47 +16,58 @@ const checksPerTimeout = 2
 /** The election timeouts within which the effects of a fault end, and for which an operator's choice lasts. */
 const timeouts = { recovery: 12, choice: 300 }
 
-/** A time that draws practically never exceed. */
+/** Returns a time that a draw from this distribution practically never exceeds. */
 function longest(duration: Duration): Milliseconds {
   if (duration.kind === 'exponential') return duration.min + 10 * duration.mean
   return duration.max + (duration.kind === 'stragglers' ? duration.straggle : 0)
 }
 
 /**
- * Checks that leadership settles. While no voter has a fault or a backlog, it may move only to a higher priority, and
- * must reach the highest once that voter's probation is over.
+ * Checks that leadership settles, in simulated runs with leader priorities. `StoreRun` starts it, and it then samples
+ * the cluster twice per election timeout.
+ *
+ * The cluster is "calm" while no voter has a fault or a backlog. Once it has been calm for `timeouts.recovery`,
+ * leadership may move only to a higher priority. It must reach the highest once that voter's probation is over, which
+ * is the time for which a voter must be healthy before the leader hands over to it.
  */
 export class PlacementCheck<Simulated extends Checked> {
   private readonly stage: RunContext<Simulated>
   private readonly cluster: Cluster
   private readonly settles: Check
+  /** The times at which an operator asks for a leadership transfer. */
   private readonly transfers: readonly Milliseconds[]
   /** Connection resets, clock jumps and transfers can cause an election, but `hasFault` cannot see them. */
   private readonly transients: readonly { readonly at: Milliseconds; readonly for: Milliseconds }[]
   /** The longest delay of a message and a sync, without faults or bottlenecks. */
   private readonly jitter: Milliseconds
+  /** The leader and the commit index at the previous sample. */
   private leader: NodeId | undefined
   private committed: Index = 0
-  /** The voters with their incarnations, and for how many election timeouts they have been undisturbed. */
+  /** The voters with their incarnations at the previous sample, as text. */
   private voters = ''
-  private calm = 0
+  /** For how many election timeouts the cluster has been calm. */
+  private calmTimeouts = 0
 
   constructor(stage: RunContext<Simulated>, plan: Plan, cluster: Cluster) {
     this.stage = stage
     this.cluster = cluster
     this.settles = declareCheck(stage, checkNames.placement)
     this.jitter = longest(plan.latency) + longest(plan.syncTime)
-    const requested = plan.errands.filter(({ type }) => type === 'transfer').map(({ at }) => ({ at, for: 0 }))
-    const struck = (plan.strikes ?? []).filter(({ steps }) => steps.some(({ type }) => type === 'transfer'))
-    this.transfers = [...requested, ...struck].map(({ at }) => at)
-    const faults = plan.faults.flatMap((fault) => {
+
+    const requestedTransfers = plan.errands.filter(({ type }) => type === 'transfer').map(({ at }) => ({ at, for: 0 }))
+    const strikesWithTransfer = (plan.strikes ?? []).filter(({ steps }) =>
+      steps.some(({ type }) => type === 'transfer'),
+    )
+    this.transfers = [...requestedTransfers, ...strikesWithTransfer].map(({ at }) => at)
+
+    const transientFaults = plan.faults.flatMap((fault) => {
       if (fault.type === 'jump') return { at: fault.at, for: 0 }
       return fault.type === 'flapping' ? fault : []
     })
-    this.transients = [...faults, ...requested, ...struck]
+    this.transients = [...transientFaults, ...requestedTransfers, ...strikesWithTransfer]
   }
 
-  /** Enough for the recovery and a first probation. */
+  /** How long the run must go on without faults: enough for the recovery and a first probation. */
   get calmTime(): Milliseconds {
     return 2.5 * timeouts.recovery * this.cluster.electionTimeout
   }
@@ -65,15 +76,19 @@ export class PlacementCheck<Simulated extends Checked> {
   run(): void {
     const { world } = this.stage
     const running = [...world.nodes.values()].flatMap(({ id, member }) => (world.isUp(id) ? (member ?? []) : []))
+    // The member with the highest term, and then the highest commit index, knows the current voters and leader.
     const [newest] = running.toSorted((a, b) => b.status.term - a.status.term || b.status.decided - a.status.decided)
+
     const voters = newest?.status.membership.voters.map((id) => `${id} ${world.node(id).life}`).join() ?? ''
     const isCalm = newest !== undefined && voters === this.voters && this.isCalm(newest)
-    this.calm = isCalm ? this.calm + 1 / checksPerTimeout : 0
+    this.calmTimeouts = isCalm ? this.calmTimeouts + 1 / checksPerTimeout : 0
     this.voters = voters
     this.committed = newest?.status.decided ?? 0
+
     const leader = newest?.status.leader
-    if (leader !== undefined && this.calm > timeouts.recovery) this.check(leader)
+    if (leader !== undefined && this.calmTimeouts > timeouts.recovery) this.check(leader)
     this.leader = leader ?? this.leader
+
     world.schedule.after(this.cluster.electionTimeout / checksPerTimeout, () => this.run())
   }
 
@@ -81,16 +96,22 @@ export class PlacementCheck<Simulated extends Checked> {
     const { world } = this.stage
     const { electionTimeout } = this.cluster
     if (isJoint(membership)) return false
-    if (this.transients.some((one) => one.at <= world.now && world.now < one.at + one.for + electionTimeout))
-      return false
+
+    const isDisturbed = this.transients.some(
+      ({ at, for: duration }) => at <= world.now && world.now < at + duration + electionTimeout,
+    )
+    if (isDisturbed) return false
     if (world.bottlenecks.longestRoundTrip > roundTripWithProgress(electionTimeout)) return false
+
     return membership.voters.every((id) => {
       const { member } = world.node(id)
       // Earlier damage to its disk does not matter once it is repaired and healthy again.
       if (member === undefined || hasFault(world, id, membership.voters)) return false
-      // Such delays cause ordinary elections. An entry may take several steps to apply.
+
+      // Long delays cause ordinary elections. An entry may take several steps to apply.
       const delay = this.jitter + world.bottlenecks.syncTime(id) + 4 * world.bottlenecks.applyTime(id)
       if (delay > electionTimeout / 3) return false
+
       const isWilling = member.health.condition === 'healthy' && !member.leadership.candidacy.declines
       return isWilling && member.applied >= this.committed
     })
@@ -105,22 +126,28 @@ export class PlacementCheck<Simulated extends Checked> {
 
   private check(leader: NodeId): void {
     this.settles.inForce()
+
     const priorityOf = (id: NodeId): number => this.cluster.priorities[id] ?? 0
     const describe = (id: NodeId): string => `${id} (priority ${priorityOf(id)})`
     const fail = (what: string): void =>
-      this.settles.fail(`after ${this.calm} election timeouts without faults, ${what}`)
+      this.settles.fail(`after ${this.calmTimeouts} election timeouts without faults, ${what}`)
+
     const previous = this.leader ?? leader
     if (previous !== leader) {
       if (priorityOf(leader) <= priorityOf(previous))
         fail(`leadership moved from ${describe(previous)} to ${describe(leader)}`)
-      this.calm = timeouts.recovery
+      // The new leader starts the probation of the others again.
+      this.calmTimeouts = timeouts.recovery
     }
+
     const { member } = this.stage.world.node(leader)
     const voters = member?.status.membership.voters ?? []
     const highest = Math.max(...voters.map(priorityOf))
     if (member === undefined || priorityOf(leader) >= highest || this.isOperatorsChoice) return
+
     const overdue = voters.find(
-      (id) => priorityOf(id) === highest && this.calm > timeouts.recovery + member.health.candidates.of(id).probation,
+      (id) =>
+        priorityOf(id) === highest && this.calmTimeouts > timeouts.recovery + member.health.candidates.of(id).probation,
     )
     if (overdue !== undefined) fail(`${describe(leader)} still leads instead of ${describe(overdue)}`)
   }

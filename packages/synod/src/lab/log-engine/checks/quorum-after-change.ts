@@ -1,6 +1,7 @@
 import type { FaultModel, Membership, MembershipChange, NodeId } from '../../../core/index.ts'
 import type { Answer, Check, SimulatedNode, World } from '../../../simulator/index.ts'
 
+/** A request to change the membership. */
 interface Request {
   /** Its removals, demotions and promotions. */
   readonly changes: readonly MembershipChange[]
@@ -15,8 +16,11 @@ interface KnownFault {
 }
 
 /**
- * Checks that an accepted membership change leaves a working quorum. A voter does not work if it has a fault from before
- * the request until the change enters a log. The response is no guide, because a change that loses the quorum gets none.
+ * Checks that an accepted membership change leaves a working quorum. `StoreRun` reports each request to `requested`,
+ * and each membership that appears in a log to `logged`.
+ *
+ * A voter counts as failed if it has a fault from before the request until the change enters a log. The check does not
+ * wait for the response, because a change that loses the quorum gets none.
  */
 export class QuorumAfterChange<Simulated extends SimulatedNode> {
   private readonly world: World<Simulated>
@@ -24,7 +28,8 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
   private readonly check: Check
   /** The requests that may still take effect, the oldest first. */
   private readonly requests = new Set<Request>()
-  private readonly seen = new Set<string>()
+  /** The sets of voters that have been checked, as text. */
+  private readonly checkedVoters = new Set<string>()
 
   constructor(world: World<Simulated>, faultModel: FaultModel, check: Check) {
     this.world = world
@@ -32,7 +37,7 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
     this.check = check
   }
 
-  /** Returns the function that takes the response. */
+  /** Records a request, with the faults that exist now. The returned function must be called with the response. */
   requested(changes: readonly MembershipChange[]): (answer: Answer) => void {
     const checked = changes.filter(({ type }) => ['remove', 'demote', 'promote'].includes(type))
     const faults = new Map<NodeId, KnownFault>()
@@ -40,9 +45,11 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
       const fault = this.faultOf(id)
       if (fault !== undefined) faults.set(id, fault)
     }
+
     // A node that was never started is no member.
     const hasFaultyMember = [...faults.keys()].some((id) => this.world.node(id).life > 0)
     if (checked.length > 0 && hasFaultyMember) this.check.inForce()
+
     const request = { changes: checked, faults }
     this.requests.add(request)
     return (answer) => {
@@ -53,31 +60,39 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
   /** Called with each membership in a member's log, and the decided one. */
   logged({ voters }: Membership, decided: Membership | undefined): void {
     const key = voters.join()
-    if (this.seen.has(key) || voters.length === 0) return
-    this.seen.add(key)
+    if (this.checkedVoters.has(key) || voters.length === 0) return
+
+    this.checkedVoters.add(key)
     if (decided === undefined) return
+
+    // Find the request that caused this change.
     // A joining member becomes a voter without a request.
     const isChanged = (id: NodeId): boolean =>
       voters.includes(id) !== decided.voters.includes(id) && !decided.joining.includes(id)
-    const isMade = ({ type, id }: MembershipChange): boolean =>
+    const isCause = ({ type, id }: MembershipChange): boolean =>
       isChanged(id) && voters.includes(id) === (type === 'promote')
-    const request = [...this.requests].find(({ changes }) => changes.some(isMade))
+    const request = [...this.requests].find(({ changes }) => changes.some(isCause))
+
     const failed = [...(request?.faults ?? [])].filter(([id, fault]) => voters.includes(id) && fault.lasts())
     if (voters.length - failed.length >= this.faultModel.quorum(voters.length)) return
+
     const reasons = failed.map(([id, { text }]) => `${id} ${text}`).join(', and ')
     this.check.fail(
       `the voters were changed from ${decided.voters.join(', ')} to ${voters.join(', ')}, although ${reasons}`,
     )
   }
 
+  /** Returns a fault that keeps this machine from acknowledging entries now, or undefined if it has none. */
   private faultOf(id: NodeId): KnownFault | undefined {
     const { world } = this
     const node = world.node(id)
     const { life, syncs, disk } = node
     const { shortage } = disk
+
     const received = (): string => [...node.received.values()].join()
-    const before = received()
+    const receivedBefore = received()
     const isCutOff = (): boolean => [...node.links.keys()].every((peer) => world.link(`${peer}>${id}`).isCut)
+
     const faults: KnownFault[] = [
       { text: 'is down', lasts: () => !world.isUp(id) && node.life === life },
       { text: 'is paused', lasts: () => node.stalled && node.syncs === syncs },
@@ -87,7 +102,10 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
         lasts: () => shortage !== undefined && disk.shortage === shortage && node.life === life,
       },
       // A leader that becomes the only voter needs no peer.
-      { text: 'receives no messages', lasts: () => isCutOff() && received() === before && node.syncs === syncs },
+      {
+        text: 'receives no messages',
+        lasts: () => isCutOff() && received() === receivedBefore && node.syncs === syncs,
+      },
     ]
     return faults.find((fault) => fault.lasts())
   }

@@ -41,6 +41,12 @@ export interface Serving {
  *
  * The checks use the simulator's record of the messages, and none of the engines' counters. They therefore cover every
  * way in which a read can be confirmed.
+ *
+ * 1. The read index covers everything that was decided when the read arrived.
+ * 2. After the read arrived, a quorum was heard. A "witness" is a member that has heard of the read: see
+ *    `ReadWitnesses`.
+ *
+ * `ReadCheckedMember` reports the reads and frames of each member.
  */
 export class ReadChecks {
   private readonly context: ReadChecksContext
@@ -119,7 +125,8 @@ export class ReadChecks {
     this.indexCheck.inForce()
     if (Math.min(readIndex, applied) < decided) {
       const served = `${member} served a read with read index ${readIndex}, after applying ${applied}`
-      return this.indexCheck.fail(`${served}, but ${decided} was decided before the read arrived`)
+      this.indexCheck.fail(`${served}, but ${decided} was decided before the read arrived`)
+      return
     }
 
     if (this.context.electorate(member).voters.length > 1) this.quorumCheck.inForce()

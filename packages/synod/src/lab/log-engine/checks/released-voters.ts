@@ -14,6 +14,7 @@ interface Stage extends CheckContext {
  */
 export function checkReleasedVoters(stage: Stage, changes: readonly MembershipChange[], index: Index): void {
   if (!changes.some(({ type }) => type === 'remove' || type === 'demote' || type === 'promote')) return
+
   const check = declareCheck(stage, checkNames.releasedVoters)
   check.inForce()
 

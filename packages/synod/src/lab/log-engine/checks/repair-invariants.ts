@@ -1,5 +1,11 @@
 import type { Index, Invariant, NodeId, Term } from '../../../core/index.ts'
 
+// Invariants for the repair of a member that has lost journal records. The Raft and Multi-Paxos simulations share them,
+// each through its own `RepairView`.
+//
+// A repair has two stages. First the member is `asking`: it collects reports from its peers, because it may have
+// forgotten a vote. Then it is `fetching`: it receives the entries that it has lost.
+//
 // A repair that ends too early does harm only if further faults follow at the right moment. These invariants check the
 // cause instead: what the member has made sure of when it takes each step.
 
@@ -37,12 +43,12 @@ function isBefore([term, index]: Mark, [otherTerm, otherIndex]: Mark): boolean {
   return term < otherTerm || (term === otherTerm && index < otherIndex)
 }
 
-function later(one: Mark, other: Mark): Mark {
+function laterOf(one: Mark, other: Mark): Mark {
   return isBefore(one, other) ? other : one
 }
 
-/** What the other members had when one member began to ask. */
-interface Question {
+/** What all members had on disk, and for whom they could vote, when one member began its repair. */
+interface StartOfRepair {
   readonly incarnation: number
   readonly latest: Mark
   readonly terms: ReadonlyMap<NodeId, Term>
@@ -61,46 +67,48 @@ export function forgottenVotesAreVoid<State, Node extends RepairNode<State>>(
     name: 'a forgotten vote elects nobody',
     precondition: ({ state }) => view.stage(state) === 'asking',
     watch: () => {
-      const questions = new Map<NodeId, Question>()
+      const starts = new Map<NodeId, StartOfRepair>()
       let latestDecided: Mark = [0, 0]
 
       return (node, nodes) => {
         const { id, incarnation, state } = node
-        latestDecided = later(latestDecided, view.latestDecided(state))
-        const question = questions.get(id)
-        const isSameProcess = question?.incarnation === incarnation
+        latestDecided = laterOf(latestDecided, view.latestDecided(state))
+        const start = starts.get(id)
+        const isSameProcess = start?.incarnation === incarnation
 
         if (view.stage(state) === 'asking') {
-          if (!isSameProcess) questions.set(id, questionOf(view, node, nodes))
+          if (!isSameProcess) starts.set(id, captureStart(view, node, nodes))
           return undefined
         }
 
-        questions.delete(id)
-        if (!isSameProcess || isBefore(question.latest, latestDecided)) return undefined
-        return overlookedCandidate(view, node, nodes, question)
+        // The member is not asking. If it was at its previous event, check that it was entitled to stop.
+        starts.delete(id)
+        if (!isSameProcess || isBefore(start.latest, latestDecided)) return undefined
+        return findOverlookedCandidate(view, node, nodes, start)
       }
     },
   }
 }
 
-function questionOf<State, Node extends RepairNode<State>>(
+function captureStart<State, Node extends RepairNode<State>>(
   view: RepairView<State, Node>,
   { incarnation }: Node,
   nodes: readonly Node[],
-): Question {
+): StartOfRepair {
   return {
     incarnation,
-    latest: nodes.map(({ durable }) => view.latest(durable)).reduce(later),
+    latest: nodes.map(({ durable }) => view.latest(durable)).reduce(laterOf),
     terms: new Map(nodes.map(({ id, durable }) => [id, view.term(durable)])),
     candidates: new Map(nodes.map((node) => [node.id, view.candidates(node)])),
   }
 }
 
-function overlookedCandidate<State, Node extends RepairNode<State>>(
+/** Describes a candidate that could still win with the member's forgotten vote, or returns undefined. */
+function findOverlookedCandidate<State, Node extends RepairNode<State>>(
   view: RepairView<State, Node>,
   { id, state }: Node,
   nodes: readonly Node[],
-  question: Question,
+  start: StartOfRepair,
 ): string | undefined {
   const reporters = view.reporters(state)
   const bestInformed = nodes.reduce((one, other) => (view.decided(other.state) > view.decided(one.state) ? other : one))
@@ -111,14 +119,14 @@ function overlookedCandidate<State, Node extends RepairNode<State>>(
   const intactElectors = electors.filter((node) => view.stage(node.state) === 'intact')
 
   for (const elector of intactElectors) {
-    const then = question.candidates.get(elector.id) ?? []
-    const candidates = view.candidates(elector).filter((other) => other !== id && then.includes(other))
+    const candidatesAtStart = start.candidates.get(elector.id) ?? []
+    const candidates = view.candidates(elector).filter((other) => other !== id && candidatesAtStart.includes(other))
     const unheard = candidates.find((other) => !reporters.includes(other))
     if (unheard !== undefined)
       return `${id} resumes without a report from ${unheard}, which may hold its vote and can get that of ${elector.id}`
 
     // A peer that has lost records itself may have forgotten that term, and its candidacy with it.
-    const term = Math.min(question.terms.get(elector.id) ?? 0, view.term(elector.durable))
+    const term = Math.min(start.terms.get(elector.id) ?? 0, view.term(elector.durable))
     if (view.term(state) < term)
       return `${id} resumes in term ${view.term(state)}, although it may have voted for ${elector.id} in term ${term}`
   }
@@ -135,11 +143,13 @@ export function repairsRecoverDecided<State, Node extends RepairNode<State>>(
     watch: () => {
       /** Each member's disk when it was last intact. A restart replaces that object, so it stays as it was. */
       const disks = new Map<NodeId, State>()
+      /** The repairs in progress, each with the highest index that was decided when the loss was noticed. */
       const repairs = new Map<NodeId, { readonly incarnation: number; readonly decidedAtLoss: Index }>()
       let decided = 0
 
       return ({ id, incarnation, state, durable }, nodes) => {
         decided = Math.max(decided, view.decided(state))
+
         const repair = repairs.get(id)
         if (view.stage(state) !== 'intact') {
           if (repair?.incarnation !== incarnation)
@@ -152,14 +162,17 @@ export function repairsRecoverDecided<State, Node extends RepairNode<State>>(
         repairs.delete(id)
         if (lostDisk === undefined || repair?.incarnation !== incarnation) return undefined
 
-        const missing = view.recovered(state) + 1
-        if (missing > repair.decidedAtLoss || !hasDecidedEntry(view, lostDisk, missing, nodes)) return undefined
-        return `${id} ends its repair without the decided entry ${missing}, which it had before`
+        // The repair has just ended. It is incomplete if the first entry that it lacks was decided and on the lost disk.
+        const firstMissing = view.recovered(state) + 1
+        if (firstMissing > repair.decidedAtLoss || !hasDecidedEntry(view, lostDisk, firstMissing, nodes))
+          return undefined
+        return `${id} ends its repair without the decided entry ${firstMissing}, which it had before`
       }
     },
   }
 }
 
+/** Whether this disk held the entry that was decided at `index`, in its log or in its snapshot. */
 function hasDecidedEntry<State, Node extends RepairNode<State>>(
   view: RepairView<State, Node>,
   disk: State,

@@ -19,6 +19,7 @@ interface Parts {
   /** See `TestedEngine`. */
   readonly commandsPerSync: number
   readonly liars: ReadonlySet<NodeId>
+  /** Tracks the newest decided membership. */
   readonly decided: DecidedMembership
   readonly reverts: Reverts
   readonly observed: ReadonlyMap<NodeId, Pick<ObservedEngine<never, never, never>, 'known' | 'asks'>>
@@ -26,10 +27,14 @@ interface Parts {
   submit(id: NodeId, client: string, operation: StoreOperation, answer: (how: Answer) => void): void
 }
 
-/** Above the mean of the slowest network that a seed draws. */
+/** A round trip that is longer than the mean of the slowest network that a seed draws. */
 const roundTrip = pace / 20
 
-/** Chooses the members of a store that must make progress once the faults have ended, and checks that they do. */
+/**
+ * The liveness check of a simulated store. When a run's faults have ended, the simulator asks (through `StoreRun`) for
+ * a "core": a minimal set of members that must be able to make progress alone. It then polls `settled` until they have.
+ * Progress is shown by a "probe", which is one write at each member of the core.
+ */
 export class StoreLiveness<Message, Durable> {
   /** The members of the last core that were under repair. */
   demandedRepairs: readonly NodeId[] = []
@@ -49,11 +54,14 @@ export class StoreLiveness<Message, Durable> {
   core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
     const healthy = candidates.filter((id) => this.takesPart(id))
     if (this.parts.faultModel.isByzantine) return this.honestCore(healthy, candidates)
-    const voterSets =
-      this.parts.plan.errands.length === 0 ? [this.parts.plan.nodes] : this.parts.decided.pendingVoterSets(this.alive())
+
+    const { plan, decided } = this.parts
+    const hasAdminOperations = plan.errands.length > 0
+    const voterSets = hasAdminOperations ? decided.pendingVoterSets(this.liveMemberships()) : [plan.nodes]
+
     // Use a minimal core, whose nodes depend on the seed.
-    const first = healthy.length === 0 ? 0 : this.parts.plan.seed % healthy.length
-    const quorum = quorumOfAll([...healthy.slice(first), ...healthy.slice(0, first)], voterSets)
+    const first = healthy.length === 0 ? 0 : plan.seed % healthy.length
+    const quorum = quorumOfAll(rotated(healthy, first), voterSets)
     if (quorum === undefined) return undefined
 
     const damaged = this.underRepair(candidates).filter((id) => !this.isIgnoredLearner(id))
@@ -81,16 +89,21 @@ export class StoreLiveness<Message, Durable> {
     const honest = healthy.filter((id) => !this.parts.liars.has(id))
     const faulty = healthy.filter((id) => this.parts.liars.has(id))
     const size = this.parts.faultModel.quorum(this.parts.plan.nodes.length)
+
     // With more faulty members than the protocol tolerates, the run shows whether they can stop the others.
     if (this.parts.plan.nodes.length - this.parts.liars.size < size) return healthy
     if (honest.length < size) return undefined
+
     const first = this.parts.plan.seed % honest.length
     const damaged = this.underRepair(candidates)
     this.demandedRepairs = damaged
-    return [...honest.slice(first), ...honest.slice(0, first)].slice(0, size).concat(faulty, damaged).toSorted()
+    const quorum = rotated(honest, first).slice(0, size)
+    return [...quorum, ...faulty, ...damaged].toSorted()
   }
 
   /**
+   * Returns the extra time that the core needs to catch up.
+   *
    * No fixed time is enough for every log. A member must apply its backlog. In Byzantine mode it also verifies each
    * piece of the log before requesting the next, and a piece can be a single decision per round trip.
    */
@@ -98,13 +111,19 @@ export class StoreLiveness<Message, Durable> {
     const { world } = this
     const honest = core.filter((id) => !this.parts.liars.has(id))
     const members = honest.flatMap((id) => world.node(id).member ?? [])
+
     const last = Math.max(0, ...members.map(({ status }) => status.lastIndex))
-    const applying = members.map(({ applied, options }) => (last - applied) * world.bottlenecks.applyTime(options.self))
+    const applyTimes = members.map(
+      ({ applied, options }) => (last - applied) * world.bottlenecks.applyTime(options.self),
+    )
     // Some entries take several steps.
-    const backlog = 2 * Math.max(0, ...applying)
+    const backlog = 2 * Math.max(0, ...applyTimes)
+
     if (!this.parts.faultModel.isByzantine) return backlog
+
     const decided = members.map(({ status }) => status.decided)
-    return backlog + (Math.max(...decided) - Math.min(...decided)) * (roundTrip + world.bottlenecks.longestRoundTrip)
+    const decisionsBehind = Math.max(...decided) - Math.min(...decided)
+    return backlog + decisionsBehind * (roundTrip + world.bottlenecks.longestRoundTrip)
   }
 
   /** A member with a bad block that it cannot know about is excluded, because it halts when it writes there. */
@@ -124,7 +143,7 @@ export class StoreLiveness<Message, Durable> {
   }
 
   /** The memberships of all nodes that may still send messages, in the core or not. */
-  private alive(): KnownMemberships[] {
+  private liveMemberships(): KnownMemberships[] {
     return [...this.parts.observed].flatMap(([id, { known }]) =>
       this.world.node(id).halted === undefined ? [known] : [],
     )
@@ -136,38 +155,52 @@ export class StoreLiveness<Message, Durable> {
    * that leader (Ongaro §9.6), so one acknowledged write is then enough.
    */
   settled(all: readonly NodeId[]): boolean {
-    const healthy = all.filter((id) => !this.parts.liars.has(id))
+    const honest = all.filter((id) => !this.parts.liars.has(id))
+
     // Since the core was chosen, some of its nodes may have been removed, or may have failed to join.
     const { newest } = this.parts.decided
-    const known = newest === undefined ? healthy : membersOf(newest)
+    const known = newest === undefined ? honest : membersOf(newest)
+
     // A member under repair may also find more damage, and halt. `mayHalt` has checked that it had a cause.
     const isGivenUp = (id: NodeId): boolean =>
       this.demandedRepairs.includes(id) && this.world.node(id).halted !== undefined
-    const core = healthy.filter((id) => known.includes(id) && !isGivenUp(id))
+    const core = honest.filter((id) => known.includes(id) && !isGivenUp(id))
     const members = core.map((id) => this.world.node(id).member)
+
     for (const id of core) if (!this.probes.has(id)) this.probe(id)
     const answered = core.filter((id) => this.probes.get(id) === 'ok')
-    const outsiders = answered.filter((id) => {
+    const followingOutsider = answered.filter((id) => {
       const leader = this.world.node(id).member?.status.leader
       return leader !== undefined && !core.includes(leader)
     })
+
     // With rotating leadership, the core replaces a leader outside it.
-    if (outsiders.length > 0 && !this.parts.faultModel.isByzantine) return true
+    if (followingOutsider.length > 0 && !this.parts.faultModel.isByzantine) return true
+
     if (members.some((member) => member?.status.repairing === true)) return false
     if (core.some((id) => this.parts.extraClients?.hasLeases(id) === true)) return false
-    return answered.length === core.length && new Set(members.map((member) => member?.applied)).size === 1
+
+    const appliedIndexes = new Set(members.map((member) => member?.applied))
+    return answered.length === core.length && appliedIndexes.size === 1
   }
 
+  /**
+   * Returns the healthy voters as a service, on which the simulator measures outages. Returns undefined while the
+   * membership may still change.
+   */
   service(): Service | undefined {
     const { world } = this
     const { isByzantine, quorum } = this.parts.faultModel
     const isHealthy = (id: NodeId): boolean => world.isUp(id) && this.takesPart(id) && !this.parts.liars.has(id)
     const statuses = [...world.nodes.keys()].filter(isHealthy).flatMap((id) => world.node(id).member?.status ?? [])
     const [newest] = statuses.toSorted((a, b) => b.decided - a.decided)
+
     // A member's consent to a change may take effect at any later time.
     if (newest === undefined || (isByzantine && this.parts.plan.errands.length > 0)) return undefined
+
     const { membership, decided, lastIndex } = newest
     if (decided < lastIndex || isJoint(membership) || membership.joining.some(isHealthy)) return undefined
+
     const members = membership.voters.filter(isHealthy)
     const { latency } = this.parts.plan
     const hasLongDelays = latency.kind === 'stragglers' && latency.straggle > this.parts.roundTripMax
@@ -177,9 +210,11 @@ export class StoreLiveness<Message, Durable> {
     return storeService(world, members, { spare, isLeaderStable, hasLongDelays, commandsPerSync })
   }
 
+  /** Submits a write at this member. If the write fails, the probe is forgotten, so that `settled` sends another. */
   private probe(id: NodeId): void {
     const { world } = this
     this.probes.set(id, 'pending')
+
     const client = `probe of ${id}`
     const operation: StoreOperation = { type: 'put', key: 'probe', value: id }
     world.schedule.after(0, () =>
@@ -192,22 +227,32 @@ export class StoreLiveness<Message, Durable> {
     )
   }
 
+  /** Describes a member's state, for the report of a liveness violation. */
   waitsFor(id: NodeId): string {
     const { member, halted } = this.world.node(id)
     if (member === undefined) return 'is not running'
     if (halted !== undefined) return `has halted (${halted.message})`
-    const { term, leader, leading, decided, lastIndex, repairing } = member.status
+
+    const { term, leader, leading, decided, lastIndex, repairing, membership } = member.status
     const role = leading ? 'leads' : `follows ${leader ?? 'nobody'}`
-    const state = `${role} in term ${term}, decided ${decided} of ${lastIndex}, applied ${member.applied}`
-    const asks = `${this.parts.observed.get(id)?.asks ?? ''}${this.parts.extraClients?.hasLeases(id) === true ? ', has leases' : ''}`
-    const { membership } = member.status
-    const electorate = this.parts.plan.errands.length === 0 ? '' : `, of ${describeMembership(membership)}`
-    return `${state}${electorate}${asks}${repairing ? ', is being repaired' : ''}${this.probes.get(id) === 'ok' ? '' : ', its write is unanswered'}`
+    let text = `${role} in term ${term}, decided ${decided} of ${lastIndex}, applied ${member.applied}`
+
+    if (this.parts.plan.errands.length > 0) text += `, of ${describeMembership(membership)}`
+    text += this.parts.observed.get(id)?.asks ?? ''
+    if (this.parts.extraClients?.hasLeases(id) === true) text += ', has leases'
+    if (repairing) text += ', is being repaired'
+    if (this.probes.get(id) !== 'ok') text += ', its write is unanswered'
+    return text
   }
+}
+
+function rotated(ids: readonly NodeId[], first: number): NodeId[] {
+  return [...ids.slice(first), ...ids.slice(0, first)]
 }
 
 function describeMembership(membership: Membership): string {
   const { voters, outgoing, learners } = membership
   const joint = isJoint(membership) ? ` and ${outgoing.join(' ')}` : ''
-  return `${voters.join(' ')}${joint}${learners.length === 0 ? '' : `, learners ${learners.join(' ')}`}`
+  const learnerList = learners.length === 0 ? '' : `, learners ${learners.join(' ')}`
+  return `${voters.join(' ')}${joint}${learnerList}`
 }

@@ -18,23 +18,27 @@ const timeoutsToNotice = { silence: 6, other: 12 }
 const transitMax: Milliseconds = 4000
 
 /**
- * Checks the number of failures that each member says the cluster tolerates, against what the machines really do. It
- * must not count a voter that has long exchanged no frames with it, synced nothing or applied nothing. Once there have
- * long been no faults, it must count every voter.
+ * Checks each member's reported "tolerance", the number of further failures that the cluster can survive, against what
+ * the simulated machines really do. `StoreRun` starts it, and it then runs once per election timeout.
+ *
+ * A member must not count a voter that has long exchanged no frames with it, synced nothing or applied nothing. Once
+ * there have long been no faults, it must count every voter. "Long" is measured by `Facts`: a fact such as "b has
+ * synced 17 times" ages for as long as it stays true.
  */
 export class ToleranceCheck<Simulated extends Checked> {
-  private readonly isTrue: Check
+  private readonly toleranceCheck: Check
   private readonly world: World<Simulated>
   private readonly cluster: Cluster
   /** For each member, how long it has had to notice each fact. */
   private readonly facts = new Map<NodeId, Facts>()
   /** For each machine, its number of syncs, and the highest index that they can have stored. */
   private readonly stored = new Map<NodeId, { readonly syncs: number; readonly index: Index }>()
+  /** The highest index that any honest member has appended, and the highest that one has applied. */
   private appended: Index = 0
   private committed: Index = 0
 
   constructor(stage: RunContext<Simulated>, cluster: Cluster) {
-    this.isTrue = declareCheck(stage, checkNames.tolerance)
+    this.toleranceCheck = declareCheck(stage, checkNames.tolerance)
     this.world = stage.world
     this.cluster = cluster
   }
@@ -43,13 +47,21 @@ export class ToleranceCheck<Simulated extends Checked> {
   run(): void {
     const { world, cluster } = this
     const honest = [...world.nodes.values()].filter(({ id }) => world.isUp(id) && !cluster.liars.has(id))
+
     for (const { member } of honest) {
       this.appended = Math.max(this.appended, member?.status.lastIndex ?? 0)
       this.committed = Math.max(this.committed, member?.applied ?? 0)
     }
-    for (const { id, syncs } of honest)
-      if (this.stored.get(id)?.syncs !== syncs) this.stored.set(id, { syncs, index: this.appended })
-    for (const { id, member } of honest) if (member?.phase === 'running' && this.isIdle(id)) this.check(id, member)
+
+    for (const { id, syncs } of honest) {
+      const hasSynced = this.stored.get(id)?.syncs !== syncs
+      if (hasSynced) this.stored.set(id, { syncs, index: this.appended })
+    }
+
+    for (const { id, member } of honest) {
+      if (member?.phase === 'running' && this.isIdle(id)) this.check(id, member)
+    }
+
     world.schedule.after(cluster.electionTimeout, () => this.run())
   }
 
@@ -63,20 +75,29 @@ export class ToleranceCheck<Simulated extends Checked> {
     const { membership } = member.status
     const voters = [...new Set([...membership.voters, ...membership.outgoing])]
     if (!voters.includes(id)) return
+
     const { tolerance, members } = member.health.view()
     // A member that has just recovered counts again before it has caught up, so each new report gets the full time.
     const facts = new Facts(`${this.world.node(id).life} ${tolerance} ${voters.join()}`, this.facts.get(id))
     this.facts.set(id, facts)
+
     const failures = new Map(voters.map((voter) => [voter, this.failureOf(voter, id, facts)]))
-    const actual = this.spare(membership, (voter) => failures.get(voter) === undefined)
+    const actual = this.spareVoters(membership, (voter) => failures.get(voter) === undefined)
     const fail = (reasons: readonly string[]): void =>
-      this.isTrue.fail(`${id} reports a tolerance of ${tolerance} instead of ${actual}: ${reasons.join(', and ')}`)
+      this.toleranceCheck.fail(
+        `${id} reports a tolerance of ${tolerance} instead of ${actual}: ${reasons.join(', and ')}`,
+      )
+
     // While no voter has failed, no report can be too high.
-    if (actual < this.spare(membership, () => true)) this.isTrue.inForce()
-    if (tolerance > Math.max(0, actual))
-      fail([...failures].flatMap(([voter, failure]) => (failure === undefined ? [] : `${voter} ${failure}`)))
-    if (tolerance < actual && this.areHealthy(voters) && facts.age('too low') > this.checksToNotice)
-      fail(members.map((one) => `it regards ${one.id} as ${one.condition}`))
+    if (actual < this.spareVoters(membership, () => true)) this.toleranceCheck.inForce()
+    if (tolerance > Math.max(0, actual)) {
+      const reasons = [...failures].flatMap(([voter, failure]) => (failure === undefined ? [] : `${voter} ${failure}`))
+      fail(reasons)
+    }
+
+    const isTooLow = tolerance < actual && this.areHealthy(voters)
+    if (isTooLow && facts.age('too low') > this.checksToNotice)
+      fail(members.map((peer) => `it regards ${peer.id} as ${peer.condition}`))
   }
 
   private get checksToNotice(): number {
@@ -89,6 +110,7 @@ export class ToleranceCheck<Simulated extends Checked> {
     const heard = this.world.node(observer).received.get(id)
     if (id !== observer && facts.age(`${id} sent ${heard}`) > timeoutsToNotice.silence) return 'is silent'
     if (member === undefined || this.cluster.liars.has(id)) return undefined
+
     const lasts = (fact: string): boolean => facts.age(`${id} ${life} ${fact}`, this.isIdle(id)) > this.checksToNotice
     if (id !== observer && lasts(`received ${received.get(observer)}`)) return `receives nothing from ${observer}`
     if ((this.stored.get(id)?.index ?? 0) < this.committed && lasts(`synced ${syncs}`)) return 'stores no entries'
@@ -100,6 +122,7 @@ export class ToleranceCheck<Simulated extends Checked> {
   private areHealthy(voters: readonly NodeId[]): boolean {
     const { world, cluster } = this
     if (world.bottlenecks.longestRoundTrip > roundTripWithProgress(cluster.electionTimeout)) return false
+
     return voters.every((id) => {
       const { member, disk } = world.node(id)
       const isFaulty = cluster.liars.has(id) || disk.isDamaged || hasFault(world, id, voters)
@@ -107,7 +130,8 @@ export class ToleranceCheck<Simulated extends Checked> {
     })
   }
 
-  private spare({ voters, outgoing }: Membership, works: (id: NodeId) => boolean): number {
+  /** Returns how many working voters there are beyond a quorum. In a joint membership, the weaker half counts. */
+  private spareVoters({ voters, outgoing }: Membership, works: (id: NodeId) => boolean): number {
     const halves = [voters, outgoing].filter(({ length }) => length > 0)
     return Math.min(...halves.map((half) => half.filter(works).length - this.cluster.faultModel.quorum(half.length)))
   }
@@ -123,7 +147,9 @@ export function hasFault<Simulated extends SimulatedNode>(
   const { capacity, syncTime, noDescriptors } = disk.faults
   if (!world.isUp(id) || stalled || turnTime > 0) return true
   if (diskStalledUntil > world.now || noDescriptors === true) return true
-  return capacity !== undefined || syncTime !== undefined || peers.some((peer) => links.get(peer)?.isImpaired === true)
+
+  const hasDiskFault = capacity !== undefined || syncTime !== undefined
+  return hasDiskFault || peers.some((peer) => links.get(peer)?.isImpaired === true)
 }
 
 /** The facts that hold at one check, each with the number of consecutive checks at which it has held. */
@@ -138,7 +164,7 @@ class Facts {
     this.earlier = previous?.context === context ? previous.ages : undefined
   }
 
-  /** Records that a fact holds, and returns its count. */
+  /** Records that a fact holds, and returns its count. If `counts` is false, this check does not add to it. */
   age(fact: string, counts = true): number {
     const age = (this.earlier?.get(fact) ?? 0) + (counts ? 1 : 0)
     this.ages.set(fact, age)

@@ -1,9 +1,15 @@
 import type { NodeId, TimerName } from '../../../core/index.ts'
 import type { RepeatedEvents } from '../../../explorer/index.ts'
 
+// A small language for the "beginnings" of model checker searches: scripted events that run before the search starts.
+// The model checker describes each event in a line of text, such as `a: the timer election fires`, and a step selects
+// an event by substrings of that line. For example, `[fires('a'), exchange('a', 'b')]` lets a time out, and then
+// delivers all messages between a and b.
+
 /** Substrings that identify an event. */
 export type Words = readonly string[]
 
+/** One event, or all events of some kind. */
 export type Step = Words | RepeatedEvents
 
 /** A fixed prefix of events, which lets a search start close to a distant state. */
@@ -69,6 +75,7 @@ export function silent(node: NodeId): Words[] {
 /** The timeouts that would start further elections or rounds. */
 export const noElections: readonly Words[] = [timeouts('election'), timeouts('lease'), timeouts('heartbeat')]
 
+/** The event in which a damaged node restarts without its newest records. */
 export function losesNewest(node: NodeId, records: number): Words {
   return [`${node} restarts without its newest ${records} records`]
 }

@@ -2,7 +2,10 @@ import { overlay, type Index, type LinkDelays, type NodeId } from '../../../core
 import { integer, toggle, type Bound, type Damage } from '../../../explorer/index.ts'
 import { changes, type ModeledEngine } from './engine-inputs.ts'
 
-/** The bounds that the models of Raft and Multi-Paxos share. Each is off by default. */
+/**
+ * The bounds that the models of Raft and Multi-Paxos share. A bound is an option of `synod explore` that limits or
+ * extends the search. Each is off by default.
+ */
 export interface EngineFeatures {
   /** The number of reads at followers, which the leader may confirm without a round. */
   readonly followerReads?: number
@@ -40,7 +43,7 @@ export const changeBound: Bound<number> = integer(
   changes.length,
 )
 
-/** Reports a loss as a member does when it finds a hole in its journal. */
+/** Returns the disk damage that these bounds allow. The engine is told of it as a member would tell it of a hole. */
 export function damageOf(
   nodes: readonly NodeId[],
   { damaged = 0, gaps = false }: EngineFeatures,
@@ -52,16 +55,17 @@ export function damageOf(
   return { node, gaps, report: (engine) => engine.lost('records') }
 }
 
-/** The model has no clock, so any positive round trip has the same effect. */
+/** Makes the links slow if `distant` is set. The model has no clock, so any positive round trip has the same effect. */
 export function withLinks<Env extends LinkDelays>(env: Env, { distant = false }: EngineFeatures): Env {
-  return distant ? (overlay(env, { roundTrip: () => 50 }) as LinkDelays as Env) : env
+  if (!distant) return env
+  return overlay(env, { roundTrip: () => 50 }) as LinkDelays as Env
 }
 
 export function isWithinEntries(lastIndex: Index, { entries = 0 }: EngineFeatures): boolean {
   return entries === 0 || lastIndex <= entries
 }
 
-/** Continues a list of the bounds on a server's state. */
+/** Describes the `entries` bound, as the end of a sentence that lists the other bounds on a server's state. */
 export function entriesText({ entries = 0 }: EngineFeatures): string {
   return entries === 0 ? '' : ` or ${entries} entries`
 }

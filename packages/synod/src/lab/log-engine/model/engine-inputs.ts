@@ -38,6 +38,7 @@ function demote(id: NodeId): MembershipChange {
   return { type: 'demote', id }
 }
 
+/** Returns the requests that the model checker may make of a Raft or Multi-Paxos server, at any point of a search. */
 export function engineInputs(nodes: readonly NodeId[], inputs: EngineInputs): Input<ModeledEngine>[] {
   const { proposals = 0, reads = 0, followerReads = 0, transfers = 0, change = 0 } = inputs
   const steps = changes[change - 1]?.steps(nodes) ?? []
@@ -54,6 +55,7 @@ export function engineInputs(nodes: readonly NodeId[], inputs: EngineInputs): In
   ]
 }
 
+/** Returns `count` inputs, numbered from 1. */
 export function times<Engine = ModeledEngine>(
   count: number,
   input: (number: number) => Input<Engine>,

@@ -28,44 +28,56 @@ export interface AsksReads {
   askedLeader?(leader: NodeId, term: Term): void
 }
 
+/**
+ * Builds an `EnginePast` during model checking. The model checker calls `record` for each output, which is a call that
+ * an engine makes to its environment. The first violation of safety is stored in the history, as `broken`.
+ */
 export const enginePast: HistoryFold<EnginePast> = {
   initial: { leaders: {}, decided: {} },
   record(history, output) {
     switch (output.call) {
       case 'led':
-        return led(history, output)
+        return recordLeader(history, output)
       case 'decide':
-        return decided(history, output)
+        return recordDecision(history, output)
       case 'asked':
-        return { ...history, reads: { ...history.reads, [Number(output.arguments[0])]: lastDecided(history) } }
+        return recordReadStart(history, output)
       case 'askedLeader':
-        return askedLeader(history, output)
+        return recordFollowerRead(history, output)
       case 'readable':
-        return readable(history, output)
+        return recordReadIndex(history, output)
       case 'unreadable':
-        return answered(history, Number(output.arguments[0]))
+        return withoutRead(history, Number(output.arguments[0]))
       default:
         return history
     }
   },
 }
 
-function led(history: EnginePast, { node, arguments: [by, term] }: Output): EnginePast {
-  if (by !== node) return history
+/** Followers report their leader too, but only a node's claim about itself counts. */
+function recordLeader(history: EnginePast, { node, arguments: [reportedLeader, term] }: Output): EnginePast {
+  if (reportedLeader !== node) return history
+
   const leader = history.leaders[Number(term)] ?? node
-  if (leader !== node) return broken(history, 'safety', `both lead term ${String(term)}`, [leader, node])
+  if (leader !== node) return withViolation(history, 'safety', `both lead term ${String(term)}`, [leader, node])
   return { ...history, leaders: { ...history.leaders, [Number(term)]: node } }
 }
 
-function decided(history: EnginePast, { arguments: [index, term, what] }: Output): EnginePast {
-  const { sequence = 0 } = (what ?? {}) as { sequence?: number }
+function recordDecision(history: EnginePast, { arguments: [index, term, command] }: Output): EnginePast {
+  const { sequence = 0 } = (command ?? {}) as { sequence?: number }
   const entry = sequence === 0 ? `no-op of term ${String(term)}` : `command ${sequence} of term ${String(term)}`
+
   const before = history.decided[Number(index)] ?? entry
-  if (before !== entry) return broken(history, 'safety', `${before} and ${entry} are both decided at ${String(index)}`)
+  if (before !== entry)
+    return withViolation(history, 'safety', `${before} and ${entry} are both decided at ${String(index)}`)
   return { ...history, decided: { ...history.decided, [Number(index)]: entry } }
 }
 
-function askedLeader(history: EnginePast, { node, arguments: [leader, term] }: Output): EnginePast {
+function recordReadStart(history: EnginePast, { arguments: [id] }: Output): EnginePast {
+  return { ...history, reads: { ...history.reads, [Number(id)]: lastDecided(history) } }
+}
+
+function recordFollowerRead(history: EnginePast, { node, arguments: [leader, term] }: Output): EnginePast {
   const read = { follower: node, leader: String(leader), term: Number(term), least: lastDecided(history) }
   return { ...history, followerReads: [...(history.followerReads ?? []), read] }
 }
@@ -73,17 +85,18 @@ function askedLeader(history: EnginePast, { node, arguments: [leader, term] }: O
 /**
  * ReadIndex (Ongaro §6.4): a read must see everything that was decided when it began, and nothing that is undecided.
  */
-function readable(history: EnginePast, { arguments: [id, index] }: Output): EnginePast {
+function recordReadIndex(history: EnginePast, { arguments: [id, index] }: Output): EnginePast {
   const least = present(history.reads?.[Number(id)], 'a completed read must have been requested')
   const last = lastDecided(history)
   const read = `read ${String(id)} is answered at ${String(index)}`
+
   if (Number(index) < least)
-    return broken(history, 'reads', `${read}, but index ${least} was already decided when it began`)
-  if (Number(index) > last) return broken(history, 'reads', `${read}, but the last decided index is ${last}`)
-  return answered(history, Number(id))
+    return withViolation(history, 'reads', `${read}, but index ${least} was already decided when it began`)
+  if (Number(index) > last) return withViolation(history, 'reads', `${read}, but the last decided index is ${last}`)
+  return withoutRead(history, Number(id))
 }
 
-function answered(history: EnginePast, id: ReadId): EnginePast {
+function withoutRead(history: EnginePast, id: ReadId): EnginePast {
   const { reads = {}, ...rest } = history
   const others = Object.fromEntries(Object.entries(reads).filter(([other]) => Number(other) !== id))
   return { ...rest, reads: others }
@@ -93,15 +106,23 @@ function lastDecided({ decided: all }: EnginePast): Index {
   return Math.max(0, ...Object.keys(all).map(Number))
 }
 
-function broken(history: EnginePast, what: 'safety' | 'reads', text: string, by: readonly NodeId[] = []): EnginePast {
+function withViolation(
+  history: EnginePast,
+  what: 'safety' | 'reads',
+  text: string,
+  by: readonly NodeId[] = [],
+): EnginePast {
   return { ...history, broken: { what, text, by } }
 }
 
-/** Node names are stored separately from the text, so that symmetry reduction can rename them. */
+/**
+ * Returns a function that describes the history's violation of this kind, if it has one. Node names are stored
+ * separately from the text, so that symmetry reduction can rename them.
+ */
 export function violationOf(what: 'safety' | 'reads'): (history: EnginePast) => string | undefined {
-  return ({ broken: found }) => {
-    if (found?.what !== what) return undefined
-    return [...found.by.flatMap((node, i) => (i === 0 ? [node] : ['and', node])), found.text].join(' ')
+  return ({ broken }) => {
+    if (broken?.what !== what) return undefined
+    return broken.by.length === 0 ? broken.text : `${broken.by.join(' and ')} ${broken.text}`
   }
 }
 

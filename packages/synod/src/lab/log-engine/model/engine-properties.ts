@@ -4,6 +4,7 @@ import type { EngineFeatures } from './engine-bounds.ts'
 import type { ModeledEngine } from './engine-inputs.ts'
 import type { EnginePast, FollowerRead } from './engine-past.ts'
 
+/** One state of the search: all nodes, and the history that led there. */
 type Seen<State> = Situation<State, EnginePast>
 
 /** Returns an engine in the state of this node. It only answers questions, and must not handle an event. */
@@ -14,7 +15,10 @@ interface DiskInvariant<State> {
   readonly broken: (situation: Seen<State>) => string | undefined
 }
 
-/** The properties of followers' reads and of repair, if the bounds allow those. `make` creates the model's engine. */
+/**
+ * Returns the properties that the model checker verifies for followers' reads and for repair, if the bounds allow
+ * those. The Raft and Multi-Paxos models share them. `make` creates the model's engine.
+ */
 export function engineProperties<State>(
   make: (env: never) => ModeledEngine<State>,
   { followerReads = 0, damaged = 0 }: EngineFeatures,

@@ -16,6 +16,9 @@ import {
   type AdminOperation,
 } from '../../../simulator/index.ts'
 
+// The admin operations of simulated Raft and Multi-Paxos runs. `engineAdministration` draws them when a plan is made.
+// During the run, `changesOf` turns each into the membership changes that are valid at that time.
+
 /**
  * An admin operation. It lists candidates, and applies to the first one that is valid as far as the receiving member
  * knows. It can therefore have an effect even if an earlier operation failed.
@@ -69,7 +72,10 @@ const kinds: readonly Kind[] = [
   'transfer',
 ]
 
-/** The kinds for runs with strikes, by whether the cluster can spare a voter. A learner is usually promoted next. */
+/**
+ * The kinds for runs with strikes, which are faults aimed at a moment such as a membership change. They depend on
+ * whether the cluster has few voters or can spare one. A learner is usually promoted next.
+ */
 const kindsWithStrikes = {
   few: ['addVoter', 'addVoter', 'addLearner', 'addLearner', 'demote', 'replace', 'remove'],
   many: ['remove', 'remove', 'demote', 'demote', 'removeLeader', 'replace', 'replace', 'addVoter'],
@@ -81,6 +87,7 @@ export const adminOperationTypes: readonly Kind[] = [...new Set(kinds)]
 
 const addedNodesMax = 12
 const membersMax = 8
+/** The number of nodes that an operation may be sent to. */
 const contactedMax = 4
 /** The typical time for which a change is still in progress, in milliseconds. */
 const changeDuration = 50
@@ -100,7 +107,8 @@ class OperationGenerator {
   private readonly context: AdministrationContext
   /** All nodes that may exist by now. */
   private readonly known: NodeId[]
-  private fresh = 0
+  private addedNodes = 0
+  /** The time of the latest `replace` operation. */
   private replacedAt = -Infinity
   /** The size of the cluster if all operations so far have taken effect. Used only in runs with strikes. */
   private readonly expected: { voters: number; learners: number }
@@ -114,24 +122,27 @@ class OperationGenerator {
 
   adminOperation(at: number): AdminOperation {
     const hasStrikes = this.context.hasStrikes === true
-    const type = hasStrikes ? this.effectiveKind() : this.kind(at)
+    const type = hasStrikes ? this.drawEffectiveKind() : this.drawKind(at)
     // An added node may not have joined yet, and would reject the operation.
     const nodes = this.shuffled(hasStrikes ? this.context.nodes : this.known).slice(0, contactedMax)
-    const before = new Set(this.known)
-    const operation = this.operation(type)
-    const fresh = this.known.filter((id) => !before.has(id))
-    this.expect(operation)
-    return { at, nodes, type, newcomers: fresh.map((id) => ({ id, after: this.startDelay() })), operation }
+
+    const knownBefore = new Set(this.known)
+    const operation = this.drawOperation(type)
+    const added = this.known.filter((id) => !knownBefore.has(id))
+    this.updateExpectedSize(operation)
+
+    const newcomers = added.map((id) => ({ id, after: this.drawStartDelay() }))
+    return { at, nodes, type, newcomers, operation }
   }
 
   /** Returns a kind that is likely to take effect, and to keep the cluster near its size. */
-  private effectiveKind(): Kind {
+  private drawEffectiveKind(): Kind {
     const { stream, expected } = this
     if (expected.learners > 0 && chance(stream, 0.7)) return pick(stream, kindsWithStrikes.withLearner)
     return pick(stream, expected.voters > 3 ? kindsWithStrikes.many : kindsWithStrikes.few)
   }
 
-  private expect(operation: EngineAdminOperation): void {
+  private updateExpectedSize(operation: EngineAdminOperation): void {
     const { expected } = this
     const { type } = operation
 
@@ -148,7 +159,7 @@ class OperationGenerator {
   }
 
   /** If leadership is transferred just after a joint phase begins, the next leader must complete it. */
-  private kind(at: number): Kind {
+  private drawKind(at: number): Kind {
     const isTransfer = at - this.replacedAt < changeDuration && random(this.stream) < 0.7
     const type = isTransfer
       ? 'transfer'
@@ -158,20 +169,21 @@ class OperationGenerator {
   }
 
   /** The delay before a new machine starts: usually short, sometimes long, or null for never. */
-  private startDelay(): number | null {
+  private drawStartDelay(): number | null {
     const draw = random(this.stream)
     const time = random(this.stream) * this.context.pace
     if (draw < 0.05) return null
     return Math.round(draw < 0.2 ? 5 * time : time)
   }
 
-  private operation(type: Kind): EngineAdminOperation {
+  private drawOperation(type: Kind): EngineAdminOperation {
     const { stream, known, context } = this
     const removable = (): NodeId[] => this.shuffled(known.filter((id) => !context.lasting.includes(id)))
+
     switch (type) {
       case 'addVoter':
       case 'addLearner':
-        return this.fresh >= addedNodesMax ? { type: 'remove', of: removable() } : { type, id: this.newNodeId() }
+        return this.addedNodes >= addedNodesMax ? { type: 'remove', of: removable() } : { type, id: this.newNodeId() }
       case 'promote':
         return { type, of: this.shuffled(known) }
       case 'demote':
@@ -180,11 +192,13 @@ class OperationGenerator {
       case 'removeDown':
         return { type, of: removable() }
       case 'replace': {
-        const [of, promoted, count] = [removable(), random(stream) < 0.6 ? [...known] : [], 1 + choose(stream, 3)]
-        const added = Array.from({ length: Math.min(choose(stream, count + 1), addedNodesMax - this.fresh) }, () =>
-          this.newNodeId(),
-        )
-        return { type, of, count, demoted: random(stream) < 0.3, promoted, added }
+        const of = removable()
+        const promoted = random(stream) < 0.6 ? [...known] : []
+        const count = 1 + choose(stream, 3)
+        const addedCount = Math.min(choose(stream, count + 1), addedNodesMax - this.addedNodes)
+        const added = Array.from({ length: addedCount }, () => this.newNodeId())
+        const demoted = random(stream) < 0.3
+        return { type, of, count, demoted, promoted, added }
       }
       case 'update':
         return {
@@ -204,7 +218,8 @@ class OperationGenerator {
 
   /** Returns an unused node ID. */
   private newNodeId(): NodeId {
-    const id = `n${++this.fresh}`
+    this.addedNodes++
+    const id = `n${this.addedNodes}`
     if (this.known.includes(id)) return this.newNodeId()
     this.known.push(id)
     return id
@@ -227,6 +242,7 @@ export function changesOf(
   const members = membersOf(membership)
   const firstOf = (ids: readonly NodeId[], is: (id: NodeId) => boolean): NodeId[] => ids.filter(is).slice(0, 1)
   const remove = (id: NodeId): MembershipChange => ({ type: 'remove', id })
+
   switch (adminOperation.type) {
     case 'addVoter':
     case 'addLearner':
@@ -242,9 +258,9 @@ export function changesOf(
     case 'removeDown':
       return firstOf(adminOperation.of, (id) => members.includes(id) && isDown(id)).map(remove)
     case 'replace': {
-      const leaving = adminOperation.of
-        .filter((id) => voters.includes(id))
-        .slice(0, Math.min(adminOperation.count, voters.length - 1))
+      // At least one of the voters stays.
+      const leavingCount = Math.min(adminOperation.count, voters.length - 1)
+      const leaving = adminOperation.of.filter((id) => voters.includes(id)).slice(0, leavingCount)
       const promoted = adminOperation.promoted.filter((id) => learners.includes(id))
       return [
         ...leaving.map((id): MembershipChange => ({ type: adminOperation.demoted ? 'demote' : 'remove', id })),

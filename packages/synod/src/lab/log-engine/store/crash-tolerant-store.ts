@@ -14,26 +14,33 @@ type Conditions =
   | 'outages'
   | 'strikes'
 
-/** The cluster sizes, workload and faults with which both Raft and Multi-Paxos are simulated. */
+/**
+ * The cluster sizes, workload and faults with which both Raft and Multi-Paxos are simulated. Each spreads these fields
+ * into its `Subject`, the description of a system under test from which the simulator draws a plan for each seed.
+ */
 export const crashTolerantStore: Pick<Subject, Conditions> = {
+  // A size is drawn as often as it is listed.
   sizes: [1, 2, 3, 3, 3, 4, 5, 5, 7],
   pace,
   durable: true,
-  // Only a minority of disks may lose data.
+  // The number of disks that may lose data: only a minority.
   frail: (nodes) => nodes - majority(nodes),
   runsMembers: true,
   operation: drawOperation,
   administration: engineAdministration,
+  // A plan may end with an outage of a minority, and may have strikes: faults that are aimed at a particular moment.
   outages: true,
   strikes: true,
 }
 
-/** Usually returns production's timeout. Shorter ones cost many more events per hour, without adding new kinds. */
+/** Usually returns production's timeout, `pace`. Shorter ones cost many more events, without adding new kinds. */
 export function drawElectionTimeout(stream: RandomState): Milliseconds {
   return random(stream) < 0.8 ? pace : pick(stream, [pace / 2, pace / 5])
 }
 
 /** A large cluster needs larger segments, because each one begins with two lists of all members. */
 export function drawSegmentBytes(stream: RandomState, nodes: readonly NodeId[]): number {
-  return Math.max(Math.ceil(nodes.length / 8), pick(stream, [1, 2, 4, 16])) * 16 * 1024
+  const unit = 16 * 1024
+  const unitsMin = Math.ceil(nodes.length / 8)
+  return Math.max(unitsMin, pick(stream, [1, 2, 4, 16])) * unit
 }

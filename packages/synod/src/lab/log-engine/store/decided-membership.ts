@@ -6,23 +6,28 @@ export interface KnownMemberships {
   readonly commitIndex: Index
 }
 
-/** Tracks the newest membership that any node ever knew to be decided. A restarted node may have to relearn it. */
+/**
+ * Tracks the newest membership that any node of a simulated run ever knew to be decided. The run's checks need it from
+ * outside the nodes, because a restarted node may have to relearn it.
+ */
 export class DecidedMembership {
-  private placed: KnownMemberships['memberships'][number] | undefined
+  /** That membership, with the index of its log entry. */
+  private logged: KnownMemberships['memberships'][number] | undefined
 
   /** Called after each event at a node. */
   look({ memberships, commitIndex }: KnownMemberships): void {
     for (let i = memberships.length - 1; i >= 0; i--) {
-      const placed = memberships[i]
+      const logged = memberships[i]
       // A node that is added later begins with an empty membership.
-      if (placed === undefined || placed.index > commitIndex || placed.membership.voters.length === 0) continue
-      if (this.placed === undefined || placed.index > this.placed.index) this.placed = placed
+      if (logged === undefined || logged.index > commitIndex || logged.membership.voters.length === 0) continue
+
+      if (this.logged === undefined || logged.index > this.logged.index) this.logged = logged
       return
     }
   }
 
   get newest(): Membership | undefined {
-    return this.placed?.membership
+    return this.logged?.membership
   }
 
   /**
@@ -33,11 +38,13 @@ export class DecidedMembership {
    * - those that result as joining learners become voters, in any order.
    */
   pendingVoterSets(states: readonly KnownMemberships[]): (readonly NodeId[])[] {
-    const { placed } = this
-    if (placed === undefined) return []
-    const ahead = states.flatMap(({ memberships }) => memberships.filter(({ index }) => index > placed.index))
-    const voterSets = [placed, ...ahead].flatMap(({ membership }) => voterSetsOf(membership))
-    return [...new Map(voterSets.map((voters) => [voters.join(), voters])).values()]
+    const { logged } = this
+    if (logged === undefined) return []
+
+    const ahead = states.flatMap(({ memberships }) => memberships.filter(({ index }) => index > logged.index))
+    const voterSets = [logged, ...ahead].flatMap(({ membership }) => voterSetsOf(membership))
+    const distinct = new Map(voterSets.map((voters) => [voters.join(), voters]))
+    return [...distinct.values()]
   }
 }
 
@@ -55,16 +62,20 @@ export function quorumOfAll(
   candidates: readonly NodeId[],
   voterSets: readonly (readonly NodeId[])[],
 ): readonly NodeId[] | undefined {
-  const isShort = (voters: readonly NodeId[], core: readonly NodeId[]): boolean =>
+  const lacksMajority = (voters: readonly NodeId[], core: readonly NodeId[]): boolean =>
     core.filter((id) => voters.includes(id)).length < majority(voters.length)
+
+  // Take each candidate that some voter set still needs.
   let core: NodeId[] = []
   for (const id of candidates) {
-    if (voterSets.some((voters) => voters.includes(id) && isShort(voters, core))) core.push(id)
+    if (voterSets.some((voters) => voters.includes(id) && lacksMajority(voters, core))) core.push(id)
   }
-  if (voterSets.length === 0 || voterSets.some((voters) => isShort(voters, core))) return undefined
+  if (voterSets.length === 0 || voterSets.some((voters) => lacksMajority(voters, core))) return undefined
+
+  // A later choice may have made an earlier one unnecessary.
   for (const id of core) {
     const without = core.filter((other) => other !== id)
-    if (!voterSets.some((voters) => isShort(voters, without))) core = without
+    if (!voterSets.some((voters) => lacksMajority(voters, without))) core = without
   }
   return core.toSorted()
 }

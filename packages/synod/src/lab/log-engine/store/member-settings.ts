@@ -2,7 +2,7 @@ import type { Milliseconds, NodeId, RandomState } from '../../../core/index.ts'
 import { defaultMemberOptions, memberTimeouts, type MemberOptions } from '../../../member/index.ts'
 import { chance, pick } from '../../../simulator/index.ts'
 
-/** The randomly generated member settings. */
+/** The randomly drawn settings of a simulated run's members. `entries`, `keepEntries` and `chunkBytes` are for snapshots. */
 export interface DrawnForMembers {
   readonly electionTimeoutMin: number
   readonly entries: number
@@ -47,7 +47,9 @@ export function drawPriorities(
   nodes: readonly NodeId[],
 ): { readonly leaderPriorities?: Record<NodeId, number> } {
   if (!chance(stream, 1 / 3)) return {}
-  return { leaderPriorities: Object.fromEntries([...nodes, 'n1'].map((id) => [id, pick(stream, [0, 1, 2])])) }
+
+  const entries = [...nodes, 'n1'].map((id) => [id, pick(stream, [0, 1, 2])] as const)
+  return { leaderPriorities: Object.fromEntries(entries) }
 }
 
 /** Draws the options in which the server and `replicate()` differ. */
@@ -57,13 +59,10 @@ export function withHostOptions(
   { isByzantine }: { readonly isByzantine: boolean },
 ): Partial<MemberOptions> {
   const { snapshots = defaultMemberOptions.snapshots } = options
-  return {
-    ...options,
-    acknowledgesFirst: !isByzantine && chance(stream, 0.5),
-    snapshots: {
-      ...snapshots,
-      piecesPerTurn: pick(stream, [1, snapshots.piecesPerTurn]),
-      ...(chance(stream, 0.5) && { replayTime: pick(stream, [50, 500, 5000]) }),
-    },
-  }
+
+  const acknowledgesFirst = !isByzantine && chance(stream, 0.5)
+  const drawnSnapshots = { ...snapshots, piecesPerTurn: pick(stream, [1, snapshots.piecesPerTurn]) }
+  if (chance(stream, 0.5)) drawnSnapshots.replayTime = pick(stream, [50, 500, 5000])
+
+  return { ...options, acknowledgesFirst, snapshots: drawnSnapshots }
 }

@@ -8,7 +8,7 @@ export interface WatchedMember {
 }
 
 /** A member's process as it was after its previous event. */
-interface Seen {
+interface Previous {
   readonly member: WatchedMember
   term: Term
   leading: boolean
@@ -21,10 +21,16 @@ interface Seen {
   readonly onceDurable: Map<Moment, number>
 }
 
-/** Derives the moments and roles for strikes from the members' status, so it works with every engine. */
+/**
+ * Finds the moments at which the simulator can strike. A strike is a fault that is triggered by a moment, such as "a
+ * leader was just elected", and is aimed at a role, such as the leader or a voter that is leaving.
+ *
+ * `StruckStore` calls `observe` after each event. Moments and roles are derived from changes in the members' status
+ * alone, so this works with every engine.
+ */
 export class Moments {
   listener: ((moment: Moment, id: NodeId) => void) | undefined
-  private readonly seen = new Map<NodeId, Seen>()
+  private readonly seen = new Map<NodeId, Previous>()
   /** The members' roles in each membership that was logged or committed, as text. */
   private readonly logged = new Set<string>()
   private readonly committed = new Set<string>()
@@ -57,9 +63,9 @@ export class Moments {
     }
   }
 
-  private started(id: NodeId, member: WatchedMember): Seen {
+  private started(id: NodeId, member: WatchedMember): Previous {
     const { term, lastIndex, snapshot } = member.status
-    const seen: Seen = {
+    const seen: Previous = {
       member,
       term,
       leading: false,
@@ -76,7 +82,7 @@ export class Moments {
     return seen
   }
 
-  private observeElection(id: NodeId, seen: Seen): void {
+  private observeElection(id: NodeId, seen: Previous): void {
     const { term, leader, leading } = seen.member.status
 
     if (term > this.highestTerm) {
@@ -97,7 +103,7 @@ export class Moments {
     seen.leading = leading
   }
 
-  private observeLog(id: NodeId, seen: Seen): void {
+  private observeLog(id: NodeId, seen: Previous): void {
     const { status, journal } = seen.member
     const { lastIndex, decided, leading, repairing } = status
 
@@ -116,7 +122,7 @@ export class Moments {
     seen.repairing = repairing
   }
 
-  private observeMembership(id: NodeId, seen: Seen): void {
+  private observeMembership(id: NodeId, seen: Previous): void {
     const { membership, committedMembership } = seen.member.status
 
     if (membership !== seen.membership && this.isNew(membership, seen.membership, this.logged, id)) {
@@ -133,7 +139,10 @@ export class Moments {
     seen.committedMembership = committedMembership
   }
 
-  /** The same roles may return, as when a voter is demoted and promoted again. They are then new at the leader. */
+  /**
+   * Whether a membership gives the members new roles, and adds them to `known`. The same roles may return, as when a
+   * voter is demoted and promoted again. They are then new at the leader.
+   */
   private isNew(membership: Membership, before: Membership | undefined, known: Set<string>, id: NodeId): boolean {
     const text = rolesText(membership)
     const isFirst = !known.has(text) && membership.voters.length > 0

@@ -46,9 +46,13 @@ interface Unnoticed {
 }
 
 /**
- * Keeps the reverts of a run within what Synod promises to survive (docs/concepts/failures.md), and checks that a
- * reverted member accepts no witness. Either all other members have heard of something that the copy lacks, or the copy
- * lacks no vote and no entry.
+ * A "revert" is a fault in which a member's disk is replaced by an older copy, as when a virtual machine is restored.
+ * Each member saves a watermark of how far each peer's journal had got. A peer whose watermark is beyond the copy is a
+ * "witness": when they connect, the reverted member must notice its loss.
+ *
+ * This class keeps the reverts of a simulated run within what Synod promises to survive (docs/concepts/failures.md).
+ * Either all other members are witnesses, or the copy lacks no vote and no entry. It also checks that a reverted member
+ * never accepts a connection from a witness and carries on.
  */
 export class Reverts {
   private readonly context: RevertsContext
@@ -64,6 +68,7 @@ export class Reverts {
     this.members.set(id, member)
   }
 
+  /** Whether this member was reverted and has not recorded that yet. Once it has, the revert is forgotten. */
   isUnnoticed(id: NodeId): boolean {
     if (id !== this.unnoticed?.id) return false
     if (this.members.get(id)?.watermarks?.saved?.isReverted === true) this.unnoticed = undefined
@@ -104,7 +109,9 @@ export class Reverts {
    */
   private restartIfRepairing(id: NodeId): void {
     const member = this.members.get(id)
-    if (member?.watermarks?.history.runs.length !== 0 || member.journal.durable === 0) return
+    const isRepairing = member?.watermarks?.history.runs.length === 0 && member.journal.durable !== 0
+    if (!isRepairing) return
+
     this.unnoticed = undefined
 
     const { world } = this.context
@@ -115,7 +122,10 @@ export class Reverts {
     })
   }
 
-  /** See `SubjectRun.diskCopied`. The revert waits until every peer is a witness. */
+  /**
+   * Called when a disk is copied. Returns a function that the simulator calls to ask whether it may revert to the copy
+   * now. That is so once every peer is a witness.
+   */
   diskCopied(id: NodeId): () => boolean {
     const place = this.placeOfCopy(id)
     if (place === undefined) return () => false
@@ -123,7 +133,7 @@ export class Reverts {
     return () => this.areAllWitnesses(id, place) && this.revert(id, place, { isHarmless: false })
   }
 
-  /** See `StrikeTarget.diskCopied`. One witness is enough, if the engine has persisted nothing since the copy. */
+  /** Like `diskCopied`, for a strike. One witness is enough, if the engine has persisted nothing since the copy. */
   diskCopiedWhileDown(id: NodeId): () => boolean {
     const { context } = this
     const place = this.placeOfCopy(id)

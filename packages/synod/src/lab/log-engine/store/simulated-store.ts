@@ -29,7 +29,7 @@ export class SimulatedStore extends ReplicatedStore {
   }
 
   override applyInSteps(...command: Parameters<ReplicatedStore['applyInSteps']>): boolean {
-    const control = command[3]
+    const [, , , control] = command
     if (this.stalls > 0 && control !== undefined) {
       this.stalled = { command, resume: control.block('storage') }
       return true

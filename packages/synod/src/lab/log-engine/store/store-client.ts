@@ -38,7 +38,11 @@ interface StoreAccess {
   read(context: StoreContext): void
 }
 
-/** Clients of the replicated store, with the operations of its history model. Their history is recorded. */
+/**
+ * The clients of a simulated store. The linearizability checker has its own model of the store, with string keys and
+ * values. This class translates that model's operations for a real member, translates the results back, and records
+ * both in the history that is checked at the end of the run.
+ */
 export class StoreClients {
   readonly recorder: Recorder<StoreOperation, StoreResult> = new Recorder('store')
   private readonly now: () => number
@@ -53,7 +57,7 @@ export class StoreClients {
     this.now = now
   }
 
-  /** The operation's puts attach their keys to `lease`. */
+  /** Sends an operation to a member, and calls `answer` at most once. Its puts attach their keys to `lease`. */
   submit(
     access: StoreAccess,
     machine: ReplicatedStore,
@@ -63,6 +67,7 @@ export class StoreClients {
     lease: bigint = 0n,
   ): void {
     this.recorder.invoke(client, this.now(), operation)
+
     const settle = (outcome: Answer, response: string, record: () => void): void => {
       // The client has stopped waiting.
       if (this.waiting.get(client) !== context) return
@@ -74,18 +79,22 @@ export class StoreClients {
       settle('ok', JSON.stringify(result), () => this.recorder.ok(client, this.now(), result))
     const rejected = (response: string, reason: string): void =>
       settle('rejected', response, () => this.recorder.rejected(client, this.now(), reason))
+
     const context: StoreContext = {
-      applied: (result) =>
-        result === errors.leaseNotFound ? rejected(errors.leaseNotFound.message, 'lost-lease') : ok(resultOf(result)),
+      applied: (result) => {
+        if (result === errors.leaseNotFound) rejected(errors.leaseNotFound.message, 'lost-lease')
+        else ok(resultOf(result))
+      },
       readable: () => {
         assert(operation.type === 'get', 'only a get uses the read path')
         ok(rangeIn(machine.store, operation))
       },
-      failed: (error: Failure) =>
-        error instanceof Rejected
-          ? rejected(error.message, error.detail.code)
-          : settle('unknown', error.message, () => this.recorder.unknown(client, this.now(), error.detail.code)),
+      failed: (error: Failure) => {
+        if (error instanceof Rejected) rejected(error.message, error.detail.code)
+        else settle('unknown', error.message, () => this.recorder.unknown(client, this.now(), error.detail.code))
+      },
     }
+
     this.waiting.set(client, context)
     if (operation.type === 'get') access.read(context)
     else access.submit(encoded(operation, lease), context)
@@ -110,9 +119,11 @@ export class StoreClients {
   changed(id: NodeId, revision: number, changes: readonly KeyValue[]): string | undefined {
     const all = changes.map(changeOf)
     const text = JSON.stringify(all)
+
     const known = this.revisions.get(revision)
     if (known !== undefined)
       return known === text ? undefined : `revision ${revision} is ${text} on ${id}, and was ${known} elsewhere`
+
     this.revisions.set(revision, text)
     this.onRevision?.(revision, all)
     this.recorder.observed(this.now(), revision, all)
@@ -127,7 +138,7 @@ export function changeOf(kv: KeyValue): Change {
 
 const out = new Writer()
 
-/** Valid until the next call: the member copies it. */
+/** Encodes an operation. The result is valid until the next call, which is enough because the member copies it. */
 function encoded(operation: StoreOperation, lease: bigint): Uint8Array {
   out.reset()
   encodeOperation(out, operationOf(operation, lease))
@@ -138,6 +149,7 @@ function operationOf(operation: StoreOperation, lease: bigint): Operation {
   if (operation.type === 'compact') return { type: 'compact', revision: operation.revision, physical: false }
   if (operation.type === 'observe' || operation.type === 'within')
     throw new TypeError(`${operation.type} is not a client operation`)
+
   const request = requestOf(operation, lease)
   if (request === undefined || request.type === 'range') throw new TypeError('a read is not replicated')
   if (request.type === 'txn') {
@@ -169,8 +181,8 @@ function requestOf(operation: StoreRequest, lease: bigint): RequestOp {
       return {
         type: 'txn',
         compare: operation.compare.map(compareOf),
-        success: operation.success.map((one) => requestOf(one, lease)),
-        failure: operation.failure.map((one) => requestOf(one, lease)),
+        success: operation.success.map((request) => requestOf(request, lease)),
+        failure: operation.failure.map((request) => requestOf(request, lease)),
       }
   }
 }

@@ -6,29 +6,29 @@ import { defaultMemberOptions, writeContact, type MemberOptions } from '../../..
 import { declareCheck, roundTripWithProgress, virtualDigests } from '../../../simulator/index.ts'
 import type { Answer, Check, Plan, RunContext, Service, Situation, SubjectRun } from '../../../simulator/index.ts'
 import { Budget, type ReplicatedStore, type StoreContext, type StoreObserver } from '../../../store/index.ts'
-import { MembershipChangesCheck } from '../checks/membership-changes-check.ts'
-import { DecidedMembership, type KnownMemberships } from './decided-membership.ts'
-import { changesOf, type EngineAdminOperation } from './admin-operations.ts'
+import { removedStopped } from '../../raft/situations.ts'
 import { noHoleWithoutDamage, nothingUnwritten, type MayRepair } from '../checks/durability-invariants.ts'
 import type { HistoryJudge } from '../checks/judge-history.ts'
-import { removedStopped } from '../../raft/situations.ts'
-import { settingsOf } from '../old-replay-files.ts'
+import { MembershipChangesCheck } from '../checks/membership-changes-check.ts'
 import { PlacementCheck } from '../checks/placement-check.ts'
 import { QuorumAfterChange } from '../checks/quorum-after-change.ts'
 import { ReadCheckedMember } from '../checks/read-checked-member.ts'
 import { ReadChecks } from '../checks/read-checks.ts'
 import { checkReleasedVoters } from '../checks/released-voters.ts'
+import { checkNames, declareStoreChecks } from '../checks/store-checks.ts'
+import { StoreLiveness } from '../checks/store-liveness.ts'
+import { ToleranceCheck } from '../checks/tolerance-check.ts'
+import { countingDurable } from '../engine-observer.ts'
+import { settingsOf } from '../old-replay-files.ts'
+import type { ObservedEngine, StoreMember, StoreSettings, TestedEngine } from '../tested-engine.ts'
+import type { WatchesAndLocks } from '../watches-and-locks/watches-and-locks.ts'
+import { changesOf, type EngineAdminOperation } from './admin-operations.ts'
+import { DecidedMembership, type KnownMemberships } from './decided-membership.ts'
 import { Reverts } from './reverts.ts'
 import { SimulatedStore } from './simulated-store.ts'
-import { checkNames, declareStoreChecks } from '../checks/store-checks.ts'
 import { StoreClients } from './store-client.ts'
-import { StruckStore } from './struck-store.ts'
-import { StoreLiveness } from '../checks/store-liveness.ts'
 import { pace } from './store-workload.ts'
-import type { ObservedEngine, StoreMember, StoreSettings, TestedEngine } from '../tested-engine.ts'
-import { countingDurable } from '../engine-observer.ts'
-import { ToleranceCheck } from '../checks/tolerance-check.ts'
-import type { WatchesAndLocks } from '../watches-and-locks/watches-and-locks.ts'
+import { StruckStore } from './struck-store.ts'
 
 /** The maximum number of learners in runs with admin operations. */
 const learnersMax = 3
@@ -44,21 +44,28 @@ function amongHonest<Node extends MayRepair>(invariant: Invariant<Node>, liars: 
   return {
     ...invariant,
     watch: () => {
-      const look = invariant.watch()
+      const checkInvariant = invariant.watch()
       let honest: readonly Node[] = []
-      let seen = 0
+      let nodeCount = 0
       return (node, nodes) => {
         if (liars.has(node.id)) return undefined
         // A run only ever adds nodes.
-        if (nodes.length !== seen) honest = nodes.filter(({ id }) => !liars.has(id))
-        seen = nodes.length
-        return look(node, honest)
+        if (nodes.length !== nodeCount) honest = nodes.filter(({ id }) => !liars.has(id))
+        nodeCount = nodes.length
+        return checkInvariant(node, honest)
       }
     },
   }
 }
 
-/** One run of a log engine inside production members, with the store and its clients. */
+/**
+ * One simulated run of a log engine (Raft, Multi-Paxos or PBFT) inside production members, with the store and its
+ * clients. The simulator calls it through `SubjectRun`: to create each member's process, to submit operations, after
+ * each event, and for the final checks. This class wires the parts together, and the checks are in `../checks`.
+ *
+ * In a plan, `errands` are the admin operations, and `strikes` are faults that are aimed at a particular moment.
+ * `liars` are the Byzantine members.
+ */
 export class StoreRun<Message, Durable, Node extends MayRepair> implements SubjectRun<
   StoreMember<Message, Durable>,
   Node
@@ -76,6 +83,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   private readonly settings: StoreSettings
   private readonly stage: RunContext<StoreMember<Message, Durable>>
   private readonly judgeHistory: HistoryJudge
+  /** Each node's engine as the invariants see it, across restarts. */
   private readonly observed = new Map<NodeId, ObservedEngine<Message, Durable, Node>>()
   private readonly machines = new Map<NodeId, ReplicatedStore>()
   private readonly clients: StoreClients
@@ -99,12 +107,15 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     this.storesAgree = declareCheck(stage, checkNames.stores)
     this.tested = tested
     this.liars = new Set(tested.liars)
+
     const invariants = [
       ...tested.invariants,
       nothingUnwritten,
       noHoleWithoutDamage((id) => stage.world.node(id).disk.isDamaged),
     ]
-    this.invariants = this.liars.size === 0 ? invariants : invariants.map((one) => amongHonest(one, this.liars))
+    this.invariants =
+      this.liars.size === 0 ? invariants : invariants.map((invariant) => amongHonest(invariant, this.liars))
+
     this.plan = plan
     this.reverts = new Reverts({
       world: stage.world,
@@ -113,6 +124,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       persisted: (id) => this.observed.get(id)?.persisted ?? 0,
     })
     this.strikeTarget = plan.strikes && new StruckStore(stage.world, this.reverts, this.liars)
+
     this.settings = settingsOf(plan) as StoreSettings
     const { electionTimeout, watermarks } = { ...defaultMemberOptions, ...this.settings.member }
     this.roundTripMax = roundTripWithProgress(electionTimeout)
@@ -127,9 +139,11 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
         placement.run()
       }
     }
+
     this.stage = stage
     this.readChecks = this.createReadChecks()
     this.judgeHistory = judgeHistory
+
     this.clients = new StoreClients(stage.now)
     if (this.settings.watchesAndLocks === true) {
       const Clients = present(ExtraClients, 'watchesAndLocks requires a subject that was created with these clients')
@@ -137,16 +151,22 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     }
     this.liveness = this.createLiveness()
 
-    const { nodes } = stage.world
-    const isStopped = (): boolean => [...nodes.values()].some(({ halted }) => halted?.code === 'removed')
-    const stopped = { name: removedStopped, watch: () => isStopped }
+    this.situations = this.createSituations()
+  }
+
+  /** Returns the coverage goals: the engine's own, and those that only the run can see. */
+  private createSituations(): readonly Situation<Node>[] {
     const repairDemanded = {
       name: 'a bare quorum had to finish a repair',
       watch: () => () => this.liveness.demandedRepairs.length > 0,
     }
-    const situations = [...tested.situations, repairDemanded]
-    const { membershipSituations } = tested
-    this.situations = plan.errands.length === 0 ? situations : [...situations, ...membershipSituations, stopped]
+    const situations = [...this.tested.situations, repairDemanded]
+    if (this.plan.errands.length === 0) return situations
+
+    const { nodes } = this.stage.world
+    const isStopped = (): boolean => [...nodes.values()].some(({ halted }) => halted?.code === 'removed')
+    const stopped = { name: removedStopped, watch: () => isStopped }
+    return [...situations, ...this.tested.membershipSituations, stopped]
   }
 
   private createLiveness(): StoreLiveness<Message, Durable> {
@@ -189,23 +209,27 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     })
   }
 
+  /** Creates a member's process, at its first start or after a crash. */
   member(id: NodeId, ports: Ports, diskId: string): StoreMember<Message, Durable> {
     const observed = this.observed.get(id) ?? this.tested.observe(id, this.settings)
     this.observed.set(id, observed)
-    // The invariants would report what the fault itself has removed, so they keep their last view of such a member.
+    // The invariants would report what a revert itself has removed, so they keep their last view of a reverted member.
     const running = this.reverts.hasUnnoticedLoss(id) ? this.tested.observe(id, this.settings) : observed
+
     const { engine } = this.tested
     const machine = new SimulatedStore(
       () => this.stage.world.spendApplyTime(id),
       engine.faultModel.isByzantine ? new Budget() : undefined,
     )
     this.machines.set(id, machine)
+
     const agreement: StoreObserver = {
       changed: (revision, changes) => {
         const broken = this.liars.has(id) ? undefined : this.clients.changed(id, revision, changes)
         if (broken !== undefined) this.storesAgree.fail(broken)
       },
     }
+
     const options = this.settings.member
     const parts = memberPartsOf<Message, Durable, StoreContext>({
       engine: {
@@ -228,6 +252,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
         diskId: this.namedDisk(id) ?? diskId,
       },
     })
+
     const frameSent = (): number => this.stage.world.node(id).lastFrameSent
     const member: StoreMember<Message, Durable> = new ReadCheckedMember(parts, this.readChecks, frameSent)
     machine.observe(agreement, ...(this.extraClients?.began(id, member, machine) ?? []))
@@ -240,18 +265,21 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   private bootstrapOf(id: NodeId): Pick<MemberIdentity, 'membership' | 'introducers'> {
     const { nodes } = this.plan
     if (nodes.includes(id)) {
-      const named = nodes.flatMap((one) => {
-        const disk = this.namedDisk(one)
-        return disk === undefined ? [] : [[one, writeContact({ disk })] as const]
-      })
-      return { membership: simpleMembership(nodes, Object.fromEntries(named)) }
+      const contacts: Record<NodeId, string> = {}
+      for (const node of nodes) {
+        const disk = this.namedDisk(node)
+        if (disk !== undefined) contacts[node] = writeContact({ disk })
+      }
+      return { membership: simpleMembership(nodes, contacts) }
     }
+
     const { newest } = this.decided
     const members = newest === undefined ? nodes : membersOf(newest)
-    return { introducers: Object.fromEntries(members.filter((other) => other !== id).map((other) => [other, ''])) }
+    const peers = members.filter((other) => other !== id)
+    return { introducers: Object.fromEntries(peers.map((peer) => [peer, ''])) }
   }
 
-  /** A replaced disk's ID differs from the one in the initial membership. */
+  /** Returns the disk ID that the initial membership lists for a node, unless it lists none or the disk was replaced. */
   private namedDisk(id: NodeId): string | undefined {
     const { world } = this.stage
     const isNamed = this.settings.disksNamed === true && this.plan.nodes.includes(id)
@@ -263,6 +291,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     return observed === undefined || observed.incarnation === 0 ? undefined : observed.node
   }
 
+  /** Called after each event at a node. Returns false if the invariants need not be checked again. */
   changed(id: NodeId): boolean {
     this.reverts.changed(id)
     this.readChecks.observe(id)
@@ -282,7 +311,10 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const { member } = this.stage.world.node(id)
     const machine = present(this.machines.get(id), `${id} has a store`)
     if (member === undefined) return
-    if (this.liars.has(id)) return answer('rejected', 'it lies')
+    if (this.liars.has(id)) {
+      answer('rejected', 'it lies')
+      return
+    }
 
     const request = operation as StoreOperation
     this.clients.submit(member, machine, client, request, (how, response) => {
@@ -294,22 +326,33 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   administer(id: NodeId, operation: unknown, answer: (how: Answer) => void): void {
     const { member } = this.stage.world.node(id)
     if (member === undefined) return
+
     const request = operation as EngineAdminOperation
     const { leader, membership } = member.status
     if (request.type === 'transfer') {
       const to = request.of.find((voter) => voter !== leader && membership.voters.includes(voter))
-      return this.transfer(leader ?? id, to, answer)
+      this.transfer(leader ?? id, to, answer)
+      return
     }
+
     const isDown = (other: NodeId): boolean => !this.stage.world.isUp(other)
     const changes = changesOf(request, { leader, membership, isDown })
-    if (changes.length === 0) return answer('rejected')
+    if (changes.length === 0) {
+      answer('rejected')
+      return
+    }
+
     this.changes.asked(changes)
-    const answered = this.quorum?.requested(changes)
+    const reportToQuorumCheck = this.quorum?.requested(changes)
     member.change(changes, (outcome) => {
-      const how = 'membership' in outcome ? 'ok' : outcome instanceof Rejected ? 'rejected' : 'unknown'
-      if ('membership' in outcome) checkReleasedVoters(this.stage, changes, outcome.index)
+      let how: Answer = outcome instanceof Rejected ? 'rejected' : 'unknown'
+      if ('membership' in outcome) {
+        how = 'ok'
+        checkReleasedVoters(this.stage, changes, outcome.index)
+      }
+
       this.changes.answered(changes, how)
-      answered?.(how)
+      reportToQuorumCheck?.(how)
       answer(how)
     })
   }
@@ -317,7 +360,11 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   /** Sends a leadership transfer to the node that the contacted member considers the leader. */
   private transfer(leader: NodeId, to: NodeId | undefined, answer: (how: Answer) => void): void {
     const { world } = this.stage
-    if (!world.isUp(leader)) return answer('rejected')
+    if (!world.isUp(leader)) {
+      answer('rejected')
+      return
+    }
+
     // The node may crash before it handles the request.
     world.schedule.after(10 * pace, () => answer('unknown'))
     world.act(leader, () => answer(world.node(leader).member?.transfer(to) === true ? 'ok' : 'rejected'))
@@ -331,6 +378,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     return this.reverts.diskCopied(id)
   }
 
+  /** Whether a member has a valid cause to halt with this error code. */
   mayHalt(id: NodeId, code: string): boolean {
     // An adversary that took its own forgeries for a revert would stop attacking.
     if (this.liars.has(id) && code !== 'reverted') return true
@@ -396,11 +444,15 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const sums = new Map<string, string>()
     for (const [id, machine] of this.machines) {
       if (this.liars.has(id) || this.stage.world.node(id).member === undefined) continue
+
       const hash = machine.store.hashKv(0)
-      if ('type' in hash) continue
+      const isError = 'type' in hash
+      if (isError) continue
       let sum: number | undefined
       while (sum === undefined) sum = hash.step(1024 * 1024)
+
       const at = `${machine.store.revision} compacted ${machine.store.compacted}`
+
       if (sums.has(at)) this.storesAgree.inForce()
       const known = sums.get(at) ?? `${sum}`
       sums.set(at, known)

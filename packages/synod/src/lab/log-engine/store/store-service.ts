@@ -7,6 +7,7 @@ import { encodeOperation, type StoreContext } from '../../../store/index.ts'
 const largeWrites = 100
 
 interface ServiceTraits {
+  /** The number of healthy voters beyond a quorum. */
   readonly spare: number
   /** False if leadership may move without a fault. */
   readonly isLeaderStable: boolean
@@ -15,7 +16,10 @@ interface ServiceTraits {
   readonly commandsPerSync: number
 }
 
-/** The members of a replicated store as a service that is written to during an outage or a slowdown. */
+/**
+ * Presents the members of a simulated store as a `Service`. The simulator writes to it during an outage or a slowdown,
+ * and checks how soon the writes succeed.
+ */
 export function storeService<Message, Durable>(
   world: World<MemberWithLeases<Message, Durable, StoreContext>>,
   members: readonly NodeId[],
@@ -24,7 +28,8 @@ export function storeService<Message, Durable>(
   const member = (id: NodeId): MemberWithLeases<Message, Durable, StoreContext> =>
     present(world.node(id).member, `${id} runs`)
   let acknowledged = 0
-  const leader = members.map((id) => member(id).status.leader).find((one) => one !== undefined)
+
+  const leader = members.map((id) => member(id).status.leader).find((known) => known !== undefined)
   const term = Math.max(...members.map((id) => member(id).status.term))
   const followsFirstLeader = (id: NodeId): boolean => {
     const { status } = member(id)

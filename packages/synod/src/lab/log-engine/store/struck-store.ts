@@ -10,7 +10,11 @@ import type { SimulatedStore } from './simulated-store.ts'
 /** More reads would only join those that wait. */
 const readsInFlightMax = 6
 
-/** The members of a replicated store as the target of strikes. */
+/**
+ * The members of a simulated store as the target of strikes. A strike is a fault that the simulator triggers at a
+ * particular moment, such as just after an election. This class reports those moments, and performs the steps of a
+ * strike that need access to a member.
+ */
 export class StruckStore<Message, Durable> implements StrikeTarget {
   readonly moments: Moments = new Moments()
   private readonly world: World<MemberWithLeases<Message, Durable, StoreContext>>
@@ -59,6 +63,7 @@ export class StruckStore<Message, Durable> implements StrikeTarget {
     )
   }
 
+  /** Stalls a member's store. Returns the function that ends the stall. */
   stallApply(id: NodeId): () => void {
     const { world } = this
     const store = present(this.stores.get(id), `${id} has started`)
@@ -70,7 +75,7 @@ export class StruckStore<Message, Durable> implements StrikeTarget {
     }
   }
 
-  /** The result is not needed, because `ReadChecks` checks every read that a member serves. */
+  /** Starts a read. Its result is not needed, because `ReadChecks` checks every read that a member serves. */
   read(id: NodeId): void {
     const { world } = this
     if (this.liars.has(id)) return

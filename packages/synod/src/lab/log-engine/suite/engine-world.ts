@@ -49,15 +49,19 @@ export const electionTimeout: Milliseconds = 100
 export interface EngineWorldOptions {
   readonly seed: number
   readonly members: readonly NodeId[]
+  /** The time that a message takes. */
   readonly delay: readonly [number, number]
+  /** The time that a disk sync takes. */
   readonly sync: readonly [number, number]
   /** Messages lost per thousand. */
   readonly lost: number
+  /** Messages duplicated per thousand. */
   readonly duplicated: number
   /** How long deferrable messages are delayed. Unlike on a real member, other traffic does not flush them earlier. */
   readonly newsDelay: Milliseconds
 }
 
+/** A message in flight. Packets that are due at the same time arrive in their `order`. */
 interface Packet<Message> {
   readonly at: number
   readonly order: number
@@ -98,10 +102,14 @@ export interface EngineMember<State, Message, Durable> extends EngineNode<State>
   shadow: LogEngine<State, Message, Durable>
   up: boolean
   incarnation: number
+  /** All records that the engine has persisted. The first `synced` of them are durable. */
   journal: Durable[]
   synced: number
+  /** The sync in progress: when it began, when it ends, and how many records are durable then. */
   syncing: { readonly from: number; readonly at: number; through: number } | undefined
+  /** Outgoing messages that wait until the first `after` records are durable. */
   held: { readonly after: number; readonly to: NodeId; readonly message: Message }[]
+  /** The deadline of each timer. */
   readonly timers: Map<TimerName, number>
   machine: Machine
   /** Snapshots that the engine has requested, and whose completion has not been reported yet. */
@@ -112,20 +120,25 @@ export interface EngineMember<State, Message, Durable> extends EngineNode<State>
 }
 
 /**
- * A few members of any log engine on virtual disks, links and clocks. All invariants are checked after every event. The
- * same seed gives the same run.
+ * A small simulator for log engines alone, without members, journals or a store. It runs a few engines on virtual disks,
+ * links and clocks, and checks all invariants after every event. The same seed gives the same run.
+ *
+ * A test drives it directly: it calls `startAll`, acts with `propose`, `crash` or `partition`, and lets time pass with
+ * `run` or `until`. The conformance suite (`logEngineClaims`) and the random runs (`playRandomly`) are built on it.
  */
 export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, Node = unknown> {
   readonly parts: LogEngineParts<State, Message, Durable, Node>
   options: EngineWorldOptions
   readonly members: Map<NodeId, EngineMember<State, Message, Durable>> = new Map()
+  /** The links that are cut, each written as `from>to`. */
   readonly cut: Set<string> = new Set()
   readonly random: RandomState
   now: number = 0
   /** The read index of each completed read, by ID. Abandoned reads are in `dropped`. */
   readonly answered: Map<number, Index> = new Map()
-  /** The receivers of deferrable messages. */
+  /** The receivers of deferrable messages, which are notifications that no client waits for. */
   readonly news: NodeId[] = []
+  /** The IDs of the reads that an engine has abandoned. */
   readonly dropped: Set<number> = new Set()
   /** The number of snapshots installed. */
   installed: number = 0
@@ -142,6 +155,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
   private order: number = 0
   private readonly nodes = new Map<NodeId, Node>()
   private watches: readonly { readonly name: string; readonly watch: Watch<Node> }[]
+  /** For each read in flight, its member, and the index that was decided when it began. */
   private readonly readFloors = new Map<number, { readonly id: NodeId; readonly floor: Index }>()
 
   constructor(
@@ -152,6 +166,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     this.options = { seed: 1, delay: [1, 1], sync: [1, 1], lost: 0, duplicated: 0, newsDelay: 0, ...options }
     this.random = seeded(this.options.seed)
     this.watches = parts.invariants.map(({ name, watch }) => ({ name, watch: watch() }))
+
     for (const id of this.options.members) this.install(id, simpleMembership(this.options.members))
   }
 
@@ -172,6 +187,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     const bootstrap = engine.bootstrap(membership)
     const shadow = create()
     shadow.restore(bootstrap)
+
     const member: EngineMember<State, Message, Durable> = {
       id,
       engine,
@@ -194,6 +210,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
       unreadable: new Set(),
       snapshotUnreadable: false,
     }
+
     this.members.set(id, member)
     this.nodes.set(id, this.parts.look(member))
   }
@@ -206,6 +223,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     return this.member(id).engine
   }
 
+  /** Returns the environment of a member's engine, which connects it to the virtual disk, links and clock. */
   private environment(id: NodeId): EngineEnvironment<Message, Durable> & TakesSnapshots {
     const member = (): EngineMember<State, Message, Durable> => this.member(id)
     return {
@@ -240,6 +258,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
       led: (by, term) => this.listen({ type: 'led', node: id, by, term }),
       readable: (read, index) => {
         const { floor } = present(this.readFloors.get(read), `read ${read} was not requested, or completed twice`)
+
         this.readFloors.delete(read)
         assert(
           index >= floor,
@@ -255,9 +274,11 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
       },
       reconfigured: (membership, index) => this.listen({ type: 'reconfigured', node: id, membership, index }),
       install: (snapshot) => {
-        member().machine = copyOf(
-          present(this.snapshots.get(snapshot.index), 'an installed snapshot must have been taken by some member'),
+        const taken = present(
+          this.snapshots.get(snapshot.index),
+          'an installed snapshot must have been taken by some member',
         )
+        member().machine = copyOf(taken)
         this.installed++
         this.listen({ type: 'installed', node: id, snapshot })
       },
@@ -268,15 +289,26 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     }
   }
 
-  private transmit(from: NodeId, to: NodeId, message: Message, later: Milliseconds = 0): void {
-    const push = (at: number): void => void this.packets.push({ at, order: this.order++, from, to, message })
-    if (from === to) return push(this.now)
+  private transmit(from: NodeId, to: NodeId, message: Message, extraDelay: Milliseconds = 0): void {
+    const deliverAt = (at: number): void => {
+      this.packets.push({ at, order: this.order, from, to, message })
+      this.order++
+    }
+
+    // A message to oneself is neither delayed nor lost.
+    if (from === to) {
+      deliverAt(this.now)
+      return
+    }
+
     const chance = (thousandths: number): boolean => thousandths > 0 && choose(this.random, 1000) < thousandths
     const lost = this.cut.has(`${from}>${to}`) || !this.members.has(to) || chance(this.options.lost)
     this.listen({ type: 'sent', from, to, message, lost })
     if (lost) return
-    for (let copies = chance(this.options.duplicated) ? 2 : 1; copies > 0; copies--)
-      push(this.now + later + this.draw(this.options.delay) + this.slow({ from, to, message }))
+
+    const copies = chance(this.options.duplicated) ? 2 : 1
+    for (let copy = 0; copy < copies; copy++)
+      deliverAt(this.now + extraDelay + this.draw(this.options.delay) + this.slow({ from, to, message }))
   }
 
   private draw([min, max]: readonly [number, number]): number {
@@ -285,9 +317,11 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
 
   private beginSync(member: EngineMember<State, Message, Durable>): void {
     const { syncing, journal } = member
+
     // Everything that one tick writes is synced together.
     if (syncing?.from === this.now) syncing.through = journal.length
     if (syncing !== undefined || member.synced === journal.length) return
+
     const time = this.draw(this.syncOf.get(member.id) ?? this.options.sync)
     member.syncing = { from: this.now, at: this.now + time, through: journal.length }
   }
@@ -296,9 +330,11 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     for (const record of member.journal.slice(member.synced, through)) member.shadow.restore(record)
     member.synced = through
     member.syncing = undefined
+
     const due = member.held.filter(({ after }) => after <= through)
     member.held = member.held.filter(({ after }) => after > through)
     for (const { to, message } of due) this.transmit(member.id, to, message)
+
     this.beginSync(member)
   }
 
@@ -307,13 +343,16 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     engine.compact(snapshot, snapshot.index)
   }
 
+  /** Starts a member with new engines, which recover their state from its journal. */
   start(id: NodeId): void {
     const member = this.member(id)
     assert(!member.up, `${id} is already running`)
+
     member.up = true
     member.incarnation++
     member.engine = this.parts.create(this.environment(id))
     member.shadow = this.parts.create(this.environment(id))
+
     for (const engine of [member.engine, member.shadow]) {
       for (const [position, record] of member.journal.entries()) {
         if (member.unreadable.has(position)) engine.lost('records')
@@ -322,8 +361,10 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
       if (member.snapshotUnreadable) engine.lost('snapshot')
     }
     member.snapshotUnreadable = false
+
     const { snapshot } = member.engine.status
     member.machine = copyOf(this.snapshots.get(snapshot?.index ?? 0) ?? { applied: 0, commands: [] })
+
     member.engine.start()
     this.check()
   }
@@ -336,12 +377,14 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
   crash(id: NodeId, keep = 0): void {
     const member = this.member(id)
     member.up = false
+
     member.journal.length = Math.min(member.journal.length, member.synced + keep)
     member.synced = member.journal.length
     member.syncing = undefined
     member.held = []
     member.taken = []
     member.timers.clear()
+
     for (const [read, asked] of this.readFloors) if (asked.id === id) this.readFloors.delete(read)
   }
 
@@ -350,15 +393,17 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
    * `until`.
    */
   step(until: number, timers = true): boolean {
+    // Find the earliest event. At equal times packets come first, in the order in which they were sent.
     let at = until
     let event: (() => void) | undefined
     let order = Infinity
-    const consider = (when: number, then: () => void, tie = Infinity): void => {
+    const consider = (when: number, run: () => void, tie = Infinity): void => {
       if (when > at || (when === at && event !== undefined && tie >= order)) return
       at = when
       order = tie
-      event = then
+      event = run
     }
+
     for (const packet of this.packets) consider(packet.at, () => this.arrive(packet), packet.order)
     for (const member of this.members.values()) {
       const { syncing } = member
@@ -368,6 +413,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
       for (const [timer, when] of member.timers) consider(when, () => this.fire(member.id, timer))
     }
     if (event === undefined) return false
+
     this.now = Math.max(this.now, at)
     event()
     this.check()
@@ -378,7 +424,8 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     this.packets.splice(this.packets.indexOf(packet), 1)
     const { from, to, message } = packet
     const member = this.member(to)
-    if (member.up && (from === to || !this.cut.has(`${from}>${to}`))) member.engine.receive(message, from)
+    const isCut = from !== to && this.cut.has(`${from}>${to}`)
+    if (member.up && !isCut) member.engine.receive(message, from)
   }
 
   /** Fires a timer now, regardless of its deadline. */
@@ -389,6 +436,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     this.check()
   }
 
+  /** Runs all events of the next `time` milliseconds. */
   run(time: number): void {
     const until = this.now + time
     while (this.step(until));
@@ -408,15 +456,19 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
   /** Runs until `condition` holds. Returns false on timeout. */
   until(condition: () => boolean, timeout: Milliseconds = 100 * electionTimeout, timers = true): boolean {
     const end = this.now + timeout
-    while (!condition()) if (!this.step(end, timers)) return condition()
+    while (!condition()) {
+      const hasStepped = this.step(end, timers)
+      if (!hasStepped) return condition()
+    }
     return true
   }
 
+  /** Proposes a command at a member. Returns whether the member accepted it. */
   propose(id: NodeId, sequence: number, size = 1, origin: NodeId = id): boolean {
     const { up, engine } = this.member(id)
-    const taken = up && engine.propose(commandOf(origin, sequence, size))
+    const isAccepted = up && engine.propose(commandOf(origin, sequence, size))
     this.check()
-    return taken
+    return isAccepted
   }
 
   change(id: NodeId, ...changes: readonly MembershipChange[]): { readonly index: Index } | ChangeRefused {
@@ -429,11 +481,12 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
   read(id: NodeId, read: number): boolean {
     const { up, engine } = this.member(id)
     if (!up) return false
+
     this.readFloors.set(read, { id, floor: this.decided() })
-    const taken = engine.read(read)
-    if (!taken) this.readFloors.delete(read)
+    const isAccepted = engine.read(read)
+    if (!isAccepted) this.readFloors.delete(read)
     this.check()
-    return taken
+    return isAccepted
   }
 
   /** The last index that any member has decided. */
@@ -475,6 +528,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     return leader?.id
   }
 
+  /** Throws if an invariant is violated. */
   private check(): void {
     const nodes = [...this.nodes.values()]
     for (const { name, watch } of this.watches) {

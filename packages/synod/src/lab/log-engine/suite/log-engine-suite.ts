@@ -8,6 +8,10 @@ import {
 } from '../../../core/index.ts'
 import { electionTimeout, EngineWorld, type EngineWorldOptions, type LogEngineParts } from './engine-world.ts'
 
+// The conformance suite for log engines. `logEngineClaims` lists the claims, and each has a function below that proves
+// it on a fresh `EngineWorld`. Commands are identified by their sequence numbers. "News" is a deferrable message: one
+// that tells a follower of a decision for which no client is waiting there.
+
 /** A guarantee that every log engine must give, with a test function that throws if the engine breaks it. */
 export interface Claim {
   readonly name: string
@@ -48,72 +52,102 @@ export function logEngineClaims<State, Message, Durable, Node>(
     throw new RangeError(`the log-engine suite needs 3 to ${names.length - 2} members, not ${size}`)
   if (!Number.isInteger(crashStride) || crashStride < 1)
     throw new RangeError(`crashStride must be a positive integer, not ${crashStride}`)
-  const started = (options: Partial<EngineWorldOptions> = {}): World => {
+
+  const startWorld = (options: Partial<EngineWorldOptions> = {}): World => {
     const world = new EngineWorld(parts, { members: names.slice(0, size).split(''), ...options })
     world.startAll()
     return Object.assign(world, { suite })
   }
+
   return [
     {
       name: 'a leader is elected, and what it proposes is decided by all in one order',
-      prove: () => decides(started()),
+      prove: () => proveOneOrder(startWorld()),
     },
     {
       name: 'a member that does not lead refuses, and what is refused is never decided',
-      prove: () => refuses(started()),
+      prove: () => proveFollowersReject(startWorld()),
     },
     {
       name: 'a cluster of one decides by itself',
-      prove: () => alone(started({ members: ['a'] })),
+      prove: () => proveSingleMember(startWorld({ members: ['a'] })),
     },
-    { name: 'a minority decides nothing, and a leader cut off from its quorum goes', prove: () => minority(started()) },
-    { name: 'a leader that was replaced answers no read', prove: () => staleRead(started()) },
-    { name: 'a read is answered with what was decided when it was asked', prove: () => freshRead(started()) },
+    {
+      name: 'a minority decides nothing, and a leader cut off from its quorum goes',
+      prove: () => proveMinorityStalls(startWorld()),
+    },
+    { name: 'a leader that was replaced answers no read', prove: () => proveNoStaleRead(startWorld()) },
+    { name: 'a read is answered with what was decided when it was asked', prove: () => proveFreshReads(startWorld()) },
     {
       name: 'a crash after any event loses nothing that was decided',
-      prove: () => crashAnywhere(started, crashStride),
+      prove: () => proveCrashSafety(startWorld, crashStride),
     },
-    { name: 'a loss of power at all members at once loses nothing that was decided', prove: () => blackout(started()) },
+    {
+      name: 'a loss of power at all members at once loses nothing that was decided',
+      prove: () => proveBlackoutSafety(startWorld()),
+    },
     {
       name: 'a member that lags behind what is compacted is caught up by a snapshot',
-      prove: () => snapshot(started()),
+      prove: () => proveSnapshotCatchUp(startWorld()),
     },
-    { name: 'a member starts again from its snapshot', prove: () => restart(started()) },
+    { name: 'a member starts again from its snapshot', prove: () => proveRestartFromSnapshot(startWorld()) },
     {
       name: 'what is decided is told at once where a client waits, and is news elsewhere',
-      prove: () => news(started()),
+      prove: () => proveDeferredNotifications(startWorld()),
     },
-    { name: 'no hand-over waits for news', prove: () => deferralAndTransfer(started({ newsDelay })) },
-    { name: "no read waits for news, a learner's neither", prove: () => deferralAndReads(started({ newsDelay })) },
-    { name: 'leadership is handed to whom it is meant for', prove: () => transfer(started()) },
-    { name: 'a leader that resigns leads no more, and another one is elected', prove: () => resign(started()) },
-    { name: 'a member is added as a learner, and votes once it has caught up', prove: () => added(started()) },
-    { name: 'a member is removed, and the others go on without it', prove: () => removed(started()) },
-    { name: 'a leader that is removed hands over', prove: () => removedLeader(started()) },
-    { name: 'changes that make no sense are refused, and say why', prove: () => refusedChanges(started()) },
+    { name: 'no hand-over waits for news', prove: () => proveTransferIsNotDeferred(startWorld({ newsDelay })) },
+    {
+      name: "no read waits for news, a learner's neither",
+      prove: () => proveReadsAreNotDeferred(startWorld({ newsDelay })),
+    },
+    { name: 'leadership is handed to whom it is meant for', prove: () => proveTransfer(startWorld()) },
+    {
+      name: 'a leader that resigns leads no more, and another one is elected',
+      prove: () => proveResignation(startWorld()),
+    },
+    {
+      name: 'a member is added as a learner, and votes once it has caught up',
+      prove: () => proveAddition(startWorld()),
+    },
+    { name: 'a member is removed, and the others go on without it', prove: () => proveRemoval(startWorld()) },
+    { name: 'a leader that is removed hands over', prove: () => proveLeaderRemoval(startWorld()) },
+    {
+      name: 'changes that make no sense are refused, and say why',
+      prove: () => proveInvalidChangesRejected(startWorld()),
+    },
     {
       name: 'a member that has lost records serves nothing until its peers have made it whole',
-      prove: () => damaged(started()),
+      prove: () => proveRepair(startWorld()),
     },
-    ...(takesCommands === 'leader' ? [] : claimsOfEveryMember(started)),
+    ...(takesCommands === 'leader' ? [] : claimsOfEveryMember(startWorld)),
   ]
 }
 
 /** Replaces the claims that only a leader serves, and that it steps down when it is cut off. */
-function claimsOfEveryMember(started: () => World): readonly Claim[] {
+function claimsOfEveryMember(startWorld: () => World): readonly Claim[] {
   return [
-    { name: 'every member takes commands, and what is refused is never decided', prove: () => allAccept(started()) },
-    { name: 'every member answers reads with what was decided when they were asked', prove: () => allRead(started()) },
+    {
+      name: 'every member takes commands, and what is refused is never decided',
+      prove: () => proveAllAccept(startWorld()),
+    },
+    {
+      name: 'every member answers reads with what was decided when they were asked',
+      prove: () => proveAllRead(startWorld()),
+    },
     {
       name: 'a minority decides nothing, and what it has taken is decided once it is back',
-      prove: () => minorityReturns(started()),
+      prove: () => proveMinorityReturns(startWorld()),
     },
   ]
 }
 
-const numbers = (from: number, to: number): number[] => Array.from({ length: to - from + 1 }, (_, i) => from + i)
+// Helpers
 
-function leaderOf(world: World): NodeId {
+/** Returns the integers from `from` to `to`, both included. */
+const range = (from: number, to: number): number[] => Array.from({ length: to - from + 1 }, (_, i) => from + i)
+
+/** Runs the world until it has a leader, and returns that leader. */
+function awaitLeader(world: World): NodeId {
   assert(
     world.until(() => world.leader() !== undefined),
     'a leader must be elected',
@@ -131,7 +165,7 @@ function running(world: World): NodeId[] {
 
 /** Returns the member to propose at: the leader, or the members in rotation if all accept commands. */
 function proposerOf(world: World, turn: number): NodeId {
-  if (!allMembersAccept(world)) return leaderOf(world)
+  if (!allMembersAccept(world)) return awaitLeader(world)
   const ids = running(world)
   return present(ids[turn % ids.length], 'a running member')
 }
@@ -145,7 +179,7 @@ function newNodeId(world: World, after = 0): NodeId {
  * Proposes until a member accepts, and waits until all running members have applied the command. Sequence numbers
  * increase as on a real member, with gaps for consent commands.
  */
-function put(world: World, sequence: number): void {
+function commit(world: World, sequence: number): void {
   for (let tries = 0; !world.propose(proposerOf(world, sequence + tries), sequence); tries++) {
     assert(tries < 100, 'a proposal must eventually be accepted')
     world.run(electionTimeout / 10)
@@ -155,12 +189,13 @@ function put(world: World, sequence: number): void {
 
 function awaitApplied(world: World, sequence: number, ids: readonly NodeId[] = running(world)): void {
   assert(
-    world.until(() => ids.every((id) => has(world, id, sequence))),
+    world.until(() => ids.every((id) => hasApplied(world, id, sequence))),
     `all members must apply command ${sequence}`,
   )
 }
 
-function has(world: World, id: NodeId, sequence: number): boolean {
+/** A machine lists a command as its origin, which is one letter, followed by its sequence number. */
+function hasApplied(world: World, id: NodeId, sequence: number): boolean {
   return world.member(id).machine.commands.some((command) => command.slice(1) === `${sequence}`)
 }
 
@@ -168,73 +203,92 @@ function others(world: World, id: NodeId): NodeId[] {
   return [...world.members.keys()].filter((other) => other !== id)
 }
 
-function commands(world: World, id: NodeId): string {
+function appliedCommands(world: World, id: NodeId): string {
   return world.member(id).machine.commands.join()
 }
 
-function decides(world: World): void {
-  for (const sequence of numbers(1, 20)) put(world, sequence)
-  for (const id of world.members.keys()) assert(commands(world, id) === commands(world, 'a'), 'log orders must match')
+// The proofs
+
+function proveOneOrder(world: World): void {
+  for (const sequence of range(1, 20)) commit(world, sequence)
+  for (const id of world.members.keys())
+    assert(appliedCommands(world, id) === appliedCommands(world, 'a'), 'log orders must match')
 }
 
-function refuses(world: World): void {
-  const leader = leaderOf(world)
-  put(world, 1)
+function proveFollowersReject(world: World): void {
+  const leader = awaitLeader(world)
+  commit(world, 1)
+
   for (const id of others(world, leader)) assert(!world.propose(id, 99), `follower ${id} must reject proposals`)
-  put(world, 2)
-  for (const id of world.members.keys()) assert(!has(world, id, 99), 'a rejected command must not be decided')
+
+  commit(world, 2)
+  for (const id of world.members.keys()) assert(!hasApplied(world, id, 99), 'a rejected command must not be decided')
 }
 
 /**
  * Each member proposes a second command while its first is in flight. An engine may accept it or not, but must say
  * which.
  */
-function allAccept(world: World): void {
+function proveAllAccept(world: World): void {
   const ids = running(world)
   for (const [i, id] of ids.entries()) assert(world.propose(id, 1 + i), `${id} must accept a command`)
   const accepted = ids.map((id, i) => world.propose(id, 101 + i))
-  for (const sequence of numbers(1, ids.length)) awaitApplied(world, sequence)
+
+  for (const sequence of range(1, ids.length)) awaitApplied(world, sequence)
   world.run(5 * electionTimeout)
+
   for (const [i, isAccepted] of accepted.entries())
-    assert(has(world, 'a', 101 + i) === isAccepted, 'exactly the accepted commands must be decided')
-  for (const id of ids) assert(commands(world, id) === commands(world, 'a'), 'log orders must match')
+    assert(hasApplied(world, 'a', 101 + i) === isAccepted, 'exactly the accepted commands must be decided')
+  for (const id of ids) assert(appliedCommands(world, id) === appliedCommands(world, 'a'), 'log orders must match')
 }
 
 /** The reader has missed the last decision. The world checks each read index. */
-function allRead(world: World): void {
+function proveAllRead(world: World): void {
   for (const [i, reader] of running(world).entries()) {
     const sequence = 1 + i
     const rest = others(world, reader)
+
     world.partition([reader], rest)
     assert(world.propose(present(rest[0], 'another member'), sequence), 'another member must accept a command')
     awaitApplied(world, sequence, rest)
+
     world.heal()
-    assert(!has(world, reader, sequence) && world.read(reader, sequence), `${reader} must accept a read while it lags`)
+    assert(
+      !hasApplied(world, reader, sequence) && world.read(reader, sequence),
+      `${reader} must accept a read while it lags`,
+    )
     assert(
       world.until(() => world.answered.has(sequence)),
       'the read must complete',
     )
+
     awaitApplied(world, sequence)
   }
 }
 
 /** A member defers deferrable messages, so a message for which a client waits must not be deferrable. */
-function news(world: World): void {
-  const leader = leaderOf(world)
-  put(world, 1)
+function proveDeferredNotifications(world: World): void {
+  const leader = awaitLeader(world)
+  commit(world, 1)
   world.run(electionTimeout)
-  const [waiting = '', other = ''] = others(world, leader)
+  const followers = others(world, leader)
+  const waiting = present(followers[0], 'a follower')
+  const other = present(followers[1], 'a second follower')
+
+  // A client waits at the follower that forwarded this command.
   world.news.length = 0
   const asked = world.now
   assert(world.propose(leader, 2, 1, waiting), 'the leader must accept a forwarded command')
   assert(
-    world.until(() => has(world, waiting, 2)),
+    world.until(() => hasApplied(world, waiting, 2)),
     'the forwarding member must learn the decision',
   )
   assert(world.now - asked < electionTimeout / 20, 'the decision must not wait for a heartbeat')
   assert(!world.news.includes(waiting) && world.news.includes(other), 'only the other follower may be notified late')
+
+  // No client waits at any follower for the leader's own command.
   world.news.length = 0
-  put(world, 3)
+  commit(world, 3)
   assert(
     world.news.includes(waiting) && world.news.includes(other),
     "notifications about the leader's own command must be deferrable",
@@ -246,111 +300,130 @@ const newsDelay = 100 * electionTimeout
 
 /** Yields states in which only the leader knows of a decision, at several times between two heartbeats. */
 function* unannouncedDecisions(world: World): Generator<number> {
-  for (const round of numbers(1, 10)) {
-    put(world, 100 * round)
+  for (const round of range(1, 10)) {
+    commit(world, 100 * round)
     world.run(electionTimeout + (round * electionTimeout) / 50)
-    const [leader, unannounced] = [leaderOf(world), 100 * round + round]
+    const leader = awaitLeader(world)
+    const unannounced = 100 * round + round
     assert(world.propose(leader, unannounced), 'the leader must accept the command')
     assert(
-      world.until(() => has(world, leader, unannounced)),
+      world.until(() => hasApplied(world, leader, unannounced)),
       'the command must be decided',
     )
     yield unannounced
   }
 }
 
-function deferralAndTransfer(world: World): void {
+function proveTransferIsNotDeferred(world: World): void {
   for (const unannounced of unannouncedDecisions(world)) {
-    const leader = leaderOf(world)
-    const [successor = ''] = others(world, leader)
+    const leader = awaitLeader(world)
+    const successor = present(others(world, leader)[0], 'a follower')
+
     if (unannounced % 2 === 0) assert(world.propose(leader, unannounced + 1), 'the leader must accept a second command')
     assert(world.engine(leader).transfer(successor), 'the leader must accept the transfer')
     assert(
-      world.until(() => world.leader() === successor && has(world, successor, unannounced), electionTimeout / 8),
+      world.until(() => world.leader() === successor && hasApplied(world, successor, unannounced), electionTimeout / 8),
       `${successor} must take over immediately`,
     )
   }
 }
 
 /** The member whose client reads must have applied the leader's index, and the leader does not know which member that is. */
-function deferralAndReads(world: World): void {
+function proveReadsAreNotDeferred(world: World): void {
   const learner = newNodeId(world)
-  put(world, 1)
+  commit(world, 1)
   world.add(learner)
-  change(world, 'addLearner', learner)
+  requestChange(world, 'addLearner', learner)
+
   world.start(learner)
   for (const unannounced of unannouncedDecisions(world)) {
     const asked = world.now
-    assert(world.read(leaderOf(world), unannounced), 'the leader must accept a read')
+    assert(world.read(awaitLeader(world), unannounced), 'the leader must accept a read')
     const all = [...world.members.keys()]
     assert(
-      world.until(() => world.answered.has(unannounced) && all.every((id) => has(world, id, unannounced))),
+      world.until(() => world.answered.has(unannounced) && all.every((id) => hasApplied(world, id, unannounced))),
       'every member must reach the read index',
     )
     assert(world.now - asked < electionTimeout / 20, 'the read must not wait for a heartbeat')
   }
 }
 
-function alone(world: World): void {
-  for (const sequence of numbers(1, 5)) put(world, sequence)
+function proveSingleMember(world: World): void {
+  for (const sequence of range(1, 5)) commit(world, sequence)
+
   world.crash('a')
   world.start('a')
-  put(world, 6)
+
+  commit(world, 6)
   assert(
-    numbers(1, 6).every((sequence) => has(world, 'a', sequence)),
+    range(1, 6).every((sequence) => hasApplied(world, 'a', sequence)),
     'a restart must lose no command',
   )
 }
 
-function minority(world: World): void {
-  const leader = leaderOf(world)
-  put(world, 1)
+function proveMinorityStalls(world: World): void {
+  const leader = awaitLeader(world)
+  commit(world, 1)
+
   world.partition([leader], others(world, leader))
   world.propose(leader, 2)
   assert(
     world.until(() => !world.engine(leader).status.leading),
     'a leader without a quorum must step down',
   )
+
   assert(
     world.until(() => world.leader() !== undefined),
     'the majority must elect a leader',
   )
-  world.propose(leaderOf(world), 3)
+  world.propose(awaitLeader(world), 3)
   world.run(10 * electionTimeout)
-  assert(!has(world, leader, 2) && !has(world, leader, 3), 'a minority must not decide')
+  assert(!hasApplied(world, leader, 2) && !hasApplied(world, leader, 3), 'a minority must not decide')
+
   world.heal()
-  put(world, 4)
+  commit(world, 4)
   for (const id of world.members.keys())
-    assert(commands(world, id) === commands(world, leader), 'log orders must match')
+    assert(appliedCommands(world, id) === appliedCommands(world, leader), 'log orders must match')
 }
 
-function minorityReturns(world: World): void {
-  put(world, 1)
-  const leader = leaderOf(world)
+function proveMinorityReturns(world: World): void {
+  commit(world, 1)
+  const leader = awaitLeader(world)
   const rest = others(world, leader)
+
   world.partition([leader], rest)
   assert(world.propose(leader, 2) && world.propose(present(rest[0], 'another member'), 3), 'both sides must accept')
   awaitApplied(world, 3, rest)
   world.run(10 * electionTimeout)
-  assert(!has(world, leader, 3) && !running(world).some((id) => has(world, id, 2)), 'a minority must not decide')
+  assert(
+    !hasApplied(world, leader, 3) && !running(world).some((id) => hasApplied(world, id, 2)),
+    'a minority must not decide',
+  )
+
   world.heal()
   awaitApplied(world, 2)
-  for (const id of rest) assert(commands(world, id) === commands(world, leader), 'log orders must match')
+  for (const id of rest) assert(appliedCommands(world, id) === appliedCommands(world, leader), 'log orders must match')
 }
 
-function staleRead(world: World): void {
-  const old = leaderOf(world)
-  put(world, 1)
+function proveNoStaleRead(world: World): void {
+  const old = awaitLeader(world)
+  commit(world, 1)
+
   world.partition([old], others(world, old))
   const isReplaced = (): boolean => world.leader() !== undefined && world.leader() !== old
   // The old leader still leads, and cannot know of the new one.
   assert(world.engine(old).status.leading && world.read(old, 1), 'the old leader must accept the read')
+
   // These engines may replace a leader only when a request is pending.
   if (allMembersAccept(world)) world.propose(present(others(world, old)[0], 'another member'), 2)
   assert(world.until(isReplaced), 'the majority must elect a leader')
   world.run(10 * electionTimeout)
   assert(!world.answered.has(1), 'a deposed leader must not serve a read')
-  if (!allMembersAccept(world)) return assert(world.dropped.has(1), 'the read must be reported as failed')
+  if (!allMembersAccept(world)) {
+    assert(world.dropped.has(1), 'the read must be reported as failed')
+    return
+  }
+
   world.heal()
   assert(
     world.until(() => world.answered.has(1)),
@@ -358,10 +431,10 @@ function staleRead(world: World): void {
   )
 }
 
-function freshRead(world: World): void {
-  for (const sequence of numbers(1, 10)) {
-    put(world, sequence)
-    const leader = leaderOf(world)
+function proveFreshReads(world: World): void {
+  for (const sequence of range(1, 10)) {
+    commit(world, sequence)
+    const leader = awaitLeader(world)
     assert(world.read(leader, sequence), 'the leader must accept a read')
     assert(
       world.until(() => world.answered.has(sequence)),
@@ -371,72 +444,92 @@ function freshRead(world: World): void {
   }
 }
 
-/** Each member in turn crashes at each event of a short run. */
-function crashAnywhere(started: (options: Partial<EngineWorldOptions>) => World, stride: number): void {
+/** Runs a short scenario again and again, and crashes the leader or a follower after each of its events in turn. */
+function proveCrashSafety(startWorld: (options: Partial<EngineWorldOptions>) => World, stride: number): void {
   for (const victim of ['leader', 'follower'] as const) {
+    const step = victim === 'leader' ? stride : 3 * stride
+
     // Continue until all members have applied the accepted commands, however many messages the engine needs.
-    for (let events = 1, isOver = false; events < 60 || !isOver; events += victim === 'leader' ? stride : 3 * stride) {
-      const world = started({ sync: [1, 3], delay: [1, 4] })
-      const leader = leaderOf(world)
-      put(world, 1)
-      const accepted = numbers(2, 4).filter((sequence) => world.propose(proposerOf(world, sequence), sequence))
-      const deadline = world.now + 5 * electionTimeout
-      for (let i = 0; i < events; i++) world.step(Infinity)
-      isOver = running(world).every((id) => accepted.every((sequence) => has(world, id, sequence)))
-      assert(isOver || events < 60 || world.now < deadline, 'accepted commands must be decided')
-      const decided = [...world.members.values()]
-        .map(({ machine }) => machine.commands)
-        .toSorted((a, b) => b.length - a.length)
-      const id = victim === 'leader' ? leader : present(others(world, leader)[0], 'a follower')
-      world.crash(id)
-      world.run(5 * electionTimeout)
-      world.start(id)
-      put(world, 5)
-      const before = present(decided[0], 'the longest decided log').join()
-      assert(commands(world, id).startsWith(before), `a crash after ${events} events lost a decided command`)
-    }
+    let isOver = false
+    for (let events = 1; events < crashPointsMin || !isOver; events += step)
+      isOver = crashAfter(startWorld({ sync: [1, 3], delay: [1, 4] }), events, victim)
   }
 }
 
-function blackout(world: World): void {
-  for (const round of numbers(1, 5)) {
-    put(world, round)
+/** Crashes are tried after at least this many events. */
+const crashPointsMin = 60
+
+/**
+ * Proposes three commands, crashes the victim after this many events, and checks that nothing decided is lost. Returns
+ * whether all members had applied the accepted commands before the crash.
+ */
+function crashAfter(world: World, events: number, victim: 'leader' | 'follower'): boolean {
+  const leader = awaitLeader(world)
+  commit(world, 1)
+  const accepted = range(2, 4).filter((sequence) => world.propose(proposerOf(world, sequence), sequence))
+
+  const deadline = world.now + 5 * electionTimeout
+  for (let i = 0; i < events; i++) world.step(Infinity)
+  const isOver = running(world).every((id) => accepted.every((sequence) => hasApplied(world, id, sequence)))
+  assert(isOver || events < crashPointsMin || world.now < deadline, 'accepted commands must be decided')
+
+  const logs = [...world.members.values()].map(({ machine }) => machine.commands)
+  const [longestLog] = logs.toSorted((a, b) => b.length - a.length)
+  const id = victim === 'leader' ? leader : present(others(world, leader)[0], 'a follower')
+  world.crash(id)
+  world.run(5 * electionTimeout)
+  world.start(id)
+  commit(world, 5)
+
+  const decided = present(longestLog, 'the longest decided log').join()
+  assert(appliedCommands(world, id).startsWith(decided), `a crash after ${events} events lost a decided command`)
+  return isOver
+}
+
+function proveBlackoutSafety(world: World): void {
+  for (const round of range(1, 5)) {
+    commit(world, round)
     for (const id of world.members.keys()) world.crash(id)
     world.startAll()
   }
-  put(world, 6)
+
+  commit(world, 6)
   for (const id of world.members.keys())
-    for (const sequence of numbers(1, 6)) assert(has(world, id, sequence), 'decided')
+    for (const sequence of range(1, 6)) assert(hasApplied(world, id, sequence), 'decided')
 }
 
-function snapshot(world: World): void {
-  const [lagging] = others(world, leaderOf(world))
-  const id = present(lagging, 'a follower')
+function proveSnapshotCatchUp(world: World): void {
+  const id = present(others(world, awaitLeader(world))[0], 'a follower')
+
   world.crash(id)
-  for (const sequence of numbers(1, 30)) put(world, sequence)
+  for (const sequence of range(1, 30)) commit(world, sequence)
   for (const other of others(world, id)) world.compact(other)
+
   world.start(id)
-  put(world, 31)
+  commit(world, 31)
   assert(world.installed > 0, 'a snapshot must be installed')
-  assert(commands(world, id) === commands(world, leaderOf(world)), "the state must match the leader's")
+  assert(appliedCommands(world, id) === appliedCommands(world, awaitLeader(world)), "the state must match the leader's")
 }
 
-function restart(world: World): void {
-  for (const sequence of numbers(1, 10)) put(world, sequence)
+function proveRestartFromSnapshot(world: World): void {
+  for (const sequence of range(1, 10)) commit(world, sequence)
   world.compact('a', 2)
-  for (const sequence of numbers(11, 15)) put(world, sequence)
+  for (const sequence of range(11, 15)) commit(world, sequence)
+
   world.crash('a')
   world.start('a')
   assert(world.engine('a').status.snapshot !== undefined, 'the snapshot must survive the restart')
-  put(world, 16)
-  for (const sequence of numbers(1, 16)) assert(has(world, 'a', sequence), 'a restart must lose no command')
+
+  commit(world, 16)
+  for (const sequence of range(1, 16)) assert(hasApplied(world, 'a', sequence), 'a restart must lose no command')
 }
 
-function transfer(world: World): void {
-  for (const round of numbers(1, 4)) {
-    put(world, round)
-    const leader = leaderOf(world)
+function proveTransfer(world: World): void {
+  for (const round of range(1, 4)) {
+    commit(world, round)
+    const leader = awaitLeader(world)
     const successor = present(others(world, leader)[round % 2], 'another member')
+
     assert(!world.engine(successor).transfer(leader), 'a follower must reject a transfer')
     assert(world.engine(leader).transfer(successor), 'the leader must accept the transfer')
     assert(
@@ -446,26 +539,34 @@ function transfer(world: World): void {
   }
 }
 
-function resign(world: World): void {
-  put(world, 1)
-  const leader = leaderOf(world)
+function proveResignation(world: World): void {
+  commit(world, 1)
+  const leader = awaitLeader(world)
   const { term } = world.engine(leader).status
+
   world.engine(leader).resign()
   assert(!world.engine(leader).status.leading, 'the leader must step down')
-  put(world, 2)
-  assert(world.engine(leaderOf(world)).status.term > term, 'the next leader must have a higher term')
+
+  commit(world, 2)
+  assert(world.engine(awaitLeader(world)).status.term > term, 'the next leader must have a higher term')
 }
 
+/** Returns the committed voters, or none while a joint membership is in force. */
 function voters(world: World): readonly NodeId[] {
-  const { committedMembership } = world.engine(leaderOf(world)).status
+  const { committedMembership } = world.engine(awaitLeader(world)).status
   return committedMembership.outgoing.length > 0 ? [] : committedMembership.voters
 }
 
-function change(world: World, type: 'addVoter' | 'addLearner' | 'remove' | 'demote', id: NodeId): void {
+/** Retries a change until the leader accepts it. With an engine that uses consent, all running members consent. */
+function requestChange(world: World, type: 'addVoter' | 'addLearner' | 'remove' | 'demote', id: NodeId): void {
   const { consentTo } = world.suite
-  if (consentTo !== undefined) return publish(world, running(world), consentTo({ type, id, contact: '' }))
+  if (consentTo !== undefined) {
+    publish(world, running(world), consentTo({ type, id, contact: '' }))
+    return
+  }
+
   for (let tries = 0; ; tries++) {
-    const outcome = world.change(leaderOf(world), { type, id, contact: '' })
+    const outcome = world.change(awaitLeader(world), { type, id, contact: '' })
     if ('index' in outcome) return
     assert(tries < 100, `the change was never accepted: ${outcome.message}`)
     world.run(electionTimeout)
@@ -474,7 +575,9 @@ function change(world: World, type: 'addVoter' | 'addLearner' | 'remove' | 'demo
 
 /** Publishes the metadata from each of these members, with the sequence number after the last command's. */
 function publish(world: World, ids: readonly NodeId[], contact: string): void {
-  const sequence = Number(world.member(leaderOf(world)).machine.commands.at(-1)?.slice(1) ?? 0) + 1
+  const lastCommand = world.member(awaitLeader(world)).machine.commands.at(-1)
+  const sequence = Number(lastCommand?.slice(1) ?? 0) + 1
+
   for (const id of ids) {
     const engine = world.engine(id)
     assert(isByzantineEngine(engine), 'an engine that uses consent must be able to publish metadata')
@@ -485,14 +588,16 @@ function publish(world: World, ids: readonly NodeId[], contact: string): void {
   }
 }
 
-function added(world: World): void {
-  for (const sequence of numbers(1, 10)) put(world, sequence)
+function proveAddition(world: World): void {
+  for (const sequence of range(1, 10)) commit(world, sequence)
+
   const joining = newNodeId(world)
   world.add(joining)
-  change(world, 'addVoter', joining)
+  requestChange(world, 'addVoter', joining)
   world.run(5 * electionTimeout)
   assert(!voters(world).includes(joining), 'a member that has not started must not become a voter')
-  put(world, 20)
+
+  commit(world, 20)
   world.start(joining)
   // The leader is not trusted to report that the new member has caught up, so the member announces that itself.
   if (world.suite.consentTo !== undefined) publish(world, [joining], '')
@@ -500,95 +605,111 @@ function added(world: World): void {
     world.until(() => voters(world).includes(joining)),
     `${joining} must become a voter`,
   )
-  put(world, 30)
-  assert(commands(world, joining) === commands(world, 'a'), 'the new member must have all commands')
+
+  commit(world, 30)
+  assert(appliedCommands(world, joining) === appliedCommands(world, 'a'), 'the new member must have all commands')
+
   // In the smallest cluster, the remaining members need the new one for a quorum.
-  const leader = leaderOf(world)
+  const leader = awaitLeader(world)
   const other = others(world, leader).find((id) => id !== joining)
   world.crash(present(other, 'a member'))
-  put(world, 31)
+  commit(world, 31)
 }
 
 function hasOneVoterLess(world: World): boolean {
   return voters(world).length === world.options.members.length - 1
 }
 
-function removed(world: World): void {
-  put(world, 1)
-  const gone = present(others(world, leaderOf(world))[0], 'a follower')
-  change(world, 'remove', gone)
+function proveRemoval(world: World): void {
+  commit(world, 1)
+  const leaving = present(others(world, awaitLeader(world))[0], 'a follower')
+
+  requestChange(world, 'remove', leaving)
   assert(
     world.until(() => hasOneVoterLess(world)),
     'the removal must be committed',
   )
+
   world.run(5 * electionTimeout)
   assert(
-    !membersOf(world.engine(gone).status.committedMembership).includes(gone),
+    !membersOf(world.engine(leaving).status.committedMembership).includes(leaving),
     'the member must learn of its removal',
   )
-  world.crash(gone)
-  put(world, 10)
+
+  world.crash(leaving)
+  commit(world, 10)
 }
 
-function removedLeader(world: World): void {
-  put(world, 1)
-  const gone = leaderOf(world)
-  change(world, 'remove', gone)
-  const isOver = (): boolean => world.leader() !== undefined && world.leader() !== gone && hasOneVoterLess(world)
+function proveLeaderRemoval(world: World): void {
+  commit(world, 1)
+  const leaving = awaitLeader(world)
+
+  requestChange(world, 'remove', leaving)
+  const isOver = (): boolean => world.leader() !== undefined && world.leader() !== leaving && hasOneVoterLess(world)
   assert(world.until(isOver), 'another member must take over')
+
   assert(
-    world.until(() => !membersOf(world.engine(gone).status.committedMembership).includes(gone)),
+    world.until(() => !membersOf(world.engine(leaving).status.committedMembership).includes(leaving)),
     'the old leader must learn of its removal',
   )
-  world.crash(gone)
-  put(world, 10)
+
+  world.crash(leaving)
+  commit(world, 10)
 }
 
-function refusedChanges(world: World): void {
-  put(world, 1)
-  const leader = leaderOf(world)
+function proveInvalidChangesRejected(world: World): void {
+  commit(world, 1)
+  const leader = awaitLeader(world)
   const follower = present(others(world, leader)[0], 'a follower')
-  const code = (id: NodeId, ...changes: Parameters<World['change']>[1][]): string | undefined => {
+
+  const rejectionCode = (id: NodeId, ...changes: Parameters<World['change']>[1][]): string | undefined => {
     const outcome = world.change(id, ...changes)
     return 'code' in outcome ? outcome.code : undefined
   }
   const refusals = [
-    [code(follower, { type: 'remove', id: leader }), 'not-leader'],
-    [code(leader, { type: 'addVoter', id: follower, contact: '' }), 'exists'],
-    [code(leader, { type: 'remove', id: 'z' }), 'unknown-member'],
-    [code(leader, { type: 'promote', id: follower }), 'not-learner'],
-    [code(leader, ...world.options.members.map((id) => ({ type: 'remove', id }) as const)), 'no-voters'],
+    [rejectionCode(follower, { type: 'remove', id: leader }), 'not-leader'],
+    [rejectionCode(leader, { type: 'addVoter', id: follower, contact: '' }), 'exists'],
+    [rejectionCode(leader, { type: 'remove', id: 'z' }), 'unknown-member'],
+    [rejectionCode(leader, { type: 'promote', id: follower }), 'not-learner'],
+    [rejectionCode(leader, ...world.options.members.map((id) => ({ type: 'remove', id }) as const)), 'no-voters'],
   ] as const
   for (const [refused, expected] of refusals) assert(refused === expected, `${refused} instead of ${expected}`)
+
   for (const id of others(world, leader)) world.crash(id)
   // The leader no longer receives from the other members, but has not stepped down yet.
   world.run(electionTimeout / 2)
   assert(
-    code(leader, { type: 'addLearner', id: newNodeId(world), contact: '' }) === undefined,
+    rejectionCode(leader, { type: 'addLearner', id: newNodeId(world), contact: '' }) === undefined,
     'adding a learner must be accepted',
   )
   assert(
-    code(leader, { type: 'addLearner', id: newNodeId(world, 1), contact: '' }) === 'pending',
+    rejectionCode(leader, { type: 'addLearner', id: newNodeId(world, 1), contact: '' }) === 'pending',
     'a second concurrent change must be rejected',
   )
 }
 
-function damaged(world: World): void {
-  for (const sequence of numbers(1, 10)) put(world, sequence)
-  const leader = leaderOf(world)
-  const [id, other] = [present(others(world, leader)[0], 'a follower'), present(others(world, leader)[1], 'a follower')]
+function proveRepair(world: World): void {
+  for (const sequence of range(1, 10)) commit(world, sequence)
+  const leader = awaitLeader(world)
+  const id = present(others(world, leader)[0], 'a follower')
+  const other = present(others(world, leader)[1], 'a follower')
+
+  // The follower loses all records but its first three.
   world.crash(id)
   const { journal, unreadable } = world.member(id)
-  for (const position of numbers(3, journal.length - 1)) unreadable.add(position)
+  for (const position of range(3, journal.length - 1)) unreadable.add(position)
+
   // With a second member down, the repair cannot complete.
   world.crash(other)
   world.start(id)
   world.run(20 * electionTimeout)
+
   assert(world.engine(id).status.repairing && !world.engine(id).status.leading, 'the member must be under repair')
   assert(!world.read(id, 1), 'a member under repair must reject reads')
+
   world.start(other)
   const isRepaired = (): boolean => !world.engine(id).status.repairing
-  for (const sequence of numbers(11, 40)) if (!isRepaired()) put(world, sequence)
+  for (const sequence of range(11, 40)) if (!isRepaired()) commit(world, sequence)
   assert(world.until(isRepaired), 'the repair must complete')
-  for (const sequence of numbers(1, 10)) assert(has(world, id, sequence), 'the repair must restore all commands')
+  for (const sequence of range(1, 10)) assert(hasApplied(world, id, sequence), 'the repair must restore all commands')
 }

@@ -67,8 +67,10 @@ export function playRandomly<State, Message, Durable, Node>(
   return run.met
 }
 
-const spare = ['f', 'g', 'h']
+/** The names of the nodes that a membership change may add. */
+const spareNames = ['f', 'g', 'h']
 
+/** One run of `playRandomly`: `step` injects a random event, and `settle` ends the faults and checks the outcome. */
 class RandomRun<State, Message, Durable, Node> {
   readonly met: Met = {}
   private readonly world: EngineWorld<State, Message, Durable, Node>
@@ -90,55 +92,87 @@ class RandomRun<State, Message, Durable, Node> {
     world.startAll()
   }
 
-  private reach(what: string): void {
+  private countGoal(what: string): void {
     this.met[what] = (this.met[what] ?? 0) + 1
   }
 
-  private any(): NodeId {
+  private anyNode(): NodeId {
     return present(this.machines[choose(this.stream, this.machines.length)], 'the world must have a node')
   }
 
   step(): void {
-    if (this.dangers.changes === true && choose(this.stream, 5) === 0) this.changeSome()
+    if (this.dangers.changes === true && choose(this.stream, 5) === 0) this.requestChanges()
     else this.injectEvent()
     this.world.run(random(this.stream) * 60)
   }
 
+  /** Draws a node and an event. An event that needs a running node passes its turn to the next if the node is down. */
   private injectEvent(): void {
-    const { world, stream, machines } = this
-    const id = this.any()
-    const { up, machine, engine } = world.member(id)
+    const { world, stream } = this
+    const id = this.anyNode()
+    const { up, engine } = world.member(id)
     const leader = world.leader() ?? id
-    const draw = choose(stream, 100)
-    if (draw < 45) {
-      for (let many = choose(stream, 4); many >= 0; many--)
-        if (world.propose(leader, ++this.sequence)) this.reach('proposed')
-    } else if (draw < 60) {
-      if (world.read(choose(stream, 2) === 0 ? leader : id, ++this.sequence)) this.reach('read')
-    } else if (draw < 70 && up) {
-      world.crash(id, choose(stream, 3))
-      this.reach('crash')
-      if (id === this.damaged) this.damage(id)
-    } else if (draw < 80) this.startSome(() => true)
-    else if (draw < 85) {
-      const left = machines.filter(() => choose(stream, 2) === 0)
-      world.partition(
-        left,
-        machines.filter((other) => !left.includes(other)),
-      )
-      this.reach('partition')
-    } else if (draw < 88) {
-      const to = this.any()
-      if (to !== id) world.cut.add(`${id}>${to}`)
-    } else if (draw < 93) world.heal()
-    else if (draw < 96 && up) {
-      const { compacted, snapshot } = engine.status
-      if (machine.applied <= Math.max(compacted, snapshot?.index ?? 0)) return
-      world.compact(id, choose(stream, 3))
-      this.reach('compaction')
-    } else if (draw < 98 && up) {
-      if (world.engine(leader).transfer()) this.reach('transfer')
-    } else if (up) engine.resign()
+
+    const percent = choose(stream, 100)
+    if (percent < 45) this.proposeSome(leader)
+    else if (percent < 60) this.read(choose(stream, 2) === 0 ? leader : id)
+    else if (percent < 70 && up) this.crash(id)
+    else if (percent < 80) this.startSome(() => true)
+    else if (percent < 85) this.partition()
+    else if (percent < 88) this.cutLinkFrom(id)
+    else if (percent < 93) world.heal()
+    else if (percent < 96 && up) this.compact(id)
+    else if (percent < 98 && up) this.transfer(leader)
+    else if (up) engine.resign()
+  }
+
+  private nextSequence(): number {
+    this.sequence++
+    return this.sequence
+  }
+
+  private proposeSome(leader: NodeId): void {
+    const count = 1 + choose(this.stream, 4)
+    for (let i = 0; i < count; i++) {
+      if (this.world.propose(leader, this.nextSequence())) this.countGoal('proposed')
+    }
+  }
+
+  private read(id: NodeId): void {
+    if (this.world.read(id, this.nextSequence())) this.countGoal('read')
+  }
+
+  private crash(id: NodeId): void {
+    const unsyncedRecordsKept = choose(this.stream, 3)
+    this.world.crash(id, unsyncedRecordsKept)
+    this.countGoal('crash')
+    if (id === this.damaged) this.damage(id)
+  }
+
+  private partition(): void {
+    const left = this.machines.filter(() => choose(this.stream, 2) === 0)
+    const right = this.machines.filter((id) => !left.includes(id))
+    this.world.partition(left, right)
+    this.countGoal('partition')
+  }
+
+  private cutLinkFrom(from: NodeId): void {
+    const to = this.anyNode()
+    if (to !== from) this.world.cut.add(`${from}>${to}`)
+  }
+
+  private compact(id: NodeId): void {
+    const { machine, engine } = this.world.member(id)
+    const { compacted, snapshot } = engine.status
+    if (machine.applied <= Math.max(compacted, snapshot?.index ?? 0)) return
+
+    const entriesKept = choose(this.stream, 3)
+    this.world.compact(id, entriesKept)
+    this.countGoal('compaction')
+  }
+
+  private transfer(leader: NodeId): void {
+    if (this.world.engine(leader).transfer()) this.countGoal('transfer')
   }
 
   private startSome(isSelected: (id: NodeId) => boolean): void {
@@ -146,21 +180,26 @@ class RandomRun<State, Message, Durable, Node> {
   }
 
   /** Requests one to three changes at once, for current members and for new nodes. */
-  private changeSome(): void {
+  private requestChanges(): void {
     const { world, stream, machines } = this
     const leader = world.leader()
     if (leader === undefined) return
+
+    const nodes = [...new Set([...machines, ...spareNames])]
+    const types = ['addVoter', 'addVoter', 'addLearner', 'promote', 'demote', 'remove', 'update'] as const
     const changes: MembershipChange[] = []
-    for (let many = choose(stream, 3); many >= 0; many--) {
-      const all = [...new Set([...machines, ...spare])]
-      const id = all[choose(stream, all.length)] ?? 'a'
-      const types = ['addVoter', 'addVoter', 'addLearner', 'promote', 'demote', 'remove', 'update'] as const
-      const type = types[choose(stream, types.length)] ?? 'remove'
-      changes.push({ type, id, contact: `${this.sequence++}` })
+    const count = 1 + choose(stream, 3)
+    for (let i = 0; i < count; i++) {
+      const id = present(nodes[choose(stream, nodes.length)], 'the drawn index is within the nodes')
+      const type = present(types[choose(stream, types.length)], 'the drawn index is within the types')
+      changes.push({ type, id, contact: `${this.sequence}` })
+      this.sequence++
     }
+
     const outcome = world.change(leader, ...changes)
-    this.reach('code' in outcome ? outcome.code : 'changed')
+    this.countGoal('code' in outcome ? outcome.code : 'changed')
     if ('code' in outcome) return
+
     for (const { type, id } of changes) {
       if (!type.startsWith('add') || machines.includes(id)) continue
       machines.push(id)
@@ -172,15 +211,16 @@ class RandomRun<State, Message, Durable, Node> {
   private damage(id: NodeId): void {
     const { stream } = this
     const member = this.world.member(id)
+
     // Few members get as far as a snapshot, so most of those lose it.
     if (choose(stream, 4) < 3 && member.engine.status.snapshot !== undefined) {
       member.snapshotUnreadable = true
-      this.reach('snapshot lost')
+      this.countGoal('snapshot lost')
     } else if (choose(stream, 2) === 0) {
       const first = 1 + choose(stream, Math.max(1, member.journal.length - 1))
-      for (let many = choose(stream, 3); many >= 0; many--)
-        if (first + many < member.journal.length) member.unreadable.add(first + many)
-      this.reach('records lost')
+      for (let offset = choose(stream, 3); offset >= 0; offset--)
+        if (first + offset < member.journal.length) member.unreadable.add(first + offset)
+      this.countGoal('records lost')
     } else if (choose(stream, 3) === 0) {
       // A transient fault ends, and the records become readable again.
       member.unreadable.clear()
@@ -196,33 +236,42 @@ class RandomRun<State, Message, Durable, Node> {
     world.heal()
     world.options = { ...world.options, lost: 0, duplicated: 0 }
     this.startSome(() => true)
+
     const leaderStatus = (): ReturnType<typeof world.engine>['status'] => world.engine(world.leader() ?? 'a').status
     const electorate = (): NodeId[] => membersOf(leaderStatus().membership)
+
+    // Propose a probe command until all members have applied one.
     let probe = 0
     const isEverywhere = (): boolean =>
       probe > 0 &&
       electorate().every((id) => world.member(id).machine.commands.some((command) => command.slice(1) === `${probe}`))
     for (let tries = 0; tries < 100 && !isEverywhere(); tries++) {
       const leader = world.leader()
-      if (leader !== undefined && world.propose(leader, ++this.sequence)) probe = this.sequence
+      if (leader !== undefined && world.propose(leader, this.nextSequence())) probe = this.sequence
       this.runUntil(isEverywhere, 1)
     }
-    if (this.lacksQuorum()) return this.reach('hopeless')
+    if (this.lacksQuorum()) {
+      this.countGoal('hopeless')
+      return
+    }
     assert(isEverywhere(), 'liveness: once healed, the cluster elects a leader and decides')
+
     const isDone = (): boolean => {
       const { membership, committedMembership, leading } = leaderStatus()
       return leading && membership === committedMembership && !isJoint(membership) && membership.joining.length === 0
     }
     assert(this.runUntil(isDone), 'liveness: membership changes must complete')
+
     const applied = (): string[] => electorate().map((id) => world.member(id).machine.commands.join())
     assert(
       this.runUntil(() => new Set(applied()).size === 1),
       'agreement: all members have applied the same commands',
     )
+
     this.met['answered'] = world.answered.size
     this.met['dropped'] = world.dropped.size
     this.met['installed'] = world.installed
-    if (this.damaged !== undefined && !world.engine(this.damaged).status.repairing) this.reach('whole')
+    if (this.damaged !== undefined && !world.engine(this.damaged).status.repairing) this.countGoal('whole')
   }
 
   /** Runs until `condition` holds. Returns false after `tries` periods of four election timeouts. */
@@ -238,7 +287,11 @@ class RandomRun<State, Message, Durable, Node> {
   private stopRemoved(): void {
     const { world } = this
     const leader = world.leader()
-    if (leader === undefined) return this.startSome(() => true)
+    if (leader === undefined) {
+      this.startSome(() => true)
+      return
+    }
+
     const { membership, committedMembership } = world.engine(leader).status
     const known = new Set([...membersOf(membership), ...membersOf(committedMembership)])
     this.startSome((id) => known.has(id))
@@ -249,6 +302,7 @@ class RandomRun<State, Message, Durable, Node> {
   private lacksQuorum(): boolean {
     const { damaged, world } = this
     if (damaged === undefined || !world.engine(damaged).status.repairing) return false
+
     const others = Object.fromEntries(this.machines.filter((id) => id !== damaged).map((id) => [id, true]))
     return [...world.members.values()].some(({ engine }) => voteResult(engine.status.membership, others) !== 'won')
   }

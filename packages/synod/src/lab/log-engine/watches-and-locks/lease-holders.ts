@@ -26,9 +26,9 @@ const pauseMax = 3300
 const abandonedTtlSeconds = 5
 
 /**
- * Clients that each keep one lease alive, and take a new one when theirs is lost. A client counts a granted TTL from
- * the time of its request, and the lease must not expire earlier, whichever member leads. One further client abandons
- * each of its leases, immediately or after a renewal.
+ * Simulated clients that check that no lease ends early. Each keeps one lease alive, and takes a new one when its lease
+ * is lost. A client counts a granted TTL from the time of its request, and the lease must not expire earlier, whichever
+ * member leads. One further client abandons each of its leases, immediately or after a renewal.
  */
 export class LeaseHolders {
   private readonly world: LeasedWorld
@@ -39,8 +39,8 @@ export class LeaseHolders {
 
   constructor(clients: readonly string[], world: LeasedWorld) {
     this.world = world
-    for (const client of clients) this.keepLater(client)
-    this.later(() => this.abandonOne())
+    for (const client of clients) this.grantOrRenewLater(client)
+    this.afterPause(() => this.abandonOne())
   }
 
   /** The lease that the client believes it holds. */
@@ -48,51 +48,65 @@ export class LeaseHolders {
     return this.held.get(client)
   }
 
-  private keepLater(client: string): void {
-    this.later(() => this.keep(client))
+  private grantOrRenewLater(client: string): void {
+    this.afterPause(() => this.grantOrRenew(client))
   }
 
-  private later(run: () => void): void {
+  private afterPause(run: () => void): void {
     const { world } = this
     world.after(1 + choose(world.random, pauseMax), () => {
       if (!world.isOver()) run()
     })
   }
 
-  private keep(client: string): void {
+  private grantOrRenew(client: string): void {
     const { world } = this
     const held = this.held.get(client)
-    const id = held ?? ++this.lastId
+    const id = held ?? this.newLeaseId()
     const askedAt = world.now()
+
     const promised: Promised = (seconds) => {
       if (seconds === lostLease) this.held.delete(client)
       else if (seconds !== undefined) {
         this.held.set(client, id)
-        this.promise(id, askedAt + seconds * 1000)
+        this.recordPromise(id, askedAt + seconds * 1000)
       }
-      this.keepLater(client)
+      this.grantOrRenewLater(client)
     }
+
     if (held === undefined) world.grant(id, ttlSeconds, promised)
     else world.renew(id, promised)
   }
 
-  /** Grants a lease, or renews the given one. */
+  /** The abandoning client's next step: it grants a new lease, or renews the given one for the last time. */
   private abandonOne(held?: bigint): void {
     const { world } = this
-    const id = held ?? ++this.lastId
+    const id = held ?? this.newLeaseId()
     const askedAt = world.now()
+
     const promised: Promised = (seconds) => {
-      if (seconds === undefined || seconds === lostLease) return this.later(() => this.abandonOne())
-      this.promise(id, askedAt + seconds * 1000)
-      const isRenewed = held === undefined && choose(world.random, 2) === 0
-      if (!isRenewed) world.abandoned(id, seconds)
-      this.later(() => this.abandonOne(isRenewed ? id : undefined))
+      if (seconds === undefined || seconds === lostLease) {
+        this.afterPause(() => this.abandonOne())
+        return
+      }
+
+      this.recordPromise(id, askedAt + seconds * 1000)
+
+      const willRenew = held === undefined && choose(world.random, 2) === 0
+      if (!willRenew) world.abandoned(id, seconds)
+      this.afterPause(() => this.abandonOne(willRenew ? id : undefined))
     }
+
     if (held === undefined) world.grant(id, abandonedTtlSeconds, promised)
     else world.renew(id, promised)
   }
 
-  private promise(id: bigint, until: Milliseconds): void {
+  private newLeaseId(): bigint {
+    this.lastId++
+    return this.lastId
+  }
+
+  private recordPromise(id: bigint, until: Milliseconds): void {
     this.world.check.inForce()
     this.promisedUntil.set(id, until)
     this.check(id)
@@ -106,7 +120,8 @@ export class LeaseHolders {
   }
 
   private check(id: bigint): void {
-    const [until = 0, end = Infinity] = [this.promisedUntil.get(id), this.endedAt.get(id)]
+    const until = this.promisedUntil.get(id) ?? 0
+    const end = this.endedAt.get(id) ?? Infinity
     if (end < until)
       this.world.check.fail(
         `lease ${id} expired at ${Math.floor(end)} ms, but was promised until ${Math.ceil(until)} ms`,

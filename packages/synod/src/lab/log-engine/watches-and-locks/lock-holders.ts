@@ -21,21 +21,23 @@ export interface LockedWorld {
   readonly check: Check
 }
 
-const lock = 'lock'
-const fenced = 'fenced'
+const lockKey = 'lock'
+const fencedKey = 'fenced'
 /** A holder's longest pause, which exceeds the lease's TTL. */
 const pauseMax = 4000
 
+/** A transaction that puts a key only if the lock's key was created at this revision. Revision 0 means that it is free. */
 const ifCreatedAt = (revision: number, success: Extract<StoreOperation, { type: 'put' }>): StoreOperation => ({
   type: 'txn',
-  compare: [{ key: lock, target: 'create', is: '=', operand: revision }],
+  compare: [{ key: lockKey, target: 'create', is: '=', operand: revision }],
   success: [success],
   failure: [],
 })
 
 /**
- * Clients that take a lock in turn and make fenced writes, which succeed only if the lock's key still has the creation
- * revision that they know. The key expires with its holder's lease. A holder may pause meanwhile, and write much later.
+ * Simulated clients that check a lock with fencing. They take the lock in turn and make fenced writes, which succeed
+ * only if the lock's key still has the creation revision that they know. The key expires with its holder's lease. A
+ * holder may pause meanwhile, and write much later. Such a write must fail.
  */
 export class LockHolders {
   private readonly world: LockedWorld
@@ -44,10 +46,10 @@ export class LockHolders {
 
   constructor(clients: readonly string[], world: LockedWorld) {
     this.world = world
-    for (const client of clients) this.later(() => this.acquire(client))
+    for (const client of clients) this.afterPause(() => this.acquire(client))
   }
 
-  private later(run: () => void): void {
+  private afterPause(run: () => void): void {
     const { world } = this
     world.after(1 + choose(world.random, pauseMax), () => {
       if (!world.isOver()) run()
@@ -56,42 +58,54 @@ export class LockHolders {
 
   private acquire(client: string): void {
     const lease = this.world.leaseOf(client)
-    if (lease === undefined) return this.later(() => this.acquire(client))
-    this.world.ask(client, ifCreatedAt(0, { type: 'put', key: lock, value: client }), lease, (outcome, response) => {
+    if (lease === undefined) {
+      this.afterPause(() => this.acquire(client))
+      return
+    }
+
+    const takeIfFree = ifCreatedAt(0, { type: 'put', key: lockKey, value: client })
+    this.world.ask(client, takeIfFree, lease, (outcome, response) => {
       const result = resultOf(outcome, response)
-      if (result?.succeeded === true) this.later(() => this.write(client, result.revision))
-      else this.later(() => this.acquire(client))
+      if (result?.succeeded === true) this.afterPause(() => this.write(client, result.revision))
+      else this.afterPause(() => this.acquire(client))
     })
   }
 
+  /** Writes until the lock is lost. `fence` is the revision at which this client acquired it. */
   private write(client: string, fence: number): void {
     // Only the write of a former holder must be stopped.
     if (fence < this.createdAt || this.createdAt === 0) this.world.check.inForce()
-    this.world.ask(
-      client,
-      ifCreatedAt(fence, { type: 'put', key: fenced, value: String(fence) }),
-      0n,
-      (outcome, response) => {
-        const result = resultOf(outcome, response)
-        const isLost = result?.succeeded === false
-        this.later(() => (isLost ? this.acquire(client) : this.write(client, fence)))
-      },
-    )
+
+    const fencedWrite = ifCreatedAt(fence, { type: 'put', key: fencedKey, value: String(fence) })
+    const noLease = 0n
+    this.world.ask(client, fencedWrite, noLease, (outcome, response) => {
+      const isLost = resultOf(outcome, response)?.succeeded === false
+      if (isLost) this.afterPause(() => this.acquire(client))
+      else this.afterPause(() => this.write(client, fence))
+    })
   }
 
   /** Called when the first member applies a revision. */
   changed(revision: number, changes: readonly Change[]): void {
     for (const change of changes) {
-      if (change.key === lock && change.type === 'delete') this.world.expired(lock, revision)
-      if (change.key === lock) this.createdAt = change.type === 'put' ? revision : 0
-      else if (change.key === fenced && change.type === 'put' && change.value !== String(this.createdAt)) {
-        const holder =
-          this.createdAt === 0 ? 'no client holds the lock' : `the current lock was created at ${this.createdAt}`
-        this.world.check.fail(
-          `a client that acquired the lock at revision ${change.value} passed the fencing check at ${revision}, but ${holder}`,
-        )
+      if (change.key === lockKey) {
+        // Nobody releases the lock, so a deletion means that its lease expired.
+        if (change.type === 'delete') this.world.expired(lockKey, revision)
+        this.createdAt = change.type === 'put' ? revision : 0
+      } else if (change.key === fencedKey && change.type === 'put') {
+        this.checkFencedWrite(change.value, revision)
       }
     }
+  }
+
+  private checkFencedWrite(fence: string, revision: number): void {
+    if (fence === String(this.createdAt)) return
+
+    const holder =
+      this.createdAt === 0 ? 'no client holds the lock' : `the current lock was created at ${this.createdAt}`
+    this.world.check.fail(
+      `a client that acquired the lock at revision ${fence} passed the fencing check at ${revision}, but ${holder}`,
+    )
   }
 }
 

@@ -35,41 +35,50 @@ const upgradeInterval = 700
 
 const ignore = (): void => {}
 
-/** The production lessor for one incarnation of a simulated member, with the two calls that clients make. */
+/**
+ * Runs the production lessor, which renews and expires leases, for one incarnation of a simulated member. It provides
+ * the lessor's timers, and the two calls that `LeaseHolders` make: `grant` and `renew`.
+ */
 export class SimulatedLessor {
   readonly lessor: Lessor
   /** Repeats a call until the incarnation ends. */
   readonly every: LessorPorts['every']
   readonly member: LessorMember
 
-  constructor(life: LeasingMember, machine: ReplicatedStore, mayLie: boolean, simulated: SimulatedPorts) {
-    const { after, upgradeAt, ...rest } = simulated
+  constructor(incarnation: LeasingMember, machine: ReplicatedStore, isByzantine: boolean, simulated: SimulatedPorts) {
+    const { after, upgradeAt, ...sharedPorts } = simulated
     this.member = {
-      replica: life,
+      replica: incarnation,
       get store() {
         return machine.store
       },
       submit: (operation, context) => {
         const out = new Writer()
         encodeOperation(out, operation)
-        life.submit(out.control.subarray(0, out.length), context)
+        incarnation.submit(out.control.subarray(0, out.length), context)
       },
     }
+
     const every = (interval: Milliseconds, run: () => void): (() => void) => {
       after(interval, () => {
         every(interval, run)
         run()
       })
+      // The timer needs no cancelling, because it ends with the incarnation.
       return ignore
     }
-    const ports: LessorPorts = { ...rest, every, later: (run) => after(0, run) }
-    this.lessor = mayLie
+
+    const ports: LessorPorts = { ...sharedPorts, every, later: (run) => after(0, run) }
+    this.lessor = isByzantine
       ? new WatchedLessor(this.member, ports, overdue, gracePeriod)
       : new Lessor(this.member, ports, gracePeriod)
     this.lessor.start()
     this.every = every
+
+    // A store starts with the rules of an earlier release, until a leader proposes the upgrade.
     every(upgradeInterval, () => {
-      if (machine.store.hasRule('lease-checkpoints') || !life.status.leading || rest.now() < upgradeAt) return
+      const isUpgraded = machine.store.hasRule('lease-checkpoints')
+      if (isUpgraded || !incarnation.status.leading || sharedPorts.now() < upgradeAt) return
       this.member.submit({ type: 'upgrade' }, { applied: ignore, readable: ignore, failed: ignore })
     })
   }
@@ -92,15 +101,23 @@ export class SimulatedLessor {
   renew(id: bigint, promised: Promised): void {
     const { lessor, member } = this
     const usesQueries = id % 4n !== 0n
-    const readable = (): void => {
+
+    const renewAfterRead = (): void => {
       const seconds = member.store.leases.get(id) === undefined ? lostLease : lessor.renewHere(id)
       if (seconds !== undefined) promised(seconds)
       else if (usesQueries) lessor.askAfterRead('leaseRenew', id, promised)
       else lessor.ask('leaseRenew', id, promised)
     }
-    const read = (): void => member.replica.read({ readable, applied: ignore, failed: () => promised(undefined) })
-    const done = (seconds: readonly number[] | undefined): void =>
-      seconds === undefined ? read() : promised(seconds[0])
-    if (!usesQueries || !lessor.renewWithoutRead([id], done)) read()
+    const readAndRenew = (): void => {
+      member.replica.read({ readable: renewAfterRead, applied: ignore, failed: () => promised(undefined) })
+    }
+
+    // Try without a read first, and fall back to one.
+    const onResponse = (seconds: readonly number[] | undefined): void => {
+      if (seconds === undefined) readAndRenew()
+      else promised(seconds[0])
+    }
+    const isSent = usesQueries && lessor.renewWithoutRead([id], onResponse)
+    if (!isSent) readAndRenew()
   }
 }

@@ -2,12 +2,12 @@ import { choose, present, type Milliseconds, type NodeId, type RandomState } fro
 import type { Change, StoreOperation } from '../../../history/index.ts'
 import { declareCheck, Draws, type Answer, type CheckContext, type Plan } from '../../../simulator/index.ts'
 import type { ReplicatedStore, StoreObserver } from '../../../store/index.ts'
+import { checkNames } from '../checks/store-checks.ts'
+import type { StoreClients } from '../store/store-client.ts'
 import { AbandonedLeases, probeInterval } from './abandoned-leases.ts'
 import { LeaseHolders, type Promised } from './lease-holders.ts'
 import { LockHolders } from './lock-holders.ts'
 import { gracePeriod, SimulatedLessor, type LeasingMember } from './simulated-lessor.ts'
-import { checkNames } from '../checks/store-checks.ts'
-import type { StoreClients } from '../store/store-client.ts'
 import { WatchingClients } from './watching-clients.ts'
 
 /** The key that each watching client watches. Undefined means all keys. */
@@ -27,13 +27,21 @@ interface ClientContext extends CheckContext {
   readonly now: () => Milliseconds
 }
 
+/** One process of a member, with its store and its lessor. */
 interface Incarnation {
   readonly member: LeasingMember
   readonly machine: ReplicatedStore
   readonly leases: SimulatedLessor
 }
 
-/** Clients that watch the store of a simulated cluster, and clients that keep leases and hold a lock in turn. */
+/**
+ * The extra clients of a simulated store, which `StoreRun` adds if the plan's settings have `watchesAndLocks`. This class
+ * connects three groups to the members, and each group checks its own guarantee:
+ *
+ * - `WatchingClients`: watches miss nothing and repeat nothing.
+ * - `LeaseHolders` and `AbandonedLeases`: a lease expires neither too early nor too late.
+ * - `LockHolders`: only the current holder of a lock passes the fence.
+ */
 export class WatchesAndLocks {
   private readonly watching: WatchingClients
   private readonly leases: LeaseHolders
@@ -43,6 +51,7 @@ export class WatchesAndLocks {
   private readonly liars: readonly NodeId[] | undefined
   private readonly random: RandomState
   private readonly incarnations = new Map<NodeId, Incarnation>()
+  /** The last ID that was given to a lessor's request to its leader. */
   private questions = 0n
 
   /** `liars` is undefined unless the engine tolerates Byzantine members. Clients avoid those members. */
@@ -50,6 +59,7 @@ export class WatchesAndLocks {
     const { world, now } = stage
     this.stage = stage
     this.liars = liars
+
     const revisions = new Map<number, readonly Change[]>()
     const draws = new Draws(plan.seed)
     const after = (delay: Milliseconds, run: () => void): void => world.schedule.after(delay, run)
@@ -61,10 +71,12 @@ export class WatchesAndLocks {
       revisions,
       check: declareCheck(stage, checkNames.watches),
     })
+
     this.random = draws.for('lock holders')
     const common = { random: this.random, now, after, isOver: () => now() >= plan.duration }
     // One run in four begins with the behavior of earlier releases.
     this.upgradeAt = choose(this.random, 4) === 0 ? plan.duration / 3 : 0
+
     // With PBFT each member counts by its own clock, so a primary that was cut off before has counted less.
     if (liars === undefined) this.abandoned = new AbandonedLeases(declareCheck(stage, checkNames.leaseExpiry))
     this.leases = new LeaseHolders(holders, {
@@ -78,27 +90,45 @@ export class WatchesAndLocks {
         this.ask(({ leases }, respond) => leases.grant(id, ttl, respond), promised),
       renew: (id, promised: Promised) => this.ask(({ leases }, respond) => leases.renew(id, respond), promised),
     })
+
     const locks = new LockHolders(holders, {
       ...common,
       leaseOf: (client) => this.leases.leaseOf(client),
       expired: (key, revision) => clients.expired(key, revision),
       check: declareCheck(stage, checkNames.fence),
-      ask: (client, operation: StoreOperation, lease, answer) =>
-        this.ask<readonly [Answer, string]>(
-          ({ member, machine }, respond) =>
-            clients.submit(member, machine, client, operation, (...outcome) => respond(outcome), lease),
-          (outcome) => {
-            if (outcome === undefined) clients.abandoned(client)
-            answer(...(outcome ?? ['unknown', '']))
-          },
-        ),
+      ask: (client, operation, lease, answer) => this.submit(clients, client, operation, lease, answer),
     })
+
     clients.onRevision = (revision, changes) => {
       revisions.set(revision, changes)
       locks.changed(revision, changes)
     }
   }
 
+  /** Submits a lock holder's operation to a random running member, and records it in the clients' history. */
+  private submit(
+    clients: StoreClients,
+    client: string,
+    operation: StoreOperation,
+    lease: bigint,
+    answer: (outcome: Answer, response: string) => void,
+  ): void {
+    this.ask<{ readonly outcome: Answer; readonly response: string }>(
+      ({ member, machine }, respond) => {
+        clients.submit(member, machine, client, operation, (outcome, response) => respond({ outcome, response }), lease)
+      },
+      (result) => {
+        if (result === undefined) {
+          clients.abandoned(client)
+          answer('unknown', '')
+        } else {
+          answer(result.outcome, result.response)
+        }
+      },
+    )
+  }
+
+  /** Returns the honest members that are running. */
   private up(): readonly NodeId[] {
     const { world } = this.stage
     return [...world.nodes.keys()].filter((id) => world.isUp(id) && this.liars?.includes(id) !== true)
@@ -106,22 +136,27 @@ export class WatchesAndLocks {
 
   /** Sends a request to a random running member. `answer` is called once, with undefined if there is no response. */
   private ask<Result>(
-    request: (life: Incarnation, respond: (what: Result | undefined) => void) => void,
-    answer: (what: Result | undefined) => void,
+    request: (incarnation: Incarnation, respond: (result: Result | undefined) => void) => void,
+    answer: (result: Result | undefined) => void,
   ): void {
     const { world } = this.stage
     const running = this.up()
     const id = running[choose(this.random, Math.max(1, running.length))]
-    if (id === undefined) return answer(undefined)
+    if (id === undefined) {
+      answer(undefined)
+      return
+    }
+
     let isAnswered = false
-    const once = (what: Result | undefined): void => {
-      if (!isAnswered) answer(what)
+    const answerOnce = (result: Result | undefined): void => {
+      if (!isAnswered) answer(result)
       isAnswered = true
     }
+
     world.act(id, () => {
-      if (!isAnswered) request(present(this.incarnations.get(id), 'a running member must be registered'), once)
+      if (!isAnswered) request(present(this.incarnations.get(id), 'a running member must be registered'), answerOnce)
     })
-    world.schedule.after(clientTimeout, () => once(undefined))
+    world.schedule.after(clientTimeout, () => answerOnce(undefined))
   }
 
   /**
@@ -130,6 +165,7 @@ export class WatchesAndLocks {
    */
   began(id: NodeId, member: LeasingMember, machine: ReplicatedStore): readonly StoreObserver[] {
     const { world, now } = this.stage
+
     const leases = new SimulatedLessor(member, machine, this.liars !== undefined, {
       now,
       upgradeAt: this.upgradeAt,
@@ -140,8 +176,10 @@ export class WatchesAndLocks {
         }),
     })
     this.incarnations.set(id, { member, machine, leases })
+
     const { abandoned } = this
     if (abandoned !== undefined) leases.every(probeInterval, () => abandoned.probe(leases.member))
+
     if (this.liars?.includes(id) === true) return [leases.lessor]
     return [this.watching.began(id, machine), leases.lessor, { ended: (lease) => this.leases.ended(lease.id) }]
   }

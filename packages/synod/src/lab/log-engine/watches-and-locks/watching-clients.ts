@@ -1,9 +1,13 @@
-import { choose, encodeUtf8, type Milliseconds, type NodeId, type RandomState } from '../../../core/index.ts'
+import { choose, encodeUtf8, present, type Milliseconds, type NodeId, type RandomState } from '../../../core/index.ts'
 import type { Change } from '../../../history/index.ts'
 import type { Check } from '../../../simulator/index.ts'
 import { Watches, type Watch, type WatchEvent, type WatchReader } from '../../../store/watch/watches.ts'
 import type { ReplicatedStore, StoreObserver } from '../../../store/index.ts'
 import { changeOf } from '../store/store-client.ts'
+
+// Simulated clients that check that watches miss nothing and repeat nothing. `WatchingClients`, at the end of this file,
+// runs several `WatchingClient`s. Each has a `Connection` to the production `Watches` of some member, and moves to
+// another member now and then.
 
 /** A watch response. One without events is a progress notification. */
 type Response =
@@ -30,6 +34,7 @@ const latencies = [20, 4000] as const
 const inFlightMax = 3
 /** The interval at which a client checks its member, requests progress, or switches members. */
 const pollInterval = 250
+/** At each poll, a client moves to another member with a chance of one in this many. */
 const movesOnceIn = 40
 /** The interval between two steps of a member's watch processing. */
 const stepTime = 0.1
@@ -42,6 +47,8 @@ class MemberWatches {
 
   constructor(machine: ReplicatedStore, after: WatchedWorld['after']) {
     this.machine = machine
+
+    // `Watches` does its work in steps, and calls `wake` when it has some.
     let isWoken = false
     const work = (): void => {
       isWoken = false
@@ -82,28 +89,36 @@ class WatchingClient {
 
   poll(members: ReadonlyMap<NodeId, MemberWatches>): void {
     const { world } = this
-    if (this.connection?.isOpen !== true || choose(world.random, movesOnceIn) === 0) {
-      this.connection?.close()
-      const up = world.up()
-      const member = members.get(up[choose(world.random, Math.max(1, up.length))] ?? '')
-      this.connection = member === undefined ? undefined : this.connect(member)
-    } else this.connection.sendProgress()
+    const isStaying = this.connection?.isOpen === true && choose(world.random, movesOnceIn) !== 0
+    if (isStaying) {
+      this.connection?.sendProgress()
+      return
+    }
+
+    this.connection?.close()
+    const up = world.up()
+    const id = up[choose(world.random, Math.max(1, up.length))]
+    const member = id === undefined ? undefined : members.get(id)
+    this.connection = member === undefined ? undefined : this.connect(member)
   }
 
   /** Delivers all missed events immediately. */
   catchUp(machine: ReplicatedStore): void {
     this.connection?.close()
     if (this.next === 0) return
+
     const atOnce = { ...this.world, after: (_: Milliseconds, run: () => void): void => run() }
     const member = new MemberWatches(machine, () => {})
     const connection = this.connect(member, atOnce)
     while (member.watches.work());
     connection.sendProgress()
+
     // The missed events may have been compacted.
-    if (connection.isOpen && this.next <= member.revision) this.broken(`never receives revision ${this.next}`)
+    if (connection.isOpen && this.next <= member.revision) this.fail(`never receives revision ${this.next}`)
   }
 
   private connect(member: MemberWatches, world: WatchedWorld = this.world): Connection {
+    // As in etcd, a key and a range end of one zero byte each select all keys.
     const all = this.key === undefined
     const request = { key: encodeUtf8(this.key ?? '\0'), rangeEnd: all ? Uint8Array.of(0) : new Uint8Array(0) }
     return new Connection(member, { ...request, from: this.next }, this.latency, world, (response) =>
@@ -114,34 +129,41 @@ class WatchingClient {
   private receive(response: Response): void {
     if (response.type === 'compacted') {
       if (response.oldest <= this.next)
-        this.broken(
+        this.fail(
           `is told that revision ${this.next} is compacted, but the oldest available revision is ${response.oldest}`,
         )
       this.next = response.oldest
       return
     }
+
     const changes = response.type === 'events' ? response.changes : new Map<number, readonly Change[]>()
-    const [first = response.through + 1] = changes.keys()
-    if (this.next === 0) this.next = first
+    if (this.next === 0) {
+      // The watch begins at its first event, or just after its first progress notification.
+      const [firstRevision] = changes.keys()
+      this.next = firstRevision ?? response.through + 1
+    }
+
     for (const revision of changes.keys()) {
       if (revision < this.next)
-        this.broken(`receives revision ${revision} after it has received all revisions below ${this.next}`)
+        this.fail(`receives revision ${revision} after it has received all revisions below ${this.next}`)
     }
+
+    // The response covers every revision up to `through`, including those for which it has no events.
     for (; this.next <= response.through; this.next++) {
       this.world.check.inForce()
       const received = JSON.stringify(changes.get(this.next) ?? [])
-      const applied = JSON.stringify(this.relevant(this.next))
+      const applied = JSON.stringify(this.watchedChanges(this.next))
       if (received !== applied)
-        this.broken(`receives ${received} for revision ${this.next}, but the store applied ${applied}`)
+        this.fail(`receives ${received} for revision ${this.next}, but the store applied ${applied}`)
     }
   }
 
-  private relevant(revision: number): readonly Change[] {
+  private watchedChanges(revision: number): readonly Change[] {
     const all = this.world.revisions.get(revision) ?? []
     return this.key === undefined ? all : all.filter(({ key }) => key === this.key)
   }
 
-  private broken(what: string): void {
+  private fail(what: string): void {
     this.world.check.fail(`${this.name} ${what}`)
   }
 }
@@ -204,7 +226,8 @@ class Connection implements WatchReader {
   private send(response: Response): void {
     const { world } = this
     this.inFlight.push(response)
-    this.lastArrival = Math.max(this.lastArrival, world.now() + (this.latency * choose(world.random, 100)) / 100)
+    const delay = (this.latency * choose(world.random, 100)) / 100
+    this.lastArrival = Math.max(this.lastArrival, world.now() + delay)
     world.after(this.lastArrival - world.now(), () => this.arrive())
   }
 
@@ -212,9 +235,10 @@ class Connection implements WatchReader {
     const response = this.inFlight.shift()
     // Responses in flight are lost with the connection.
     if (response === undefined || !this.isOpen) return
+
     this.receive(response)
-    if (response.type === 'compacted') return this.close()
-    if (this.watch !== undefined) this.member.watches.resume(this.watch)
+    if (response.type === 'compacted') this.close()
+    else if (this.watch !== undefined) this.member.watches.resume(this.watch)
   }
 
   close(): void {
@@ -233,7 +257,7 @@ export class WatchingClients {
   constructor(keys: readonly (string | undefined)[], world: WatchedWorld) {
     this.world = world
     this.clients = keys.map((key, i) => {
-      const latency = latencies[i % latencies.length] ?? 0
+      const latency = present(latencies[i % latencies.length], 'the index is within the latencies')
       return new WatchingClient(`watching client ${i + 1}`, key, latency, world)
     })
     this.poll()

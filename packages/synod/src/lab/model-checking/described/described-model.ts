@@ -18,11 +18,17 @@ interface DescribedBounds {
 
 const nodesMax = 7
 
-/** The model of a protocol that was described for the simulator. The invariants in `skipped` are not checked. */
+/**
+ * Returns the model for `synod explore FILE`. The file holds a user's own protocol, in the description that was written
+ * for the simulator. The invariants in `skipped` are not checked.
+ */
 export function describedModel(description: AnyDescription, skipped: readonly string[] = []): Explorable {
   const { name, byzantine, sizes = [byzantine === undefined ? 3 : 4], faults = ['crash'] } = description
+
+  // The default size is the smallest of the description's that has at least three nodes, or else its largest.
   const size = Math.min(nodesMax, Math.max(...sizes), ...sizes.filter((nodes) => nodes >= 3))
   const mayCrash = faults.some((type) => ['crash', 'powerCut', 'blackout'].includes(type))
+
   return describeModel<DescribedBounds>({
     name,
     description: 'Your own protocol, from the file that `synod simulate` runs',
@@ -38,9 +44,10 @@ export function describedModel(description: AnyDescription, skipped: readonly st
   })
 }
 
-/** The states of a described protocol. */
+/** The state space of a user's protocol. Each node is a `HostedProtocol`, and the run's history is a `Past`. */
 export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, Past> {
   private readonly description: AnyDescription
+  /** What the search does not cover, for its report. */
   private readonly omissions: ReadonlySet<string>
 
   constructor(description: AnyDescription, bounds: DescribedBounds, skipped: readonly string[]) {
@@ -52,18 +59,20 @@ export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, 
       name: `${input.method} ${valueText(input.argument)}`,
       call: (node: HostedProtocol) => node.ask(input),
     }))
-    const omissions = new Set([
-      ...(inputs.length === 0 ? [] : [`inputs other than: ${inputs.map(({ name }) => name).join('; ')}`]),
-      ...(settings === null ? [] : [`settings other than: ${valueText(settings)}`]),
-      ...(description.byzantine === undefined ? [] : ['Byzantine nodes']),
-      ...skipped.map((name) => `the invariant "${name}", which works only if it sees every event of a run`),
-      'liveness, and anything that an invariant remembers from earlier states (the simulator checks both)',
-    ])
+
+    const omissions = new Set<string>()
+    if (inputs.length > 0) omissions.add(`inputs other than: ${inputs.map(({ name }) => name).join('; ')}`)
+    if (settings !== null) omissions.add(`settings other than: ${valueText(settings)}`)
+    if (description.byzantine !== undefined) omissions.add('Byzantine nodes')
+    for (const name of skipped)
+      omissions.add(`the invariant "${name}", which works only if it sees every event of a run`)
+    omissions.add('liveness, and anything that an invariant remembers from earlier states (the simulator checks both)')
+
     super({
       nodes,
       make: (env, self) =>
         new HostedProtocol(env, {
-          make: (own) => description.make(own, nodes, settings, signatures.port(self)),
+          make: (userEnv) => description.make(userEnv, nodes, settings, signatures.port(self)),
           inputCount: inputs.length,
           lateDisk: bounds.lateDisk,
           onLargeChoice: () => omissions.add(`results of choose(n) other than 0 and n - 1, for n above ${choicesMax}`),
@@ -84,19 +93,26 @@ export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, 
     return [...super.leftOut(), ...this.omissions]
   }
 
+  /** Decodes a state into the nodes that the user's invariants expect. */
   participants(state: Int32Array): readonly ExploredNode[] {
     const { nodes, history } = this.scene(state)
     return participantsOf({ nodes, history: history as Past })
   }
 
-  /** Whether the invariant holds after all, when it sees the whole path as it would in the simulator. */
+  /**
+   * Whether a reported violation is false. The search shows an invariant one state at a time, which misleads one that
+   * remembers earlier events. This replays the whole path for it, as the simulator would.
+   */
   isFalseAlarm({ property, start, path }: Finding): boolean {
     const invariant = invariantsOf(this.description).find(({ name }) => name === property)
     const isStep = this.properties.some(({ name, builtIn }) => name === property && builtIn === true)
     const { state: first } = replay(this, start.number, [])
     if (invariant === undefined || isStep || first === undefined) return false
+
     const states = [this.participants(first)]
-    replay(this, start.number, path, (state) => void states.push(this.participants(state)))
+    replay(this, start.number, path, (state) => {
+      states.push(this.participants(state))
+    })
     return violationIn(invariant, states) === undefined
   }
 }

@@ -29,27 +29,36 @@ export class NotExplorable extends Error {
 /** A larger choice is usually a random delay, and each of its values would multiply the states. */
 export const choicesMax = 8
 
+/** The number of messages that a node may send to itself in one event. */
 const ownMessagesMax = 10_000
 
 interface HostParts {
+  /** Creates the user's protocol. */
   readonly make: (env: UserEnvironment) => UserProtocol
   readonly inputCount: number
   /** If the disk is never late, a node receives its own messages at once, as it does in production. */
   readonly lateDisk: boolean
+  /** Called when a `choose` has more than `choicesMax` alternatives, of which only the first and the last are explored. */
   readonly onLargeChoice: () => void
 }
 
-/** Runs a user's protocol in the model checker. It reports starts and inputs, and rejects state that would be missed. */
+/**
+ * Wraps one node of a user's protocol for `synod explore FILE`. It reports starts, inputs and responses to the run's
+ * history. The model checker saves and restores only `state`, as plain data, so this class throws `NotExplorable` if the
+ * protocol keeps anything elsewhere or in another form.
+ */
 export class HostedProtocol implements UserProtocol {
   private readonly env: HostEnvironment
   private readonly protocol: UserProtocol
   /** The current handler's responses. They are reported last, because a response must follow its request. */
   private responses: (readonly [id: number, result: unknown])[] = []
+  /** The messages that the current handler has sent to its own node. */
   private inbox: unknown[] = []
   private hasSent = false
 
   constructor(env: HostEnvironment, { make, inputCount, lateDisk, onLargeChoice }: HostParts) {
     this.env = env
+
     const sender =
       (method: 'send' | 'sendAhead') =>
       (to: NodeId, message: unknown, deferrable = false) => {
@@ -58,6 +67,7 @@ export class HostedProtocol implements UserProtocol {
         if (to === env.self && !lateDisk) this.inbox.push(copy(message))
         else env[method](to, copy(message), deferrable)
       }
+
     const replaced: Pick<UserEnvironment, 'send' | 'sendAhead' | 'persist' | 'respond' | 'choose' | 'now'> = {
       send: sender('send'),
       sendAhead: sender('sendAhead'),
@@ -67,7 +77,8 @@ export class HostedProtocol implements UserProtocol {
       },
       respond: (id, result) => {
         checkRequestId(id, inputCount)
-        this.responses.push([id, JSON.parse(JSON.stringify(result ?? null))])
+        const resultAsJson: unknown = JSON.parse(JSON.stringify(result ?? null))
+        this.responses.push([id, resultAsJson])
       },
       choose: (alternatives) => {
         if (alternatives <= choicesMax) return env.choose(alternatives)
@@ -78,6 +89,7 @@ export class HostedProtocol implements UserProtocol {
         throw new NotExplorable('it calls env.now(), but the model checker has no clock. Use a timer instead')
       },
     }
+
     this.protocol = make(overlay(env, replaced))
     checkPlain(this.state, 'state')
   }
@@ -112,17 +124,21 @@ export class HostedProtocol implements UserProtocol {
     this.handle(input.method, () => {
       const before = JSON.stringify(this.state)
       const isAccepted = callInput(this.protocol, copy(input))
-      if (isAccepted || this.hasSent || JSON.stringify(this.state) !== before) this.env.asked(input, isAccepted)
+      const hasEffect = isAccepted || this.hasSent || JSON.stringify(this.state) !== before
+      if (hasEffect) this.env.asked(input, isAccepted)
     })
   }
 
+  /** Runs a handler, delivers the node's messages to itself, and checks that all changes are in `state`. */
   private handle(name: string, handler: () => void): void {
     this.responses = []
     this.inbox = []
     this.hasSent = false
+
     const before = otherFields(this.protocol)
     try {
       notPromise(handler(), 'the handler', name)
+      // The inbox may grow during this loop.
       for (const [count, message] of this.inbox.entries()) {
         assert(count < ownMessagesMax, 'it sends messages to itself without end')
         this.protocol.receive(message, this.env.self)
@@ -132,11 +148,13 @@ export class HostedProtocol implements UserProtocol {
       // As in the simulator, any exception in a handler is a violation.
       throw new AssertionFailed(isError(error) ? error.message : String(error))
     }
+
     for (const [field, value] of otherFields(this.protocol)) {
       if (!Object.is(before.get(field), value))
         throw new NotExplorable(`${name} changes the field \`${field}\`. Keep all mutable data in \`state\``)
     }
     checkPlain(this.state, 'state')
+
     for (const response of this.responses) this.env.respond(...response)
   }
 }
@@ -147,7 +165,8 @@ function otherFields(protocol: object): ReadonlyMap<string, unknown> {
   for (const [name, value] of Object.entries<unknown>({ ...protocol })) {
     if (name === 'state') continue
     if (isInstance(value, Map) || isInstance(value, Set)) fields.set(name, value.size)
-    else fields.set(name, typeof value === 'object' && value !== null ? Object.keys(value).length : value)
+    else if (typeof value === 'object' && value !== null) fields.set(name, Object.keys(value).length)
+    else fields.set(name, value)
   }
   return fields
 }
@@ -156,12 +175,14 @@ function otherFields(protocol: object): ReadonlyMap<string, unknown> {
 function checkPlain(value: unknown, path: string, ancestors: readonly unknown[] = []): void {
   if (value === null || isInstance(value, Uint8Array)) return
   if (['string', 'number', 'boolean', 'undefined'].includes(typeof value)) return
+
   if (!isPlainObject(value) && !Array.isArray(value))
     throw new NotExplorable(
       `${path} is a ${(value as object).constructor.name}. Use only plain objects, arrays and JSON values`,
     )
   if (ancestors.includes(value))
     throw new NotExplorable(`${path} is a circular reference. Store an ID or an index instead`)
+
   const parents = [...ancestors, value]
   for (const [name, field] of Object.entries(value as object)) checkPlain(field, `${path}.${name}`, parents)
 }

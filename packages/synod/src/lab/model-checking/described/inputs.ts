@@ -1,34 +1,57 @@
 import { drawInput, Draws, type AnyDescription, type Input, type Json } from '../../../simulator/index.ts'
 
+/** The number of inputs that are drawn to pick from. */
 const samples = 200
 
 /**
- * Picks a few inputs from the description's generators, always the same ones. To make them conflict, they differ if
- * they can, and use each method in turn. Requests stay in one partition of the model, and alternate writes and reads.
+ * Picks the client inputs with which `synod explore FILE` checks a user's protocol. They come from the description's
+ * random generators, but are always the same ones. To make them conflict, they differ if they can, and use each method in
+ * turn. Requests alternate between writes and reads.
  */
 export function pickInputs(description: AnyDescription, count: number): readonly Input[] {
-  const stream = new Draws(1).for('inputs')
-  const model = description.requests?.model
-  const kinds = new Map<string, Map<string, Input>>()
-  let partition: string | undefined
-  for (let i = 0; i < samples; i++) {
-    for (const [method, argument] of Object.entries(drawInput(description, stream) as Record<string, Json>)) {
-      const own = method === 'request' ? model : undefined
-      const part = own?.partition?.(argument)
-      partition ??= part
-      if (part !== undefined && part !== partition) continue
-      const kind = own?.isPure?.(argument, undefined) === true ? `${method} that reads` : method
-      kinds.set(kind, (kinds.get(kind) ?? new Map<string, Input>()).set(JSON.stringify(argument), { method, argument }))
-    }
-  }
-  const lists = [...kinds].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, inputs]) => Array.from(inputs.values()))
+  const inputsByKind = sampleInputs(description)
+  const hasRequests = description.requests?.model !== undefined
+
   const picked: Input[] = []
   for (let i = 0; i < count; i++) {
-    const list = lists[i % lists.length] ?? []
-    const input = list[Math.floor(i / lists.length) % list.length]
+    // Take the first input of each kind, then the second of each, and so on. A kind that runs out starts again.
+    const ofKind = inputsByKind[i % inputsByKind.length] ?? []
+    const turn = Math.floor(i / inputsByKind.length)
+    const input = ofKind[turn % ofKind.length]
     if (input === undefined) break
-    const { method, argument: operation } = input
-    picked.push(model !== undefined && method === 'request' ? { method, argument: { id: i + 1, operation } } : input)
+
+    const { method, argument } = input
+    if (hasRequests && method === 'request') picked.push({ method, argument: { id: i + 1, operation: argument } })
+    else picked.push(input)
   }
   return picked
+}
+
+/**
+ * Draws inputs, and returns the distinct ones grouped by kind. Each method is a kind, and requests that only read are one
+ * more. All requests are in the same partition of the linearizability model, such as one key of a store.
+ */
+function sampleInputs(description: AnyDescription): Input[][] {
+  const stream = new Draws(1).for('inputs')
+  const kinds = new Map<string, Map<string, Input>>()
+  let firstPartition: string | undefined
+
+  for (let i = 0; i < samples; i++) {
+    const drawn = drawInput(description, stream) as Record<string, Json>
+    for (const [method, argument] of Object.entries(drawn)) {
+      const model = method === 'request' ? description.requests?.model : undefined
+      const partition = model?.partition?.(argument)
+      firstPartition ??= partition
+      if (partition !== undefined && partition !== firstPartition) continue
+
+      const isRead = model?.isPure?.(argument, undefined) === true
+      const kind = isRead ? `${method} that reads` : method
+      const inputs = kinds.get(kind) ?? new Map<string, Input>()
+      inputs.set(JSON.stringify(argument), { method, argument })
+      kinds.set(kind, inputs)
+    }
+  }
+
+  const sortedByKind = [...kinds].toSorted(([a], [b]) => (a < b ? -1 : 1))
+  return sortedByKind.map(([, inputs]) => Array.from(inputs.values()))
 }

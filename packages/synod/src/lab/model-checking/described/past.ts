@@ -4,54 +4,66 @@ import type { HistoryEvent } from '../../../history/index.ts'
 import { jsonCommand, jsonOf } from '../../../simulator/index.ts'
 import type { ClientRequest, Input, Json, ParticipantNode } from '../../../simulator/index.ts'
 
+/** What one node has done so far. */
 type NodePast = Pick<ParticipantNode<unknown>, 'incarnation' | 'decided' | 'inputs'> & {
   /** The IDs of the requests whose clients are waiting at this node. */
   readonly waiting: readonly number[]
 }
 
-/** The facts about a run that the simulator's invariants read, and that a node's state does not hold. */
+/**
+ * The history that the model checker keeps with each state of a user's protocol. It has the facts about a run that the
+ * simulator's invariants read, and that a node's state does not hold.
+ */
 export interface Past {
   readonly nodes: Readonly<Record<NodeId, NodePast>>
   /** The history of `requests`. An event's time is its position. */
   readonly events: readonly HistoryEvent[]
 }
 
+/** Returns the empty history, and the function that extends it by each call that a `HostedProtocol` reports. */
 export function pastOf(nodes: readonly NodeId[], hasRequests: boolean): HistoryFold<Past> {
   const blank: NodePast = { incarnation: 0, decided: [], inputs: [], waiting: [] }
   return {
     initial: { nodes: Object.fromEntries(nodes.map((id) => [id, blank])), events: [] },
-    record: (past, output) => recorded(past, output, hasRequests),
+    record: (past, output) => withOutput(past, output, hasRequests),
   }
 }
 
-function recorded(past: Past, { node, call, arguments: given }: Output, hasRequests: boolean): Past {
-  const own = present(past.nodes[node], 'every node has a past')
-  const { incarnation, decided, waiting } = own
+function withOutput(past: Past, { node, call, arguments: callArguments }: Output, hasRequests: boolean): Past {
+  const nodePast = present(past.nodes[node], 'every node has a past')
+  const { incarnation, decided, waiting } = nodePast
   const time = past.events.length
-  const changed = (change: Partial<NodePast>, ...events: HistoryEvent[]): Past => ({
-    nodes: { ...past.nodes, [node]: { ...own, ...change } },
+  const updated = (change: Partial<NodePast>, ...events: HistoryEvent[]): Past => ({
+    nodes: { ...past.nodes, [node]: { ...nodePast, ...change } },
     events: [...past.events, ...events],
   })
-  if (call === 'started') return changed({ incarnation: incarnation + 1, waiting: [] })
+
+  if (call === 'started') return updated({ incarnation: incarnation + 1, waiting: [] })
+
   if (call === 'decide') {
-    const [index, term, original] = given as [number, number, Command | undefined]
+    const [index, term, original] = callArguments as [number, number, Command | undefined]
     const value = original && jsonOf(original)
     const command = value === undefined ? original : jsonCommand(withSortedKeys(value))
-    return changed({ decided: [...decided, { index, term, command, incarnation }] })
+    return updated({ decided: [...decided, { index, term, command, incarnation }] })
   }
+
   if (call === 'respond') {
-    const [id, result] = given as [number, unknown]
+    const [id, result] = callArguments as [number, unknown]
+    // A client that waited before a restart, or has had its response, gets nothing.
     if (!waiting.includes(id)) return past
-    return changed(
+    return updated(
       { waiting: waiting.filter((other) => other !== id) },
       { type: 'ok', time, client: String(id), result },
     )
   }
-  const [input, isAccepted] = given as [Input, boolean]
-  const inputs = [...own.inputs, { ...input, argument: withSortedKeys(input.argument) }]
-  if (!hasRequests || input.method !== 'request' || !isAccepted) return changed({ inputs })
+
+  // The remaining call is `asked`: the node has been given an input. An accepted request also begins an operation.
+  const [input, isAccepted] = callArguments as [Input, boolean]
+  const inputs = [...nodePast.inputs, { ...input, argument: withSortedKeys(input.argument) }]
+  if (!hasRequests || input.method !== 'request' || !isAccepted) return updated({ inputs })
+
   const { id, operation } = input.argument as ClientRequest<Json>
-  return changed({ inputs, waiting: [...waiting, id] }, { type: 'invoke', time, client: String(id), operation })
+  return updated({ inputs, waiting: [...waiting, id] }, { type: 'invoke', time, client: String(id), operation })
 }
 
 /** The model checker does not keep the order of an object's keys, but the invariants compare commands as text. */

@@ -8,8 +8,11 @@ type UserInvariant = Invariant<ParticipantNode<unknown>> & { readonly isStep?: b
 type Property = SystemProperty<unknown, unknown, Past>
 
 /**
- * Converts the simulator's checks. An invariant may remember earlier events in its closure, which a search cannot copy.
- * Each state therefore gets a new watcher, which sees each running node once.
+ * Converts the checks of a user's protocol, which were written for the simulator, to the model checker's properties. A
+ * property of the kind `always` must hold in every state, and one of the kind `sometimes` in at least one.
+ *
+ * An invariant's `watch` returns a function, its "watcher", which may remember earlier events in its closure. A search
+ * cannot copy that. Each state therefore gets a new watcher, which sees each running node once.
  */
 export function propertiesOf(
   description: AnyDescription,
@@ -17,9 +20,11 @@ export function propertiesOf(
 ): { readonly properties: readonly Property[]; readonly steps: readonly StepProperty<unknown>[] } {
   const { situations = [], requests, settled } = description
   const invariants: UserInvariant[] = invariantsOf(description).filter(({ name }) => !skipped.includes(name))
+
   const properties = invariants.filter(({ isStep }) => isStep !== true).map(stateProperty)
   if (requests !== undefined) properties.push(...requestProperties(requests))
   if (settled === undefined) properties.push(someDecision)
+
   for (const { name, watch } of situations) {
     const seen = (nodes: readonly ExploredNode[]): boolean => {
       const isReached = watch()
@@ -27,7 +32,9 @@ export function propertiesOf(
     }
     properties.push({ kind: 'sometimes', name, seen: (situation) => seen(participantsOf(situation)) })
   }
-  return { properties, steps: invariants.filter(({ isStep }) => isStep === true).map(stepProperty) }
+
+  const steps = invariants.filter(({ isStep }) => isStep === true).map(stepProperty)
+  return { properties, steps }
 }
 
 const someDecision: Property = {
@@ -59,6 +66,7 @@ function stateProperty(invariant: UserInvariant): Property {
   }
 }
 
+/** Converts an invariant that compares one node before and after an event. */
 function stepProperty(invariant: UserInvariant): StepProperty<unknown> {
   const alone = (node: SituationNode<unknown>): ExploredNode[] => [{ ...node, incarnation: 1, decided: [], inputs: [] }]
   return { name: invariant.name, broken: (before, after) => violationIn(invariant, [alone(before), alone(after)]) }
@@ -69,11 +77,14 @@ export function violationIn(
   { name, watch }: UserInvariant,
   states: readonly (readonly ExploredNode[])[],
 ): string | undefined {
-  const see = watch()
-  for (const [at, nodes] of states.entries()) {
+  const watcher = watch()
+  for (const [step, nodes] of states.entries()) {
     for (const [i, node] of nodes.entries()) {
-      if (!node.up || (at > 0 && JSON.stringify(node) === JSON.stringify(states[at - 1]?.[i]))) continue
-      const broken = violationOf(see(node, nodes), 'the invariant', name)
+      if (!node.up) continue
+      const isUnchanged = step > 0 && JSON.stringify(node) === JSON.stringify(states[step - 1]?.[i])
+      if (isUnchanged) continue
+
+      const broken = violationOf(watcher(node, nodes), 'the invariant', name)
       if (broken !== undefined) return broken
     }
   }
