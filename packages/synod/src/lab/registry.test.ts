@@ -8,10 +8,14 @@ test('the registry has a subject with the name of each folder in protocols/', ()
   const folders = readdirSync(new URL('../protocols/', import.meta.url), { withFileTypes: true })
     .filter((entry) => entry.isDirectory())
     .map(({ name }) => name)
+
   // lock-step is not a protocol of its own: it runs the synchronous ones.
   expect(folders.filter((name) => !subjectNames.includes(name))).toEqual(['lock-step'])
 })
 
 test('the names of subjects and of models are unique', () => {
-  for (const names of [subjectNames, ownModels.map(({ name }) => name)]) expect(names).toEqual([...new Set(names)])
+  const modelNames = ownModels.map(({ name }) => name)
+
+  expect(subjectNames).toEqual([...new Set(subjectNames)])
+  expect(modelNames).toEqual([...new Set(modelNames)])
 })

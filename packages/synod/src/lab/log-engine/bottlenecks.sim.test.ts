@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest'
+import { present } from '../../core/index.ts'
 import { drawPlan, shrink, simulate, storyOf, type Bottleneck, type Plan } from '../../simulator/index.ts'
 import { raftSubject } from '../raft/index.ts'
+
+// Goal: a plan's bottlenecks (a slow link, disk or state machine) take effect, and can be shrunk like faults. Method:
+// runs of two Raft members without faults, in which every other delay is one millisecond.
 
 const quiet: Plan = {
   ...drawPlan(raftSubject, 1, { nodes: 2, duration: 6000, without: 'all' }),
@@ -9,7 +13,7 @@ const quiet: Plan = {
   syncTime: { kind: 'uniform', min: 1, max: 1 },
   patience: 0,
 }
-const link = { type: 'link', between: ['a', 'b'], roundTrip: 0, megabits: 1000 } as const
+const fastLink = { type: 'link', between: ['a', 'b'], roundTrip: 0, megabits: 1000 } as const
 
 function put(at: number, value: string): Plan['operations'][number] {
   return { at, client: `client ${at}`, node: 'a', operation: { type: 'put', key: 'a', value } }
@@ -22,32 +26,37 @@ function isQuick(bottleneck: Bottleneck): boolean {
 }
 
 test('latency, bandwidth and sync time each delay a write', () => {
-  expect(isQuick(link)).toBe(true)
-  expect(isQuick({ ...link, roundTrip: 100 })).toBe(false)
-  expect(isQuick({ ...link, megabits: 10 })).toBe(false)
+  expect(isQuick(fastLink)).toBe(true)
+  expect(isQuick({ ...fastLink, roundTrip: 100 })).toBe(false)
+  expect(isQuick({ ...fastLink, megabits: 10 })).toBe(false)
   expect(isQuick({ type: 'sync', node: 'b', time: 100 })).toBe(false)
 })
 
+/** Raft, with a planted check that fails as soon as b pauses between two batches of a backlog. */
+const failsOnBacklog: typeof raftSubject = {
+  ...raftSubject,
+  play(plan, stage) {
+    const { world } = stage
+    const poll = (): void => {
+      if (world.nodes.get('b')?.member?.state.stage.type === 'yielding') stage.violation('no backlog', 'b yields')
+      world.schedule.after(10, poll)
+    }
+    poll()
+    return raftSubject.play(plan, stage)
+  },
+}
+
 test('a slow state machine yields with a backlog, and shrinking keeps only that bottleneck', () => {
-  const subject: typeof raftSubject = {
-    ...raftSubject,
-    play(plan, stage) {
-      const { world } = stage
-      const look = (): void => {
-        if (world.nodes.get('b')?.member?.state.stage.type === 'yielding') stage.violation('no backlog', 'b yields')
-        world.schedule.after(10, look)
-      }
-      look()
-      return raftSubject.play(plan, stage)
-    },
-  }
   const slow = { type: 'apply', node: 'b', time: 50 } as const
   // After its restart, b has all entries to apply at once.
   const faults = [{ type: 'crash', node: 'b', at: 2000, for: 100 }] as const
   const operations = [put(1000, '1'), put(1500, '2')]
-  const bottlenecks = [link, slow, { type: 'apply', node: 'a', time: 1 }] as const
+  const bottlenecks = [fastLink, slow, { type: 'apply', node: 'a', time: 1 }] as const
   const settings = { member: { segmentBytes: 16 * 1024 } }
-  const { plan = quiet } = shrink(subject, { ...quiet, settings, faults, operations, bottlenecks }, 'no backlog') ?? {}
+
+  const shrunk = shrink(failsOnBacklog, { ...quiet, settings, faults, operations, bottlenecks }, 'no backlog')
+
+  const { plan } = present(shrunk, 'the planted check fails')
   expect(plan.bottlenecks).toEqual([slow])
-  expect(storyOf(subject, plan)).toContain('applying takes about 50 ms per step at b')
+  expect(storyOf(failsOnBacklog, plan)).toContain('applying takes about 50 ms per step at b')
 })

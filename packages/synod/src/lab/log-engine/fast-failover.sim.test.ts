@@ -5,6 +5,9 @@ import { multiPaxosSubject } from '../multi-paxos/index.ts'
 import { pbftSubject } from '../pbft/index.ts'
 import { raftSubject } from '../raft/index.ts'
 
+// Goal: fast failover, in which a closed connection to the leader triggers an election, is safe with every engine.
+// Method: one run of each in which connections are reset again and again (`flapping`), and then a member crashes.
+
 const options = { nodes: 4, duration: 4000, load: 5, without: 'all' } as const
 const links = ['a>b', 'a>c', 'a>d', 'b>a', 'c>d']
 const faults: Plan['faults'] = [
@@ -19,6 +22,7 @@ test.each([
   ['PBFT', () => simulate(pbftSubject, { ...drawPlan(pbftSubject, 1, options), faults }, keepSteps)],
 ])('%s violates no invariant when connections close, with or without a crash', (_, run) => {
   const { violation, fired, trace } = run()
+
   expect(violation).toBeUndefined()
   expect(fired.get('flapping')).toBeGreaterThan(10)
   expect(trace.steps?.filter(({ kind }) => kind === traced.closed).length).toBeGreaterThan(10)

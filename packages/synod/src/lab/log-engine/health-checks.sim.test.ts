@@ -2,8 +2,10 @@ import { expect, test } from 'vitest'
 import { drawPlan, simulate, type Fault, type Outcome, type Plan } from '../../simulator/index.ts'
 import { raftSubject } from '../raft/index.ts'
 
-// Goal: the simulator's own checks notice a wrong view of health. Method: each plan gives c one long fault, and expects
-// only that nothing is violated. The mutants that name this file show that the checks can fail.
+// Goal: members judge each other's health correctly, as the simulator's checks see it. They must refuse a removal that
+// would lose the quorum, and report the true tolerance: the number of further failures that the cluster can survive.
+// Method: each plan gives c one long fault, and expects only that nothing is violated. The mutants that name this file
+// (see verify/mutants) show that the checks can fail.
 
 const period = { at: 2000, for: 30_000 }
 const faults = {
@@ -14,11 +16,14 @@ const faults = {
   'receives nothing': { type: 'partition', ...period, shape: 'deaf', links: ['a>c', 'b>c'] },
 } satisfies Record<string, Fault>
 
-/** The values are large enough to use up a journal segment within seconds. */
+/**
+ * Runs three members with a put every 500 ms. The values are large enough to use up a journal segment within seconds.
+ */
 function run(duration: number, fault: Fault, errands: Plan['errands'] = []): Outcome {
   const operation = { type: 'put', key: 'a', value: 'x'.repeat(20_000) }
   const times = Array.from({ length: duration / 500 }, (_, i) => 500 * i)
   const operations = times.map((at) => ({ at, client: `client ${at}`, node: 'a', operation }))
+
   const quiet = drawPlan(raftSubject, 1, { nodes: 3, duration, without: 'all' })
   const settings = { member: { segmentBytes: 128 * 1024 } }
   const plan = { ...quiet, settings, operations, errands, faults: [fault], patience: 0 }
@@ -26,21 +31,26 @@ function run(duration: number, fault: Fault, errands: Plan['errands'] = []): Out
 }
 
 test.each(Object.entries(faults))('a removal leaves a working quorum while a member %s', (_, fault) => {
-  const removals = [2001, 8000].map((at) => {
-    const adminOperation = { at, nodes: ['a'], type: 'remove', newcomers: [], operation: { type: 'remove', of: ['b'] } }
-    return run(at + 3000, fault, [adminOperation]).violation
-  })
-  expect(removals).toEqual([undefined, undefined])
+  const violationAfterRemovalAt = (at: number): Outcome['violation'] => {
+    const removeB = { at, nodes: ['a'], type: 'remove', newcomers: [], operation: { type: 'remove', of: ['b'] } }
+    return run(at + 3000, fault, [removeB]).violation
+  }
+
+  expect(violationAfterRemovalAt(period.at + 1), 'just after the fault began').toBeUndefined()
+  expect(violationAfterRemovalAt(8000), 'long after the fault began').toBeUndefined()
 })
 
 test.each(Object.entries(faults))('the reported tolerance is true while a member %s', (_, fault) => {
   const { violation, silent } = run(30_000, fault)
-  expect([violation, silent]).toEqual([undefined, []])
+
+  expect(violation).toBeUndefined()
+  expect(silent, 'the faults that never took effect').toEqual([])
 })
 
 test('the reported tolerance is true after a member has recovered', () => {
   const quiet = drawPlan(raftSubject, 1, { nodes: 3, duration: 30_000, without: 'all' })
   const plan = { ...quiet, operations: [], faults: [{ ...faults['is paused'], for: 6000 }] }
+
   expect(simulate(raftSubject, plan).violation).toBeUndefined()
 })
 
@@ -51,5 +61,6 @@ test('the reported tolerance is true after new connections have overtaken the en
     { type: 'latency', at: 2000, for: 20, links, latency: { kind: 'uniform', min: 500, max: 500 } },
     { type: 'flapping', at: 2010, for: 10, every: 100, links },
   ]
+
   expect(simulate(raftSubject, { ...quiet, operations: [], faults: resets }).violation).toBeUndefined()
 })

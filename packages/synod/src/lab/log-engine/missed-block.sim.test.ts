@@ -21,6 +21,7 @@ function withMissedBlock(node: string, block: number, at: number): typeof raftSu
       disk.write(journal, offset, new Uint8Array(blockBytes))
     })
   }
+
   return {
     ...raftSubject,
     play(plan, stage) {
@@ -36,7 +37,9 @@ function idle(nodes: number): Plan {
 
 test.each(['a', 'b', 'c'])('%s is not required to make progress if its next write will fail', (node) => {
   const { violation, progress } = simulate(withMissedBlock(node, 1, duration), idle(3))
+
   expect(violation).toBeUndefined()
+  // The core is the set of members that must make progress after the faults.
   expect(progress?.core).toHaveLength(2)
   expect(progress?.core).not.toContain(node)
 })
@@ -46,13 +49,17 @@ test('a member is not counted as healthy in an outage if a later write will fail
     { type: 'deaf', role: 'follower' },
     { type: 'stalledDisk', role: 'follower' },
   ] as const
+
   const { violation, minority } = simulate(withMissedBlock('b', 3, beforeOutage), { ...idle(5), outage })
+
   expect(violation).toBeUndefined()
+  // Only one of the two planned faults is injected, because b already counts as failed.
   expect(minority).toHaveLength(1)
 })
 
 test('the timeline shows that a member halted, and why', () => {
   const plan = { ...idle(5), outage: [{ type: 'deaf', role: 'follower' }] } as const
+
   expect(storyOf(withMissedBlock('b', 3, beforeOutage), plan)).toContainEqual(
     expect.stringMatching(/b halted: write journal-\d+: input\/output error/),
   )

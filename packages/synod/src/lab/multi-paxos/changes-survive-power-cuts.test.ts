@@ -11,6 +11,7 @@ const parts = multiPaxosParts({
   alpha: 2,
 })
 
+// Each letter is one node. The learners are promoted in the same change, and `deaf` gets no messages from the leader.
 const changes = [
   { what: 'one of two is removed', members: 'ab', learners: '', remove: 'b', deaf: '' },
   {
@@ -24,6 +25,7 @@ const changes = [
 
 describe.each(changes)('$what', ({ members, learners, remove, deaf }) => {
   test.each([1, 2, 3, 4, 5, 6])('the cluster recovers from a total power failure, seed %i', (seed) => {
+    // a leads, and adds the learners.
     const world = new EngineWorld(parts, { members: members.split(''), seed, delay: [1, 2] })
     world.startAll()
     world.fire('a', 'election')
@@ -34,6 +36,8 @@ describe.each(changes)('$what', ({ members, learners, remove, deaf }) => {
       expect(world.until(() => 'index' in world.change('a', { type: 'addLearner', id, contact: id }))).toBe(true)
       world.run(electionTimeout)
     }
+
+    // Change the voters, and run until a removed member has left the joint phase.
     for (const id of deaf) world.cut.add(`a>${id}`)
     world.options = { ...world.options, sync: [1, 30] }
     const promoted = learners.split('').map((id) => ({ type: 'promote', id }) as const)
@@ -44,9 +48,12 @@ describe.each(changes)('$what', ({ members, learners, remove, deaf }) => {
       return outgoing.length === 0 && !voters.includes(id)
     }
     expect(world.until(() => removed.some(({ id }) => isRemoved(id)))).toBe(true)
+
+    // All lose power, and only the remaining members restart.
     for (const id of world.members.keys()) world.crash(id)
     world.heal()
     for (const id of world.members.keys()) if (!remove.includes(id)) world.start(id)
+
     expect(world.until(() => world.leader() !== undefined)).toBe(true)
     expect(world.until(() => world.propose(world.leader() ?? 'a', 1))).toBe(true)
   })

@@ -12,15 +12,21 @@ test('a newly added member cannot decide alone', () => {
   world.startAll()
   world.fire('a', 'election')
   expect(world.until(() => world.leader() === 'a' && statusOf('a').decided >= 1)).toBe(true)
+
+  // d joins, and becomes a voter in slot 3.
   world.add('d')
   world.start('d')
   expect(world.change('a', { type: 'addLearner', id: 'd', contact: 'd' })).toHaveProperty('index')
   world.run(electionTimeout)
   expect(world.change('a', { type: 'promote', id: 'd' })).toEqual({ index: 3 })
   expect(world.until(() => ['b', 'c'].every((id) => statusOf(id).lastIndex === 3))).toBe(true)
+
+  // Only d accepts slot 4.
   world.cut.add('a>b').add('a>c')
   expect(world.propose('a', 42)).toBe(true)
   expect(world.until(() => statusOf('d').membership.voters.includes('d') && statusOf('d').lastIndex >= 4)).toBe(true)
+
+  // d is elected, and is then isolated. It must not decide slot 4.
   world.crash('a')
   world.run(electionTimeout)
   world.fire('d', 'election')
@@ -28,8 +34,10 @@ test('a newly added member cannot decide alone', () => {
   world.partition(['b', 'c'], ['d'])
   world.run(5)
   expect(statusOf('d').decided).toBe(3)
-  const led = (): boolean => ['b', 'c'].some((id) => statusOf(id).leading)
-  expect(world.until(led)).toBe(true)
+
+  // The initial members can go on without it.
+  const hasNewLeader = (): boolean => ['b', 'c'].some((id) => statusOf(id).leading)
+  expect(world.until(hasNewLeader)).toBe(true)
   world.run(2 * electionTimeout)
   expect(statusOf('b').decided).toBeGreaterThan(3)
 })

@@ -19,9 +19,10 @@ import {
   type Words,
 } from '../log-engine/model/beginning.ts'
 
-// Scripted runs after which a search of Multi-Paxos can start (`synod explore multi-paxos --begin N`). They let the model
-// checker reach states that are too far from the initial one. Each step selects an event by its text: see
-// log-engine/model/beginning.ts. The servers are a to e. A "canvass" asks for support before a ballot, like Raft's Pre-Vote.
+// Scripted runs after which a search of Multi-Paxos can start (`synod explore multi-paxos --begin N`). They let the
+// model checker reach states that are too far from the initial one. Each step selects an event by its text: see
+// log-engine/model/beginning.ts. The servers are a to e. A "canvass" asks for support before a ballot, like Raft's
+// Pre-Vote.
 
 /** `receives`, restricted to the message types of Multi-Paxos. */
 const gets: (node: NodeId, type: Message['type'], from: NodeId, ...more: Words) => Words = receives

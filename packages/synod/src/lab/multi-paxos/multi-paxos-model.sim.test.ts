@@ -53,6 +53,7 @@ const modelOf = (bounds: Partial<MultiPaxosBounds>): Model => multiPaxosModel({ 
 describe('an exhaustive search', () => {
   test.each(instances)('finds no violation, and prunes only irrelevant messages: %j', (bounds) => {
     const { pruned, full } = expectSoundPruning(modelOf(bounds))
+
     expect(pruned.findings.map(({ property }) => property)).toEqual(
       expect.arrayContaining(['a leader', 'a slot is decided']),
     )
@@ -61,6 +62,7 @@ describe('an exhaustive search', () => {
 
   test('reaches a second ballot that proposes the value of the first again', () => {
     const { findings } = explore(modelOf({ servers: 2, ballots: 2, elections: 2, rounds: 1, proposals: 1 }))
+
     expect(findings.map(({ property }) => property)).toEqual(
       expect.arrayContaining([
         'leaders of two ballots',
@@ -72,8 +74,10 @@ describe('an exhaustive search', () => {
   })
 })
 
+/** A change to the model: messages of this type are sent without waiting for the disk. */
 const ahead = (type: Message['type']): Partial<Model> => sendingAhead(modelOf({}), type)
 
+/** Forgets the promised ballot, which is in the `hard` record, when it restarts. */
 class Forgetful extends MultiPaxos {
   override restore(record: Durable): void {
     if (record.type !== 'hard') super.restore(record)
@@ -111,6 +115,7 @@ describe('omitting a rule yields a shortest counterexample', () => {
     },
   ])('$what', ({ bounds, change, property, steps }) => {
     const finding = firstViolation(explore({ ...modelOf(bounds), ...change }))
+
     expect(finding?.property).toBe(property)
     expect(finding?.path.map(({ event }) => event)).toHaveLength(steps)
   })

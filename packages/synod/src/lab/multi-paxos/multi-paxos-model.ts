@@ -61,8 +61,8 @@ export interface MultiPaxosBounds extends EngineFeatures {
 type Env = MultiPaxosEnvironment & Partial<AsksReads>
 
 /**
- * Describes Multi-Paxos to the model checker, which explores every order of its events within the bounds. The servers run
- * the production class as a real server does, except for snapshots and the forwarding of commands.
+ * Describes Multi-Paxos to the model checker, which explores every order of its events within the bounds. The servers
+ * run the production class as a real server does, except for snapshots and the forwarding of commands.
  */
 export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, Env, EnginePast> {
   const nodes = nodeNames(bounds.servers)

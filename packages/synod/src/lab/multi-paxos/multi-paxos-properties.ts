@@ -10,8 +10,8 @@ import { violationOf, type EnginePast } from '../log-engine/model/engine-past.ts
 import { onEitherDisk } from '../log-engine/model/engine-properties.ts'
 import { anyNode, betweenTwo, inOneSituation } from '../model-checking/properties.ts'
 
-// The properties that `synod explore multi-paxos` checks. Most are the simulator's invariants, adapted to check either one
-// global state or one step of one server. A property of the kind `always` must hold in every state. One of the kind
+// The properties that `synod explore multi-paxos` checks. Most are the simulator's invariants, adapted to check either
+// one global state or one step of one server. A property of the kind `always` must hold in every state. One of the kind
 // `sometimes` must hold in at least one, which shows that the bounds are wide enough to be interesting.
 
 type MultiPaxosSituation = Situation<MultiPaxosState, EnginePast>

@@ -8,7 +8,8 @@ import {
 import type { RepairView } from '../log-engine/checks/repair-invariants.ts'
 
 /**
- * Tells the repair invariants of simulated runs how to read the state of Multi-Paxos. `RepairView` documents each function.
+ * Tells the repair invariants of simulated runs how to read the state of Multi-Paxos. `RepairView` documents each
+ * function.
  *
  * A candidate may lag behind, so only a value from a round beyond all ballots voids earlier promises. `latest` and
  * `latestDecided` therefore compare rounds alone, with 0 for the index.

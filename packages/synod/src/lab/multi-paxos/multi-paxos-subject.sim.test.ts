@@ -19,15 +19,18 @@ const situations = [
 // first seeds with all faults and admin operations, and continue until all but the rare coverage goals are reached.
 test('random runs violate no invariant and reach the coverage goals', () => {
   const missing = new Set(situations)
+
   for (let seed = 1; seed <= 10 || (missing.size > 0 && seed <= 50); seed++) {
     const { violation, reached } = simulate(multiPaxosSubject, drawPlan(multiPaxosSubject, seed))
     expect(violation, `seed ${seed}`).toBeUndefined()
     for (const name of reached) missing.delete(name)
   }
+
   expect([...missing]).toEqual([])
 })
 
 test('the same seed produces the same run', () => {
   const run = (): unknown => simulate(multiPaxosSubject, drawPlan(multiPaxosSubject, 7, { duration: 5000 })).trace
+
   expect(run()).toEqual(run())
 })

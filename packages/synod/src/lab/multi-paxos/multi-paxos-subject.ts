@@ -47,8 +47,9 @@ function optionsOf(settings: unknown): MultiPaxosOptions {
 }
 
 /**
- * The replicated store over Multi-Paxos, with the production classes from the journal to the store. The caller supplies the
- * history checker, and `ExtraClients` for plans with `watchesAndLocks`, so that the playground can load both on demand.
+ * The replicated store over Multi-Paxos, with the production classes from the journal to the store. The caller supplies
+ * the history checker, and `ExtraClients` for plans with `watchesAndLocks`, so that the playground can load both on
+ * demand.
  */
 export function multiPaxosJudgedBy(
   judge: HistoryJudge,

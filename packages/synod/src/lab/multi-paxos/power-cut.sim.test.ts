@@ -7,26 +7,28 @@ import { playPowerCut } from '../../../test/fixtures/member/power-cut.ts'
 // operation, on one member or on all.
 
 const script = { seed: 1, puts: 40, engine: 'multi-paxos', member: tinyMemberOptions } as const
-const whole = playPowerCut({ ...script, cut: undefined })
+const uninterrupted = playPowerCut({ ...script, cut: undefined })
 
 test('without a power failure, every put is acknowledged across two elections', () => {
-  expect(whole).toMatchObject({ violations: [], acknowledged: 40, unknown: 0, elections: 2 })
+  expect(uninterrupted).toMatchObject({ violations: [], acknowledged: 40, unknown: 0, elections: 2 })
 })
 
 test.each(['a', 'b', 'c'])('%s survives a power failure after any of its disk operations', (node) => {
   const broken: unknown[] = []
-  for (let after = 1; after <= (whole.operations[node] ?? 0); after++) {
+  for (let after = 1; after <= (uninterrupted.operations[node] ?? 0); after++) {
     const outcome = playPowerCut({ ...script, cut: { node, after } })
     if (outcome.violations.length > 0) broken.push({ after, ...outcome })
   }
+
   expect(broken).toEqual([])
 })
 
 test('the cluster survives a simultaneous power failure of all members', () => {
   const broken: unknown[] = []
-  for (let after = 1; after <= (whole.operations['a'] ?? 0); after++) {
+  for (let after = 1; after <= (uninterrupted.operations['a'] ?? 0); after++) {
     const outcome = playPowerCut({ ...script, cut: { node: 'a', after, all: true } })
     if (outcome.violations.length > 0) broken.push({ after, ...outcome })
   }
+
   expect(broken).toEqual([])
 })

@@ -3,8 +3,9 @@ import type { MultiPaxosNode, MultiPaxosState } from '../../protocols/multi-paxo
 import type { Situation } from '../../simulator/index.ts'
 import { onChange, whenever } from '../simulation/situations.ts'
 
-// The coverage goals of simulated Multi-Paxos runs: situations that a campaign must reach at least once, or it would prove
-// little. `whenever` tests a node's state after an event, and `between` compares it with the state before the event.
+// The coverage goals of simulated Multi-Paxos runs: situations that a campaign must reach at least once, or it would
+// prove little. `whenever` tests a node's state after an event, and `between` compares it with the state before the
+// event.
 
 /** A node's state after its previous event. */
 interface Before {

@@ -25,12 +25,13 @@ const small: PaxosBounds = {
   lateDisk: false,
 }
 
-function explored(bounds: Partial<PaxosBounds>, change: Partial<Model> = {}): SearchReport & { situations: unknown } {
+/** Searches the model. `situations` counts the distinct states of the nodes, whatever messages are in flight. */
+function explore(bounds: Partial<PaxosBounds>, change: Partial<Model> = {}): SearchReport & { situations: unknown } {
   const space = new ActorSpace({ ...paxosModel({ ...small, ...bounds }), ...change })
   return { ...search(space), situations: space.statistics()['situations'] }
 }
 
-function broken({ findings }: SearchReport): Finding | undefined {
+function firstViolation({ findings }: SearchReport): Finding | undefined {
   return findings.find(({ kind }) => kind === 'always')
 }
 
@@ -41,17 +42,21 @@ describe('an exhaustive search', () => {
     { acceptors: 2, crashes: 1, lateDisk: true },
     { acceptors: 2, proposers: 2, rounds: 1 },
   ])('finds no violation, and prunes only irrelevant messages: %j', (bounds) => {
-    const [without, all] = [explored(bounds), explored(bounds, { prove: true })]
-    for (const report of [without, all]) {
-      expect(broken(report)).toBe(undefined)
+    // With `prove`, the search also delivers the messages that it would otherwise prune.
+    const pruned = explore(bounds)
+    const full = explore(bounds, { prove: true })
+
+    for (const report of [pruned, full]) {
+      expect(firstViolation(report)).toBe(undefined)
       expect(report.complete).toBe(true)
       expect(report.findings.map(({ property }) => property)).toContain('the value of a is chosen')
     }
-    expect(without.states).toBeLessThan(all.states)
-    expect(without.situations).toBe(all.situations)
+    expect(pruned.states).toBeLessThan(full.states)
+    expect(pruned.situations).toBe(full.situations)
   })
 })
 
+/** Forgets the accepted proposal when it restarts. */
 class Forgetful extends Paxos {
   override restore(record: Durable): void {
     if (record.type !== 'accepted') super.restore(record)
@@ -59,11 +64,11 @@ class Forgetful extends Paxos {
 }
 
 /** A buggy variant that sends the matching messages without waiting for the disk. */
-function ahead(is: (message: Message) => boolean): Partial<Model> {
+function ahead(matches: (message: Message) => boolean): Partial<Model> {
   return {
     make: (env) => {
       const hasty = Object.assign(Object.create(env) as PaxosEnvironment, {
-        send: (to: string, message: Message) => (is(message) ? env.sendAhead(to, message) : env.send(to, message)),
+        send: (to: string, message: Message) => (matches(message) ? env.sendAhead(to, message) : env.send(to, message)),
       })
       const quorums = { prepare: 2, accept: 2 }
       return new Paxos(hasty, ['a', 'b', 'c'], { ...defaultPaxosOptions, acceptedTo: 'proposer', quorums })
@@ -97,7 +102,8 @@ describe('omitting a rule yields a shortest counterexample', () => {
       steps: 10,
     },
   ])('$what', ({ bounds, change, property, steps }) => {
-    const finding = broken(explored(bounds, change))
+    const finding = firstViolation(explore(bounds, change))
+
     expect(finding?.property).toBe(property)
     expect(finding?.path.map(({ event }) => event)).toHaveLength(steps)
   })

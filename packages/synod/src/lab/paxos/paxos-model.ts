@@ -44,8 +44,9 @@ export interface PaxosPast {
 }
 
 /**
- * Describes single-decree Paxos to the model checker, which explores every order of the production class's events within
- * the bounds. A property of the kind `always` must hold in every state, and one of the kind `sometimes` in at least one.
+ * Describes single-decree Paxos to the model checker, which explores every order of the production class's events
+ * within the bounds. A property of the kind `always` must hold in every state, and one of the kind `sometimes` in at
+ * least one.
  */
 export function paxosModel(bounds: PaxosBounds): System<Paxos, PaxosEnvironment, PaxosPast> {
   const { acceptors, proposers, rounds, retries, crashes, acceptQuorum, acceptedTo, lateDisk } = bounds

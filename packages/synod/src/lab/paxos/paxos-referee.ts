@@ -14,9 +14,9 @@ import type { Check } from '../../simulator/index.ts'
 import type { Referee } from '../simulation/referee.ts'
 
 /**
- * Checks one Paxos node in a simulated run, from the outside. Each record that it stores and each message that it sends,
- * as proposer, acceptor or learner, must follow from the messages that it has received. The `check…` methods return
- * the rule that was broken, or undefined.
+ * Checks one Paxos node in a simulated run, from the outside. Each record that it stores and each message that it
+ * sends, as proposer, acceptor or learner, must follow from the messages that it has received. The `check…` methods
+ * return the rule that was broken, or undefined.
  */
 export class PaxosReferee implements Referee<Message, Durable> {
   private readonly id: NodeId
@@ -111,7 +111,10 @@ export class PaxosReferee implements Referee<Message, Durable> {
     return message.type === 'accept' ? this.checkProposal(message) : undefined
   }
 
-  /** Lamport's rule P2c: a proposal needs a quorum of promises, and has the value of the highest ballot that they report. */
+  /**
+   * Lamport's rule P2c: a proposal needs a quorum of promises, and has the value of the highest ballot that they
+   * report.
+   */
   private checkProposal({ ballot, value }: Proposal): string | undefined {
     const reports = [...(this.promises.get(nameOf(ballot))?.values() ?? [])]
     if (reports.length < this.quorums.prepare) return `only ${reports.length} acceptors have promised ${nameOf(ballot)}`

@@ -7,11 +7,13 @@ import { paxosSubject } from './paxos-subject.ts'
 
 test('40 seeds violate no invariant and reach the coverage goals', () => {
   const reached = new Set<string>()
+
   for (let seed = 1; seed <= 40; seed++) {
     const run = simulate(paxosSubject, drawPlan(paxosSubject, seed, { duration: 3000 }))
     expect(run.violation, `seed ${seed}`).toBe(undefined)
     for (const situation of run.reached) reached.add(situation)
   }
+
   expect([...reached]).toEqual(
     expect.arrayContaining([
       'two ballots at once',

@@ -129,7 +129,9 @@ function hasRivalReports({ attempt }: PaxosState): boolean {
   return new Set(values).size > 1
 }
 
-/** Whether the node runs a ballot only to learn the chosen value. Its `wish` is the value that it was asked to propose. */
+/**
+ * Whether the node runs a ballot only to learn the chosen value. Its `wish` is the value that it was asked to propose.
+ */
 function isInquiry({ attempt, wish }: PaxosState): boolean {
   return attempt !== undefined && wish === undefined
 }

@@ -129,8 +129,8 @@ function forgeRequest({ env, options }: Attacker, sequence: number, text = 'a li
 }
 
 /**
- * Requests that only `to` gets. The primary gets the next number, which keeps it busy with this member. A backup now and
- * then gets any number, which may be the primary's with other content, or may replace the backup's waiting request.
+ * Requests that only `to` gets. The primary gets the next number, which keeps it busy with this member. A backup now
+ * and then gets any number, which may be the primary's with other content, or may replace the backup's waiting request.
  */
 function requestsForOne(attacker: Attacker, to: NodeId, { view }: Status): readonly Request[] {
   const { env, lastExecuted } = attacker

@@ -34,7 +34,7 @@ function drawSides(stream: RandomState, { honest, liars }: TwinsWorld): readonly
   ]
 }
 
-/** A replica halts when a quorum proves a checkpoint that conflicts with its own history. */
+/** Runs an event at a running replica. It halts if a quorum proves a checkpoint that conflicts with its own history. */
 function unlessStopped(world: TwinsWorld, id: NodeId, event: () => void): void {
   if (!world.isUp(id)) return
   try {
@@ -45,36 +45,49 @@ function unlessStopped(world: TwinsWorld, id: NodeId, event: () => void): void {
   }
 }
 
+/** Proposes a command at a replica, fires one of its timers, or restarts it. */
 function disturb(stream: RandomState, world: TwinsWorld, id: NodeId): void {
-  const dice = choose(stream, 8)
-  if (dice < 2) return proposeAt(world, id, `${id} ${world.sent.length}`)
-  if (dice < 7) return world.fire(id, among(stream, world.timers(id)))
-  world.crash(id)
-  world.start(id)
+  const draw = choose(stream, 8)
+  if (draw < 2) {
+    proposeAt(world, id, `${id} ${world.sent.length}`)
+  } else if (draw < 7) {
+    world.fire(id, among(stream, world.timers(id)))
+  } else {
+    world.crash(id)
+    world.start(id)
+  }
 }
 
 /** Runs one side for a while. Messages to the other side are lost. */
 function playSide(stream: RandomState, world: TwinsWorld, side: readonly NodeId[]): void {
   if (choose(stream, 3) === 0)
     for (const id of side) unlessStopped(world, id, () => world.ask(id, (pbft) => pbft.resign()))
+
   const asked = among(stream, side)
   unlessStopped(world, asked, () => proposeAt(world, asked, `${asked} ${world.sent.length}`))
   for (const id of side) unlessStopped(world, id, () => world.fire(id, 'status'))
+
   while (world.underWay.length > 0) {
-    const one = among(stream, world.underWay)
-    const isLost = !side.includes(one.to) || !world.isUp(one.to) || (one.from !== one.to && choose(stream, 60) === 0)
-    if (isLost) world.lose(one)
-    else unlessStopped(world, one.to, () => world.deliver(one))
-    if (!isLost && choose(stream, 10 * side.length) === 0)
-      unlessStopped(world, one.to, () => disturb(stream, world, one.to))
+    const packet = among(stream, world.underWay)
+    const { from, to } = packet
+    const isLost = !side.includes(to) || !world.isUp(to) || (from !== to && choose(stream, 60) === 0)
+    if (isLost) {
+      world.lose(packet)
+      continue
+    }
+
+    unlessStopped(world, to, () => world.deliver(packet))
+    if (choose(stream, 10 * side.length) === 0) unlessStopped(world, to, () => disturb(stream, world, to))
   }
 }
 
-function play(names: string, lying: number, seed: number): TwinsWorld {
+/** Runs one seed. Each letter of `names` is a replica. */
+function play(names: string, liarCount: number, seed: number): TwinsWorld {
   const stream = seeded(seed)
-  const liars = shuffled(stream, names.split('')).slice(0, lying).join('')
+  const liars = shuffled(stream, names.split('')).slice(0, liarCount).join('')
   const checkpointInterval = among(stream, [2, 4, 32])
   const world = twinsWorld(names, liars, { checkpointInterval, window: 2 * checkpointInterval })
+
   let sides = drawSides(stream, world)
   // Stop at the first fork, because later ones would give the audit more evidence.
   for (let turn = 0; turn < 12 && forkIn(world) === undefined; turn++) {
@@ -88,10 +101,10 @@ function play(names: string, lying: number, seed: number): TwinsWorld {
 function forkIn(world: TwinsWorld): 'within a view' | 'across views' | undefined {
   const records = world.honest.flatMap((id) => world.disk(id))
   const decided = records.flatMap((record) => (record.type === 'decided' ? [record.certificate] : []))
-  const forks = decided.flatMap((one) =>
+  const forks = decided.flatMap((certificate) =>
     decided
-      .filter((other) => other.sequence === one.sequence && other.digest !== one.digest)
-      .map((other) => other.view === one.view),
+      .filter((other) => other.sequence === certificate.sequence && other.digest !== certificate.digest)
+      .map((other) => other.view === certificate.view),
   )
   if (forks.length === 0) return undefined
   return forks.includes(true) ? 'within a view' : 'across views'
@@ -129,18 +142,24 @@ function contradictionIn(
   world: TwinsWorld,
   { signer, signatures }: Contradiction,
 ): 'two votes' | 'a hidden commit' | undefined {
-  const own = world.sent.flatMap(({ by, message }) => (by === signer ? partsOf(message) : []))
-  const [first, second] = signatures.map((signature) =>
-    own.find(
-      (one) =>
-        'signature' in one && one.signature.every((byte, i) => byte === signature[i]) && isSignedBy(world, signer, one),
-    ),
-  )
+  const sentBySigner = world.sent.flatMap(({ by, message }) => (by === signer ? partsOf(message) : []))
+  const findSigned = (signature: Uint8Array): Message | undefined =>
+    sentBySigner.find(
+      (message) =>
+        'signature' in message &&
+        message.signature.every((byte, i) => byte === signature[i]) &&
+        isSignedBy(world, signer, message),
+    )
+  const [first, second] = signatures.map(findSigned)
+
+  // A view change must report every request to which its sender has sent a commit since its stable checkpoint.
   if (first?.type === 'commit' && second?.type === 'viewChange') {
-    const isDue = second.view > first.view && second.stable.sequence < first.sequence
-    const isTold = second.prepared.some(({ sequence, view }) => sequence === first.sequence && view >= first.view)
-    return isDue && !isTold ? 'a hidden commit' : undefined
+    const mustReport = second.view > first.view && second.stable.sequence < first.sequence
+    const isReported = second.prepared.some(({ sequence, view }) => sequence === first.sequence && view >= first.view)
+    return mustReport && !isReported ? 'a hidden commit' : undefined
   }
+
+  // Otherwise they must be votes for different digests, with the same sequence number and view.
   if (first === undefined || second === undefined || !('digest' in first && 'digest' in second)) return undefined
   if (!('sequence' in first && 'sequence' in second) || first.sequence !== second.sequence) return undefined
   const [view, otherView] = [first, second].map((vote) => ('view' in vote ? vote.view : undefined))
@@ -148,20 +167,23 @@ function contradictionIn(
 }
 
 /** Checks the audit after each run. Returns the kinds of forks and contradictions that occurred. */
-function audited(names: string, lying: number, seeds: number): ReadonlySet<string> {
+function audited(names: string, liarCount: number, seeds: number): ReadonlySet<string> {
   const met = new Set<string>()
   for (let seed = 1; seed <= seeds; seed++) {
-    const world = play(names, lying, seed)
-    const [fork, named] = [forkIn(world), auditOf(world)]
-    for (const one of named) {
-      expect(world.liars, `seed ${seed}`).toContain(one.signer)
-      met.add(
-        contradictionIn(world, one) ??
-          expect.unreachable(`seed ${seed}: "${one.first}" and "${one.second}" prove nothing`),
-      )
+    const world = play(names, liarCount, seed)
+    const fork = forkIn(world)
+    const accusations = auditOf(world)
+
+    for (const accusation of accusations) {
+      expect(world.liars, `seed ${seed}`).toContain(accusation.signer)
+      const kind = contradictionIn(world, accusation)
+      if (kind === undefined)
+        expect.unreachable(`seed ${seed}: "${accusation.first}" and "${accusation.second}" prove nothing`)
+      else met.add(kind)
     }
+
     if (fork === undefined) continue
-    expect(named.length, `seed ${seed}: a fork ${fork}`).toBeGreaterThan(faultsOf(world))
+    expect(accusations.length, `seed ${seed}: a fork ${fork}`).toBeGreaterThan(faultsOf(world))
     met.add(fork)
   }
   return met
@@ -185,6 +207,7 @@ for (const { names, liars, seeds } of clusters)
 
 test('2 faulty replicas of 5 cannot cause a fork, because two quorums share three replicas', () => {
   const met = audited('abcde', 2, 20)
+
   expect(met).not.toContain('within a view')
   expect(met).not.toContain('across views')
 })

@@ -80,8 +80,8 @@ export class BlameCheck {
   }
 
   /**
-   * Checks the replica whenever it sets a timer. It sets the view-change timer when it starts to time a request, and the
-   * status timer at the end of each status interval, in which it has counted the waiting requests.
+   * Checks the replica whenever it sets a timer. It sets the view-change timer when it starts to time a request, and
+   * the status timer at the end of each status interval, in which it has counted the waiting requests.
    */
   private timerSet(timer: TimerName): void {
     const { state, env } = present(this.pbft, 'a replica sets no timer in its constructor')

@@ -31,18 +31,24 @@ test('a member joins, catches up, votes, and replaces another one', () => {
   const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
   cluster.puts(1, 20, () => 'b')
+
+  // With the consent of a quorum, e is joining, but does not vote yet.
   consent(cluster, ['a', 'b', 'c'], add('e'))
   expect(cluster.run(1000, () => stateOf(cluster, 'a').membership.joining.includes('e'))).toBe(true)
   expect(stateOf(cluster, 'a').replicas).toEqual(['a', 'b', 'c', 'd'])
+
+  // Once started, e catches up and becomes a voter.
   cluster.add('e')
   cluster.start('e')
   expect(cluster.run(10_000, () => isVoter(cluster, 'e'))).toBe(true)
   expect(cluster.read('e')).toEqual(numbers(1, 20))
   expect(cluster.put('e', 21)).toBe(21)
 
+  // b is removed, and halts.
   consent(cluster, ['a', 'c', 'd', 'e'], { type: 'remove', id: 'b' })
   expect(cluster.run(10_000, () => cluster.node('b').halted !== undefined)).toBe(true)
   expect(cluster.node('b').halted?.code).toBe('removed')
+
   // All three other members are needed for a quorum now.
   cluster.kill('a')
   expect(cluster.put('e', 22)).toBe(22)

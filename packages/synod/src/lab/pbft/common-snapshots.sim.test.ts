@@ -4,11 +4,13 @@ import { defaultMemberOptions, writeConsent } from '../../member/index.ts'
 import type { PbftState } from '../../protocols/pbft/index.ts'
 import { TallyCluster } from '../../../test/fixtures/member/tally-cluster.ts'
 
-// Goal: a lagging or joining member gets the same snapshot from f + 1 members, and continues from it.
-// Method: complete members on virtual machines, which keep no log before a snapshot.
+// Goal: a lagging or joining member gets the same snapshot from f + 1 members, and continues from it. A member adopts a
+// snapshot that it has written only when enough peers attest to the same one. Until then its file waits.
+// Method: complete members on virtual machines, which take a snapshot every 20 entries and keep no log before it.
 
 const snapshots = { ...defaultMemberOptions.snapshots, keepEntries: 0, keepBytes: 0 }
 
+/** A cluster of four that has decided three puts, and in which d is down. */
 function withoutD(): TallyCluster {
   const cluster = new TallyCluster({ engine: 'pbft', options: { snapshots } })
   cluster.startAll()
@@ -22,6 +24,7 @@ function stateOf(cluster: TallyCluster, id: NodeId): PbftState {
   return cluster.present(id).engine.state as PbftState
 }
 
+/** The index of each member's adopted snapshot. */
 function snapshotsOf(cluster: TallyCluster, ids: readonly NodeId[]): (number | undefined)[] {
   return ids.map((id) => cluster.present(id).status.snapshot?.index)
 }
@@ -31,8 +34,11 @@ function refuseSnapshots(cluster: TallyCluster, id: NodeId, count: number): void
   const { disk } = cluster.present(id).ports
   const write = disk.write.bind(disk)
   let left = count
-  disk.write = (name, ...rest) =>
-    name === 'snapshot-aside' && left-- > 0 ? new DiskError('no-space', 'the disk is full') : write(name, ...rest)
+  disk.write = (name, ...rest) => {
+    if (name !== 'snapshot-aside' || left <= 0) return write(name, ...rest)
+    left--
+    return new DiskError('no-space', 'the disk is full')
+  }
 }
 
 function addE(cluster: TallyCluster): void {
@@ -51,24 +57,32 @@ test('a lagging member catches up even though its two running peers have differe
   cluster.puts(26, 45, () => 'a')
   cluster.run(100)
   expect(snapshotsOf(cluster, ['a', 'b', 'c'])).toEqual([40, 40, 20])
+
   cluster.kill('a')
   cluster.start('d')
+
   for (let value = 46; value < 80; value++) expect(cluster.put('b', value)).toBe(value)
 })
 
 test('a snapshot file is kept until the member adopts a later one', () => {
   const cluster = withoutD()
-  const has = (index: number): boolean => {
+  const hasFile = (index: number): boolean => {
     const { snapshots, status } = cluster.present('a')
     return snapshots.store.has({ index, term: 0, membership: status.membership })
   }
+
+  // The peers fail to write the snapshots at 20 and 40, so a adopts neither.
   for (const id of 'bc') refuseSnapshots(cluster, id, 2)
   cluster.puts(4, 45, () => 'a')
   cluster.run(100)
-  expect([...snapshotsOf(cluster, ['a']), has(20), has(40)]).toEqual([undefined, true, true])
+  expect(snapshotsOf(cluster, ['a'])).toEqual([undefined])
+  expect([hasFile(20), hasFile(40)]).toEqual([true, true])
+
+  // All write the one at 60.
   cluster.puts(46, 62, () => 'a')
   cluster.run(100)
-  expect([...snapshotsOf(cluster, ['a']), has(20), has(40)]).toEqual([60, false, false])
+  expect(snapshotsOf(cluster, ['a'])).toEqual([60])
+  expect([hasFile(20), hasFile(40)]).toEqual([false, false])
 })
 
 test('only a few snapshots wait for attestations, and they are replaced if none arrive', () => {
@@ -78,12 +92,14 @@ test('only a few snapshots wait for attestations, and they are replaced if none 
       .present('a')
       .snapshots.store.files.between(0, Infinity)
       .map(({ index }) => index)
+
   for (const id of 'bc') refuseSnapshots(cluster, id, Infinity)
   const counts: number[] = []
   for (let value = 4; value <= 145; value++) {
     cluster.put('a', value)
     counts.push(files().length)
   }
+
   expect(Math.max(...counts)).toBe(3)
   expect(files()[0]).toBeGreaterThan(60)
   expect(stateOf(cluster, 'a').taken.map(({ snapshot }) => snapshot.id.index)).toEqual(files())
@@ -94,41 +110,48 @@ test('waiting snapshots are deleted if the disk has no space for the next one', 
   for (const id of 'bc') refuseSnapshots(cluster, id, Infinity)
   cluster.puts(4, 25, () => 'a')
   cluster.run(100)
+
   refuseSnapshots(cluster, 'a', 1)
   cluster.puts(26, 65, () => 'a')
   cluster.run(100)
+
   expect(cluster.present('a').snapshots.store.files.between(0, Infinity)).toEqual([{ index: 60, term: 0 }])
 })
 
 test('a member that writes snapshots much faster than its peers still compacts its log', () => {
   const cluster = withoutD()
+  // b and c need 65 entries' time for each snapshot.
   for (const id of 'bc') {
     const { snapshots, timers } = cluster.present(id)
-    const own = snapshots.taker
-    const [take, step] = [own.take.bind(own), own.step.bind(own)]
+    const { taker } = snapshots
+    const take = taker.take.bind(taker)
+    const step = taker.step.bind(taker)
     let endsAt = 0
-    own.take = (snapshot) => {
+    taker.take = (snapshot) => {
       endsAt = snapshot.index + 65
       take(snapshot)
     }
-    own.step = () => (cluster.present(id).applied < endsAt ? timers.set('snapshot', 1) : step())
+    taker.step = () => (cluster.present(id).applied < endsAt ? timers.set('snapshot', 1) : step())
   }
+
   cluster.puts(4, 400, () => 'a')
   expect(cluster.present('a').status.compacted).toBeGreaterThan(200)
 })
 
 test('a member that takes exactly the snapshots that its peers skip falls into step with them', () => {
   const cluster = withoutD()
+  // Each member is busy for 20 entries after a snapshot, and so skips the next. c begins one interval out of step.
   for (const id of 'abc') {
-    const own = cluster.present(id).snapshots.taker
-    const take = own.take.bind(own)
+    const taker = cluster.present(id).snapshots.taker
+    const take = taker.take.bind(taker)
     let busyThrough = id === 'c' ? 20 : 0
-    Object.defineProperty(own, 'busy', { get: () => cluster.present(id).applied <= busyThrough })
-    own.take = (snapshot) => {
+    Object.defineProperty(taker, 'busy', { get: () => cluster.present(id).applied <= busyThrough })
+    taker.take = (snapshot) => {
       busyThrough = snapshot.index + 20
       take(snapshot)
     }
   }
+
   cluster.puts(4, 400, () => 'a')
   cluster.run(100)
   expect(cluster.present('c').status.compacted).toBeGreaterThan(300)
@@ -136,6 +159,7 @@ test('a member that takes exactly the snapshots that its peers skip falls into s
 
 test('a joining member becomes a voter in an idle cluster, which decides nothing after the snapshot', () => {
   const cluster = withoutD()
+
   addE(cluster)
   const { snapshot, decided } = cluster.present('a').status
   expect(snapshot?.index).toBe(decided)
@@ -146,6 +170,7 @@ test("a joining member that cannot verify its peers' signatures stays a learner"
   const cluster = withoutD()
   addE(cluster)
   Object.assign(cluster.present('e').core.effects, { verify: () => false })
+
   cluster.run(1000)
   expect(cluster.present('e').applied).toBeGreaterThan(0)
   expect(stateOf(cluster, 'a').membership.learners).toEqual(['e'])
@@ -153,7 +178,9 @@ test("a joining member that cannot verify its peers' signatures stays a learner"
 
 test('the primary also offers its snapshot to a joining member', () => {
   const cluster = withoutD()
+  // Until e has applied something, it receives only from the primary.
   cluster.onFrame = (from, to) => to !== 'e' || from === 'a' || cluster.present('e').applied > 0
+
   addE(cluster)
   expect(cluster.run(3000, () => stateOf(cluster, 'e').replicas.includes('e'))).toBe(true)
 })

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { present } from '../../core/index.ts'
 import { writeConsent } from '../../member/index.ts'
 import type { VirtualDisk } from '../../simulator/index.ts'
 import { TallyCluster } from '../../../test/fixtures/member/tally-cluster.ts'
@@ -24,7 +25,8 @@ test.each([
   cluster.startAll()
   cluster.puts(1, puts)
   cluster.run(500)
-  const victim = (isPrimary ? cluster.leader() : cluster.followers().at(-1)) ?? ''
+
+  const victim = present(isPrimary ? cluster.leader() : cluster.followers().at(-1), 'the cluster has such a member')
   damage(cluster.node(victim).disk, cluster)
   cluster.kill(victim)
   cluster.start(victim)
@@ -37,7 +39,10 @@ test.each([
   cluster.kill(victim)
   cluster.start(victim)
   expect(cluster.run(100, () => isRepairing() === true && cluster.member(victim)?.phase === 'running')).toBe(false)
-  cluster.kill(cluster.members.find((id) => id !== victim) ?? '')
+
+  // With another member down, every quorum needs the repaired one.
+  const other = cluster.members.find((id) => id !== victim)
+  cluster.kill(present(other, 'the cluster has another member'))
   expect(cluster.put(victim, puts + 1)).toBe(puts + 1)
   expect(cluster.read(victim)).toHaveLength(puts + 1)
 })
@@ -47,11 +52,18 @@ test('a member that has lost the beginning of its journal is repaired before any
   cluster.startAll()
   const { disk } = cluster.node('d')
   let puts = 0
-  while (!disk.files.has('journal-0000000004')) cluster.put('a', ++puts)
+  while (!disk.files.has('journal-0000000004')) {
+    puts++
+    cluster.put('a', puts)
+  }
   cluster.run(500)
-  for (let at = 0; disk.spoil('journal-0000000001', at);) at += 4096
+
+  // Spoil every block of the first segment.
+  let offset = 0
+  while (disk.spoil('journal-0000000001', offset)) offset += 4096
   cluster.kill('d')
   cluster.start('d')
+
   expect(cluster.run(1000, () => cluster.member('d')?.status.repairing === true)).toBe(true)
   expect(cluster.run(20_000, () => cluster.member('d')?.status.repairing === false)).toBe(true)
   expect(cluster.present('a').status.snapshot).toBe(undefined)
@@ -69,9 +81,11 @@ test('a member is repaired in an idle cluster whose voters have changed since it
   for (const id of 'abcd') cluster.change(id, { type: 'update', id, contact })
   expect(cluster.run(10_000, () => cluster.node('e').halted !== undefined)).toBe(true)
   cluster.run(500)
+
   damageSnapshot(cluster.node('d').disk, cluster)
   cluster.kill('d')
   cluster.start('d')
+
   expect(cluster.run(1000, () => cluster.member('d')?.status.repairing === true)).toBe(true)
   expect(cluster.run(20_000, () => cluster.member('d')?.status.repairing === false)).toBe(true)
   expect(cluster.present('d').status.membership.voters).toEqual(['a', 'b', 'c', 'd'])

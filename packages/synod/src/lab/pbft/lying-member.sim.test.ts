@@ -1,7 +1,25 @@
 import { expect, test, vi } from 'vitest'
-import { isByzantineEngine } from '../../core/index.ts'
+import { isByzantineEngine, present, type NodeId } from '../../core/index.ts'
 import { defaultMemberOptions, mergeContact, writeConsent, writeContact } from '../../member/index.ts'
 import { TallyCluster } from '../../../test/fixtures/member/tally-cluster.ts'
+
+// Goal: one Byzantine member cannot harm the others through the parts of a member outside the PBFT engine: metadata,
+// snapshot transfers and connections. Method: complete members on virtual machines. Each test makes one member
+// misbehave by replacing its methods, or by filtering its frames.
+
+/** Publishes metadata directly through the member's engine, which skips the member's own validation. */
+function publishUnchecked(cluster: TallyCluster, id: NodeId, contact: string): void {
+  const member = cluster.present(id)
+  cluster.act(id, () => {
+    const isAccepted = isByzantineEngine(member.engine) && member.engine.publishContact(contact, member.nextSequence())
+    expect(isAccepted).toBe(true)
+  })
+}
+
+/** The number of operations that d's state machine has applied. */
+function appliedByD(cluster: TallyCluster): number | undefined {
+  return cluster.machines.get('d')?.operations.length
+}
 
 test.each([
   ['invalid UTF-8', '\ud800'],
@@ -13,12 +31,11 @@ test.each([
   const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
   expect(cluster.put('a', 1)).toBe(1)
-  const liar = cluster.present('d')
   const known = cluster.present('a').status.membership
-  cluster.act('d', () =>
-    expect(isByzantineEngine(liar.engine) && liar.engine.publishContact(contact, liar.nextSequence())).toBe(true),
-  )
+
+  publishUnchecked(cluster, 'd', contact)
   cluster.run(1000)
+
   expect(cluster.put('a', 2)).toBe(2)
   cluster.kill('b')
   cluster.start('b')
@@ -26,8 +43,11 @@ test.each([
   expect(cluster.present('a').status.membership).toEqual(known)
 })
 
-/** d is missing requests that all others have discarded. b serves the first snapshot chunks, then follows `answer`. */
-function withLaggingMember(answer: (chunk: number) => boolean): TallyCluster {
+/**
+ * Starts d, which is missing requests that all others have discarded. b is the first to serve it snapshot chunks, and
+ * sends only those whose number passes `isSent`.
+ */
+function withLaggingMember(isSent: (chunk: number) => boolean): TallyCluster {
   const snapshots = { ...defaultMemberOptions.snapshots, entries: 20, keepEntries: 0, keepBytes: 0, chunkBytes: 16 }
   const cluster = new TallyCluster({ engine: 'pbft', options: { snapshots } })
   cluster.startAll()
@@ -36,12 +56,19 @@ function withLaggingMember(answer: (chunk: number) => boolean): TallyCluster {
   cluster.run(100)
   cluster.kill('d')
   cluster.puts(6, 120, () => 'a')
-  let chunks = 0
+
+  const chunkFrameType = 8
+  let chunksFromB = 0
   cluster.onFrame = (from, _, frame) => {
-    const isChunk = frame[12] === 8
+    const isChunk = frame[12] === chunkFrameType
     if (!isChunk) return true
-    return from === 'b' ? answer(chunks++) : chunks > 0
+    if (from !== 'b') return chunksFromB > 0
+
+    const chunk = chunksFromB
+    chunksFromB++
+    return isSent(chunk)
   }
+
   cluster.start('d')
   return cluster
 }
@@ -49,22 +76,31 @@ function withLaggingMember(answer: (chunk: number) => boolean): TallyCluster {
 test('a member that sends a snapshot too slowly is replaced by another one', () => {
   // One of the four chunks that d requests arrives, and d asks again after a second.
   const cluster = withLaggingMember((chunk) => chunk % 4 === 0)
+
   cluster.run(5000)
   expect(cluster.machines.get('d')?.operations).toHaveLength(5)
-  expect(cluster.run(15_000, () => cluster.machines.get('d')?.operations.length === 120)).toBe(true)
+  expect(cluster.run(15_000, () => appliedByD(cluster) === 120)).toBe(true)
 })
 
 const compacting = { snapshots: { ...defaultMemberOptions.snapshots, entries: 20, keepEntries: 0, keepBytes: 0 } }
 
-test('a faulty member that wins every snapshot fetch and sends one byte cannot keep a member from catching up', () => {
+/** A cluster that has decided 70 puts and compacted its logs. d has been down since the fifth. */
+function clusterWithDBehind(): TallyCluster {
   const cluster = new TallyCluster({ engine: 'pbft', options: compacting })
   cluster.startAll()
   cluster.puts(1, 5, () => 'd')
   cluster.kill('d')
   cluster.puts(6, 70, () => 'a')
+  return cluster
+}
+
+test('a faulty member that wins every snapshot fetch and sends one byte cannot keep a member from catching up', () => {
+  const cluster = clusterWithDBehind()
   const liar = cluster.present('b')
-  liar.snapshots.server.serve = (to, { index, term }) =>
-    void liar.core.transmit(to, { type: 'chunk', index, term, offset: 0, total: 999_999, bytes: new Uint8Array(1) })
+  liar.snapshots.server.serve = (to, { index, term }) => {
+    liar.core.transmit(to, { type: 'chunk', index, term, offset: 0, total: 999_999, bytes: new Uint8Array(1) })
+  }
+
   cluster.start('d')
   const { snapshots } = cluster.present('d')
   const fetch = snapshots.fetcher.fetch.bind(snapshots.fetcher)
@@ -74,51 +110,50 @@ test('a faulty member that wins every snapshot fetch and sends one byte cannot k
     fetch(isFetching() ? from : 'b', offered)
     if (!isFetching()) fetch(from, offered)
   }
+
   cluster.run(1500)
-  expect(cluster.machines.get('d')?.operations.length).toBeLessThan(70)
-  expect(cluster.run(2000, () => cluster.machines.get('d')?.operations.length === 70)).toBe(true)
+  expect(appliedByD(cluster)).toBeLessThan(70)
+  expect(cluster.run(2000, () => appliedByD(cluster) === 70)).toBe(true)
 })
 
 test('a snapshot above the size limit is refused before any of it is stored, and another peer is asked', () => {
-  const cluster = new TallyCluster({ engine: 'pbft', options: compacting })
-  cluster.startAll()
-  cluster.puts(1, 5, () => 'd')
-  cluster.kill('d')
-  cluster.puts(6, 70, () => 'a')
+  // b claims a size of 1 TiB. Its chunks can be recognized by their length.
+  const cluster = clusterWithDBehind()
   const liar = cluster.present('b')
   const bytes = new Uint8Array(777)
   const serve = vi.spyOn(liar.snapshots.server, 'serve').mockImplementation((to, { index, term, offset }) => {
     liar.core.transmit(to, { type: 'chunk', index, term, offset, total: 2 ** 40, bytes })
   })
+
   cluster.start('d')
   const { snapshots, ports } = cluster.present('d')
   const write = vi.spyOn(ports.disk, 'write')
   const fetch = snapshots.fetcher.fetch.bind(snapshots.fetcher)
+  // Whoever offers a snapshot, d tries b first.
   snapshots.fetcher.fetch = (from, snapshot) => {
     for (const sender of ['b', from]) fetch(sender, snapshot)
   }
-  expect(cluster.run(3000, () => cluster.machines.get('d')?.operations.length === 70)).toBe(true)
+
+  expect(cluster.run(3000, () => appliedByD(cluster) === 70)).toBe(true)
   expect(serve).toHaveBeenCalled()
-  expect(write.mock.calls.filter(([name, , part]) => name === 'snapshot-incoming' && part.length === 777)).toEqual([])
+  const writesOfB = write.mock.calls.filter(([name, , part]) => name === 'snapshot-incoming' && part.length === 777)
+  expect(writesOfB).toEqual([])
 })
 
 test('a faulty member that aborts each fetch and offers again cannot keep a member from catching up', () => {
-  const cluster = new TallyCluster({ engine: 'pbft', options: compacting })
-  cluster.startAll()
-  cluster.puts(1, 5, () => 'd')
-  cluster.kill('d')
-  cluster.puts(6, 70, () => 'a')
+  const cluster = clusterWithDBehind()
   cluster.run(100)
   const liar = cluster.present('b')
-  const offered = liar.status.snapshot
-  if (offered === undefined) throw new Error('b has a snapshot')
-  liar.snapshots.server.serve = (to, { index, term }) => void liar.core.transmit(to, { type: 'gone', index, term })
+  const offered = present(liar.status.snapshot, 'b has a snapshot')
+  liar.snapshots.server.serve = (to, { index, term }) => {
+    liar.core.transmit(to, { type: 'gone', index, term })
+  }
+
+  // d tries b first for every offer, and gets b's next offer as soon as b has aborted.
   cluster.start('d')
   const { snapshots } = cluster.present('d')
-  const [fetch, handleGone] = [
-    snapshots.fetcher.fetch.bind(snapshots.fetcher),
-    snapshots.fetcher.handleGone.bind(snapshots.fetcher),
-  ]
+  const fetch = snapshots.fetcher.fetch.bind(snapshots.fetcher)
+  const handleGone = snapshots.fetcher.handleGone.bind(snapshots.fetcher)
   snapshots.fetcher.fetch = (from, snapshot) => {
     for (const sender of ['b', from]) fetch(sender, snapshot)
   }
@@ -126,7 +161,8 @@ test('a faulty member that aborts each fetch and offers again cannot keep a memb
     handleGone(from, gone)
     fetch('b', offered)
   }
-  expect(cluster.run(3000, () => cluster.machines.get('d')?.operations.length === 70)).toBe(true)
+
+  expect(cluster.run(3000, () => appliedByD(cluster) === 70)).toBe(true)
 })
 
 test('a faulty member that keeps requesting an old snapshot cannot pin the file or the log for long', () => {
@@ -139,17 +175,21 @@ test('a faulty member that keeps requesting an old snapshot cannot pin the file 
   cluster.puts(1, 30, () => 'a')
   cluster.run(100)
   const { status, snapshots } = cluster.present('a')
-  const old = status.snapshot
-  if (old === undefined) throw new Error('a has a snapshot')
-  const isHeld = [0, 1, 2, 3].map((round) => {
+  const old = present(status.snapshot, 'a has a snapshot')
+
+  // In each round, d asks for the old snapshot, and the cluster takes a new one.
+  const kept = [0, 1, 2, 3].map((round) => {
     cluster.act('d', () =>
       cluster.present('d').core.transmit('a', { type: 'fetch', index: old.index, term: 0, offset: 1e9 }),
     )
     cluster.puts(31 + 20 * round, 50 + 20 * round, () => 'a')
     cluster.run(20_000)
-    return [snapshots.store.has(old), status.compacted <= old.index]
+    return { file: snapshots.store.has(old), log: status.compacted <= old.index }
   })
-  expect(isHeld.map(String)).toEqual(['true,true', 'true,true', 'false,false', 'false,false'])
+
+  const pinned = { file: true, log: true }
+  const released = { file: false, log: false }
+  expect(kept).toEqual([pinned, pinned, released, released])
 })
 
 const five = ['a', 'b', 'c', 'd', 'e']
@@ -165,17 +205,16 @@ test("a faulty member that publishes its peers' addresses cannot prevent its rem
   const cluster = new TallyCluster({ engine: 'pbft', nodes: five })
   cluster.startAll()
   cluster.put('a', 1)
+
+  // e claims the addresses of all five members.
   for (const id of five) {
     const member = cluster.present(id)
     const peerUrls = (id === 'e' ? five : [id]).map((host) => `http://${host}.test:2380`)
     const contact = mergeContact(member.status.membership.contacts[id], writeContact({ peerUrls }))
-    cluster.act(id, () =>
-      expect(isByzantineEngine(member.engine) && member.engine.publishContact(contact, member.nextSequence())).toBe(
-        true,
-      ),
-    )
+    publishUnchecked(cluster, id, contact)
     cluster.run(100)
   }
+
   consentToRemoveE(cluster)
   expect(cluster.run(5000, () => !cluster.pbftVoters.includes('e'))).toBe(true)
 })
@@ -185,14 +224,19 @@ test("a voter's reports about a member stop counting when the voter is removed",
   cluster.startAll()
   cluster.put('a', 1)
   const member = cluster.present('a')
+  /** Tells a that it has been removed, in the name of a peer. Returns whether a believes it. */
   const accuse = (by: string): boolean => {
     cluster.act('a', () => member.refused(by, { code: 'removed', message: '' }))
     return member.isRemoved
   }
+
   accuse('e')
   consentToRemoveE(cluster)
   cluster.run(1000)
-  expect([accuse('d'), accuse('c')]).toEqual([false, true])
+
+  // It takes two reports, and that of e no longer counts.
+  expect(accuse('d')).toBe(false)
+  expect(accuse('c')).toBe(true)
 })
 
 test('a removed voter is refused only once the proof of its removal is durable', () => {
@@ -201,14 +245,17 @@ test('a removed voter is refused only once the proof of its removal is durable',
   cluster.put('a', 1)
   const { membership, journal } = cluster.present('a')
   const { knownDisks } = membership
+  // Record how many journal records are not yet durable whenever a begins to refuse a member.
   const remember = knownDisks.membersRemoved.bind(knownDisks)
   const unsynced: number[] = []
   knownDisks.membersRemoved = (ids) => {
     unsynced.push(journal.waiting)
     remember(ids)
   }
+
   consentToRemoveE(cluster)
   cluster.run(1000)
+
   expect(unsynced).toEqual([0])
 })
 
@@ -222,13 +269,15 @@ test('a snapshot is fetched even if every sender takes three seconds to send its
   cluster.put('d', 1)
   cluster.kill('d')
   cluster.puts(2, 70, () => 'a')
+
   for (const id of ['a', 'b', 'c']) {
     const { snapshots } = cluster.present(id)
     const serve = snapshots.server.serve.bind(snapshots.server)
     snapshots.server.serve = (...asked) => cluster.schedule.after(3000, () => cluster.act(id, () => serve(...asked)))
   }
+
   cluster.start('d')
-  expect(cluster.run(6000, () => cluster.machines.get('d')?.operations.length === 70)).toBe(true)
+  expect(cluster.run(6000, () => appliedByD(cluster) === 70)).toBe(true)
 })
 
 test('a faulty member cannot connect with the ID of a member that has not been added yet', () => {
@@ -238,8 +287,10 @@ test('a faulty member cannot connect with the ID of a member that has not been a
   const member = cluster.present('a')
   const hello = { cluster: member.options.cluster, from: 'e', to: 'a', diskId: 'any', protocol: 'pbft', contact: '' }
   const answers: unknown[] = []
+
   cluster.act('a', () => member.greeted(hello, (refusal) => answers.push(refusal?.code)))
   cluster.run(100)
+
   expect(answers).toEqual(['busy'])
 })
 
@@ -250,10 +301,11 @@ test('a member reads one snapshot chunk at a time for a peer, however often the 
   cluster.run(100)
   const { status, snapshots } = cluster.present('a')
   const reads = vi.spyOn(cluster.node('a').disk, 'read')
-  const question = { type: 'fetch', index: status.snapshot?.index ?? 0, term: 0, offset: 1 } as const
+  const request = { type: 'fetch', index: status.snapshot?.index ?? 0, term: 0, offset: 1 } as const
+
   for (const round of [1, 2]) {
     cluster.act('a', () => {
-      for (let i = 0; i < 100; i++) snapshots.server.serve('d', question)
+      for (let i = 0; i < 100; i++) snapshots.server.serve('d', request)
     })
     cluster.run(100)
     expect(reads).toHaveBeenCalledTimes(round)

@@ -2,32 +2,36 @@ import { expect, test } from 'vitest'
 import type { PbftState } from '../../protocols/pbft/index.ts'
 import { canVerify, newestOf, toleratesFaulty } from './member-changes.ts'
 
-// Goal: the simulation does not mistake a removal for an unexplained halt.
-// Method: two replicas have executed equally far, but one has not switched to the new voters yet.
+// Tests of the helpers with which a simulated PBFT run decides what to expect after membership changes.
 
+// Otherwise the simulation would mistake a removal for an unexplained halt.
 test('of two replicas that have executed equally far, the one in the later configuration is the newest', () => {
   const replica = (configuration: number): { state: PbftState } => {
     const state = { compacted: 300, log: Array.from({ length: 12 }), membership: { voters: ['a', 'b', 'c'] } }
     return { state: { ...state, configuration } as unknown as PbftState }
   }
-  const [older, newer] = [replica(1), replica(2)]
+  const older = replica(1)
+  const newer = replica(2)
+
   expect(newestOf([older, newer])).toBe(newer.state)
   expect(newestOf([newer, older])).toBe(newer.state)
 })
 
 test('with seven voters of which two are faulty, a faulty one may be removed, but an honest one may not', () => {
   const voters = 'abcdefg'.split('')
-  const without = (id: string): boolean =>
-    toleratesFaulty(
-      voters.filter((one) => one !== id),
-      voters,
-      ['b', 'c'],
-    )
-  expect([without('b'), without('d')]).toEqual([true, false])
+  const faulty = ['b', 'c']
+  const mayRemove = (id: string): boolean => {
+    const staying = voters.filter((voter) => voter !== id)
+    return toleratesFaulty(staying, voters, faulty)
+  }
+
+  expect(mayRemove('b')).toBe(true)
+  expect(mayRemove('d')).toBe(false)
 })
 
 test('a member that missed changes is expected to catch up only if f + 1 voters that it knows remain', () => {
   const known = ['a', 'b', 'c', 'd']
+
   expect(canVerify('b', known, ['b', 'c', 'd', 'n1'])).toBe(true)
   expect(canVerify('b', known, ['b', 'd', 'n1', 'n2'])).toBe(false)
 })

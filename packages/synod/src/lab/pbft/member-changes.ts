@@ -11,8 +11,8 @@ import type { ObservedPbft } from './observed-pbft.ts'
 import { checkStoredHandover } from './stored-handover.ts'
 
 // Membership changes in simulated PBFT runs. The primary is not trusted to change the membership, so an administrator
-// asks each member to publish its consent, and the change takes effect once enough have. A "configuration" is one set of
-// voters, and they are numbered in order.
+// asks each member to publish its consent, and the change takes effect once enough have. A "configuration" is one set
+// of voters, and they are numbered in order.
 
 const addedNodesMax = 6
 
@@ -43,8 +43,8 @@ function drawChange(stream: RandomState, at: number, known: NodeId[], added: num
   const after = choose(stream, 10) === 0 ? null : choose(stream, pace)
 
   if (added >= addedNodesMax || choose(stream, 2) === 0) {
-    const change = { type: 'remove', id: existing }
-    return { at, nodes, type: 'remove', newcomers: [], operation: { change, few } }
+    const removal = { type: 'remove', id: existing }
+    return { at, nodes, type: 'remove', newcomers: [], operation: { change: removal, few } }
   }
 
   const id = `n${added + 1}`
@@ -76,7 +76,9 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
     this.context = context
   }
 
-  /** Asks the members for their consent. The response `ok` means that all have responded, not that the change is made. */
+  /**
+   * Asks the members for their consent. The response `ok` means that all have responded, not that the change is made.
+   */
   override administer(_: NodeId, operation: unknown, answer: (how: Answer) => void): void {
     const { world } = this.context
     const { change, few } = operation as RequestedChange
@@ -167,8 +169,8 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
 }
 
 /**
- * Whether a member that has missed a membership change can still verify a snapshot. It needs f + 1 of the voters that it
- * knows, and must be replaced if fewer remain. A joining member knows none yet.
+ * Whether a member that has missed a membership change can still verify a snapshot. It needs f + 1 of the voters that
+ * it knows, and must be replaced if fewer remain. A joining member knows none yet.
  */
 export function canVerify(self: NodeId, known: readonly NodeId[], witnesses: readonly NodeId[]): boolean {
   const remaining = known.filter((id) => id !== self && witnesses.includes(id))

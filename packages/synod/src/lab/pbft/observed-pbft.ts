@@ -55,7 +55,9 @@ export class ObservedPbft
     return { memberships: [{ index: since.sequence, membership }], commitIndex: decidedOf(this.state) }
   }
 
-  /** The newest configuration that has ever been on this replica's disk, even if a disk fault has destroyed it since. */
+  /**
+   * The newest configuration that has ever been on this replica's disk, even if a disk fault has destroyed it since.
+   */
   get storedConfiguration(): number {
     this.applyDurable()
     return this.newestStored

@@ -12,7 +12,9 @@ const numbers = (from: number, to: number): number[] => Array.from({ length: to 
 test('every member accepts writes and reads', () => {
   const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
+
   for (const value of numbers(1, 40)) expect(cluster.put(cluster.members[value % 4] ?? 'a', value)).toBe(value)
+
   for (const id of cluster.members) expect(cluster.read(id)).toEqual(numbers(1, 40))
 })
 
@@ -20,10 +22,12 @@ test("a primary's crash causes a view change, and loses no acknowledged write", 
   const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
   cluster.puts(1, 10, () => 'b')
-  const primary = cluster.leader() ?? ''
+
+  const primary = present(cluster.leader(), 'the cluster has a primary')
   cluster.kill(primary)
   cluster.puts(11, 20, () => (primary === 'b' ? 'c' : 'b'))
   expect(cluster.leader()).not.toBe(primary)
+
   cluster.start(primary)
   expect(cluster.put(primary, 21)).toBe(21)
   expect(cluster.agree()).toBe(true)
@@ -32,11 +36,13 @@ test("a primary's crash causes a view change, and loses no acknowledged write", 
 test('a simultaneous power failure of all members loses nothing', () => {
   const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
+
   for (const round of numbers(0, 4)) {
     cluster.puts(10 * round + 1, 10 * round + 10, () => 'c')
     for (const id of cluster.members) cluster.powerCut(id)
     for (const id of cluster.members) cluster.start(id)
   }
+
   expect(cluster.read('a')).toEqual(numbers(1, 50))
 })
 
@@ -47,6 +53,7 @@ test('a member that was down for a long time gets a snapshot that its peers atte
   cluster.kill('d')
   cluster.puts(6, 150, () => 'b')
   expect(cluster.member('b')?.status.compacted).toBeGreaterThan(10)
+
   cluster.start('d')
   expect(cluster.agree()).toBe(true)
   expect(cluster.read('d')).toEqual(numbers(1, 150))
@@ -60,17 +67,23 @@ test('pitfall I29: a snapshot that only one peer offers is not fetched', () => {
   // Decisions are written after a short delay.
   cluster.run(100)
   cluster.kill('d')
+
   // From here on, b's state machine is corrupt.
   cluster.machines.get('b')?.operations.push(666)
   cluster.puts(6, 120, () => 'a')
+
+  // b adopts its corrupt snapshot, although no peer attests to it.
   const lying = cluster.present('b').engine.state as PbftState
   const { snapshot, through } = present(lying.taken.at(-1), 'b has written a snapshot')
   lying.log.splice(0, through - lying.compacted)
   Object.assign(lying, { snapshot, compacted: through, taken: [] })
+
+  // d can reach only b, and must stay where it is.
   cluster.partition(['d', 'b'], ['a', 'c'])
   cluster.start('d')
   cluster.run(5000)
   expect(cluster.machines.get('d')?.operations).toEqual(numbers(1, 5))
+
   cluster.heal()
   expect(cluster.read('d')).toEqual(numbers(1, 120))
 })
@@ -83,20 +96,22 @@ test('pitfall I29: a snapshot that does not match its digest is discarded', () =
   cluster.machines.get('b')?.operations.push(666)
   cluster.puts(6, 120, () => 'a')
   cluster.run(100)
-  const [honest, lying] = ['a', 'b'].map((id) => cluster.present(id).engine.state as PbftState)
-  expect(lying?.taken.at(-1)?.snapshot.id.index).toBe(honest?.snapshot?.id.index)
-  Object.assign(lying ?? {}, {
-    snapshot: honest?.snapshot,
-    compacted: honest?.compacted,
-    log: [...(honest?.log ?? [])],
-    taken: [],
-  })
+
+  // b's snapshot file is corrupt, but b offers it with the digest that the honest members attest to.
+  const honest = cluster.present('a').engine.state as PbftState
+  const lying = cluster.present('b').engine.state as PbftState
+  expect(lying.taken.at(-1)?.snapshot.id.index).toBe(honest.snapshot?.id.index)
+  Object.assign(lying, { snapshot: honest.snapshot, compacted: honest.compacted, log: [...honest.log], taken: [] })
+
   // At first, only b sends snapshot chunks.
-  const isChunk = (frame: Uint8Array): boolean => frame[12] === 8
+  const chunkFrameType = 8
+  const isChunk = (frame: Uint8Array): boolean => frame[12] === chunkFrameType
   cluster.onFrame = (from, _, frame) => from === 'b' || !isChunk(frame)
+
   cluster.start('d')
   cluster.run(5000)
   cluster.onFrame = undefined
+
   expect(cluster.read('d')).toEqual(numbers(1, 120))
   expect(cluster.logs.filter((line) => line.includes('a fetched snapshot is damaged'))).not.toEqual([])
 })
@@ -107,8 +122,10 @@ test('it takes two of four peers to convince a member that it was removed or has
   expect(cluster.put('a', 1)).toBe(1)
   const refusal = { code: 'lost-disk', message: 'another disk' } as const
   const refusedBy = (id: string): void => cluster.act('a', () => cluster.present('a').refused(id, refusal))
+
   for (let repeated = 0; repeated < 3; repeated++) refusedBy('b')
   expect(cluster.put('a', 2)).toBe(2)
+
   refusedBy('c')
   cluster.run(10)
   expect(cluster.node('a').halted?.code).toBe('lost-disk')
@@ -119,8 +136,10 @@ test('a signed command that times out is unknown, never rejected, and may be dec
   cluster.startAll()
   // After this write, b's metadata is published, so b can sign the next command.
   expect(cluster.put('b', 1)).toBe(1)
+
   cluster.isolate('b')
   expect(cluster.put('b', 7, 60_000)).toBeInstanceOf(Unknown)
+
   cluster.heal()
   expect(cluster.run(20_000, () => cluster.machines.get('c')?.operations.includes(7) === true)).toBe(true)
 })
@@ -128,11 +147,16 @@ test('a signed command that times out is unknown, never rejected, and may be dec
 test('an unacknowledged write is decided at most once, even if its member considered it lost', () => {
   const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
-  const primary = cluster.leader() ?? ''
-  const at = cluster.members.find((id) => id !== primary) ?? ''
+  const primary = present(cluster.leader(), 'the cluster has a primary')
+  const backup = present(
+    cluster.members.find((id) => id !== primary),
+    'the cluster has a backup',
+  )
+
+  // The primary crashes halfway through 30 writes, which are submitted without waiting for responses.
   const answers: unknown[] = []
   for (const value of numbers(1, 30)) {
-    cluster.present(at).submit(tallyOperation(value), {
+    cluster.present(backup).submit(tallyOperation(value), {
       applied: (position) => void answers.push(position),
       failed: (error) => void answers.push(error),
       readable: () => undefined,
@@ -140,8 +164,10 @@ test('an unacknowledged write is decided at most once, even if its member consid
     cluster.run(2)
     if (value === 15) cluster.kill(primary)
   }
+
   cluster.run(20_000, () => answers.length === 30)
   cluster.start(primary)
+
   expect(cluster.agree()).toBe(true)
-  expect(cluster.machines.get(at)?.operations.toSorted((a, b) => a - b)).toEqual(numbers(1, 30))
+  expect(cluster.machines.get(backup)?.operations.toSorted((a, b) => a - b)).toEqual(numbers(1, 30))
 })

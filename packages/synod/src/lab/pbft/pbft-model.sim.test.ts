@@ -9,6 +9,7 @@ import { explorablePbft } from './pbft-model.ts'
 
 test.each([0, 1, 2, 3])('no property is violated in the first view if replica %i is faulty', (liar) => {
   const { findings, complete } = search(explorablePbft.space({ views: 0, liar }))
+
   expect(complete).toBe(true)
   expect(findings.filter(({ kind }) => kind === 'always')).toEqual([])
   expect(findings.map(({ property }) => property)).toContain('a request is decided')
@@ -16,8 +17,8 @@ test.each([0, 1, 2, 3])('no property is violated in the first view if replica %i
 
 test('with a faulty primary and a faulty backup, two different requests are decided', () => {
   const { findings } = search(explorablePbft.space({ liars: 2 }))
+
   const broken = findings.filter(({ kind }) => kind === 'always')
-  expect(broken.map(({ property, text, path }) => [property, text, path.length])).toEqual([
-    ['agreement', 'x and y are both decided', 6],
-  ])
+  const violations = broken.map(({ property, text, path }) => ({ property, text, steps: path.length }))
+  expect(violations).toEqual([{ property: 'agreement', text: 'x and y are both decided', steps: 6 }])
 })

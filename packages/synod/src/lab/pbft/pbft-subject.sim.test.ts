@@ -12,7 +12,7 @@ const goals = [
   'behind the stable checkpoint',
 ]
 
-/** These seeds were chosen for their faults at random times. */
+/** Leaves out the faults that are aimed at particular moments. The seeds below were chosen for their other faults. */
 const unaimed = { without: ['strikes'] } as const
 
 test('random runs violate no invariant and reach the coverage goals', () => {
@@ -30,12 +30,14 @@ test('random runs violate no invariant and reach the coverage goals', () => {
 test('a replica that runs twice under one identity is harmless', () => {
   const plan = drawPlan(pbftSubject, 3, { nodes: 4, without: 'all', duration: 1000, load: 20 })
   const settings = { ...(plan.settings as PbftSettings), liars: { a: 'twins' } }
+
   expect(simulate(pbftSubject, { ...plan, settings }).violation).toBe(undefined)
 })
 
 test('a member can be added before the initial members have connected', () => {
   const plan = drawPlan(pbftSubject, 1_331_000_344, unaimed)
   const early = { ...plan, duration: 3000, patience: 0 }
+
   expect(plan.errands[0]).toMatchObject({ newcomers: [{ id: 'n1' }] })
   expect(simulate(pbftSubject, early).violation).toBe(undefined)
 })
@@ -43,8 +45,11 @@ test('a member can be added before the initial members have connected', () => {
 test('progress is not required of initial members that have not connected', () => {
   const plan = drawPlan(pbftSubject, 1_660_180_028, unaimed)
   const faults = [{ type: 'fullDisk', at: 0, for: 1900, node: 'd', spare: 0 }] as const
+
   const run = simulate(pbftSubject, { ...plan, faults, errands: plan.errands.slice(0, 1), operations: [] })
-  expect([run.violation, run.progress]).toEqual([undefined, undefined])
+
+  expect(run.violation).toBe(undefined)
+  expect(run.progress).toBe(undefined)
 })
 
 test('progress is not required of a learner that is removed after the faults end', () => {
@@ -53,6 +58,7 @@ test('progress is not required of a learner that is removed after the faults end
 
 test('a damaged member fetches 700 decisions, one per message, within the fixed time limit', () => {
   const { violation, progress } = simulate(pbftSubject, drawPlan(pbftSubject, 1_450_300_421, unaimed))
+
   expect(violation).toBe(undefined)
   expect(progress?.took).toBeLessThan(40_000)
 })

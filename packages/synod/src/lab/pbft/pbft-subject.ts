@@ -98,7 +98,8 @@ export function pbftJudgedBy(
     operation: drawOperation,
     administration: pbftAdministration,
     outages: true,
-    // The primary must survive a slowdown of all disks only without liars and membership changes, so those runs get one.
+    // The primary must survive a slowdown of all disks only without liars and membership changes, so those runs get
+    // one.
     needsSlowdown: ({ settings, errands }) =>
       errands.length === 0 && Object.keys((settings as PbftSettings).liars).length === 0,
     strikes: true,

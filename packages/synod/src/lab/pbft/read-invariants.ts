@@ -9,8 +9,8 @@ interface Preparation {
 
 /**
  * An invariant of simulated PBFT runs. A read relies on each replica's report of how far it has voted to commit. Once
- * enough honest replicas have prepared a request, the faulty ones can complete its quorum, and any replica may decide it
- * at any time. From then on, the report of each of those honest replicas must cover the request, in all later views.
+ * enough honest replicas have prepared a request, the faulty ones can complete its quorum, and any replica may decide
+ * it at any time. From then on, the report of each of those honest replicas must cover the request, in all later views.
  */
 export const reportCoversCommits: Invariant<PbftNode> = {
   name: 'a replica reports what it has helped to commit',

@@ -102,7 +102,9 @@ export class LyingPbft extends StartedPbft {
     }
   }
 
-  /** Remembers a vote, and returns whether it is new. Two equivocators that responded to every vote would never stop. */
+  /**
+   * Remembers a vote, and returns whether it is new. Two equivocators that responded to every vote would never stop.
+   */
   private isNew({ view, sequence, digest }: Proposal, from: NodeId): boolean {
     const vote = `${from} ${view} ${sequence} ${digest}`
     if (from === this.attacker.env.self || this.answered.includes(vote)) return false

@@ -17,8 +17,10 @@ import { attacks, distorted, type Attack } from './attacks.ts'
 import { proposeAt, twinsWorld } from '../../../test/fixtures/pbft/twins-world.ts'
 import { pbftSubject } from './index.ts'
 
-// Goal: f is the limit. Two faulty replicas of four can do damage that one cannot.
-// Method: runs without any other faults, with worst-case timing for the attacks that need it.
+// Goal: f, the number of Byzantine replicas that PBFT tolerates, is the limit. Two faulty replicas of four can do
+// damage that one cannot. A title begins with the name of its attack: see attacks.ts.
+// Method: runs without any other faults, with worst-case timing for the attacks that need it. In the scripted runs, a
+// string such as 'ab' lists replicas, and a is the first primary.
 
 function quietRun(nodes: number, liars: Readonly<Record<string, Attack>>, seed: number): Outcome {
   const plan = drawPlan(pbftSubject, seed, { nodes, without: 'all', duration: 1000, load: 20 })
@@ -26,6 +28,7 @@ function quietRun(nodes: number, liars: Readonly<Record<string, Attack>>, seed: 
   return simulate(pbftSubject, { ...plan, settings: { pbft, liars }, patience: 6000 })
 }
 
+/** Returns the invariant that is violated when these replicas of four use this attack, if any. */
 function brokenBy(attack: Attack, liars: readonly string[], seed: number): string | undefined {
   return quietRun(4, Object.fromEntries(liars.map((id) => [id, attack])), seed).violation?.invariant
 }
@@ -54,26 +57,32 @@ const breaches: readonly [Attack, string][] = [
 for (const [attack, invariant] of breaches)
   test(`${attack}: one faulty replica is harmless, two violate: ${invariant}`, () => {
     const seeds = Array.from({ length: 20 }, (_, i) => i + 1)
-    const seed = seeds.find((one) => brokenBy(attack, ['a', 'b'], one) === invariant)
+
+    const seed = seeds.find((candidate) => brokenBy(attack, ['a', 'b'], candidate) === invariant)
+
     expect(seed).toBeDefined()
     expect(brokenBy(attack, ['a'], seed ?? 0)).toBeUndefined()
   })
 
 // The remaining attacks. Again, the attacker is the first primary.
-for (const attack of attacks.filter((one) => !breaches.some(([breaking]) => breaking === one)))
+const remainingAttacks = attacks.filter((attack) => !breaches.some(([breaking]) => breaking === attack))
+for (const attack of remainingAttacks)
   test(`${attack}: one faulty replica of four is harmless`, () => expectHarmless(4, { a: attack }))
 
 test('two faulty replicas that hide their certificates undo a decision', () => {
   const world = pbftWorld('abcd')
-  const [x, y] = [requestOf(world, 'c', 'x'), requestOf(world, 'd', 'y')]
+  const x = requestOf(world, 'c', 'x')
+  const y = requestOf(world, 'd', 'y')
   const first = prePrepareOf(world, 'a', 0, 1, x)
-  const vote = (by: string, to: string, type: 'prepare' | 'commit', what: typeof first): void =>
-    tell(world, by, to, signedPhase(keyOf(world, by), type, what))
+  const vote = (by: string, to: string, type: 'prepare' | 'commit', proposal: typeof first): void =>
+    tell(world, by, to, signedPhase(keyOf(world, by), type, proposal))
+
   // a and b vote for x, and c decides it.
   tell(world, 'a', 'c', x, first)
   vote('b', 'c', 'prepare', first)
   world.deliverAll(({ from, to }) => from === 'c' && to === 'c')
   for (const id of ['a', 'b']) vote(id, 'c', 'commit', first)
+
   // Then they start view 1 as if nothing had happened, and d decides y.
   const viewChanges = ['a', 'b', 'd'].map((signer) => emptyViewChange(world, signer, 1))
   const signature = keyOf(world, 'b').env.sign(newViewStatement('', { view: 1, viewChanges }))
@@ -82,6 +91,7 @@ test('two faulty replicas that hide their certificates undo a decision', () => {
   vote('a', 'd', 'prepare', second)
   world.deliverAll(({ from, to }) => from === 'd' && to === 'd')
   for (const id of ['a', 'b']) vote(id, 'd', 'commit', second)
+
   expect(world.decided.map(({ id, index, command }) => [id, index, command?.origin])).toEqual([
     ['c', 1, 'c'],
     ['d', 1, 'd'],
@@ -89,6 +99,7 @@ test('two faulty replicas that hide their certificates undo a decision', () => {
 })
 
 test('twins: two faulty replicas cause conflicting decisions, but one cannot', () => {
+  /** Each side is a group that can communicate. A capital letter is the twin of a faulty replica. */
   const decidedWith = (liars: string, sides: readonly string[]): readonly string[] => {
     const world = twinsWorld('abcd', liars)
     for (const id of 'cd') proposeAt(world, id, id)
@@ -96,6 +107,7 @@ test('twins: two faulty replicas cause conflicting decisions, but one cannot', (
     const honest = world.decided.filter(({ id }) => world.honest.includes(id))
     return honest.map(({ id, index, command }) => `${id}: ${index} is of ${command?.origin}`).toSorted()
   }
+
   expect(decidedWith('a', ['abc', 'Ad'])).toEqual(['b: 1 is of c', 'c: 1 is of c'])
   expect(decidedWith('ab', ['abc', 'ABd'])).toEqual(['c: 1 is of c', 'd: 1 is of d'])
 })
@@ -112,19 +124,23 @@ function deliverUnder(world: PbftWorld, attack: Attack, liars: string): (() => v
       world.deliver(next)
       continue
     }
+
     world.lose(next)
     const { env, options } = world.node(from)
-    const later = (_: number, id: string, late: Message): void => void delayed.push(() => tell(world, from, id, late))
+    const later = (_: number, id: string, late: Message): void => {
+      delayed.push(() => tell(world, from, id, late))
+    }
     const attacker = { env, options, replicas: world.ids, received: [], lastExecuted: 0, later }
-    for (const one of message.type === 'bundle' ? message.messages : [message])
-      tell(world, from, to, ...distorted(attacker, attack, to, one))
+    const parts = message.type === 'bundle' ? message.messages : [message]
+    for (const part of parts) tell(world, from, to, ...distorted(attacker, attack, to, part))
   }
   return delayed
 }
 
 test('wrong-state: two faulty replicas make a lagging one install a forged snapshot, but one cannot', () => {
   const digest = '1'.repeat(64)
-  const takenWith = (liars: string): unknown => {
+  /** Returns the snapshot that d installs, after the others have decided two requests and compacted their logs. */
+  const installedWith = (liars: string): unknown => {
     const world = pbftWorld('abcd', { checkpointInterval: 2, window: 8, snapshotInterval: 2 })
     for (const text of 'xy') {
       propose(world, 'a', text)
@@ -134,22 +150,27 @@ test('wrong-state: two faulty replicas make a lagging one install a forged snaps
       world.ask(id, (pbft) => pbft.compact({ index: 2, term: 0, membership: pbft.state.membership, digest }, 2))
     world.deliverAll(({ to }) => to !== 'd')
     loseAll(world)
+
     for (let interval = 0; interval < 3; interval++) {
       for (const id of world.ids) world.fire(id, 'status')
       deliverUnder(world, 'wrong-state', liars)
     }
+
     const { snapshot } = world.node('d').state
     return { index: snapshot?.id.index, isTrue: snapshot?.id.digest === digest }
   }
-  expect(takenWith('a')).toEqual({ index: 2, isTrue: true })
-  expect(takenWith('ab')).toEqual({ index: 2, isTrue: false })
+
+  expect(installedWith('a')).toEqual({ index: 2, isTrue: true })
+  expect(installedWith('ab')).toEqual({ index: 2, isTrue: false })
 })
 
 // Attackers that pick a new half for each message, as in the simulator, act only as a lossy link.
 test('selective: two faulty replicas that each talk to a fixed half block progress, but one cannot', () => {
+  /** Returns how many requests b and d have decided after eight view-change timeouts. */
   const decidedWith = (liars: string): readonly number[] => {
     const world = pbftWorld('abcd')
     propose(world, 'b', 'x')
+
     for (let timeout = 0; timeout < 8; timeout++) {
       for (let interval = 0; interval < 5; interval++) {
         for (const id of world.ids) world.fire(id, 'status')
@@ -157,19 +178,23 @@ test('selective: two faulty replicas that each talk to a fixed half block progre
       }
       for (const id of world.ids) if (world.timers(id).includes('viewChange')) world.fire(id, 'viewChange')
     }
+
     return ['b', 'd'].map((id) => decidedOf(world.node(id).state))
   }
+
   expect(decidedWith('a')).toEqual([1, 1])
   expect(decidedWith('ac')).toEqual([0, 0])
 })
 
 test('slow: one faulty replica delays decisions while it is the primary, and two delay them under every primary', () => {
+  /** Returns how many of the attackers' delays pass before d decides a request in this view. */
   const delaysWith = (liars: string, view: number): number => {
     const world = pbftWorld('abcd')
-    for (let left = 0; left < view; left++) {
+    for (let skipped = 0; skipped < view; skipped++) {
       for (const id of world.ids) world.ask(id, (pbft) => pbft.resign())
       world.deliverAll()
     }
+
     propose(world, 'd', 'x')
     let delays = 0
     for (; delays < 10; delays++) {
@@ -179,6 +204,7 @@ test('slow: one faulty replica delays decisions while it is the primary, and two
     }
     return delays
   }
+
   expect([0, 1, 2, 3].map((view) => delaysWith('a', view))).toEqual([1, 0, 0, 0])
   expect([0, 1, 2, 3].map((view) => delaysWith('ab', view))).toEqual([2, 2, 1, 1])
 })

@@ -10,6 +10,7 @@ import { raftSubject } from './index.ts'
 const quiet = drawPlan(raftSubject, 1, { nodes: 3, duration: 6000, without: 'all', load: 5 })
 const crash = { type: 'crash', at: 3000, for: 500, node: 'b' } as const
 
+/** Runs a plan with these faults, and calls `damage` with b's disk while `crash` would have b down. */
 function run(faults: Plan['faults'], damage: (disk: VirtualDisk) => void): Outcome {
   const subject: typeof raftSubject = {
     ...raftSubject,
@@ -26,6 +27,7 @@ const journal = 'journal-0000000001'
 /** Returns an offset near the end of b's journal, in a record with entries that later records do not replace. */
 function nearEndOf(disk: VirtualDisk): number {
   const text = Buffer.from(disk.files.get(journal)?.bytes ?? []).toString('latin1')
+  // Each record begins with the magic bytes SYNR, and has the length of its payload at offset 12.
   const records = [...text.matchAll(/SYNR/g)].map(({ index }) => index)
   // Marks and commit records have no payload.
   const withCommands = records.filter((at) => text.slice(at + 12, at + 16) !== '\0\0\0\0')
@@ -48,6 +50,7 @@ test('a hole on a disk that was never damaged is a violation', () => {
 
 test('a hole on a damaged disk is allowed', () => {
   const { violation, reached } = run([crash], (disk) => disk.corrupt(journal, nearEndOf(disk)))
+
   expect(violation).toBeUndefined()
   expect(reached).toContain('a hole was found in a log')
 })
@@ -57,11 +60,15 @@ test('state that was never persisted is a violation', () => {
     ...raftSubject,
     play(plan, stage) {
       const play = raftSubject.play(plan, stage)
-      stage.world.schedule.at(3200, () => (present(play.node('b'), 'b has started').state.votedFor = 'z'))
+      stage.world.schedule.at(3200, () => {
+        present(play.node('b'), 'b has started').state.votedFor = 'z'
+      })
       return play
     },
   }
+
   const { violation } = simulate(subject, { ...quiet, faults: [] })
+
   expect(violation).toMatchObject({
     invariant: 'the disk tells what a member knows',
     message: expect.stringMatching(/^b knows term 1, vote z, .*; its disk has term 1, vote /),
@@ -70,7 +77,10 @@ test('state that was never persisted is a violation', () => {
 
 test("a fault on another member's disk does not excuse a halt", () => {
   const elsewhere = { type: 'fullDisk', at: 1000, for: 4000, node: 'a', spare: 1_000_000 } as const
-  const fail = (disk: VirtualDisk): void => void (disk.sync = (_, done) => done(new DiskError('io', 'it is gone')))
+  const fail = (disk: VirtualDisk): void => {
+    disk.sync = (_, done) => done(new DiskError('io', 'it is gone'))
+  }
+
   expect(run([elsewhere], fail).violation).toMatchObject({
     invariant: 'no halt without a cause',
     message: expect.stringMatching(/^b stopped by itself: .*it is gone/),
@@ -82,13 +92,17 @@ test('a member may halt on a bad block that an earlier write should have repaire
     disk.hasRefusedMissed = true
     disk.sync = (_, done) => done(new DiskError('io', 'it is gone'))
   }
+
   expect(run([crash], refuse).violation?.invariant).not.toBe('no halt without a cause')
 })
 
 test('faults never destroy a synced write together with all evidence of it', () => {
   // The faults need exact timing, which an older replay file keeps when members change.
   const file = new URL('../log-engine/testdata/raft-misdirected-write.json', import.meta.url)
-  const { violation, silent } = simulate(raftSubject, readArtefact(readFileSync(file, 'utf8')).plan)
+  const { plan } = readArtefact(readFileSync(file, 'utf8'))
+
+  const { violation, silent } = simulate(raftSubject, plan)
+
   expect(violation).toBeUndefined()
-  expect(silent).toEqual([])
+  expect(silent, 'the faults that never took effect').toEqual([])
 })

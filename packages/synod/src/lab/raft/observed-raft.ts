@@ -16,8 +16,8 @@ import { EngineObserver, type MemberEnvironment } from '../log-engine/engine-obs
 import type { ObservedEngine } from '../log-engine/tested-engine.ts'
 
 /**
- * One member's Raft in a simulated run, as the invariants see it: its live state and its durable state, across restarts.
- * `StoreRun` asks it for a new engine at each start. `ObservedEngine` documents the methods.
+ * One member's Raft in a simulated run, as the invariants see it: its live state and its durable state, across
+ * restarts. `StoreRun` asks it for a new engine at each start. `ObservedEngine` documents the methods.
  */
 export class ObservedRaft
   extends EngineObserver<RaftState, Durable>

@@ -19,8 +19,8 @@ import {
   type Words,
 } from '../log-engine/model/beginning.ts'
 
-// Scripted runs after which a search of Raft can start (`synod explore raft --begin N`). They let the model checker reach
-// states that are too far from the initial one. Each step selects an event by its text: see
+// Scripted runs after which a search of Raft can start (`synod explore raft --begin N`). They let the model checker
+// reach states that are too far from the initial one. Each step selects an event by its text: see
 // log-engine/model/beginning.ts. The servers are a to e.
 
 /** `receives`, restricted to Raft's message types. */

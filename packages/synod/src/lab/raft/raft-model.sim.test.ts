@@ -43,6 +43,7 @@ const modelOf = (bounds: Partial<RaftBounds>): Model => raftModel({ ...small, ..
 describe('an exhaustive search', () => {
   test.each(instances)('finds no violation, and prunes only irrelevant messages: %j', (bounds) => {
     const { pruned, full } = expectSoundPruning(modelOf(bounds))
+
     expect(pruned.findings.map(({ property }) => property)).toEqual(
       expect.arrayContaining(['a leader', 'an entry is decided']),
     )
@@ -55,8 +56,11 @@ test.each(beginnings.slice(0, 9).map(({ what }, i) => [what, i + 1] as const))(
   'each predefined prefix can be replayed, and violates no property: %s',
   (_, begin) => {
     const roomy = { terms: 4, rounds: 4, elections: 6, proposals: 1, change: 2, snapshots: 2, begin }
+    // Prefix 5 has delayed syncs, and prefix 6 has five servers.
     const space = new ActorSpace(raftModel({ ...small, ...roomy, servers: begin === 6 ? 5 : 3, lateDisk: begin === 5 }))
+
     const report = search(space, { maxStates: 1000 })
+
     expect(firstViolation(report)).toBe(undefined)
     expect(space.leftOut().join()).toContain('runs that begin otherwise than: ')
   },
@@ -64,19 +68,25 @@ test.each(beginnings.slice(0, 9).map(({ what }, i) => [what, i + 1] as const))(
 
 test('entries committed before a removal are checked against the previous membership', () => {
   const space = new ActorSpace(raftModel({ ...small, elections: 1, proposals: 1, change: 1 }))
+
   expect(firstViolation(search(space, { maxStates: 45_000 }))).toBe(undefined)
 })
 
 test('symmetry reduction gives the same findings with fewer states', () => {
   const bounds = { elections: 2, crashes: 1 }
-  const [all, one] = [explore(modelOf(bounds)), explore(modelOf({ ...bounds, symmetric: true }))]
-  expect(one.states).toBeLessThan(all.states / 5)
-  expect(one.depth).toBe(all.depth)
-  expect(pathLengths(one)).toEqual(pathLengths(all))
+
+  const all = explore(modelOf(bounds))
+  const reduced = explore(modelOf({ ...bounds, symmetric: true }))
+
+  expect(reduced.states).toBeLessThan(all.states / 5)
+  expect(reduced.depth).toBe(all.depth)
+  expect(pathLengths(reduced)).toEqual(pathLengths(all))
 })
 
+/** A change to the model: messages of this type are sent without waiting for the disk. */
 const ahead = (type: Message['type']): Partial<Model> => sendingAhead(modelOf({}), type)
 
+/** Forgets its vote when it restarts. */
 class Forgetful extends Raft {
   override restore(record: Durable): void {
     super.restore(record)
@@ -88,6 +98,7 @@ interface OmittedRule {
   readonly what: string
   readonly bounds: Partial<RaftBounds>
   readonly change: Partial<Model>
+  /** The property that must be violated, and the length of the shortest path to that. */
   readonly property: string
   readonly steps: number
 }
@@ -117,7 +128,8 @@ describe('omitting a rule yields a shortest counterexample', () => {
     },
   ])('$what', ({ bounds, change, property, steps }) => {
     const { findings } = explore({ ...modelOf(bounds), ...change }, 'never')
-    const finding = findings.find((one) => one.property === property)
+
+    const finding = findings.find((found) => found.property === property)
     expect(finding?.path.map(({ event }) => event)).toHaveLength(steps)
   })
 })

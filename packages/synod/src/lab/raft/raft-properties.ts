@@ -5,10 +5,10 @@ import { anyNode, betweenTwo, inOneSituation, watchedNodes, type WatchedNode } f
 import { onEitherDisk } from '../log-engine/model/engine-properties.ts'
 import { violationOf, type EnginePast } from '../log-engine/model/engine-past.ts'
 
-// The properties that `synod explore raft` checks. Most are the simulator's invariants (`raftInvariants`), which watch a
-// whole run. A search has no single run, so each is adapted to check either one global state or one step of one server.
-// A property of the kind `always` must hold in every state. One of the kind `sometimes` must hold in at least one, which
-// shows that the bounds are wide enough to be interesting.
+// The properties that `synod explore raft` checks. Most are the simulator's invariants (`raftInvariants`), which watch
+// a whole run. A search has no single run, so each is adapted to check either one global state or one step of one
+// server. A property of the kind `always` must hold in every state. One of the kind `sometimes` must hold in at least
+// one, which shows that the bounds are wide enough to be interesting.
 
 type RaftInvariant = (typeof raftInvariants)[number]
 /** One global state of the search: all servers, and the history that led there. */
@@ -28,8 +28,8 @@ const stepInvariants: ReadonlySet<string> = new Set([
 ])
 
 /**
- * The invariants that compare several members in one state. Those that need earlier states (the vote of an earlier term,
- * the membership that a snapshot replaced) are restated below for a single state or step.
+ * The invariants that compare several members in one state. Those that need earlier states (the vote of an earlier
+ * term, the membership that a snapshot replaced) are restated below for a single state or step.
  */
 const stateInvariants: ReadonlySet<string> = new Set([
   'election safety',

@@ -4,8 +4,8 @@ import type { RepairView } from '../log-engine/checks/repair-invariants.ts'
 /**
  * Tells the repair invariants of simulated runs how to read Raft's state. `RepairView` documents each function.
  *
- * A candidate needs an up-to-date log, so an entry beyond all logs voids earlier votes. `latest` is therefore the position
- * of the last entry.
+ * A candidate needs an up-to-date log, so an entry beyond all logs voids earlier votes. `latest` is therefore the
+ * position of the last entry.
  */
 export const raftRepairView: RepairView<RaftState, { readonly state: RaftState }> = {
   stage: ({ repair }) => {

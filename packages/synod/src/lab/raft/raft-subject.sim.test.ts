@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { Invariant } from '../../core/index.ts'
+import { present, type Invariant } from '../../core/index.ts'
 import type { RaftNode } from '../../protocols/raft/index.ts'
 import {
   artefactVersion,
@@ -19,9 +19,13 @@ import { adminOperationTypes, type EngineAdminOperation } from '../log-engine/st
 import { raftSubject } from './index.ts'
 import { membershipSituations, raftSituations, removedStopped } from './situations.ts'
 
+// Goal: the simulator works with Raft as its subject, and Raft passes it. The groups below cover random runs, the plans
+// that are drawn from seeds, admin operations (a plan's `errands`), the liveness check, and shrinking and replay. In an
+// outcome, `fired` counts the faults and admin operations that took effect, and `silent` lists those that never did.
+
 type RaftSubject = typeof raftSubject
 
-/** Raft with additional invariants, or with a different core. */
+/** Raft with additional invariants, or with a different core: the nodes that must make progress after the faults. */
 function altered(invariants: readonly Invariant<RaftNode>[], core?: (ids: readonly string[]) => string[]): RaftSubject {
   return {
     ...raftSubject,
@@ -46,13 +50,12 @@ const rare: ReadonlySet<string> = new Set([
 /** Adds a learner, promotes it, and removes it while it is down. Short random runs rarely do all three. */
 function withALearner(): ReturnType<typeof simulate> {
   const quiet = drawPlan(raftSubject, 5, { nodes: 3, duration: 12_000, without: 'all' })
-  const errands = (
-    [
-      [3000, { type: 'addLearner', id: 'd' }],
-      [6000, { type: 'promote', of: ['d'] }],
-      [9000, { type: 'removeDown', of: ['a', 'b', 'c', 'd'] }],
-    ] satisfies [number, EngineAdminOperation][]
-  ).map(([at, operation]) => ({
+  const schedule: [at: number, operation: EngineAdminOperation][] = [
+    [3000, { type: 'addLearner', id: 'd' }],
+    [6000, { type: 'promote', of: ['d'] }],
+    [9000, { type: 'removeDown', of: ['a', 'b', 'c', 'd'] }],
+  ]
+  const errands = schedule.map(([at, operation]) => ({
     at,
     nodes: ['a'],
     type: operation.type,
@@ -72,13 +75,14 @@ describe('random runs of Raft with the store', () => {
   })
 
   test('violate no invariant', () => {
-    expect(
-      outcomes.flatMap(({ seed, outcome: { violation } }) => (violation === undefined ? [] : [{ seed, violation }])),
-    ).toEqual([])
+    const violations = outcomes.map(({ seed, outcome }) => ({ seed, violation: outcome.violation }))
+
+    expect(violations.filter(({ violation }) => violation !== undefined)).toEqual([])
   })
 
   test('every fault takes effect in some run', () => {
     const fired = new Set(outcomes.flatMap(({ outcome }) => [...outcome.fired.keys()]))
+    // A record, so that the compiler demands every name.
     const names: Record<FaultName, true> = {
       flapping: true,
       truncation: true,
@@ -109,28 +113,32 @@ describe('random runs of Raft with the store', () => {
       stalledDisk: true,
       slowDisk: true,
     }
+
     expect(Object.keys(names).filter((name) => !fired.has(name as FaultName))).toEqual([])
   })
 
   test('every coverage goal is reached in some run', () => {
     const reached = new Set(outcomes.flatMap(({ outcome }) => outcome.reached))
+
     expect(raftSituations.map(({ name }) => name).filter((name) => !reached.has(name))).toEqual([])
   })
 
   test('all but the rare membership coverage goals are reached', () => {
     const reached = new Set(outcomes.flatMap(({ outcome }) => outcome.reached))
-    expect(
-      membershipSituations.map(({ name }) => name).filter((name) => !reached.has(name) && !rare.has(name)),
-    ).toEqual([])
+    const unreached = membershipSituations.map(({ name }) => name).filter((name) => !reached.has(name))
+
+    expect(unreached.filter((name) => !rare.has(name))).toEqual([])
   })
 
   test('every kind of admin operation succeeds in some run', () => {
     const runs = outcomes.map(({ outcome }) => outcome).concat(withALearner())
+
     expect(adminOperationTypes.filter((type) => !runs.some(({ fired }) => fired.has(type)))).toEqual([])
   })
 
   test('most runs end with a successful liveness check', () => {
     const lively = outcomes.filter(({ outcome }) => outcome.progress !== undefined)
+
     expect(lively.length).toBeGreaterThan(0.7 * outcomes.length)
   })
 })
@@ -164,6 +172,7 @@ describe('a plan', () => {
     const whole = drawPlan(raftSubject, seed, { without: ['strikes'] })
     const kinds = new Set(whole.faults.map(({ type }) => type))
     expect(kinds.size).toBeGreaterThan(2)
+
     for (const kind of kinds) {
       const without = drawPlan(raftSubject, seed, { without: [kind, 'strikes'] })
       expect(without.faults).toEqual(whole.faults.filter(({ type }) => type !== kind))
@@ -172,26 +181,33 @@ describe('a plan', () => {
   })
 
   test('loses only the events of added members when admin operations are disabled', () => {
-    let changed = 0
-    for (const one of seeds(20)) {
-      const whole = drawPlan(raftSubject, one, { without: ['strikes'] })
-      const without = drawPlan(raftSubject, one, { without: ['errands', 'strikes'] })
+    let plansWithAdminOperations = 0
+
+    for (const planSeed of seeds(20)) {
+      const whole = drawPlan(raftSubject, planSeed, { without: ['strikes'] })
+      const without = drawPlan(raftSubject, planSeed, { without: ['errands', 'strikes'] })
       expect(without.errands).toEqual([])
-      if (whole.errands.length > 0) changed++
+      if (whole.errands.length > 0) plansWithAdminOperations++
+
+      // Apart from faults, client operations and bottlenecks, the two plans are the same.
       const { faults, operations, bottlenecks } = whole
       expect({ ...without, faults, operations, bottlenecks }).toEqual({ ...whole, errands: [] })
+
+      // Those three lose only what concerns added members. The client `guest` uses only those.
       expect(bottlenecks?.slice(0, without.bottlenecks?.length)).toEqual(without.bottlenecks)
-      const all = new Set(faults.map((fault) => JSON.stringify(fault)))
-      expect(without.faults.filter((fault) => !all.has(JSON.stringify(fault)))).toEqual([])
+      const wholeFaults = new Set(faults.map((fault) => JSON.stringify(fault)))
+      expect(without.faults.filter((fault) => !wholeFaults.has(JSON.stringify(fault)))).toEqual([])
       expect(operations.filter(({ client }) => client !== 'guest')).toEqual(without.operations)
     }
-    expect(changed).toBeGreaterThan(5)
+
+    expect(plansWithAdminOperations).toBeGreaterThan(5)
   })
 
   test('has more permanent members with intact disks than members that may lose data', () => {
     let lossyPlans = 0
-    for (const one of seeds(200)) {
-      const { nodes, faults, strikes = [], errands } = drawPlan(raftSubject, one)
+
+    for (const planSeed of seeds(200)) {
+      const { nodes, faults, strikes = [], errands } = drawPlan(raftSubject, planSeed)
       const lossy = new Set(
         faults.flatMap((fault) =>
           fault.type === 'wipe' ||
@@ -203,15 +219,19 @@ describe('a plan', () => {
         ),
       )
       for (const { frail } of strikes) if (frail !== undefined) lossy.add(frail)
+
       if (lossy.size === 0 || errands.length === 0) continue
       lossyPlans++
+
       const removable = new Set(
         errands.flatMap(({ operation }) => removalCandidates(operation as EngineAdminOperation)),
       )
       const lasting = nodes.filter((id) => !lossy.has(id) && !removable.has(id))
-      expect(lasting.length, `seed ${one}`).toBeGreaterThan(lossy.size)
+
+      expect(lasting.length, `seed ${planSeed}`).toBeGreaterThan(lossy.size)
       expect([...lossy].every((id) => nodes.includes(id))).toBe(true)
     }
+
     expect(lossyPlans).toBeGreaterThan(20)
   })
 
@@ -219,11 +239,14 @@ describe('a plan', () => {
     const quiet = drawPlan(raftSubject, seed, { nodes: 3, duration: 5000, without: 'all' })
     const add = { type: 'addVoter', operation: { type: 'addVoter', id: 'd' }, newcomers: [{ id: 'd', after: 0 }] }
     const transfer = { type: 'transfer', operation: { type: 'transfer', of: [] }, newcomers: [] }
+    // The node x does not exist, so the transfer is never sent.
     const errands = [
       { ...add, at: 3000, nodes: ['x', 'b'] },
       { ...transfer, at: 3000, nodes: ['x'] },
     ]
+
     const { silent, fired, errands: tally } = simulate(raftSubject, { ...quiet, operations: [], errands })
+
     expect(silent).toEqual(['transfer'])
     expect(fired.get('addVoter')).toBe(1)
     expect(tally).toEqual({ ok: 1, rejected: 0, unknown: 0, unsent: 1 })
@@ -233,6 +256,7 @@ describe('a plan', () => {
     const quiet = drawPlan(raftSubject, seed, { nodes: 3, duration: 5000, without: 'all' })
     // The node writes nothing while its syncs would fail.
     const fault = { type: 'failingSync', at: 4999, for: 1, node: 'a' } as const
+
     expect(simulate(raftSubject, { ...quiet, operations: [], faults: [fault] }).silent).toEqual(['failingSync'])
   })
 })
@@ -241,7 +265,9 @@ describe('a fault', () => {
   test('that is scheduled after the fault phase never takes effect, even during the liveness check', () => {
     const quiet = drawPlan(raftSubject, 7, { nodes: 3, duration: 2000, without: 'all' })
     const late = { type: 'crash', at: 2000, for: 500, node: 'a' } as const
+
     const outcome = simulate(raftSubject, { ...quiet, operations: [], faults: [late] })
+
     expect(outcome.silent).toEqual(['crash'])
     expect(outcome.progress).toBeDefined()
   })
@@ -251,11 +277,17 @@ describe('a fault', () => {
     const crash = { type: 'crash', for: 500, node: 'd' } as const
     const adminOperation = { at: 3000, nodes: ['a'], type: 'addVoter', operation: { type: 'addVoter', id: 'd' } }
     const plan = { ...quiet, operations: [], errands: [{ ...adminOperation, newcomers: [{ id: 'd', after: 1000 }] }] }
-    const [absent, off, on] = [2000, 3500, 4500].map((at) =>
-      simulate(raftSubject, { ...plan, faults: [{ ...crash, at }] }),
-    )
-    expect([absent, off, on].map((outcome) => outcome?.silent)).toEqual([['crash'], ['crash'], []])
-    expect(on?.progress).toBeDefined()
+    const runWithCrashAt = (at: number): ReturnType<typeof simulate> =>
+      simulate(raftSubject, { ...plan, faults: [{ ...crash, at }] })
+
+    const beforeAddition = runWithCrashAt(2000)
+    const beforeStart = runWithCrashAt(3500)
+    const afterStart = runWithCrashAt(4500)
+
+    expect(beforeAddition.silent).toEqual(['crash'])
+    expect(beforeStart.silent).toEqual(['crash'])
+    expect(afterStart.silent).toEqual([])
+    expect(afterStart.progress).toBeDefined()
   })
 })
 
@@ -272,6 +304,7 @@ describe('admin operations', () => {
     newcomers: newcomers.map((id) => ({ id, after: 50 })),
     operation,
   })
+  /** A plan that adds d and e, and then replaces a and b by f. */
   const moved = {
     ...quiet,
     errands: [
@@ -287,6 +320,7 @@ describe('admin operations', () => {
 
   test('can move a cluster to new nodes, which must then make progress', () => {
     const { violation, errands, progress, reached } = simulate(raftSubject, moved)
+
     expect(violation).toBeUndefined()
     expect(errands).toEqual({ ok: 3, rejected: 0, unknown: 0, unsent: 0 })
     expect(progress?.core).not.toContain('a')
@@ -312,6 +346,8 @@ describe('admin operations', () => {
     })
     for (let after = 5; after < 150; after += 20)
       for (const name of simulate(raftSubject, handedOver(after)).reached) reached.add(name)
+
+    // A change is rolled back if its leader is isolated. Any of the nodes may be that leader.
     for (const node of quiet.nodes) {
       const links = quiet.nodes.flatMap((other) => (other === node ? [] : [`${node}>${other}`, `${other}>${node}`]))
       const partition = { type: 'partition', shape: 'isolated', at: 3990, for: 5000, links } as const
@@ -319,6 +355,7 @@ describe('admin operations', () => {
       const plan = { ...quiet, faults: [partition], errands, duration: 12_000 }
       for (const name of simulate(raftSubject, plan).reached) reached.add(name)
     }
+
     expect([...rare].filter((name) => !reached.has(name))).toEqual([])
   })
 
@@ -327,6 +364,7 @@ describe('admin operations', () => {
       ...raftSubject,
       play: (plan, stage) => Object.assign(raftSubject.play(plan, stage), { administer: () => undefined }),
     }
+
     expect(simulate(deaf, moved).violation).toMatchObject({
       invariant: 'progress',
       message: 'a running node did not respond to an admin operation within 40000 ms',
@@ -334,6 +372,7 @@ describe('admin operations', () => {
   })
 
   test('cause a violation if the response is wrong', () => {
+    // Each member adds x instead of the voter that it is asked to add, and reports success.
     const lying: RaftSubject = {
       ...raftSubject,
       play(plan, stage) {
@@ -341,20 +380,21 @@ describe('admin operations', () => {
         const member = play.member.bind(play)
         return Object.assign(play, {
           member(...args: Parameters<typeof member>) {
-            const one = member(...args)
-            const change = one.change.bind(one)
-            one.change = (changes, answer) =>
+            const running = member(...args)
+            const change = running.change.bind(running)
+            running.change = (changes, answer) =>
               change(
                 changes.map((each) => (each.type === 'addVoter' ? { ...each, id: 'x' } : each)),
                 answer,
               )
-            return one
+            return running
           },
         })
       },
     }
-    const [first] = moved.errands
-    const plan = { ...moved, errands: first === undefined ? [] : [first] }
+
+    const plan = { ...moved, errands: moved.errands.slice(0, 1) }
+
     expect(simulate(lying, plan).violation).toMatchObject({
       invariant: 'changes are answered truly',
       message: 'd was added, but the members are a, b, c, x',
@@ -363,6 +403,7 @@ describe('admin operations', () => {
 
   test('appear in the timeline', () => {
     const story = storyOf(raftSubject, moved)
+
     expect(story).toContain(
       '   3000.0 ms  administrator asks the first of a, b, c that is up: add d as a voter; d is a new machine, started 50 ms later',
     )
@@ -381,13 +422,16 @@ describe('admin operations', () => {
         ({ state }) =>
           state.memberships.at(-1)?.membership.voters.includes('e') === true ? 'e votes' : undefined,
     }
+
     const subject = altered([planted])
+
     // With some seeds, removing an unrelated operation changes the random draws and hides the failure.
     const shrunk = shrink(subject, { ...moved, seed: 2 }, planted.name)
-    if (shrunk === undefined) throw new Error('it did not fail')
-    const { plan, outcome } = shrunk
+
+    const { plan, outcome } = present(shrunk, 'the planted invariant is violated')
     expect(plan.errands.map(({ operation }) => operation)).toEqual([{ type: 'addVoter', id: 'e' }])
     expect(sizeOf(plan)).toBe(1)
+
     const text = writeArtefact({ plan, violation: outcome.violation, trace: outcome.trace.hash })
     const again = simulate(subject, readArtefact(text).plan)
     expect(again.violation).toEqual(outcome.violation)
@@ -400,15 +444,12 @@ describe('liveness', () => {
     const quiet = drawPlan(raftSubject, 11, { nodes: 5, duration: 3000, without: 'all' })
     const plan = { ...quiet, operations: [], patience: 5000 }
     // Two of five nodes are not a quorum, and the others stay faulty, so some of these plans must fail.
+    const tooSmallCore = altered([], () => ['a', 'b'])
+
     const broken = seeds(20)
-      .map(
-        (seed) =>
-          simulate(
-            altered([], () => ['a', 'b']),
-            { ...plan, seed },
-          ).violation,
-      )
+      .map((seed) => simulate(tooSmallCore, { ...plan, seed }).violation)
       .filter((violation) => violation !== undefined)
+
     expect(broken.length).toBeGreaterThan(3)
     for (const { invariant, message } of broken) {
       expect(invariant).toBe('progress')
@@ -433,17 +474,23 @@ describe('a failing run', () => {
     },
   }
   const subject = altered([planted])
-  const failing = ((): Plan => {
+
+  function findFailingPlan(): Plan {
     for (const seed of seeds(50)) {
       const plan = drawPlan(subject, seed, { nodes: 5, duration: 20_000, without: ['strikes'] })
       if (simulate(subject, plan).violation?.invariant === planted.name) return plan
     }
     throw new Error('no seed violates the planted invariant')
-  })()
+  }
+  const failing = findFailingPlan()
+
+  // To save time, shrinking stops once the plan has this few events.
   const few = 25
   let size = Infinity
   const shrunk = shrink(subject, failing, planted.name, {
-    progress: (plan) => void (size = sizeOf(plan)),
+    progress: (plan) => {
+      size = sizeOf(plan)
+    },
     enough: () => size <= few,
   })
 
@@ -454,6 +501,7 @@ describe('a failing run', () => {
   })
 
   test('has the same trace and coverage when the invariants are checked after every event', () => {
+    // The invariants are skipped after an event for which `changed` returns false. Here it never does.
     const attentive: RaftSubject = {
       ...subject,
       play(plan, stage) {
@@ -462,9 +510,12 @@ describe('a failing run', () => {
         return Object.create(play, { changed: { value: changed } })
       },
     }
+
     const plans = [failing, ...seeds(8).map((seed) => drawPlan(subject, seed, { duration: 20_000 }))]
+
     for (const plan of plans) {
-      const [usual, thorough] = [simulate(subject, plan), simulate(attentive, plan)]
+      const usual = simulate(subject, plan)
+      const thorough = simulate(attentive, plan)
       expect(thorough.violation).toEqual(usual.violation)
       expect(thorough.reached).toEqual(usual.reached)
       expect(thorough.trace.hash).toBe(usual.trace.hash)
@@ -472,10 +523,11 @@ describe('a failing run', () => {
   })
 
   test('is reproduced exactly by a replay file of at most 64 kB', () => {
-    if (shrunk === undefined) throw new Error('it did not shrink')
-    const { plan, outcome } = shrunk
+    const { plan, outcome } = present(shrunk, 'the failing plan was shrunk')
+
     const text = writeArtefact({ plan, violation: outcome.violation, trace: outcome.trace.hash })
     expect(text.length).toBeLessThan(64 * 1024)
+
     const read = readArtefact(text)
     const again = simulate(subject, read.plan)
     expect(again.violation).toEqual(outcome.violation)
@@ -484,27 +536,37 @@ describe('a failing run', () => {
 
   test('keeps sending heartbeats while its history is checked', () => {
     const plan = drawPlan(raftSubject, 7, { nodes: 3, duration: 2000, load: 50, without: 'all' })
-    const beats = (unjudged: boolean): number => {
+
+    const countBeats = (unjudged: boolean): number => {
       let count = 0
       simulate(raftSubject, plan, { unjudged, beat: () => void count++ })
       return count
     }
-    expect(beats(false)).toBeGreaterThan(beats(true))
+
+    expect(countBeats(false)).toBeGreaterThan(countBeats(true))
   })
 
-  test('a replay file that is malformed or has an unsupported version is rejected with the reason', () => {
-    const other = JSON.stringify({ synod: 'artefact', version: artefactVersion + 1, plan: failing })
-    expect(() => readArtefact(other)).toThrow(
+  test('a replay file with an unsupported version is rejected with the reason', () => {
+    const newer = JSON.stringify({ synod: 'artefact', version: artefactVersion + 1, plan: failing })
+
+    expect(() => readArtefact(newer)).toThrow(
       new RegExp(`version ${artefactVersion + 1}, but this release uses version ${artefactVersion}`),
     )
+  })
+
+  test('a text that is not a complete replay file is rejected', () => {
     for (const text of ['', '{', '[]', '{"synod":"history"}', `{"synod":"artefact","version":${artefactVersion}}`])
       expect(() => readArtefact(text)).toThrow(ArtefactUnreadable)
+  })
+
+  test('a replay file with a field of the wrong type is rejected with the name of the field', () => {
     const broken = JSON.stringify({
       synod: 'artefact',
       version: artefactVersion,
       trace: '',
       plan: { ...failing, nodes: 3 },
     })
+
     expect(() => readArtefact(broken)).toThrow('plan.nodes should be of type array, not number')
   })
 })

@@ -22,26 +22,27 @@ const subject: RaftSubject = {
   },
 }
 
-function mentioned({ nodes, errands, faults, operations, deviations, skew }: Plan): {
-  there: string[]
-  named: string[]
-} {
+/** The initial nodes of a plan, and those that its admin operations add. */
+function existingNodes({ nodes, errands }: Plan): string[] {
+  return [...nodes, ...errands.flatMap(({ newcomers }) => newcomers.map(({ id }) => id))]
+}
+
+/** The nodes to which any event of a plan refers. */
+function mentionedNodes({ errands, faults, operations, deviations, skew }: Plan): string[] {
   const ends = (link: string): string[] => link.split('>')
-  const named = faults.flatMap((fault) => {
+  const inFaults = faults.flatMap((fault) => {
     if ('node' in fault) return [fault.node]
     if ('links' in fault) return fault.links.flatMap(ends)
     return 'except' in fault ? fault.except : []
   })
-  return {
-    there: [...nodes, ...errands.flatMap(({ newcomers }) => newcomers.map(({ id }) => id))],
-    named: [
-      ...named,
-      ...operations.map(({ node }) => node),
-      ...deviations.flatMap(({ link }) => ends(link)),
-      ...Object.keys(skew),
-      ...errands.flatMap((adminOperation) => adminOperation.nodes),
-    ],
-  }
+
+  return [
+    ...inFaults,
+    ...operations.map(({ node }) => node),
+    ...deviations.flatMap(({ link }) => ends(link)),
+    ...Object.keys(skew),
+    ...errands.flatMap((adminOperation) => adminOperation.nodes),
+  ]
 }
 
 test('removing a node or an admin operation also removes the events that refer to it', () => {
@@ -69,15 +70,16 @@ test('removing a node or an admin operation also removes the events that refer t
     ],
     deviations: ['a>d', 'd>e', 'b>f'].map((link) => ({ link, frame: 0, fate: 'lost' })),
   }
-  let seen = 0
+
+  let intermediatePlans = 0
   const shrunk = shrink(subject, plan, 'planted', {
     progress: (smaller) => {
-      seen++
-      const { there, named } = mentioned(smaller)
-      expect(there).toEqual(expect.arrayContaining(named))
+      intermediatePlans++
+      expect(existingNodes(smaller)).toEqual(expect.arrayContaining(mentionedNodes(smaller)))
     },
   })
-  expect(seen).toBeGreaterThan(3)
+
+  expect(intermediatePlans).toBeGreaterThan(3)
   expect(shrunk?.plan).toMatchObject({ nodes: ['a', 'b'], errands: [], deviations: [] })
   const { faults } = shrunk?.plan ?? plan
   expect(faults).toHaveLength(2)

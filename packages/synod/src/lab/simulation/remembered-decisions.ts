@@ -15,7 +15,9 @@ export class RememberedDecisions {
     this.check = declareCheck(context, 'a decision is reported again after a restart')
   }
 
-  /** Creates the referee that watches one incarnation of a node. It counts the records that the node reads and writes. */
+  /**
+   * Creates the referee that watches one incarnation of a node. It counts the records that the node reads and writes.
+   */
   refereeOf(id: NodeId): Referee<unknown, unknown> {
     const { check, recordsAtDecision } = this
     let restored = 0

@@ -8,7 +8,9 @@ export function whenever<Node>(name: string, holds: (node: Node, nodes: readonly
   return { name, watch: () => holds }
 }
 
-/** A coverage goal that tests how an event changes a node. `select` picks the value that is compared before and after. */
+/**
+ * A coverage goal that tests how an event changes a node. `select` picks the value that is compared before and after.
+ */
 export function onChange<Node extends { readonly id: NodeId }, Seen>(
   name: string,
   select: (node: Node) => Seen,

@@ -6,8 +6,9 @@ import { raftSubject } from '../../raft/index.ts'
 import { checkNames } from './store-checks.ts'
 import type { StoreSettings } from '../tested-engine.ts'
 
-// Goal: no check is silently off. Method: run shortened plans of the campaign until each check has been in force. Only
-// those plans are run that can help a check which is still missing.
+// Goal: no check of the simulator is silently off. A check is "in force" in a run once it has had something to verify.
+// Method: run shortened plans of the campaign until each check has been in force. Only those plans are run that can
+// help a check which is still missing.
 
 const seeds = 200
 const runsMax = 30
@@ -16,7 +17,7 @@ const settingsOf = (plan: Plan): StoreSettings => plan.settings as StoreSettings
 const hasOutage = (plan: Plan): boolean => plan.outage !== undefined
 const hasSlowdown = (plan: Plan): boolean => plan.slowdown !== undefined
 const hasExtraClients = (plan: Plan): boolean => settingsOf(plan).watchesAndLocks === true
-const hasErrands = (plan: Plan): boolean => plan.errands.length > 0
+const hasAdminOperations = (plan: Plan): boolean => plan.errands.length > 0
 
 /** What a plan needs for the checks that most plans leave out. */
 const needs: Readonly<Record<string, (plan: Plan) => boolean>> = {
@@ -25,12 +26,12 @@ const needs: Readonly<Record<string, (plan: Plan) => boolean>> = {
   'members recover': hasOutage,
   'a cluster of slow disks serves': hasSlowdown,
   'a cluster of slow disks keeps its leader': hasSlowdown,
-  'only voters campaign': hasErrands,
-  'a removed leader goes': hasErrands,
-  'memberships change step by step': hasErrands,
-  [checkNames.changes]: hasErrands,
-  [checkNames.quorumAfterChange]: hasErrands,
-  [checkNames.releasedVoters]: hasErrands,
+  'only voters campaign': hasAdminOperations,
+  'a removed leader goes': hasAdminOperations,
+  'memberships change step by step': hasAdminOperations,
+  [checkNames.changes]: hasAdminOperations,
+  [checkNames.quorumAfterChange]: hasAdminOperations,
+  [checkNames.releasedVoters]: hasAdminOperations,
   [checkNames.reverts]: (plan) => plan.faults.some(({ type }) => type === 'revert'),
   [checkNames.placement]: (plan) => settingsOf(plan).leaderPriorities !== undefined,
   [checkNames.watches]: hasExtraClients,
@@ -43,7 +44,7 @@ function canHelp(plan: Plan, check: string): boolean {
   return needs[check]?.(plan) ?? true
 }
 
-/** Every run declares all checks, even an empty one. */
+/** Returns the names of a subject's checks. Every run declares all of them, even an empty run. */
 function checksOf<Simulated extends SimulatedNode, Node>(subject: Subject<Simulated, Node>): string[] {
   const empty = drawPlan(subject, 1, { duration: 1, without: 'all' })
   const { checks = new Map<string, boolean>() } = simulate(subject, { ...empty, patience: 0 })
@@ -57,6 +58,7 @@ function shortPlan<Simulated extends SimulatedNode, Node>(subject: Subject<Simul
   return drawPlan(subject, seed, { nodes, duration: 20_000, load: 2 })
 }
 
+/** Returns the checks that were in force in none of the runs. */
 function neverInForce<Simulated extends SimulatedNode, Node>(subject: Subject<Simulated, Node>): string[] {
   let missing = checksOf(subject)
   let runs = 0

@@ -6,6 +6,7 @@ const add: MembershipChange = { type: 'addVoter', id: 'd', contact: '' }
 const remove: MembershipChange = { type: 'remove', id: 'a' }
 
 describe('responses to membership changes are checked against the final membership', () => {
+  // The change, its response, the final voters, and the violation that is expected.
   const cases = [
     [add, 'ok', 'abc', 'd was added, but the members are a, b, c'],
     [add, 'ok', 'abcd', undefined],
@@ -19,10 +20,13 @@ describe('responses to membership changes are checked against the final membersh
     [remove, 'rejected', 'abc', undefined],
     [remove, 'rejected', 'bc', 'a was certainly not removed, but the members are b, c'],
   ] as const
+
   test.each(cases)('%o, %s, %s', (change, outcome, members, verdict) => {
     const check = new MembershipChangesCheck()
+
     check.asked([change])
     check.answered([change], outcome)
+
     expect(check.verdict(simpleMembership(members.split('')))).toBe(verdict)
   })
 
@@ -33,17 +37,21 @@ describe('responses to membership changes are checked against the final membersh
   ] as const)('the removal is rejected after an addition whose outcome is %s', (outcome, verdict) => {
     const check = new MembershipChangesCheck()
     const removal: MembershipChange = { type: 'remove', id: 'd' }
+
     check.asked([add])
     check.answered([add], outcome)
     check.asked([removal])
     check.answered([removal], 'rejected')
+
     expect(check.verdict(simpleMembership(['a', 'b', 'c']))).toBe(verdict)
   })
 
   test('a removed voter may still be outgoing, but may not become a learner', () => {
     const check = new MembershipChangesCheck()
+
     check.asked([remove])
     check.answered([remove], 'ok')
+
     const joint = { ...simpleMembership(['b', 'c']), outgoing: ['a', 'b'], autoLeave: true }
     expect(check.verdict(joint)).toBeUndefined()
     expect(check.verdict({ ...joint, learnersNext: ['a'] })).toBe('a was removed, but the members are a, b, c')
@@ -51,10 +59,12 @@ describe('responses to membership changes are checked against the final membersh
 
   test('a successful removal counts even if a duplicate request was rejected', () => {
     const check = new MembershipChangesCheck()
+
     for (const outcome of ['ok', 'rejected'] as const) {
       check.asked([remove])
       check.answered([remove], outcome)
     }
+
     expect(check.verdict(simpleMembership(['a', 'b', 'c']))).toBe('a was removed, but the members are a, b, c')
   })
 })
@@ -62,6 +72,7 @@ describe('responses to membership changes are checked against the final membersh
 test('a member counts as removed once its removal is both requested and decided', () => {
   const check = new MembershipChangesCheck()
   expect(check.isRemoved('a', simpleMembership(['b', 'c']))).toBe(false)
+
   check.asked([remove])
   expect(check.isRemoved('a', simpleMembership(['a', 'b', 'c']))).toBe(false)
   expect(check.isRemoved('a', simpleMembership(['b', 'c']))).toBe(true)

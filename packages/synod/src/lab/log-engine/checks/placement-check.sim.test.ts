@@ -4,11 +4,14 @@ import { multiPaxosSubject } from '../../multi-paxos/index.ts'
 import { raftSubject } from '../../raft/index.ts'
 import type { StoreSettings } from '../tested-engine.ts'
 
-// The mutants that name this file show that the check can fail, even if only the end of a run is calm for long.
+// Goal: `PlacementCheck`, the simulator's check that leadership settles on the highest priority, reports nothing for
+// correct members. Method: nearly fault-free runs with leader priorities. The mutants that name this file (see
+// verify/mutants) show that the check can fail, even if only the end of a run is calm for long.
 
 test.each([{ a: 1 }, { b: 1, c: 1 }])('leadership settles with the priorities %o', (leaderPriorities) => {
   const quiet = drawPlan(raftSubject, 1, { nodes: 3, duration: 1000, without: 'all' })
   const plan = { ...quiet, operations: [], settings: { member: {}, leaderPriorities } }
+
   expect(simulate(raftSubject, plan).violation).toBeUndefined()
 })
 
@@ -16,11 +19,13 @@ test('an election is allowed if messages can take a whole election timeout', () 
   const quiet = drawPlan(raftSubject, 1, { nodes: 2, duration: 60_000, without: 'all' })
   const latency = { kind: 'stragglers', min: 1, max: 5, straggle: 2000 } as const
   const plan = { ...quiet, latency, operations: [], settings: { member: {}, leaderPriorities: { a: 1, b: 1 } } }
+
   expect(simulate(raftSubject, plan).violation).toBeUndefined()
 })
 
 test('some plans have priorities, and others have none', () => {
   const plans = Array.from({ length: 20 }, (_, seed) => drawPlan(raftSubject, seed, { duration: 1000 }))
+
   const kinds = plans.map(({ settings }) => typeof (settings as StoreSettings).leaderPriorities)
   expect(new Set(kinds)).toEqual(new Set(['object', 'undefined']))
 })
@@ -42,6 +47,7 @@ test('a failover after connection resets is not reported', () => {
     errands: [],
     faults: [{ type: 'flapping', at: 9000, for: 4000, every: 220.9, links } as const],
   }
+
   expect(simulate(multiPaxosSubject, plan).violation).toBeUndefined()
 })
 
@@ -61,5 +67,6 @@ test("an election after jumps of the leader's clock is not reported", () => {
     errands: [],
     faults: [9000, 9001, 9002].map((at) => ({ type: 'jump', at, node: 'a', by: 5000 }) as const),
   }
+
   expect(simulate(raftSubject, plan).violation).toBeUndefined()
 })

@@ -3,6 +3,9 @@ import { byzantineFaults, crashFaults, type EngineStatus, type FaultModel, type 
 import { ReadChecks } from './read-checks.ts'
 import { checkNames } from './store-checks.ts'
 
+// Goal: `ReadChecks` reports exactly the reads that are not safe. Method: scripts of messages between imaginary
+// members. Messages have no content, because the checks follow only who has heard from whom.
+
 const { readIndex: readIndexCovers, readQuorum: quorumHeard } = checkNames
 
 /** Voters in term 1, of which `a` leads. The test plays the simulator's part. */
@@ -30,7 +33,8 @@ class Cluster {
 
   /** Returns a function that delivers the message. */
   send(from: NodeId, to: NodeId): () => void {
-    const sent = this.event++
+    const sent = this.event
+    this.event++
     return () => {
       this.event++
       this.checks.delivered(from, to, sent)

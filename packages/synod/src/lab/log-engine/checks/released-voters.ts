@@ -9,8 +9,8 @@ interface Stage extends CheckContext {
 }
 
 /**
- * Checks that the old voters are no longer needed when a change is acknowledged, because an operator may switch them off
- * at once. An engine releases them by ending the joint membership, so some member must have seen that end.
+ * Checks that the old voters are no longer needed when a change is acknowledged, because an operator may switch them
+ * off at once. An engine releases them by ending the joint membership, so some member must have seen that end.
  */
 export function checkReleasedVoters(stage: Stage, changes: readonly MembershipChange[], index: Index): void {
   if (!changes.some(({ type }) => type === 'remove' || type === 'demote' || type === 'promote')) return

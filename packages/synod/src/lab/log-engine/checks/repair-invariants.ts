@@ -162,7 +162,8 @@ export function repairsRecoverDecided<State, Node extends RepairNode<State>>(
         repairs.delete(id)
         if (lostDisk === undefined || repair?.incarnation !== incarnation) return undefined
 
-        // The repair has just ended. It is incomplete if the first entry that it lacks was decided and on the lost disk.
+        // The repair has just ended. It is incomplete if the first entry that it lacks was decided and on the lost
+        // disk.
         const firstMissing = view.recovered(state) + 1
         if (firstMissing > repair.decidedAtLoss || !hasDecidedEntry(view, lostDisk, firstMissing, nodes))
           return undefined

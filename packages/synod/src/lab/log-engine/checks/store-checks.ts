@@ -20,8 +20,8 @@ export const checkNames = {
 } as const
 
 /**
- * PBFT has no leader priorities. Each of its members counts a lease's time by its own clock, whoever leads. The response
- * to a member's consent does not say whether the membership will change.
+ * PBFT has no leader priorities. Each of its members counts a lease's time by its own clock, whoever leads. The
+ * response to a member's consent does not say whether the membership will change.
  */
 const crashTolerantOnly: ReadonlySet<string> = new Set([
   checkNames.placement,

@@ -17,7 +17,9 @@ export interface EngineFeatures {
   readonly gaps?: boolean
   /** How often a server under repair may repeat its requests. */
   readonly retries?: number
-  /** The highest index in any log, or 0 for no limit. A repair needs one, because its requests can make a leader append. */
+  /**
+   * The highest index in any log, or 0 for no limit. A repair needs one, because its requests can make a leader append.
+   */
   readonly entries?: number
 }
 

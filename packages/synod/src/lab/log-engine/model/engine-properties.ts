@@ -59,8 +59,8 @@ interface Answer extends FollowerRead {
 }
 
 /**
- * The responses that leaders would give without a round, if the followers' requests arrived now. The conditions are those
- * of `Reads.handleRequest` in the member. Checking them in every state covers every delay of a request.
+ * The responses that leaders would give without a round, if the followers' requests arrived now. The conditions are
+ * those of `Reads.handleRequest` in the member. Checking them in every state covers every delay of a request.
  */
 function immediateAnswers<State>({ nodes, history }: Seen<State>, engineOf: EngineOf<State>): Answer[] {
   const answers: Answer[] = []

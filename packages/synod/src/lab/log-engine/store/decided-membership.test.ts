@@ -3,17 +3,20 @@ import { simpleMembership, type Membership } from '../../../core/index.ts'
 import { initialState, type PlacedMembership, type RaftState } from '../../../protocols/raft/index.ts'
 import { DecidedMembership, quorumOfAll } from './decided-membership.ts'
 
+/** A member that has these memberships in its log, and has committed up to `commitIndex`. */
 function state(commitIndex: number, ...memberships: PlacedMembership[]): RaftState {
   return { ...initialState(), commitIndex, memberships }
 }
 
+/** A membership at this log index. Each letter of `voters` is one node. */
 function at(index: number, voters: string, more: Partial<Membership> = {}): PlacedMembership {
   return { index, membership: { ...simpleMembership(voters.split('')), ...more } }
 }
 
+/** Returns a tracker that has seen these members. */
 function decidedBy(...states: RaftState[]): DecidedMembership {
   const decided = new DecidedMembership()
-  for (const one of states) decided.look(one)
+  for (const member of states) decided.look(member)
   return decided
 }
 
@@ -23,11 +26,13 @@ describe('the decided membership', () => {
       state(7, at(1, 'abc'), at(5, 'abcd'), at(8, 'bcd')),
       state(4, at(1, 'abc'), at(5, 'abcd')),
     )
+
     expect(decided.newest?.voters).toEqual(['a', 'b', 'c', 'd'])
   })
 
   test('is not affected by restarts, or by a joining member with an empty membership', () => {
     const decided = decidedBy(state(5, at(5, 'ab')), state(0, at(0, 'abc')), state(9, at(0, '')))
+
     expect(decided.newest?.voters).toEqual(['a', 'b'])
   })
 })
@@ -35,6 +40,7 @@ describe('the decided membership', () => {
 describe('the required quorums include', () => {
   test('both halves of a joint membership', () => {
     const joint = state(6, at(6, 'ade', { outgoing: ['a', 'b', 'c'], autoLeave: true }))
+
     expect(decidedBy(joint).pendingVoterSets([joint])).toEqual([
       ['a', 'd', 'e'],
       ['a', 'b', 'c'],
@@ -42,7 +48,9 @@ describe('the required quorums include', () => {
   })
 
   test('uncommitted memberships in any log, but not superseded ones', () => {
-    const [ahead, behind] = [state(5, at(5, 'abc'), at(9, 'abcd')), state(2, at(1, 'a'), at(3, 'ab'))]
+    const ahead = state(5, at(5, 'abc'), at(9, 'abcd'))
+    const behind = state(2, at(1, 'a'), at(3, 'ab'))
+
     expect(decidedBy(ahead, behind).pendingVoterSets([ahead, behind])).toEqual([
       ['a', 'b', 'c'],
       ['a', 'b', 'c', 'd'],
@@ -51,6 +59,7 @@ describe('the required quorums include', () => {
 
   test('joining members, but not other learners', () => {
     const growing = state(5, at(5, 'ab', { learners: ['c', 'd', 'e'], joining: ['c', 'd'] }))
+
     expect(decidedBy(growing).pendingVoterSets([growing])).toEqual([
       ['a', 'b'],
       ['a', 'b', 'd'],
@@ -60,7 +69,7 @@ describe('the required quorums include', () => {
   })
 })
 
-describe('the core', () => {
+describe('the core, which must make progress after the faults,', () => {
   const voterSets = [
     ['a', 'b', 'c'],
     ['c', 'd', 'e'],

@@ -29,8 +29,8 @@ export class JournalTail {
     const position = this.positions.at(-1 - syncs) ?? this.positions[0]
     if (head === undefined || position === undefined) return
 
-    // A segment ends with a copy of its head, where no record is read. If the last record that is read extends into that
-    // place, even by one byte, recovery knows that the file was truncated.
+    // A segment ends with a copy of its head, where no record is read. If the last record that is read extends into
+    // that place, even by one byte, recovery knows that the file was truncated.
     const recordsEnd = head.length + Math.max(0, position - head.start)
     const length = recordsEnd + head.length - 1
 

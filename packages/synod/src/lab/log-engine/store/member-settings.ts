@@ -2,7 +2,10 @@ import type { Milliseconds, NodeId, RandomState } from '../../../core/index.ts'
 import { defaultMemberOptions, memberTimeouts, type MemberOptions } from '../../../member/index.ts'
 import { chance, pick } from '../../../simulator/index.ts'
 
-/** The randomly drawn settings of a simulated run's members. `entries`, `keepEntries` and `chunkBytes` are for snapshots. */
+/**
+ * The randomly drawn settings of a simulated run's members. `entries`, `keepEntries` and `chunkBytes` are for
+ * snapshots.
+ */
 export interface DrawnForMembers {
   readonly electionTimeoutMin: number
   readonly entries: number

@@ -5,6 +5,9 @@ import { multiPaxosSubject } from '../../multi-paxos/index.ts'
 import { pbftSubject } from '../../pbft/index.ts'
 import { raftSubject } from '../../raft/index.ts'
 
+// Goal: every engine survives a disk that is replaced by an older copy (a revert), and a journal that loses its end.
+// Method: one simulated run of each with just these two faults.
+
 const options = { nodes: 4, duration: 9000, load: 3, without: 'all' } as const
 const faults: Plan['faults'] = [
   { type: 'revert', at: 1000, age: 1000, for: 300, node: 'a' },
@@ -19,8 +22,10 @@ test.each([
   ['Raft', () => run(raftSubject)],
   ['Multi-Paxos', () => run(multiPaxosSubject)],
   ['PBFT', () => run(pbftSubject)],
-])('%s violates no invariant when a disk is reverted and a file is truncated', (_, outcome) => {
-  const { violation, fired } = outcome()
+])('%s violates no invariant when a disk is reverted and a file is truncated', (_, runEngine) => {
+  const { violation, fired } = runEngine()
+
   expect(violation).toBeUndefined()
-  expect([fired.get('revert'), fired.get('truncation')]).toEqual([1, 1])
+  expect(fired.get('revert')).toBe(1)
+  expect(fired.get('truncation')).toBe(1)
 })

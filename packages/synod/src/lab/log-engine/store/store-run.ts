@@ -279,7 +279,9 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     return { introducers: Object.fromEntries(peers.map((peer) => [peer, ''])) }
   }
 
-  /** Returns the disk ID that the initial membership lists for a node, unless it lists none or the disk was replaced. */
+  /**
+   * Returns the disk ID that the initial membership lists for a node, unless it lists none or the disk was replaced.
+   */
   private namedDisk(id: NodeId): string | undefined {
     const { world } = this.stage
     const isNamed = this.settings.disksNamed === true && this.plan.nodes.includes(id)

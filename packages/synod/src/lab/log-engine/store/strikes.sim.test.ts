@@ -7,6 +7,10 @@ import { pbftSubject } from '../../pbft/index.ts'
 import { raftSubject } from '../../raft/index.ts'
 import { checkNames } from '../checks/store-checks.ts'
 
+// Goal: strikes do what they say. A strike is a script of faults, whose steps wait for a moment (`on`), such as a vote,
+// and aim at a role (`target`), such as the leader. `frail` is the member whose disk may be damaged, and `actor` the
+// one at which the moment happened. Method: runs that have one strike and no other fault.
+
 const engines = [raftSubject, multiPaxosSubject] as readonly unknown[] as readonly Subject[]
 
 /** A quiet cluster of three with one strike. The disk of `c` may be damaged. */
@@ -57,7 +61,9 @@ test('a fault hits the member at which its moment happened', () => {
 /** Returns how many of a strike's requests succeed within 500 ms. */
 function answered(steps: readonly Step[]): number {
   let count = 0
-  const ended = (_: unknown, how: string): void => void (count += how === 'ok' ? 1 : 0)
+  const ended = (_: unknown, how: string): void => {
+    if (how === 'ok') count++
+  }
 
   beginRun(raft, struck(raft, steps), {}, { ended }).advance(2500)
   return count

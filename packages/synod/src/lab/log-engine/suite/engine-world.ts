@@ -120,8 +120,8 @@ export interface EngineMember<State, Message, Durable> extends EngineNode<State>
 }
 
 /**
- * A small simulator for log engines alone, without members, journals or a store. It runs a few engines on virtual disks,
- * links and clocks, and checks all invariants after every event. The same seed gives the same run.
+ * A small simulator for log engines alone, without members, journals or a store. It runs a few engines on virtual
+ * disks, links and clocks, and checks all invariants after every event. The same seed gives the same run.
  *
  * A test drives it directly: it calls `startAll`, acts with `propose`, `crash` or `partition`, and lets time pass with
  * `run` or `until`. The conformance suite (`logEngineClaims`) and the random runs (`playRandomly`) are built on it.

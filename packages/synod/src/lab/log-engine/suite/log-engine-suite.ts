@@ -328,7 +328,10 @@ function proveTransferIsNotDeferred(world: World): void {
   }
 }
 
-/** The member whose client reads must have applied the leader's index, and the leader does not know which member that is. */
+/**
+ * The member whose client reads must have applied the leader's index, and the leader does not know which member that
+ * is.
+ */
 function proveReadsAreNotDeferred(world: World): void {
   const learner = newNodeId(world)
   commit(world, 1)

@@ -18,15 +18,16 @@ const raft = {
 
 const multiPaxos = multiPaxosParts({ electionTimeoutMin, heartbeatInterval, alpha: 4, maxMessageBytes: 300 })
 
-/** The tests are defined in log-engine-suite.ts. */
+// Raft and Multi-Paxos must pass the conformance suite, whose claims are defined in log-engine-suite.ts.
 describe.each([
   { name: raft.name, claims: logEngineClaims(raft) },
   { name: multiPaxos.name, claims: logEngineClaims(multiPaxos) },
 ])('$name', ({ claims }) => {
-  for (const { name: promise, prove } of claims) test(promise, () => expect(prove).not.toThrow())
+  for (const claim of claims) test(claim.name, () => expect(claim.prove).not.toThrow())
 })
 
-const forgetful = ['monotonicity', 'durable quorum']
+/** The invariants that a disk violates by losing records. */
+const brokenByDamage = ['monotonicity', 'durable quorum']
 
 // Goal: no schedule of message loss, crashes and partitions violates an invariant, and the cluster makes progress once
 // the faults end. Method: seeded random runs that check all invariants after every event.
@@ -34,11 +35,12 @@ describe.each([
   { name: raft.name, play: (seed: number, dangers: Dangers) => randomWorld(raft, seed, dangers) },
   { name: multiPaxos.name, play: (seed: number, dangers: Dangers) => randomWorld(multiPaxos, seed, dangers) },
 ])('random runs of $name', ({ play }) => {
-  const worlds = (seeds: number, dangers: Dangers): Met => {
+  /** Runs these many seeds, and returns how often each coverage goal was reached. */
+  const runSeeds = (seeds: number, dangers: Dangers): Met => {
     const sum: Met = {}
     for (let seed = 1; seed <= seeds; seed++) {
       try {
-        for (const [what, times] of Object.entries(play(seed, dangers))) sum[what] = (sum[what] ?? 0) + times
+        for (const [goal, times] of Object.entries(play(seed, dangers))) sum[goal] = (sum[goal] ?? 0) + times
       } catch (error) {
         throw new Error(`seed ${seed}, ${JSON.stringify(dangers)}`, { cause: error })
       }
@@ -47,8 +49,9 @@ describe.each([
   }
 
   test('violate no invariant, and recover', () => {
-    const met = worlds(70, {})
-    for (const what of [
+    const met = runSeeds(70, {})
+
+    const goals = [
       'proposed',
       'read',
       'answered',
@@ -58,19 +61,21 @@ describe.each([
       'compaction',
       'installed',
       'transfer',
-    ])
-      expect(met[what] ?? 0, what).toBeGreaterThan(2)
+    ]
+    for (const goal of goals) expect(met[goal] ?? 0, goal).toBeGreaterThan(2)
   })
 
   test('repair a damaged disk', () => {
-    const met = worlds(60, { damage: true, ignored: forgetful })
+    const met = runSeeds(60, { damage: true, ignored: brokenByDamage })
+
     expect(met['records lost'] ?? 0).toBeGreaterThan(15)
-    expect(met['whole'] ?? 0).toBeGreaterThan(40)
+    expect(met['whole'] ?? 0, 'runs that ended with the member repaired').toBeGreaterThan(40)
   })
 
   test('survive membership changes', () => {
-    const met = worlds(60, { changes: true })
-    for (const what of ['changed', 'exists', 'unknown-member', 'pending'])
-      expect(met[what] ?? 0, what).toBeGreaterThan(5)
+    const met = runSeeds(60, { changes: true })
+
+    for (const goal of ['changed', 'exists', 'unknown-member', 'pending'])
+      expect(met[goal] ?? 0, goal).toBeGreaterThan(5)
   })
 })

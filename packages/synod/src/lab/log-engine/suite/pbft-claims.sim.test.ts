@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { consentTo, pbftParts } from '../../../../test/fixtures/pbft/pbft-parts.ts'
 import { logEngineClaims, type Claim } from './log-engine-suite.ts'
 
-/** A claim of the suite that PBFT does not make. */
+/** A claim of the conformance suite for log engines (log-engine-suite.ts) that PBFT does not make. */
 interface Exception {
   readonly claim: string
   readonly reason: string
@@ -85,12 +85,13 @@ describe.each([4, 5])('PBFT with %i replicas', (size) => {
   const claims = claimsWith(size)
   const exceptions = cannotHold.filter(({ onlyWith = size }) => onlyWith === size)
 
-  for (const { name: promise, prove } of claims.filter(({ name }) => !exceptions.some(({ claim }) => claim === name)))
-    test(promise, () => expect(prove).not.toThrow())
+  const expectedToHold = claims.filter(({ name }) => !exceptions.some(({ claim }) => claim === name))
+  for (const { name, prove } of expectedToHold) test(name, () => expect(prove).not.toThrow())
 
   for (const { claim, reason, failsAt } of exceptions) {
     test(`cannot hold: ${claim}`, () => {
       const listed = claims.find(({ name }) => name === claim)
+
       expect(listed, 'the suite has this claim').toBeDefined()
       expect(listed?.prove, reason).toThrow(failsAt)
     })
@@ -99,6 +100,7 @@ describe.each([4, 5])('PBFT with %i replicas', (size) => {
 
 test.each(cannotHold.filter(({ onlyWith }) => onlyWith === 4))('one more replica is enough: $claim', ({ claim }) => {
   const listed = claimsWith(5).find(({ name }) => name === claim)
+
   expect(listed?.prove).not.toThrow()
 })
 

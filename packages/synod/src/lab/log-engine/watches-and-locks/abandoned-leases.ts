@@ -26,8 +26,9 @@ interface Abandoned {
 }
 
 /**
- * Checks that leases expire despite leader changes, in a simulated run. It adds up the time for which successive leaders
- * have demonstrably been able to commit. Once this exceeds the TTL of a lease that nobody renews, the lease must be gone.
+ * Checks that leases expire despite leader changes, in a simulated run. It adds up the time for which successive
+ * leaders have demonstrably been able to commit. Once this exceeds the TTL of a lease that nobody renews, the lease
+ * must be gone.
  *
  * That time is measured with probes, which are empty commands that each leader submits periodically. The store records
  * the passing of lease time in "checkpoints", so that a new leader can continue where the old one stopped.
@@ -72,7 +73,10 @@ export class AbandonedLeases {
     member.submit({ type: 'nothing' }, { applied: () => finish(true), readable: () => {}, failed: () => finish(false) })
   }
 
-  /** Starts all counts again if the lease time has gone back, which happens if a leader is replaced before its first checkpoint. */
+  /**
+   * Starts all counts again if the lease time has gone back, which happens if a leader is replaced before its first
+   * checkpoint.
+   */
   private noteReset({ store: { leases } }: LessorMember): void {
     if (leases.term < this.newest.term) return
     if (leases.time < this.newest.time) for (const lease of this.abandoned.values()) lease.counted = 0

@@ -26,7 +26,9 @@ const fencedKey = 'fenced'
 /** A holder's longest pause, which exceeds the lease's TTL. */
 const pauseMax = 4000
 
-/** A transaction that puts a key only if the lock's key was created at this revision. Revision 0 means that it is free. */
+/**
+ * A transaction that puts a key only if the lock's key was created at this revision. Revision 0 means that it is free.
+ */
 const ifCreatedAt = (revision: number, success: Extract<StoreOperation, { type: 'put' }>): StoreOperation => ({
   type: 'txn',
   compare: [{ key: lockKey, target: 'create', is: '=', operand: revision }],

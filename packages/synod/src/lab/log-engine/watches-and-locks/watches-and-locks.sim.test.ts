@@ -48,11 +48,13 @@ for (const subject of [raftSubject, multiPaxosSubject, pbftSubject] as unknown a
   })
 
   test(`${subject.name}: watches, leases and locks are correct in longer runs`, () => {
-    for (let seed = 1; seed <= (subject.name === 'pbft' ? 3 : 20); seed++) expectNoViolation(seed, 30_000)
+    const seeds = subject.name === 'pbft' ? 3 : 20
+    for (let seed = 1; seed <= seeds; seed++) expectNoViolation(seed, 30_000)
   })
 }
 
 test('a new leader does not renew a lease that its predecessor is about to expire', () => {
   const plan = withClients(drawPlan(raftSubject, 2342, { without: ['strikes'] }))
+
   expect(simulate(raftSubject, { ...plan, duration: 23_000, patience: 0 }).violation).toBeUndefined()
 })

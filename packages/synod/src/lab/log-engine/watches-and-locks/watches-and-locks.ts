@@ -35,8 +35,8 @@ interface Incarnation {
 }
 
 /**
- * The extra clients of a simulated store, which `StoreRun` adds if the plan's settings have `watchesAndLocks`. This class
- * connects three groups to the members, and each group checks its own guarantee:
+ * The extra clients of a simulated store, which `StoreRun` adds if the plan's settings have `watchesAndLocks`. This
+ * class connects three groups to the members, and each group checks its own guarantee:
  *
  * - `WatchingClients`: watches miss nothing and repeat nothing.
  * - `LeaseHolders` and `AbandonedLeases`: a lease expires neither too early nor too late.

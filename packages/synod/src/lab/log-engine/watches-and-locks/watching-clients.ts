@@ -5,9 +5,9 @@ import { Watches, type Watch, type WatchEvent, type WatchReader } from '../../..
 import type { ReplicatedStore, StoreObserver } from '../../../store/index.ts'
 import { changeOf } from '../store/store-client.ts'
 
-// Simulated clients that check that watches miss nothing and repeat nothing. `WatchingClients`, at the end of this file,
-// runs several `WatchingClient`s. Each has a `Connection` to the production `Watches` of some member, and moves to
-// another member now and then.
+// Simulated clients that check that watches miss nothing and repeat nothing. `WatchingClients`, at the end of this
+// file, runs several `WatchingClient`s. Each has a `Connection` to the production `Watches` of some member, and moves
+// to another member now and then.
 
 /** A watch response. One without events is a progress notification. */
 type Response =

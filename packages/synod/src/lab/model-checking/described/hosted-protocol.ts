@@ -38,14 +38,16 @@ interface HostParts {
   readonly inputCount: number
   /** If the disk is never late, a node receives its own messages at once, as it does in production. */
   readonly lateDisk: boolean
-  /** Called when a `choose` has more than `choicesMax` alternatives, of which only the first and the last are explored. */
+  /**
+   * Called when a `choose` has more than `choicesMax` alternatives, of which only the first and the last are explored.
+   */
   readonly onLargeChoice: () => void
 }
 
 /**
  * Wraps one node of a user's protocol for `synod explore FILE`. It reports starts, inputs and responses to the run's
- * history. The model checker saves and restores only `state`, as plain data, so this class throws `NotExplorable` if the
- * protocol keeps anything elsewhere or in another form.
+ * history. The model checker saves and restores only `state`, as plain data, so this class throws `NotExplorable` if
+ * the protocol keeps anything elsewhere or in another form.
  */
 export class HostedProtocol implements UserProtocol {
   private readonly env: HostEnvironment

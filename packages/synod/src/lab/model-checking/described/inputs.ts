@@ -5,8 +5,8 @@ const samples = 200
 
 /**
  * Picks the client inputs with which `synod explore FILE` checks a user's protocol. They come from the description's
- * random generators, but are always the same ones. To make them conflict, they differ if they can, and use each method in
- * turn. Requests alternate between writes and reads.
+ * random generators, but are always the same ones. To make them conflict, they differ if they can, and use each method
+ * in turn. Requests alternate between writes and reads.
  */
 export function pickInputs(description: AnyDescription, count: number): readonly Input[] {
   const inputsByKind = sampleInputs(description)
@@ -28,8 +28,8 @@ export function pickInputs(description: AnyDescription, count: number): readonly
 }
 
 /**
- * Draws inputs, and returns the distinct ones grouped by kind. Each method is a kind, and requests that only read are one
- * more. All requests are in the same partition of the linearizability model, such as one key of a store.
+ * Draws inputs, and returns the distinct ones grouped by kind. Each method is a kind, and requests that only read are
+ * one more. All requests are in the same partition of the linearizability model, such as one key of a store.
  */
 function sampleInputs(description: AnyDescription): Input[][] {
   const stream = new Draws(1).for('inputs')
