@@ -145,7 +145,7 @@ export class DiskManager<Durable> {
     const { state, ports, timers } = this.core
     if (state.phase === 'opening') return false
 
-    ports.log.warn(`cannot record a membership change (no ${error.lacks} available): will retry`, {
+    ports.log.warn(`cannot write a metadata file (no ${error.lacks} available): will retry`, {
       error: error.message,
     })
     timers.ensure('directory', spaceRetryMs)
