@@ -25,6 +25,13 @@ function indexTerms(text: string): string[] {
   return queryTerms(text).flatMap((term) => term.split('_').map((_, i, words) => words.slice(i).join('_')))
 }
 
+const styles = [
+  // Without a frame, the buttons in a screenshot look like part of the page.
+  '.vp-doc img[src$=png] { border: 1px solid var(--vp-c-divider); border-radius: 8px }',
+  // With the default padding, a table of three columns does not fit on a phone.
+  '@media (max-width: 480px) { .vp-doc table :is(th, td) { padding: 6px } }',
+]
+
 /** The VitePress configuration for the pages in the folder `input`. */
 export function siteConfig(input: string): UserConfig<DefaultTheme.Config> {
   return defineConfig({
@@ -33,8 +40,7 @@ export function siteConfig(input: string): UserConfig<DefaultTheme.Config> {
     base: './',
     outDir: join(input, '../site'),
     ignoreDeadLinks: [/playground\/index/, /^https?:\/\/(localhost|127\.0\.0\.1)/],
-    // Without a frame, the buttons in a screenshot look like part of the page.
-    head: [['style', {}, '.vp-doc img[src$=png] { border: 1px solid var(--vp-c-divider); border-radius: 8px }']],
+    head: [['style', {}, styles.join('\n')]],
     transformHead: ({ page }) => [
       ['link', { rel: 'icon', href: `${'../'.repeat(page.split('/').length - 1)}playground/icon.svg` }],
     ],
