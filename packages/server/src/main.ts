@@ -1,3 +1,5 @@
+// The entry point of the `synod` command. It sets up the process, runs the command line, and sets the exit code.
+
 import { reader } from './terminal/output.ts'
 import { exitCodes } from './base/exit.ts'
 import { run } from './cli/program.ts'
@@ -8,9 +10,11 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   const isClosed = error.code === 'EPIPE'
   if (!isClosed) process.stderr.write(`synod: standard output cannot be written: ${error.message}\n`)
   if (!reader.needed) return
+
   if (isClosed) process.exit()
   process.exit(reader.waitsForWrite ? exitCodes.unknown : exitCodes.failed)
 })
+
 // There is nowhere else to report this error, and a server must keep running.
 process.stderr.on('error', () => undefined)
 

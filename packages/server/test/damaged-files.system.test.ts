@@ -1,7 +1,7 @@
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { checkContents, lookAt } from '../src/cli/doctor/directory.ts'
+import { checkContents, inspectDirectory } from '../src/cli/doctor/directory.ts'
 import { runHere, temporaryFolder } from './fixtures/processes.ts'
 import { RealCluster } from './fixtures/real-cluster.ts'
 
@@ -44,7 +44,8 @@ test('doctor, the offline backup and a single member all report a short or missi
   const [snapshot = ''] = files(/^snapshot-\d/)
   const [newest = '', spare = ''] = files(/^journal-\d/).slice(-2)
   const last = readFileSync(newest).indexOf('the last value')
-  const findings = async () => (await checkContents(lookAt(directory), 'raft')).filter(({ status }) => status !== 'ok')
+  const findings = async () =>
+    (await checkContents(inspectDirectory(directory), 'raft')).filter(({ status }) => status !== 'ok')
   expect(await findings()).toEqual([])
 
   for (const damage of [
@@ -74,7 +75,7 @@ test('doctor, the offline backup and the member all refuse the journal of anothe
   const name = 'journal-0000000001'
   cpSync(join(other.member(1).directory, name), join(directory, name))
   const cause = `${name} belongs to another data directory`
-  expect(JSON.stringify(await checkContents(lookAt(directory), 'raft'))).toContain(cause)
+  expect(JSON.stringify(await checkContents(inspectDirectory(directory), 'raft'))).toContain(cause)
   expect(await runHere(['snapshot', 'save', `${copy}.db`, '--data-dir', directory])).toMatchObject({ code: 1 })
   await expect(member.start()).rejects.toThrow(cause)
 })

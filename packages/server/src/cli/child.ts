@@ -17,7 +17,10 @@ export interface Child {
   readonly ended: Promise<number>
 }
 
-/** Runs a command without a shell. On Windows it may be a `.cmd` file, whose arguments cross-spawn escapes. */
+/**
+ * Runs a user's command without a shell, for `synod lock` and `synod watch`. On Windows it may be a `.cmd` file, whose
+ * arguments cross-spawn escapes.
+ */
 export function runChild([file = '', ...args]: readonly string[], variables: Readonly<Record<string, string>>): Child {
   let child: ChildProcess
   try {
@@ -28,13 +31,17 @@ export function runChild([file = '', ...args]: readonly string[], variables: Rea
 
   const ended = new Promise<number>((resolve, reject) => {
     child.on('error', (error) => reject(cannotRun(file, error)))
+    // Shells report death by a signal as 128 plus the signal's number.
     child.on('exit', (code, signal) => resolve(code ?? 128 + (signal === null ? 0 : constants.signals[signal])))
   })
   return { kill: (signal) => kill(child, signal), ended }
 }
 
 function kill(child: ChildProcess, signal: NodeJS.Signals): void {
-  if (process.platform !== 'win32' || child.pid === undefined) return void child.kill(signal)
+  if (process.platform !== 'win32' || child.pid === undefined) {
+    child.kill(signal)
+    return
+  }
 
   // The child may be cmd.exe, and killing only that would leave the real program running.
   try {

@@ -19,12 +19,17 @@ export interface ClientOptions extends ClientTlsOptions, UserOptions {
   readonly json?: boolean
 }
 
-/** A client for the cluster that a command's flags name. All its calls share the command timeout. */
+/**
+ * A client for the cluster that a command's flags name. Commands get one through `withClient`. All its calls share the
+ * command timeout. After a change it sets `reader.waitsForWrite`, so that a failure to print the result is not reported
+ * as "not applied".
+ */
 export class Client extends Cluster {
   constructor(options: ClientOptions) {
     const tls = clientTlsOf(options)
     const user = credentialsOf(options)
     const { endpointsName = '--endpoints' } = options
+
     // Certificates imply TLS.
     const endpoints = parseAddresses(options.endpoints, endpointsName, tls === undefined ? 'http' : 'https')
     const plain = endpoints.find(({ secure }) => !secure)
@@ -33,6 +38,7 @@ export class Client extends Cluster {
         `${endpointsName}: ${plain.url} is plaintext, and certificates are given: use https://, or omit the certificates`,
       )
     }
+
     super({ endpoints, tls, user, timeout: parseTime(options.commandTimeout) })
     this.startClock()
   }
@@ -65,6 +71,7 @@ export class Client extends Cluster {
 export function credentialsOf({ user, password }: UserOptions): Credentials | undefined {
   // SYNOD_PASSWORD may be set for other commands, so a password without a user is not an error.
   if (user === undefined) return undefined
+
   const colon = password === undefined ? user.indexOf(':') : -1
   const name = colon < 0 ? user : user.slice(0, colon)
   const given = password ?? (colon < 0 ? undefined : user.slice(colon + 1))
@@ -112,6 +119,7 @@ function asCommandError(error: unknown): unknown {
   if (error instanceof Compacted) return new CommandError(`${error.message} (--rev ${error.oldest})`)
   if (error instanceof LeaseLost) return new CommandError(error.message)
   if (!(error instanceof Rejected)) return error
+
   const hint = isRefusedEverywhere(error)
     ? '\nIs it running? Check --endpoints. `synod cluster dev` starts a local cluster, and `synod start` starts one member.'
     : ''

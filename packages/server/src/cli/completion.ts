@@ -1,7 +1,8 @@
 import type { Command, Option } from 'commander'
 import { takesValue } from '../config/options.ts'
 
-// Shell completion scripts. Each script lists all commands and flags, so that pressing Tab starts no process.
+// The scripts that `synod completion` prints. Each script lists all commands and flags, so that pressing Tab starts no
+// process. It follows the words typed so far to a `Place` in the tree of commands, and offers what may come there.
 
 interface Word {
   readonly word: string
@@ -23,14 +24,18 @@ interface Place {
 
 const help: Flag = { word: '--help', description: 'Show this help', values: undefined }
 
+/** Flattens the tree of commands: returns this command's place, and then those of all its subcommands. */
 function placesOf(command: Command, path: string): Place[] {
   const { commands, options, registeredArguments } = command
   const words = [
-    ...commands.map((one) => ({ word: one.name(), description: one.description() })),
+    ...commands.map((subcommand) => ({ word: subcommand.name(), description: subcommand.description() })),
     ...registeredArguments.flatMap(({ argChoices = [] }) => argChoices.map((word) => ({ word, description: '' }))),
   ]
   const flags = [...options.filter(({ hidden }) => !hidden).map(flagOf), help]
-  return [{ path, words, flags }, ...commands.flatMap((one) => placesOf(one, `${path} ${one.name()}`))]
+  return [
+    { path, words, flags },
+    ...commands.flatMap((subcommand) => placesOf(subcommand, `${path} ${subcommand.name()}`)),
+  ]
 }
 
 function flagOf(option: Option): Flag {
@@ -55,14 +60,15 @@ function choicesOf(places: readonly Place[], line: (place: string, values: strin
 }
 
 /** The flags that take an arbitrary value. */
-function valuedOf({ flags }: Place): string {
+function freeValueFlagsOf({ flags }: Place): string {
   return flags.flatMap(({ word, values }) => (values?.length === 0 ? [word] : [])).join(' ')
 }
 
 function bash(places: readonly Place[]): string {
   const list = (words: readonly Word[]): string => words.map(({ word }) => word).join(' ')
   const line = (place: Place): string =>
-    `    '${place.path}') words='${list(place.words)}' flags='${list(place.flags)}' valued='${valuedOf(place)}' ;;`
+    `    '${place.path}') words='${list(place.words)}' flags='${list(place.flags)}' valued='${freeValueFlagsOf(place)}' ;;`
+
   return `# Completion of synod for bash: source <(synod completion bash)
 _synod() {
   local current="\${COMP_WORDS[COMP_CWORD]}" previous="\${COMP_WORDS[COMP_CWORD-1]}" at='' words flags valued i
@@ -88,7 +94,8 @@ function zsh(places: readonly Place[]): string {
   const list = (words: readonly Word[]): string =>
     words.map(({ word, description }) => quoted(`${word}:${description.replaceAll(':', String.raw`\:`)}`)).join(' ')
   const line = (place: Place): string =>
-    `    ('${place.path}') found=(${list(place.words)}) flags=(${list(place.flags)}) valued=(${valuedOf(place)}) ;;`
+    `    ('${place.path}') found=(${list(place.words)}) flags=(${list(place.flags)}) valued=(${freeValueFlagsOf(place)}) ;;`
+
   return `#compdef synod
 # Completion of synod for zsh: source <(synod completion zsh), after compinit
 _synod() {
@@ -115,17 +122,23 @@ compdef _synod synod
 
 function fish(places: readonly Place[]): string {
   const quoted = (text: string): string => `'${text.replaceAll('\\', '\\\\').replaceAll("'", String.raw`\'`)}'`
+  const valueOptions = (values: Flag['values']): string => {
+    if (values === undefined) return ''
+    return values.length === 0 ? ' -r' : ` -x -a ${quoted(values.join(' '))}`
+  }
+
   const lines = places.flatMap(({ path, words, flags }) => {
     const start = `complete -c synod -n ${quoted(`__synod_at '${path}'`)}`
     return [
       ...words.map(({ word, description }) => `${start} -f -a ${word} -d ${quoted(description)}`),
       ...flags.map(({ word, description, values }) => {
-        const value = values === undefined ? '' : values.length === 0 ? ' -r' : ` -x -a ${quoted(values.join(' '))}`
+        const value = valueOptions(values)
         return `${start} -l ${word.slice('--'.length)}${value} -d ${quoted(description)}`
       }),
     ]
   })
   const paths = places.slice(1).map(({ path }) => quoted(path))
+
   return `# Completion of synod for fish: synod completion fish | source
 function __synod_at
   set -l at ''

@@ -39,6 +39,7 @@ export class LocalClient extends Client {
   async logIn(endpoint: Endpoint): Promise<Metadata> {
     const { credentials } = this
     if (credentials === undefined) return {}
+
     try {
       const call = rpc('/etcdserverpb.Auth/Authenticate', credentials)
       const { token } = await super.askOne(endpoint, ...call, undefined, acceptStale)
@@ -49,6 +50,7 @@ export class LocalClient extends Client {
     }
   }
 
+  /** Logs in at the endpoint on first use, and sends the call with that member's token. */
   override async askOne<Answer>(
     endpoint: Endpoint,
     path: string,
@@ -59,7 +61,9 @@ export class LocalClient extends Client {
   ): Promise<Answer> {
     const login = this.logins.get(endpoint.url) ?? this.logIn(endpoint)
     this.logins.set(endpoint.url, login)
-    return super.askOne(endpoint, path, write, read, timeout, { ...acceptStale, ...(await login), ...metadata })
+
+    const userMetadata = await login
+    return super.askOne(endpoint, path, write, read, timeout, { ...acceptStale, ...userMetadata, ...metadata })
   }
 
   override async ask<Answer>(
@@ -89,10 +93,12 @@ export class LocalClient extends Client {
       attempts.push(ask(endpoint))
       if (await succeedsSoon(attempts)) break
     }
+
     try {
       return await Promise.any(attempts)
     } catch (error) {
-      throw isInstance(error, AggregateError) ? rejection(this.endpoints, error.errors.map(grpcErrorOnly)) : error
+      if (!isInstance(error, AggregateError)) throw error
+      throw rejection(this.endpoints, error.errors.map(grpcErrorOnly))
     }
   }
 }
@@ -123,6 +129,7 @@ async function succeedsSoon(attempts: readonly Promise<unknown>[]): Promise<bool
   })
 }
 
+/** Combines the failures of all endpoints. A refusal, such as a wrong password, is reported alone. */
 function rejection(endpoints: readonly Endpoint[], failures: readonly GrpcError[]): Rejected {
   const refusal = failures.find(
     ({ code, message }) =>
@@ -131,6 +138,7 @@ function rejection(endpoints: readonly Endpoint[], failures: readonly GrpcError[
       message !== 'etcdserver: rpc not supported for learner',
   )
   if (refusal !== undefined) return new Rejected(explained(refusal), refusal.code, { cause: refusal })
+
   const lines = failures.map((failure, i) => `${endpoints[i]?.url}: ${explained(failure)}`)
   return new Rejected(lines.join('\n'), Code.unavailable)
 }

@@ -28,8 +28,11 @@ import { addLab, addRegisteredProtocols } from '../study/program.ts'
 type Environment = Readonly<Record<string, string | undefined>>
 
 /**
- * Runs the command in `given` and returns the exit code. A failure that the user can fix is printed as one message on
- * standard error, without a stack trace.
+ * The `synod` command line, as called by main.ts. Runs the command in `given` and returns the exit code. A failure that
+ * the user can fix is printed as one message on standard error, without a stack trace.
+ *
+ * Each group of commands has a `*-program.ts` file that declares its flags and help. The code that runs a command is
+ * imported only when it is needed, which keeps the start fast. A command reports its exit code through `done`.
  */
 export async function run(given: readonly string[], environment: Environment): Promise<number> {
   const argv = withEtcdCommand(given)
@@ -38,6 +41,7 @@ export async function run(given: readonly string[], environment: Environment): P
     exitCode = code
   })
   await addRegisteredProtocols(program, argv)
+
   try {
     checkEnvironment(environment, program)
     await program.parseAsync(writtenOut(argv, program))
@@ -50,6 +54,7 @@ export async function run(given: readonly string[], environment: Environment): P
       return exitCodeOf(error.exitCode)
     }
     if (!(error instanceof CommandError)) throw error
+
     printError(`synod: ${error.message}`)
     return error.exitCode
   }
@@ -97,13 +102,14 @@ A key that begins with - goes after --, as in: synod get -- -key`
 function programFor(argv: readonly string[], environment: Environment, done: Done): Command {
   const program = emptyProgram(environment)
   if (argv[2] === 'start') addStart(program, environment, done)
-  else addKvCommands(program, done, behindDashes(argv))
-  const isEnough =
-    program.commands.some((command) => command.name() === argv[2]) && coversEnvironment(environment, program)
-  return isEnough ? program : createProgram(argv, environment, done)
+  else addKvCommands(program, done, argumentsAfterDashes(argv))
+
+  const hasCommand = program.commands.some((command) => command.name() === argv[2])
+  if (hasCommand && coversEnvironment(environment, program)) return program
+  return createProgram(argv, environment, done)
 }
 
-function behindDashes(argv: readonly string[]): string[] {
+function argumentsAfterDashes(argv: readonly string[]): string[] {
   return argv.includes('--') ? argv.slice(argv.indexOf('--') + 1) : []
 }
 
@@ -121,6 +127,7 @@ function emptyProgram(environment: Environment): Command {
       subcommandDescription: (command) => command.description().replace(/\. .*/, '.'),
     })
     .addHelpText('after', examples)
+
   program.hook('preAction', (_, command) => applyDefaultDataDir(command, environment))
   program.hook('preAction', (_, command) => checkForeignVariables(command, environment))
   return program
@@ -135,22 +142,33 @@ export function createProgram(argv: readonly string[], environment: Environment,
   addEtcd(program, environment, settingsCompleter({}), done)
   addDevCluster(program, environment, done)
   addKubernetes(program, done)
+
   program.commandsGroup('Read and write keys:')
-  addKvCommands(program, done, behindDashes(argv))
+  addKvCommands(program, done, argumentsAfterDashes(argv))
+
   program.commandsGroup('Leases, locks and elections:')
   addLeaseCommands(program, done)
+
   program.commandsGroup('Operate a cluster:')
   addClusterCommands(program, done)
-  const doctor = 'Diagnose this machine, a data directory and a cluster. Says how to fix each problem.'
-  addDoctor(addCommand(program, 'doctor', doctor, []), settingsCompleter(environment), async (options, asked) =>
-    done(await (await import('./doctor/command.ts')).doctor(options, asked, settingsCompleter({}))),
+  const doctorDescription = 'Diagnose this machine, a data directory and a cluster. Says how to fix each problem.'
+  addDoctor(
+    addCommand(program, 'doctor', doctorDescription, []),
+    settingsCompleter(environment),
+    async (options, asked) => {
+      const { doctor } = await import('./doctor/command.ts')
+      done(await doctor(options, asked, settingsCompleter({})))
+    },
   )
+
   program.commandsGroup('Security:')
   addAuthCommands(program, done)
   addCertificates(program, done)
   addAudit(program, done)
+
   program.commandsGroup('Study and test protocols:')
   addLab(program, done)
+
   program.commandsGroup('Other commands:').helpCommand('help [command]', 'Show help for a command.')
   addCompletion(program, done)
   addCommand(program, 'version', 'Print the version and the commit.', [])
@@ -168,26 +186,33 @@ export function createProgram(argv: readonly string[], environment: Environment,
  * log.
  */
 function checkForeignVariables(command: Command, environment: Environment): void {
-  if (command.options.some(({ long }) => long === '--endpoints'))
-    for (const warning of checkEtcdctlVariables(command, environment)) printWarning(warning)
+  const isClientCommand = command.options.some(({ long }) => long === '--endpoints')
+  if (isClientCommand) for (const warning of checkEtcdctlVariables(command, environment)) printWarning(warning)
+
   if (command.name() !== 'restore') return
   const { warnings, errors } = checkEtcdVariables(command, environment)
   if (errors.length > 0) throw new UsageError(errors.join('\n'))
   for (const warning of warnings) printWarning(warning)
 }
 
-/** Applies the configuration file below flags and environment variables, and translates etcd's flags. */
+/**
+ * Returns a hook that completes a member's settings before the command runs. It applies the configuration file, which
+ * flags and environment variables override, and translates etcd's flags. It leaves its warnings in the option `ignored`
+ * and its errors in `unread`, for the command to report.
+ */
 function settingsCompleter(environment: Environment): (command: Command) => Promise<void> {
   return async (command) => {
     const { configFile } = command.opts<StartOptions>()
     const warnings: string[] = []
     if (configFile !== undefined) {
-      const given = (await import('../config/config-file.ts')).applyConfigFile(command, configFile)
+      const { applyConfigFile } = await import('../config/config-file.ts')
+      const given = applyConfigFile(command, configFile)
       if (given.lines.size === 0) warnings.push(`--config-file ${configFile} sets nothing`)
       warnings.push(...given.overridden)
       checkAbandonedDataDir(command, environment)
       command.setOptionValue('settingLines', given)
     }
+
     warnings.push(...takeEtcdFlags(command))
     const variables = checkEtcdVariables(command, environment)
     command.setOptionValue('ignored', [...warnings, ...variables.warnings])
@@ -201,6 +226,7 @@ function addStart(program: Command, environment: Environment, done: Done): void 
   const start = addCommand(program, 'start', description, [])
   for (const [heading, settings] of Object.entries(startSettingGroups))
     addSettings(start.optionsGroup(`${heading}:`), settings)
+
   addEtcdFlags(start)
     .addHelpText(
       'after',
@@ -256,12 +282,14 @@ function addDevCluster(program: Command, environment: Environment, done: Done): 
     ...sharedSettings,
     { flag: '--log-outputs', argument: 'list', choices: ['default', 'stderr'], hidden: true, description: 'etcd flag' },
   ])
+
   addEtcdFlags(dev)
     .addHelpText('after', '\nExamples:\n  synod cluster dev --nodes 5\n  synod cluster dev --tls --data-dir tls-data')
     .hook('preAction', settingsCompleter(environment))
     .action(async (options: DevOptions) =>
       done(await (await import('./dev/cluster-dev.ts')).clusterDev(options, environment)),
     )
+
   // `cluster dev` starts Byzantine members with this hidden command. It is deliberately not an option of `start`.
   const attack = { flag: '--attack', argument: 'name', required: true, environment: false } as const
   const adversary = addSettings(cluster.command('adversary', { hidden: true }), [

@@ -1,3 +1,6 @@
+// The data directory of `synod cluster dev`. It holds a directory and a log for each member, and `cluster.json`, which
+// records the cluster's "shape", so that a restart with other options gets a clear error.
+
 import { existsSync, openSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isError, isInstance } from 'synod/internal/core'
@@ -28,10 +31,12 @@ export function claimDirectory(directory: string, shape: DevShape): void {
     // Synod members below the directory are expected: the default is also the parent of `synod start`'s.
     const found = existsSync(file) ? undefined : findForeignData(directory)
     if (found !== undefined && found.kind !== 'synod') throw foreignDataError(directory, found, {})
+
     createDirectory(directory)
-    const held = readdirSync(directory).some((name) => /^m\d$/.test(name)) ? shapeIn(file) : undefined
-    if (held === undefined) writeShape(directory, shape)
-    else checkHeld(directory, held, shape)
+    const hasMembers = readdirSync(directory).some((name) => /^m\d$/.test(name))
+    const stored = hasMembers ? readShape(file) : undefined
+    if (stored === undefined) writeShape(directory, shape)
+    else checkRestart(directory, stored, shape)
   })
 }
 
@@ -40,16 +45,18 @@ export function writeShape(directory: string, shape: DevShape): void {
   guarded(directory, () => writeFileSync(join(directory, fileName), text, { mode: 0o600 }))
 }
 
-function checkHeld(directory: string, held: DevShape, shape: DevShape): void {
-  const { nodes, basePort, tls, engine = shape.engine, equivocator } = held
+/** Throws unless the cluster that the directory holds can be restarted with `shape`. */
+function checkRestart(directory: string, stored: DevShape, shape: DevShape): void {
+  const { nodes, basePort, tls, engine = shape.engine, equivocator } = stored
   if (equivocator !== undefined) {
     throw new CommandError(
       `--data-dir ${directory} holds a cluster in which ${equivocator} has equivocated, so it cannot be restarted: ` +
         'keep it for `synod audit`, and give another --data-dir',
     )
   }
+
   if (nodes === shape.nodes && basePort === shape.basePort && tls === shape.tls && engine === shape.engine) return
-  const withEngine = held.engine === undefined ? '' : ` with --engine ${held.engine}`
+  const withEngine = stored.engine === undefined ? '' : ` with --engine ${stored.engine}`
   throw new CommandError(
     `--data-dir ${directory} holds a cluster of --nodes ${nodes} on --base-port ${basePort}${withEngine}${tls ? ' --tls' : ', without --tls'}: ` +
       'start it with these, give another --data-dir, or delete this one',
@@ -61,21 +68,22 @@ export function openLog(directory: string, name: string): number {
   return guarded(directory, () => openSync(join(directory, name), 'a', 0o600))
 }
 
-function shapeIn(file: string): DevShape | undefined {
+function readShape(file: string): DevShape | undefined {
   try {
     const value: unknown = JSON.parse(readFileSync(file, 'utf8'))
-    const written = typeof value === 'object' && value !== null && 'v' in value ? value.v : undefined
-    if (typeof written === 'number' && written !== version) {
+    const storedVersion = typeof value === 'object' && value !== null && 'v' in value ? value.v : undefined
+    if (typeof storedVersion === 'number' && storedVersion !== version) {
       throw new CommandError(
-        `${file} has format version ${written}, but this release reads version ${version}: use the release that wrote it, or give another --data-dir`,
+        `${file} has format version ${storedVersion}, but this release reads version ${version}: use the release that wrote it, or give another --data-dir`,
       )
     }
-    return written === version && isShape(value) ? value : undefined
+
+    return storedVersion === version && isShape(value) ? value : undefined
   } catch (error) {
     // The file is missing, or a crash truncated it. That is harmless: it only improves error messages, and the members
     // check their own data.
-    if (isInstance(error, SyntaxError) || (isError(error) && 'code' in error && error.code === 'ENOENT'))
-      return undefined
+    const isMissing = isError(error) && 'code' in error && error.code === 'ENOENT'
+    if (isMissing || isInstance(error, SyntaxError)) return undefined
     throw error
   }
 }

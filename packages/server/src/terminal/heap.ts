@@ -11,6 +11,8 @@ export function freeHeapBytes(): number {
 
 /** Returns advice on how to enlarge the heap by `missingBytes`. */
 export function largerHeapAdvice(missingBytes: number): string {
-  const megabytes = Math.ceil((oldGenerationBytes() + 1.5 * missingBytes) / 2 ** 20 / 128) * 128
+  // Add a margin of one half, and round up to a multiple of 128 MiB.
+  const neededBytes = oldGenerationBytes() + 1.5 * missingBytes
+  const megabytes = Math.ceil(neededBytes / 2 ** 20 / 128) * 128
   return `raise the heap limit with NODE_OPTIONS=--max-old-space-size=${megabytes}`
 }

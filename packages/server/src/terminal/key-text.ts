@@ -12,16 +12,22 @@ export function asText(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** Bytes in double quotes, on one line. Control characters are escaped, and so are bytes that are not UTF-8 (`\xff`). */
+/**
+ * Bytes in double quotes, on one line. Control characters are escaped, and so are bytes that are not UTF-8 (`\xff`).
+ */
 export function quotedBytes(bytes: Uint8Array): string {
   const text = asText(bytes)
   if (text !== undefined) return printable(JSON.stringify(text))
-  const escaped = Array.from(bytes, (byte) =>
-    byte < 0x20 || byte > 0x7e
-      ? `\\x${byte.toString(16).padStart(2, '0')}`
-      : JSON.stringify(String.fromCharCode(byte)).slice(1, -1),
-  )
-  return `"${escaped.join('')}"`
+
+  return `"${Array.from(bytes, escapedByte).join('')}"`
+}
+
+function escapedByte(byte: number): string {
+  const isPrintableAscii = byte >= 0x20 && byte <= 0x7e
+  if (!isPrintableAscii) return `\\x${byte.toString(16).padStart(2, '0')}`
+
+  // JSON escapes quotes and backslashes. Drop the quotes that it adds.
+  return JSON.stringify(String.fromCharCode(byte)).slice(1, -1)
 }
 
 /** A key within a message: unchanged if it is plain text, otherwise quoted. */

@@ -3,7 +3,10 @@ import type { KeyValue } from 'synod/internal/store'
 import { hexadecimal } from '../base/identity.ts'
 import { asText } from './key-text.ts'
 
-/** Determines what happens if standard output is closed or cannot be written. */
+// What commands print. Text may come from a cluster or a file, so control characters are escaped before they reach the
+// terminal.
+
+/** Tells main.ts what to do if standard output is closed by its reader, or cannot be written. */
 export const reader = {
   /** If true, the command exits when its output is closed. */
   needed: true,
@@ -70,12 +73,8 @@ export function table(cells: readonly (readonly string[])[]): string {
   const rows = cells.map((row) => row.map((cell) => printable(cell)))
   const widths: number[] = []
   for (const row of rows) for (const [i, cell] of row.entries()) widths[i] = Math.max(widths[i] ?? 0, cell.length)
-  return rows
-    .map((row) =>
-      row
-        .map((cell, i) => cell.padEnd(widths[i] ?? 0))
-        .join('  ')
-        .trimEnd(),
-    )
-    .join('\n')
+
+  const padded = (cell: string, column: number): string => cell.padEnd(widths[column] ?? 0)
+  const lines = rows.map((row) => row.map(padded).join('  ').trimEnd())
+  return lines.join('\n')
 }

@@ -3,20 +3,20 @@ const terminalMs = 250
 const lineMs = 10_000
 /** For a terminal that does not report its width. */
 const usualColumns = 80
-const clear = '\r\u001B[K'
+const clearLine = '\r\u001B[K'
 
 /**
  * Reports progress on standard error. A terminal shows one line that is overwritten; a file gets a line at intervals.
  */
 export class ProgressLine {
   private readonly timer: NodeJS.Timeout
-  private readonly terminal: boolean
+  private readonly isTerminal: boolean
   private text: () => string
 
   constructor(text: () => string) {
     this.text = text
-    this.terminal = process.stderr.isTTY
-    this.timer = setInterval(() => this.show(), this.terminal ? terminalMs : lineMs)
+    this.isTerminal = process.stderr.isTTY
+    this.timer = setInterval(() => this.show(), this.isTerminal ? terminalMs : lineMs)
   }
 
   /** Replaces the function that produces the progress text. */
@@ -26,17 +26,23 @@ export class ProgressLine {
 
   /** Prints a text once, on a line of its own. */
   say(text: string): void {
-    process.stderr.write(`${this.terminal ? clear : ''}${text}\n`)
+    process.stderr.write(`${this.isTerminal ? clearLine : ''}${text}\n`)
   }
 
   /** Removes the line from the terminal. */
   end(): void {
     clearInterval(this.timer)
-    if (this.terminal) process.stderr.write(clear)
+    if (this.isTerminal) process.stderr.write(clearLine)
   }
 
   private show(): void {
-    if (!this.terminal) process.stderr.write(`${this.text()}\n`)
-    else process.stderr.write(`${clear}${this.text().slice(0, (process.stderr.columns || usualColumns) - 1)}`)
+    if (!this.isTerminal) {
+      process.stderr.write(`${this.text()}\n`)
+      return
+    }
+
+    // A line that wraps could not be overwritten.
+    const width = (process.stderr.columns || usualColumns) - 1
+    process.stderr.write(`${clearLine}${this.text().slice(0, width)}`)
   }
 }

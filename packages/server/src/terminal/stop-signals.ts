@@ -9,7 +9,7 @@ interface ServerProcess {
   readonly hasTerminal?: boolean
 }
 
-/** `nohup` makes a process ignore SIGHUP, but Node.js undoes that. So only the missing terminal shows it. */
+/** Detects `nohup` by the missing terminal. `nohup` also makes a process ignore SIGHUP, but Node.js undoes that. */
 function isOnTerminal(): boolean {
   // On macOS, `nohup` leaves standard input at the terminal.
   const descriptors = process.platform === 'darwin' ? [1, 2] : [0, 1, 2]
@@ -41,14 +41,15 @@ export function onStopSignals(
   again: () => void,
   signals: readonly NodeJS.Signals[] = stopSignals,
 ): () => void {
-  let asked: number | undefined
+  let firstSignalAt: number | undefined
   const onSignal = (): void => {
     const now = performance.now()
-    if (asked === undefined) {
-      asked = now
+    if (firstSignalAt === undefined) {
+      firstSignalAt = now
       first()
-    } else if (now - asked > echoMs) again()
+    } else if (now - firstSignalAt > echoMs) again()
   }
+
   for (const signal of signals) process.on(signal, onSignal)
   return () => {
     for (const signal of signals) process.off(signal, onSignal)

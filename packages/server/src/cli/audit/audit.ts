@@ -20,11 +20,11 @@ export interface AuditOptions {
 }
 
 /**
- * Reports the members that have signed contradictory messages, as proven by the journals in these directories. Returns
- * exit code 1 if there are any.
+ * `synod audit`: reports the PBFT members that have signed contradictory messages, as proven by the journals in these
+ * data directories. Returns exit code 1 if there are any.
  */
 export async function audit(directories: readonly string[], options: AuditOptions): Promise<number> {
-  const journals = await Promise.all(directories.map(read))
+  const journals = await Promise.all(directories.map(readJournal))
   const [first] = journals
   if (first === undefined) throw new UsageError('specify at least one data directory')
   const other = journals.find(({ cluster }) => cluster !== first.cluster)
@@ -33,16 +33,19 @@ export async function audit(directories: readonly string[], options: AuditOption
       `${other.directory} belongs to cluster ${other.cluster}, but ${first.directory} to ${first.cluster}: audit each cluster separately`,
     )
   }
+
   const signersFile = options.signersFile ?? signersBeside(directories)
   const verdict = verdictOn(journals, first.cluster, keysIn(signersFile))
   const { liars } = verdict
   const gap = gapIn(verdict, signersFile)
+
   // A proof holds even if the audit is incomplete, but a clean result does not.
   if (gap !== undefined && liars.length === 0) throw new UsageError(gap)
   if (gap !== undefined) printError(`Other members may also be faulty: ${gap}`)
   for (const { directory } of journals.filter(({ isDamaged }) => isDamaged))
     printError(`Other members may also be faulty: the journal of ${directory} has records that cannot be read`)
-  if (options.json === true) printJson({ liars: liars.map(described) })
+
+  if (options.json === true) printJson({ liars: liars.map(faultyMemberJson) })
   else printFaultyMembers(liars)
   return liars.length === 0 ? exitCodes.ok : exitCodes.failed
 }
@@ -54,6 +57,7 @@ function signersBeside(directories: readonly string[]): string {
     .map((directory) => join(dirname(directory), 'certificates', 'members', basename(directory), 'signers'))
     .find((file) => existsSync(file))
   if (found !== undefined) return found
+
   throw new UsageError(
     "the members' public keys are required: add --signers-file FILE, with the file that the members were started " +
       'with. `synod certificates create` writes it as certificates/members/NAME/signers',
@@ -61,9 +65,10 @@ function signersBeside(directories: readonly string[]): string {
 }
 
 function keysIn(signersFile: string): Keys {
-  const keys = [...signersIn(signersFile)].map(
-    ([name, key]) => [name, createPublicKey({ key: Buffer.from(key, 'base64'), format: 'der', type: 'spki' })] as const,
-  )
+  const keys = [...signersIn(signersFile)].map(([name, base64]) => {
+    const publicKey = createPublicKey({ key: Buffer.from(base64, 'base64'), format: 'der', type: 'spki' })
+    return [name, publicKey] as const
+  })
   const verifier = new Ed25519Verifier(Object.fromEntries(keys))
   return { names: keys.map(([name]) => name), verify: verifier.verify.bind(verifier) }
 }
@@ -82,19 +87,26 @@ function printFaultyMembers(liars: readonly FaultyMember[]): void {
   for (const { name, first, second } of liars) printLine(`${name} has signed both:\n  ${first}\n  ${second}`)
 }
 
-function described({ name, signer, first, second, signatures }: FaultyMember): Readonly<Record<string, unknown>> {
-  const [one, other] = signatures.map((signature) => Buffer.from(signature).toString('base64'))
+function faultyMemberJson({
+  name,
+  signer,
+  first,
+  second,
+  signatures,
+}: FaultyMember): Readonly<Record<string, unknown>> {
+  const [firstSignature, secondSignature] = signatures.map((signature) => Buffer.from(signature).toString('base64'))
   return {
     member: name,
     id: signer,
     signed: [
-      { message: first, signature: one },
-      { message: second, signature: other },
+      { message: first, signature: firstSignature },
+      { message: second, signature: secondSignature },
     ],
   }
 }
 
-async function read(directory: string): Promise<Journal & { readonly isDamaged: boolean }> {
+/** Reads a member's journal without changing it, and replays it to learn the voters of each configuration. */
+async function readJournal(directory: string): Promise<Journal & { readonly isDamaged: boolean }> {
   const disk = new ReadOnlyDisk(directory)
   const files = new Directory(disk, nativeChecksum)
   const identity = await new Promise<Identity | Error | undefined>((done) => files.readIdentity(done))
@@ -105,11 +117,13 @@ async function read(directory: string): Promise<Journal & { readonly isDamaged: 
       `${directory} was written by the engine ${identity.protocol}, which does not sign messages: only --engine pbft can be audited`,
     )
   }
+
   const names = readdirSync(directory).filter((name) => /^journal-\d+$/.test(name))
   const scan = await new Promise<Scan<Durable> | Error>((done) =>
     scanJournal({ disk, codec: pbftCodec, checksum: nativeChecksum }, names, done),
   )
   if (isError(scan)) throw new UsageError(`${directory}: ${scan.message}`)
+
   // Replaying membership changes requires reading the members' consent from the requests.
   const state = initialState([])
   const options = { ...defaultPbftOptions, isContact: mayReplaceContact, consentIn }
@@ -118,12 +132,18 @@ async function read(directory: string): Promise<Journal & { readonly isDamaged: 
   for (const item of scan.items) {
     // Records after a gap do not continue the state, but they are still evidence.
     if (item.type === 'hole') lose(state)
-    for (const record of item.type === 'records' ? item.records : item.type === 'checkpoint' ? [item.record] : []) {
+    for (const record of recordsIn(item)) {
       records.push(record)
       fold({ state, env: { digest: nativeDigest }, options }, record)
       if (state.membership.voters.length > 0) groups.set(state.configuration, { replicas: state.replicas })
     }
   }
+
   const isDamaged = scan.items.some(({ type }) => type === 'hole')
   return { directory, cluster: identity.cluster, groups, records, isDamaged }
+}
+
+function recordsIn(item: Scan<Durable>['items'][number]): readonly Durable[] {
+  if (item.type === 'records') return item.records
+  return item.type === 'checkpoint' ? [item.record] : []
 }

@@ -34,6 +34,10 @@ export interface Verdict {
   readonly withoutKey: readonly NodeId[]
 }
 
+/**
+ * Decides the result of `synod audit`: which keys have signed contradictory messages in these journals, and whether
+ * every member that voted has a key with which that could be checked.
+ */
 export function verdictOn(journals: readonly Journal[], cluster: string, keys: Keys): Verdict {
   const groups = new Map(journals.flatMap((journal) => [...journal.groups]))
   const auditOf = (records: readonly Durable[], verify: Verify): Audit => {
@@ -41,11 +45,15 @@ export function verdictOn(journals: readonly Journal[], cluster: string, keys: K
     for (const record of records) audit.add(record)
     return audit
   }
+
+  // Audit once per key, accepting only that key's signatures. Any contradiction is then that member's.
   const all = journals.flatMap(({ records }) => records)
   const liars = keys.names.toSorted().flatMap((name): FaultyMember[] => {
     const [found] = auditOf(all, (_, statement, signature) => keys.verify(name, statement, signature)).contradictions
     return found === undefined ? [] : [{ ...found, name }]
   })
+
+  // Find the voters whose signatures match no key, because the audit says nothing about them.
   const voters = new Set<NodeId>()
   const withKey = new Set<NodeId>()
   const byAnyKey: Verify = (_, statement, signature) =>
@@ -57,5 +65,6 @@ export function verdictOn(journals: readonly Journal[], cluster: string, keys: K
       if (isSigned) withKey.add(id)
     }
   }
+
   return { liars, withKey: [...withKey], withoutKey: [...voters].filter((id) => !withKey.has(id)) }
 }

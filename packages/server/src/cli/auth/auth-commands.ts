@@ -1,3 +1,6 @@
+// The `synod auth`, `synod user` and `synod role` commands, which auth-program.ts declares. Each exported function runs
+// one command through etcd's Auth service, prints what etcdctl prints, and returns the exit code.
+
 import { printable } from 'synod/internal/core'
 import { permissionTypes, rootName } from 'synod/internal/store'
 import type { Permission } from 'synod/internal/store'
@@ -12,11 +15,14 @@ import { prefixEnd } from '@synod/client/internal/cluster'
 import { named, printJson, printLine } from '../../terminal/output.ts'
 import { readNewPassword } from './password-input.ts'
 
+/** The index of a name is its permission type on the wire. */
+const permissionNames = ['read', 'write', 'readwrite']
+
 /** Makes a change, and prints the same confirmation as etcdctl. */
-async function change(options: ClientOptions, call: Rpc<unknown>, told: string): Promise<number> {
+async function change(options: ClientOptions, call: Rpc<unknown>, confirmation: string): Promise<number> {
   await withClient(options, async (client) => client.change(...call))
   if (options.json === true) printJson({})
-  else printLine(printable(told))
+  else printLine(printable(confirmation))
   return exitCodes.ok
 }
 
@@ -51,15 +57,24 @@ export interface UserAddOptions extends ClientOptions {
 /** As with etcdctl, `name` may be `name:password`. */
 export async function userAdd(name: string, options: UserAddOptions): Promise<number> {
   const noPassword = isYes(options.noPassword)
-  const colon = noPassword || options.newUserPassword !== undefined ? -1 : name.indexOf(':')
-  const user = colon < 0 ? name : name.slice(0, colon)
-  const password = noPassword
-    ? ''
-    : (options.newUserPassword ?? (colon < 0 ? await readNewPassword(user) : name.slice(colon + 1)))
+  const { user, password } = noPassword ? { user: name, password: '' } : await newCredentials(name, options)
   // An unset shell variable must not create an account that anybody can use.
   if (password === '' && !noPassword) throw new UsageError('the password is empty: give one, or use --no-password')
+
   const request = { name: user, password, options: { noPassword } }
   return change(options, rpc('/etcdserverpb.Auth/UserAdd', request), `User ${user} created`)
+}
+
+/** Takes the password from `--new-user-password`, or from `name:password`, or else from standard input. */
+async function newCredentials(
+  name: string,
+  { newUserPassword }: UserAddOptions,
+): Promise<{ readonly user: string; readonly password: string }> {
+  if (newUserPassword !== undefined) return { user: name, password: newUserPassword }
+
+  const colon = name.indexOf(':')
+  if (colon < 0) return { user: name, password: await readNewPassword(name) }
+  return { user: name.slice(0, colon), password: name.slice(colon + 1) }
 }
 
 export async function userPassword(name: string, options: ClientOptions): Promise<number> {
@@ -72,13 +87,13 @@ export async function userDelete(name: string, options: ClientOptions): Promise<
 }
 
 export async function userGrantRole(name: string, role: string, options: ClientOptions): Promise<number> {
-  const told = `Role ${role} is granted to user ${name}`
-  return change(options, rpc('/etcdserverpb.Auth/UserGrantRole', { user: name, role }), told)
+  const confirmation = `Role ${role} is granted to user ${name}`
+  return change(options, rpc('/etcdserverpb.Auth/UserGrantRole', { user: name, role }), confirmation)
 }
 
 export async function userRevokeRole(name: string, role: string, options: ClientOptions): Promise<number> {
-  const told = `Role ${role} is revoked from user ${name}`
-  return change(options, rpc('/etcdserverpb.Auth/UserRevokeRole', { name, role }), told)
+  const confirmation = `Role ${role} is revoked from user ${name}`
+  return change(options, rpc('/etcdserverpb.Auth/UserRevokeRole', { name, role }), confirmation)
 }
 
 export async function userList(options: ClientOptions): Promise<number> {
@@ -135,25 +150,32 @@ export async function roleGet(name: string, options: ClientOptions): Promise<num
 }
 
 function permissionJson({ type, key, rangeEnd }: Permission): object {
-  const permission = ['read', 'write', 'readwrite'][type]
+  const permission = permissionNames[type]
   return { permission, ...named('key', key), ...(rangeEnd.length === 0 ? {} : named('rangeEnd', rangeEnd)) }
 }
 
 /** Formats a role as etcdctl does. */
 function roleText(name: string, permissions: readonly Permission[]): string {
   const { read, write } = permissionTypes
-  const without = (type: number): string[] =>
-    name === rootName && permissions.length === 0
-      ? ['\t[, <open ended>']
-      : permissions.filter((one) => one.type !== type).map((one) => `\t${printable(rangeText(one))}`)
-  return [`Role ${printable(name)}`, 'KV Read:', ...without(write), 'KV Write:', ...without(read)].join('\n')
+  const isUnrestricted = name === rootName && permissions.length === 0
+  // A read-write permission is listed under both headings, so each heading excludes only the other type.
+  const rangesExcept = (excluded: number): string[] => {
+    if (isUnrestricted) return ['\t[, <open ended>']
+    const listed = permissions.filter(({ type }) => type !== excluded)
+    return listed.map((permission) => `\t${printable(rangeText(permission))}`)
+  }
+
+  return [`Role ${printable(name)}`, 'KV Read:', ...rangesExcept(write), 'KV Write:', ...rangesExcept(read)].join('\n')
 }
 
 function rangeText({ key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>): string {
-  const [from, to] = [Buffer.from(key).toString(), Buffer.from(rangeEnd).toString()]
+  const from = Buffer.from(key).toString()
+  const to = Buffer.from(rangeEnd).toString()
   if (rangeEnd.length === 0) return from
   if (to === '\0') return `[${from === '\0' ? '' : from}, <open ended>`
-  return `[${from}, ${to})${Buffer.compare(prefixEnd(key), rangeEnd) === 0 ? ` (prefix ${from})` : ''}`
+
+  const isPrefix = Buffer.compare(prefixEnd(key), rangeEnd) === 0
+  return isPrefix ? `[${from}, ${to}) (prefix ${from})` : `[${from}, ${to})`
 }
 
 export interface RangeOptions extends ClientOptions {
@@ -166,9 +188,12 @@ function rangeOf(
   rangeEnd: string | undefined,
   options: RangeOptions,
 ): Pick<Permission, 'key' | 'rangeEnd'> {
-  const [prefix, fromKey] = [isYes(options.prefix), isYes(options.fromKey)]
+  const prefix = isYes(options.prefix)
+  const fromKey = isYes(options.fromKey)
   if ([prefix, fromKey, rangeEnd !== undefined].filter(Boolean).length > 1)
     throw new UsageError('give only one of --prefix, --from-key and a range end')
+
+  // In etcd's API, a zero byte means "from the first key" as the start, and "to the last key" as the end.
   const start = key === '' && (prefix || fromKey) ? Uint8Array.of(0) : Buffer.from(key)
   if (fromKey || (prefix && key === '')) return { key: start, rangeEnd: Uint8Array.of(0) }
   if (prefix) return { key: start, rangeEnd: prefixEnd(start) }
@@ -182,8 +207,9 @@ export async function roleGrantPermission(
   rangeEnd: string | undefined,
   options: RangeOptions,
 ): Promise<number> {
-  const type = ['read', 'write', 'readwrite'].indexOf(permission.toLowerCase())
+  const type = permissionNames.indexOf(permission.toLowerCase())
   if (type < 0) throw new UsageError(`${permission}: expected read, write or readwrite`)
+
   const perm = { type, ...rangeOf(key, rangeEnd, options) }
   return change(options, rpc('/etcdserverpb.Auth/RoleGrantPermission', { name: role, perm }), `Role ${role} updated`)
 }
@@ -196,6 +222,6 @@ export async function roleRevokePermission(
 ): Promise<number> {
   const range = rangeOf(key, rangeEnd, options)
   const what = range.rangeEnd.length === 0 ? `key ${key}` : `range ${rangeText(range).replace(/ \(prefix .*/s, '')}`
-  const told = `Permission of ${what} is revoked from role ${role}`
-  return change(options, rpc('/etcdserverpb.Auth/RoleRevokePermission', { role, ...range }), told)
+  const confirmation = `Permission of ${what} is revoked from role ${role}`
+  return change(options, rpc('/etcdserverpb.Auth/RoleRevokePermission', { role, ...range }), confirmation)
 }

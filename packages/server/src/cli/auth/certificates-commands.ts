@@ -1,3 +1,6 @@
+// `synod certificates create` and `synod certificates show`. The certificates are made in tls/certificates. This file
+// reads the options, and prints the result with the commands that the user needs next.
+
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { X509Certificate } from 'node:crypto'
@@ -28,9 +31,11 @@ export async function createCommand(options: CreateOptions): Promise<number> {
   const clients = options.client?.split(',').map((name) => name.trim()) ?? []
   for (const name of clients) checkName(name, '--client')
   const members = options.members === undefined ? new Map<string, readonly string[]>() : parseMembers(options.members)
+
   const { directory, days, authorityDays, renew = false } = options
   const created = createCertificates({ directory, members, clients, days, authorityDays, renew })
   const commands = startCommands(created)
+
   if (options.json === true) {
     printJson({
       authority: { file: created.folder.authorityFile, new: created.newAuthority },
@@ -41,6 +46,7 @@ export async function createCommand(options: CreateOptions): Promise<number> {
     })
     return exitCodes.ok
   }
+
   printCreatedFiles(created)
   printNextSteps(created, commands, renew)
   return exitCodes.ok
@@ -56,15 +62,15 @@ function printCreatedFiles({ folder, newAuthority, members, clients, to, shorten
   } else {
     printLine(`Signed by the CA in ${folder.authorityFile}.\n`)
   }
-  const rows = [
-    ...Array.from(members, ([name, hosts]) => [
-      `  ${folder.place('members', name)}/`,
-      `member ${name}`,
-      hosts.join(', '),
-    ]),
-    ...clients.map((name) => [`  ${folder.place('clients', name)}/`, `client ${name}`, '']),
-  ]
-  printLine(table(rows))
+
+  const memberRows = Array.from(members, ([name, hosts]) => [
+    `  ${folder.place('members', name)}/`,
+    `member ${name}`,
+    hosts.join(', '),
+  ])
+  const clientRows = clients.map((name) => [`  ${folder.place('clients', name)}/`, `client ${name}`, ''])
+  printLine(table([...memberRows, ...clientRows]))
+
   const why = shortened ? ', when the CA expires' : ''
   printLine(
     `\nValid until ${to.toISOString().slice(0, 10)}${why}. To renew: ${invocation()} certificates create --directory ${quoted(folder.path)} --renew`,
@@ -82,46 +88,52 @@ function printNextSteps(
     printLine('\nCopy them over the files in use. Members reload them automatically, without a restart.')
     return
   }
+
   if (members.size > 0) {
     if (!newAuthority) {
       printLine(
         '\nTo join a running cluster, add each member. This prints a start command to run in a copy of the member’s directory:\n',
       )
       for (const [name, [host = '']] of members)
-        printLine(`  ${invocation()} member add ${quoted(name)} --peer-urls https://${inUrl(host)}:2380 …`)
+        printLine(`  ${invocation()} member add ${quoted(name)} --peer-urls https://${urlHost(host)}:2380 …`)
     }
+
     const copy = newAuthority ? 'Copy' : 'To form a new cluster of only these members, copy'
     printLine(
       `\n${copy} each member’s directory to its machine, and start it there with these flags (adjust the paths if they differ):`,
     )
     const comment = isForCmd() ? 'rem' : '#'
     for (const [name, command] of commands) printLine(`\n  ${comment} ${name}\n  ${command}`)
-    const own = folder.place('members', 'NAME')
+
+    const memberFolder = folder.place('members', 'NAME')
     printLine(
       '\nFor Byzantine fault tolerance (docs/operate/pbft.md), add these flags. `member add` also needs the last one:\n\n' +
-        `  --engine pbft --signing-key-file ${quoted(join(own, 'signing.key'))} --signers-file ${quoted(join(own, 'signers'))}`,
+        `  --engine pbft --signing-key-file ${quoted(join(memberFolder, 'signing.key'))} --signers-file ${quoted(join(memberFolder, 'signers'))}`,
     )
     printLine('\nWith replicate(), pass the paths of peer.crt, peer.key and ca.crt as the option `tlsFiles`.')
   }
+
   const [client] = clients
   if (client === undefined) return
-  const place = folder.place('clients', client)
-  printLine(`\nClients use the certificate in ${place}:`)
+  const clientFolder = folder.place('clients', client)
+
+  printLine(`\nClients use the certificate in ${clientFolder}:`)
   printLine(
-    `\n  ${invocation()} put greeting hello --endpoints https://HOST:2379 --cacert ${quoted(join(place, 'ca.crt'))} ` +
-      `--cert ${quoted(join(place, 'client.crt'))} --key ${quoted(join(place, 'client.key'))}`,
+    `\n  ${invocation()} put greeting hello --endpoints https://HOST:2379 --cacert ${quoted(join(clientFolder, 'ca.crt'))} ` +
+      `--cert ${quoted(join(clientFolder, 'client.crt'))} --key ${quoted(join(clientFolder, 'client.key'))}`,
   )
 }
 
-/** Members on the same host get different ports. */
+/** The command that starts each member, by name. Members on the same host get different ports. */
 function startCommands({ folder, members }: CreatedCertificates): ReadonlyMap<string, string> {
-  const count = new Map<string, number>()
+  const membersOnHost = new Map<string, number>()
   const placed = Array.from(members, ([name, [host = '']]) => {
-    const before = count.get(host) ?? 0
-    count.set(host, before + 1)
-    const at = inUrl(host)
-    return { name, client: `https://${at}:${2379 + 2 * before}`, peer: `https://${at}:${2380 + 2 * before}` }
+    const earlier = membersOnHost.get(host) ?? 0
+    membersOnHost.set(host, earlier + 1)
+    const origin = `https://${urlHost(host)}`
+    return { name, client: `${origin}:${2379 + 2 * earlier}`, peer: `${origin}:${2380 + 2 * earlier}` }
   })
+
   const initialCluster = placed.map(({ name, peer }) => `${name}=${peer}`).join(',')
   return new Map(
     placed.map(({ name, client }) => [
@@ -137,7 +149,8 @@ function startCommands({ folder, members }: CreatedCertificates): ReadonlyMap<st
   )
 }
 
-function inUrl(host: string): string {
+/** In a URL, an IPv6 address needs brackets. */
+function urlHost(host: string): string {
   return host.includes(':') ? `[${host}]` : host
 }
 
@@ -151,22 +164,24 @@ export async function showCommand(
       throw new CommandError(`${path} is a directory: name the files, as in ${join(path, '*.crt')}`)
     const all = certificatesAt(path)
     if (all.length === 0) throw new CommandError(`${path} contains no certificate in PEM or DER format`)
-    return all.map((certificate) => described(path, certificate))
+    return all.map((certificate) => summaryOf(path, certificate))
   })
+
   if (json) printJson({ certificates: found })
   else {
-    const rows = found.map((one) => [
-      one.file,
-      one.kind,
-      one.subject,
-      one.issuer,
-      one.names.join(', ') || '-',
-      day(one.from),
-      day(one.to),
-      `${one.daysLeft}`,
+    const rows = found.map((summary) => [
+      summary.file,
+      summary.kind,
+      summary.subject,
+      summary.issuer,
+      summary.names.join(', ') || '-',
+      day(summary.from),
+      day(summary.to),
+      `${summary.daysLeft}`,
     ])
     printLine(table([['FILE', 'KIND', 'SUBJECT', 'ISSUER', 'NAMES', 'FROM', 'TO', 'DAYS LEFT'], ...rows]))
   }
+
   return found.every(({ valid }) => valid) ? exitCodes.ok : exitCodes.failed
 }
 
@@ -183,9 +198,11 @@ function day(iso: string): string {
   return iso.slice(0, 10)
 }
 
-function described(file: string, certificate: X509Certificate) {
+function summaryOf(file: string, certificate: X509Certificate) {
   const { validFrom, validTo, issuer, serialNumber, fingerprint256 } = certificate
-  const [from, to, now] = [new Date(validFrom), new Date(validTo), new Date()]
+  const from = new Date(validFrom)
+  const to = new Date(validTo)
+  const now = new Date()
   const names = namesIn(certificate)
   return {
     file,
@@ -204,6 +221,9 @@ function described(file: string, certificate: X509Certificate) {
 
 function kindOf(certificate: X509Certificate): 'authority' | 'peer' | 'server' | 'client' | 'any' {
   if (certificate.ca) return 'authority'
-  const [one, another] = purposesOf(certificate) ?? []
-  return another === undefined ? (one ?? 'any') : 'peer'
+
+  // Only a peer's certificate is for both a server and a client.
+  const [purpose, secondPurpose] = purposesOf(certificate) ?? []
+  if (secondPurpose !== undefined) return 'peer'
+  return purpose ?? 'any'
 }

@@ -59,6 +59,7 @@ export function addCertificates(program: Command, done: (exitCode: number) => vo
     .command('certificates')
     .description('Create and inspect TLS certificates.')
     .exitOverride()
+
   addSettings(certificates.command('create'), createSettings)
     .description('Create a CA and certificates for members and clients.')
     .exitOverride()
@@ -79,6 +80,7 @@ Examples:
     .action(async (options: CreateOptions) =>
       done(await (await import('./certificates-commands.ts')).createCommand(options)),
     )
+
   addSettings(certificates.command('show'), [{ flag: '--json', description: 'Print JSON', environment: false }])
     .description('Show the subject and validity of certificates. Exits with 1 if one is not currently valid.')
     .argument('<file...>')

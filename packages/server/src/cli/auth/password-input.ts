@@ -15,6 +15,7 @@ async function askHidden(question: string): Promise<string | undefined> {
   const output = new Writable({ write: (_piece, _encoding, done) => done() })
   const lines = createInterface({ input: process.stdin, output, terminal: true, historySize: 0 })
   process.stderr.write(question)
+
   let isInterrupted = false
   const line = await new Promise<string | undefined>((resolve) => {
     lines.once('line', resolve)
@@ -24,6 +25,7 @@ async function askHidden(question: string): Promise<string | undefined> {
       lines.close()
     })
   })
+
   // Restores the terminal's mode.
   lines.close()
   process.stderr.write('\n')
@@ -33,7 +35,10 @@ async function askHidden(question: string): Promise<string | undefined> {
 
 const lineBytesMax = 1_000_000
 
-/** Throws `UsageError` if the line is not UTF-8: a password with replaced bytes is not the one that was meant. */
+/**
+ * Reads the first line of `input`. Throws `UsageError` if it is not UTF-8, because replacing the invalid bytes would
+ * set a different password.
+ */
 export async function readPasswordLine(input: AsyncIterable<Buffer>): Promise<string> {
   let bytes = Buffer.alloc(0)
   for await (const piece of input) {
@@ -41,12 +46,15 @@ export async function readPasswordLine(input: AsyncIterable<Buffer>): Promise<st
     if (piece.includes('\n')) break
     if (bytes.length > lineBytesMax) throw new UsageError('the password on standard input is longer than 1 MB')
   }
+
   const end = bytes.includes('\n') ? bytes.indexOf('\n') : bytes.length
   // UTF-16 without a byte-order mark can be valid UTF-8. Its only zero byte may be the one that follows the newline.
   if (bytes.subarray(0, end + 2).includes(0))
     throw new UsageError('the password on standard input is not UTF-8: it has a zero byte, as UTF-16 does')
+
   const line = asText(bytes.subarray(0, end))
   if (line === undefined) throw new UsageError('the password on standard input is not UTF-8')
+  // Remove a byte-order mark and the carriage return of a Windows line ending.
   return line.replaceAll(/^\uFEFF|\r$/g, '')
 }
 
@@ -58,6 +66,7 @@ export async function readNewPassword(user: string): Promise<string> {
   const password = isTyped ? await askHidden(`New password for ${user}: `) : await readPasswordLine(process.stdin)
   if (password === undefined || password === '')
     throw new UsageError('no password given: provide it as a line on standard input')
+
   if (isTyped && (await askHidden('Repeat the password: ')) !== password)
     throw new UsageError('the two passwords differ: nothing was changed')
   return password
@@ -66,6 +75,8 @@ export async function readNewPassword(user: string): Promise<string> {
 /** Prompts for the password if `--user` has none and there is a terminal. */
 export async function withPassword<Options extends UserOptions>(options: Options): Promise<Options> {
   const { user = '', password } = options
-  if (user === '' || user.includes(':') || password !== undefined || !process.stdin.isTTY) return options
+  const needsPassword = user !== '' && !user.includes(':') && password === undefined
+  if (!needsPassword || !process.stdin.isTTY) return options
+
   return { ...options, password: (await askHidden(`Password for ${user}: `)) ?? '' }
 }

@@ -8,6 +8,7 @@ import { hexadecimal } from '../../base/identity.ts'
 import { invocation, quoted } from '../../base/shell.ts'
 
 const portMax = 65_535
+const firstUnprivilegedPort = 1024
 const defaultClientPort = 2379
 
 /** Certificate paths are relative to the directory in which the member is started. */
@@ -22,9 +23,9 @@ export interface AddedMemberCommand {
 }
 
 /**
- * Builds the command that starts an added member. It works unchanged even if all `members` are on one machine. `peer`
- * is the new member's peer address; it learns the membership from any running member. `engine` is empty if the cluster
- * is not Synod. `keys` is the directory with the signing keys.
+ * Builds the start command that `synod member add` prints. It works unchanged even if all `members` are on one machine.
+ * `peer` is the new member's peer address; it learns the membership from any running member. `engine` is empty if the
+ * cluster is not Synod. `keys` is the directory with the signing keys.
  */
 export function addedMemberCommand(
   name: string,
@@ -34,18 +35,17 @@ export function addedMemberCommand(
   keys?: string,
 ): AddedMemberCommand {
   const clientUrl = clientUrlBeside(peer, members)
-  const initialCluster = [...introducers(name, peer, members), `${name}=${peer.url}`].join(',')
-  const flags = [
-    `--name=${name}`,
-    '--initial-cluster-state=existing',
-    ...(engine === '' || engine === defaultEngine ? [] : [`--engine=${engine}`]),
-    `--initial-cluster=${initialCluster}`,
-    `--initial-advertise-peer-urls=${peer.url}`,
-    ...(keys === undefined ? [] : signingFlags(keys).map(asArgument)),
-    `--listen-client-urls=${clientUrl}`,
-    ...(clientUrl.startsWith('https:') ? clientPortFlags(startDirectory).map(asArgument) : []),
-    ...(peer.secure ? peerPortFlags(startDirectory).map(asArgument) : isLoopback(peer) ? [] : ['--insecure-peers']),
-  ]
+  const initialCluster = [...seedPeers(name, peer, members), `${name}=${peer.url}`].join(',')
+
+  const flags = [`--name=${name}`, '--initial-cluster-state=existing']
+  if (engine !== '' && engine !== defaultEngine) flags.push(`--engine=${engine}`)
+  flags.push(`--initial-cluster=${initialCluster}`, `--initial-advertise-peer-urls=${peer.url}`)
+  if (keys !== undefined) flags.push(...signingFlags(keys).map(asArgument))
+  flags.push(`--listen-client-urls=${clientUrl}`)
+  if (clientUrl.startsWith('https:')) flags.push(...clientPortFlags(startDirectory).map(asArgument))
+  if (peer.secure) flags.push(...peerPortFlags(startDirectory).map(asArgument))
+  else if (!isLoopback(peer)) flags.push('--insecure-peers')
+
   const configLines = [
     `name: ${JSON.stringify(name)}`,
     'initial-cluster-state: existing',
@@ -60,39 +60,43 @@ export function addedMemberCommand(
  * Lists the seed peers, with one address each. A member without a unique name is listed by its ID, because names must
  * not repeat.
  */
-function introducers(name: string, peer: Address, members: readonly Member[]): string[] {
+function seedPeers(name: string, peer: Address, members: readonly Member[]): string[] {
   const names = new Set([name])
   return members.flatMap((member) => {
-    const [address] = member.peerUrls.flatMap((url) => reachable(url) ?? [])
+    const [address] = member.peerUrls.flatMap((url) => reachableAddress(url) ?? [])
     if (address === undefined || address.url === peer.url) return []
-    const known = member.name === '' || names.has(member.name) ? hexadecimal(member.id) : member.name
-    names.add(known)
-    return `${known}=${address.url}`
+
+    const label = member.name === '' || names.has(member.name) ? hexadecimal(member.id) : member.name
+    names.add(label)
+    return `${label}=${address.url}`
   })
 }
 
-function reachable(url: string): Address | undefined {
+function reachableAddress(url: string): Address | undefined {
   if (addressIn(url) === undefined) return undefined
   const address = parseAddress(url, 'member list')
   return isWildcard(address) ? undefined : address
 }
 
 /**
- * Uses the peer URL's host. On a host of its own, the member gets the client port that the others have. On a shared
- * host, it gets the next free port after its peer port.
+ * Chooses the new member's client URL, on the host of its peer URL. On a host of its own, the member gets the client
+ * port that the others have. On a shared host, it gets the next free port after its peer port.
  */
 function clientUrlBeside(peer: Address, members: readonly Member[]): string {
   const urls = members.flatMap(({ peerUrls, clientUrls }) => [...peerUrls, ...clientUrls])
-  const isShared = urls
-    .flatMap((url) => reachable(url) ?? [])
-    .some((one) => one.url !== peer.url && (one.host === peer.host || (isLoopback(one) && isLoopback(peer))))
-  const usual = new Set(members.flatMap(({ clientUrls: [url = ''] }) => addressIn(url)?.port ?? []))
-  const [common = defaultClientPort] = usual.size === 1 ? usual : []
-  const taken = new Set([peer.port, ...(isShared ? urls.map((url) => addressIn(url)?.port) : [])])
-  let port = isShared ? peer.port : common
-  while (taken.has(port)) port = port === portMax ? 1024 : port + 1
+  const isOnPeersHost = (other: Address): boolean => other.host === peer.host || (isLoopback(other) && isLoopback(peer))
+  const addresses = urls.flatMap((url) => reachableAddress(url) ?? [])
+  const isShared = addresses.some((other) => other.url !== peer.url && isOnPeersHost(other))
+
+  const clientPorts = new Set(members.flatMap(({ clientUrls: [url = ''] }) => addressIn(url)?.port ?? []))
+  const [commonPort = defaultClientPort] = clientPorts.size === 1 ? clientPorts : []
+  const portsOnHost = isShared ? urls.map((url) => addressIn(url)?.port) : []
+  const taken = new Set([peer.port, ...portsOnHost])
+  let port = isShared ? peer.port : commonPort
+  while (taken.has(port)) port = port === portMax ? firstUnprivilegedPort : port + 1
+
   // Use the scheme of the other members' client URLs, or else the peer scheme.
-  const known = members.flatMap(({ clientUrls }) => clientUrls)
-  const secure = known.length === 0 ? peer.secure : known.some((url) => url.startsWith('https:'))
+  const knownClientUrls = members.flatMap(({ clientUrls }) => clientUrls)
+  const secure = knownClientUrls.length === 0 ? peer.secure : knownClientUrls.some((url) => url.startsWith('https:'))
   return peer.url.replace(/^https?/, secure ? 'https' : 'http').replace(/:\d+$/, `:${port}`)
 }

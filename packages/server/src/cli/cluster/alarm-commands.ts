@@ -27,12 +27,12 @@ export async function alarmList(options: ClientOptions): Promise<number> {
 /** Clears all alarms, and prints them. */
 export async function alarmDisarm(options: ClientOptions): Promise<number> {
   const disarmed = await withClient(options, async (client) => {
-    const gone: AlarmMember[] = []
+    const cleared: AlarmMember[] = []
     for (const alarm of await askAlarms(client)) {
       const { alarms } = await client.change(...rpc(path, { ...alarm, action: DEACTIVATE }))
-      gone.push(...alarms)
+      cleared.push(...alarms)
     }
-    return gone
+    return cleared
   })
   print(disarmed, options)
   return exitCodes.ok

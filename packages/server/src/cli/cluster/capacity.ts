@@ -15,7 +15,8 @@ export function capacityText(
   const dataBytes = Math.min(quotaBytes, memoryBytes)
   const { inData, inHeap } = keysThatFit(smallBytes, dataBytes, storeHeapBytes)
   const keys = Math.min(inData, inHeap, keysMax)
-  const limit = (): string => {
+
+  const limitText = (): string => {
     if (keys === keysMax) return 'the maximum number of keys'
     if (keys < inData) return `the Node.js heap, of which the store may use ${size(storeHeapBytes)}`
     const third = `a third of the ${size(memory.machineBytes)} of memory on this machine`
@@ -23,9 +24,10 @@ export function capacityText(
     if (quotaBytes === memoryBytes) return third
     return 'the quota (--quota-backend-bytes)'
   }
+
   return (
     `capacity for ${size(dataBytes)} of data including history, and for ${withCommas(keys)} small keys in all ` +
-    `(${smallBytes} bytes with the value): the limit is ${limit()}`
+    `(${smallBytes} bytes with the value): the limit is ${limitText()}`
   )
 }
 

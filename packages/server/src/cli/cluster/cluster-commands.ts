@@ -28,36 +28,41 @@ import { size } from '../../base/size.ts'
 import { askTarget, targetsOf, whyNoAddress } from './targets.ts'
 import type { Target, TargetOptions } from './targets.ts'
 
+/** An endpoint's status or failure, with the name of its member if that is known. */
 interface Report extends MemberStatus {
   readonly name: string | undefined
 }
 
+/**
+ * `synod status`: asks each member for its status, and prints a table with notes on versions, problems and the quorum.
+ * It works without a quorum. Exits with 1 if a member does not respond.
+ */
 export async function status(options: TargetOptions): Promise<number> {
   const { reports, members } = await withLocalClient(options, async (client) => {
     const targets = await targetsOf(client, options)
-    const answers = await Promise.all(targets.map(async (target) => ask(client, target)))
-    return { reports: answers, members: await membersBehind(client, targets, answers) }
+    const answers = await Promise.all(targets.map(async (target) => askReport(client, target)))
+    return { reports: answers, members: await askMemberList(client, targets, answers) }
   })
   const named = reports.map((report) => ({ ...report, name: nameOf(report, members) }))
-  if (options.json === true) printJson({ endpoints: named.map(reportJson), missing: absent(named, members) })
-  else
-    printLine(
-      [
-        table([columnsOf(named), ...named.map((report) => reportRow(report, failureOf(report, named, members)))]),
-        ...notes(named, members),
-      ].join('\n'),
-    )
-  return reports.every(({ said }) => said !== undefined) ? exitCodes.ok : exitCodes.failed
+
+  if (options.json === true) printJson({ endpoints: named.map(reportJson), missing: absentMembers(named, members) })
+  else {
+    const rows = named.map((report) => reportRow(report, failureOf(report, named, members)))
+    printLine([table([columnsOf(named), ...rows]), ...notes(named, members)].join('\n'))
+  }
+
+  return reports.every(({ response }) => response !== undefined) ? exitCodes.ok : exitCodes.failed
 }
 
-async function ask(client: LocalClient, { address, member }: Target): Promise<Report> {
+async function askReport(client: LocalClient, { address, member }: Target): Promise<Report> {
   const name = member === undefined ? undefined : member.name || hexadecimal(member.id)
+
   if (address !== undefined) return { name, ...(await askStatus(client, address)) }
-  return { name, url: undefined, said: undefined, error: whyNoAddress(member) }
+  return { name, url: undefined, response: undefined, error: whyNoAddress(member) }
 }
 
 /** Gets the member list, for the names, from an endpoint that has responded. */
-async function membersBehind(
+async function askMemberList(
   client: Client,
   targets: readonly Target[],
   reports: readonly Report[],
@@ -66,7 +71,7 @@ async function membersBehind(
   if (known.length > 0) return known
 
   // A member under repair may refuse this request, although it has reported its status.
-  const answered = targets.filter((_, i) => reports[i]?.said !== undefined)
+  const answered = targets.filter((_, i) => reports[i]?.response !== undefined)
   for (const target of answered) {
     const list = await askTarget(client, target, ...rpc('/etcdserverpb.Cluster/MemberList'))
     if (!('error' in list)) return list.answer.members
@@ -75,39 +80,40 @@ async function membersBehind(
 }
 
 /** Looks up the name by the reported ID, or by address if the member did not respond. */
-function nameOf({ url: endpoint, name, said }: Report, members: readonly Member[]): string | undefined {
+function nameOf({ url: endpoint, name, response }: Report, members: readonly Member[]): string | undefined {
   const member = members.find(({ id, clientUrls }) =>
-    said === undefined ? endpoint !== undefined && clientUrls.includes(endpoint) : id === said.header.memberId,
+    response === undefined ? endpoint !== undefined && clientUrls.includes(endpoint) : id === response.header.memberId,
   )
   return member === undefined || member.name === '' ? name : member.name
 }
 
-function reportJson({ url: endpoint, name, said, error, refuses = false }: Report): object {
-  if (said === undefined) return { endpoint: endpoint ?? null, error, refuses }
+function reportJson({ url: endpoint, name, response, error, refuses = false }: Report): object {
+  if (response === undefined) return { endpoint: endpoint ?? null, error, refuses }
+
   return {
     endpoint,
     ...(name === undefined ? {} : { name }),
-    id: hexadecimal(said.header.memberId),
-    clusterId: hexadecimal(said.header.clusterId),
-    leader: said.leader === 0n ? null : hexadecimal(said.leader),
-    leads: said.leader === said.header.memberId,
-    isLearner: said.isLearner,
+    id: hexadecimal(response.header.memberId),
+    clusterId: hexadecimal(response.header.clusterId),
+    leader: response.leader === 0n ? null : hexadecimal(response.leader),
+    leads: response.leader === response.header.memberId,
+    isLearner: response.isLearner,
     // etcd does not report it.
-    engine: said.engine === '' ? null : said.engine,
-    term: said.raftTerm,
-    index: said.raftIndex,
-    applied: said.raftAppliedIndex,
-    ...(said.windowHigh === 0 ? {} : { window: { first: said.windowLow + 1, last: said.windowHigh } }),
-    revision: said.header.revision,
-    size: said.dbSize,
-    version: said.version,
+    engine: response.engine === '' ? null : response.engine,
+    term: response.raftTerm,
+    index: response.raftIndex,
+    applied: response.raftAppliedIndex,
+    ...(response.windowHigh === 0 ? {} : { window: { first: response.windowLow + 1, last: response.windowHigh } }),
+    revision: response.header.revision,
+    size: response.dbSize,
+    version: response.version,
     // etcd does not report it.
-    synod: said.synodVersion === '' ? null : said.synodVersion,
-    phi: Object.fromEntries(said.phis.map(({ id, phi }) => [hexadecimal(id), phi])),
+    synod: response.synodVersion === '' ? null : response.synodVersion,
+    phi: Object.fromEntries(response.phis.map(({ id, phi }) => [hexadecimal(id), phi])),
     // Neither etcd nor earlier releases report these.
-    tolerance: said.conditions.length === 0 ? null : said.tolerance,
-    conditions: Object.fromEntries(said.conditions.map(({ id, condition }) => [hexadecimal(id), condition])),
-    errors: said.errors,
+    tolerance: response.conditions.length === 0 ? null : response.tolerance,
+    conditions: Object.fromEntries(response.conditions.map(({ id, condition }) => [hexadecimal(id), condition])),
+    errors: response.errors,
   }
 }
 
@@ -116,7 +122,7 @@ function columnsOf(reports: readonly Report[]): string[] {
 }
 
 function faultModelIn(reports: readonly Report[]): FaultModel {
-  return reportedFaultModel(reports.find(({ said }) => said !== undefined)?.said?.engine)
+  return reportedFaultModel(reports.find(({ response }) => response !== undefined)?.response?.engine)
 }
 
 const failureTexts = {
@@ -140,58 +146,67 @@ function failureOf(
 }
 
 function reportRow(report: Report, failure: string): string[] {
-  const { url: endpoint = '-', said } = report
-  if (said === undefined) return [titleOf(report), endpoint, failure, '-', '-', '-', '-']
-  const { header, raftTerm, raftIndex, raftAppliedIndex, dbSize } = said
+  const { url: endpoint = '-', response } = report
+  if (response === undefined) return [titleOf(report), endpoint, failure, '-', '-', '-', '-']
+
+  const { header, raftTerm, raftIndex, raftAppliedIndex, dbSize } = response
   const applied = raftAppliedIndex === raftIndex ? String(raftIndex) : `${raftAppliedIndex} of ${raftIndex}`
-  return [titleOf(report), endpoint, roleOf(said), String(raftTerm), applied, String(header.revision), size(dbSize)]
+  return [titleOf(report), endpoint, roleOf(response), String(raftTerm), applied, String(header.revision), size(dbSize)]
 }
 
-function titleOf({ name, said }: Report): string {
-  return name ?? (said === undefined ? '-' : hexadecimal(said.header.memberId))
+function titleOf({ name, response }: Report): string {
+  return name ?? (response === undefined ? '-' : hexadecimal(response.header.memberId))
 }
 
 function roleOf({ header, leader, isLearner, engine }: StatusResponse): string {
   const { leader: leads, follower: follows } = reportedFaultModel(engine).terms
   if (leader === header.memberId) return leads
-  return leader === 0n ? `no ${leads}` : isLearner ? 'learner' : follows
+  if (leader === 0n) return `no ${leads}`
+  return isLearner ? 'learner' : follows
 }
 
 /** The lines below the table: versions and problems. */
 function notes(reports: readonly Report[], members: readonly Member[]): string[] {
-  const silent = reports.flatMap((report) =>
-    report.error === undefined
-      ? []
-      : `${report.name ?? report.url ?? '-'} ${failureTexts[failureOf(report, reports, members)]}: ${report.error}`,
-  )
-  const unhealthy = reports.flatMap((report) =>
-    (report.said?.errors ?? []).map(
-      (error) => `${titleOf(report)} reports: ${withMemberNames(error, members).trimEnd()}`,
-    ),
-  )
-  const missed = reports.flatMap((report) =>
-    (report.said?.phis ?? []).flatMap((peer) => missing(titleOf(report), peer, members)),
-  )
+  const failures = reports.flatMap((report) => {
+    if (report.error === undefined) return []
+    const failure = failureTexts[failureOf(report, reports, members)]
+    return `${report.name ?? report.url ?? '-'} ${failure}: ${report.error}`
+  })
+  const unhealthy = reports.flatMap((report) => {
+    const errors = report.response?.errors ?? []
+    return errors.map((error) => `${titleOf(report)} reports: ${withMemberNames(error, members).trimEnd()}`)
+  })
+  const silentPeers = reports.flatMap((report) => {
+    const peers = report.response?.phis ?? []
+    return peers.flatMap((peer) => silentPeerNote(titleOf(report), peer, members))
+  })
   const waiting = reports
     .filter(({ error = '' }) => isWaitingForQuorum(error))
     .map(({ name, url }) => `${name ?? url ?? '-'} is waiting for a quorum: ${waitingAdvice}`)
-  const notable = [...silent, ...waiting, ...unhealthy, ...missed, ...quorumNote(reports, members)]
-  const ofViews = faultModelIn(reports).isByzantine
-    ? [...views(reports, members), `missing: ${absent(reports, members).join(', ') || 'none'}`]
+  const problems = [...failures, ...waiting, ...unhealthy, ...silentPeers, ...quorumNote(reports, members)]
+
+  const pbftNotes = faultModelIn(reports).isByzantine
+    ? [...viewNotes(reports, members), `missing: ${absentMembers(reports, members).join(', ') || 'none'}`]
     : []
-  return [...versions(reports), ...ofViews, ...notable].map((line, i) => `${i === 0 ? '\n' : ''}${printable(line)}`)
+
+  // A blank line separates the notes from the table.
+  const lines = [...versionNotes(reports), ...pbftNotes, ...problems]
+  return lines.map((line, i) => `${i === 0 ? '\n' : ''}${printable(line)}`)
 }
 
-/** Members that were not asked may be running, so the advice is conditional. */
+/** Says whether the cluster has a quorum. Members that were not asked may be running, so the advice is conditional. */
 function quorumNote(reports: readonly Report[], members: readonly Member[]): string[] {
-  if (new Set(reports.flatMap(({ said }) => said?.header.clusterId ?? [])).size > 1)
+  const clusterIds = new Set(reports.flatMap(({ response }) => response?.header.clusterId ?? []))
+  if (clusterIds.size > 1)
     return ['these members belong to different clusters: run `synod doctor` with the same --endpoints']
+
   const { isLost, running, repairing, voters, needed } = quorumOf(reports, members)
   if (repairing > 0 && voters - repairing < needed) {
     const advice = stalledRepairAdvice(faultModelIn(reports))
     return [`no quorum, because ${repairing} of ${voters} voters cannot vote until repaired: ${advice}`]
   }
-  if (!isLost || reports.every(({ said }) => said === undefined)) return toleranceNote(reports, members)
+
+  if (!isLost || reports.every(({ response }) => response === undefined)) return toleranceNote(reports, members)
   const hint = reports.length < members.length ? ' (--cluster asks all members)' : ''
   return [
     ...(reportedHealth(reports, members)?.reasons ?? []),
@@ -200,17 +215,20 @@ function quorumNote(reports: readonly Report[], members: readonly Member[]): str
   ]
 }
 
+/** Says how many more members may fail, if the members report that. */
 function toleranceNote(reports: readonly Report[], members: readonly Member[]): string[] {
   const health = reportedHealth(reports, members)
   if (health === undefined) return []
   const { tolerance, unknown, reasons } = health
   const why = reasons.length === 0 ? '' : `: ${reasons.join('; ')}`
+
   if (tolerance < 0) return [`no quorum can store writes${why}`]
   if (tolerance === 0) {
     const { voters, needed } = quorumOf(reports, members)
     const tooFew = voters === needed ? `: it has only ${voters} ${voters === 1 ? 'voter' : 'voters'}` : ''
     return [`the cluster tolerates no failures${why || tooFew}`]
   }
+
   const failures = `${tolerance} ${why === '' ? '' : 'more '}${tolerance === 1 ? 'failure' : 'failures'}`
   if (unknown.length === 0) return [`the cluster tolerates ${failures}${why}`]
   const hint = reports.length < members.length ? ' (--cluster asks all members)' : ''
@@ -220,31 +238,33 @@ function toleranceNote(reports: readonly Report[], members: readonly Member[]): 
   ]
 }
 
-/** Members differ during a view change or a checkpoint, or if one is Byzantine. */
-function views(reports: readonly Report[], members: readonly Member[]): string[] {
-  const found = new Map<string, string[]>()
+/** Lists PBFT's views. Members differ during a view change or a checkpoint, or if one is Byzantine. */
+function viewNotes(reports: readonly Report[], members: readonly Member[]): string[] {
+  const namesByView = new Map<string, string[]>()
   for (const report of reports) {
-    const { said } = report
-    if (said === undefined) continue
-    const primary = said.leader === 0n ? 'no primary yet' : `primary ${titleOfMember(said.leader, members)}`
-    const window = said.windowHigh === 0 ? '' : `, window ${said.windowLow + 1} to ${said.windowHigh}`
-    const view = `view ${said.raftTerm}, ${primary}${window}`
-    found.set(view, [...(found.get(view) ?? []), titleOf(report)])
+    const { response } = report
+    if (response === undefined) continue
+    const primary = response.leader === 0n ? 'no primary yet' : `primary ${titleOfMember(response.leader, members)}`
+    const window = response.windowHigh === 0 ? '' : `, window ${response.windowLow + 1} to ${response.windowHigh}`
+    const view = `view ${response.raftTerm}, ${primary}${window}`
+    namesByView.set(view, [...(namesByView.get(view) ?? []), titleOf(report)])
   }
-  if (found.size === 1) return [...found.keys()]
-  return [...found].map(([view, names]) => `${names.join(', ')}: ${view}`)
+  return groupLines(namesByView)
 }
 
 /** The members that do not respond, and those that most of the others cannot hear. A single report may be false. */
-function absent(reports: readonly Report[], members: readonly Member[]): string[] {
+function absentMembers(reports: readonly Report[], members: readonly Member[]): string[] {
   const silent = reports.filter(
-    (report) => report.said === undefined && failureOf(report, reports, members) === 'silent',
+    (report) => report.response === undefined && failureOf(report, reports, members) === 'silent',
   )
   const unheard = members.filter(({ id }) => {
-    const others = reports.flatMap(({ said }) => (said === undefined || said.header.memberId === id ? [] : said))
+    const others = reports.flatMap(({ response }) =>
+      response === undefined || response.header.memberId === id ? [] : response,
+    )
     const deaf = others.filter(({ phis }) => phis.some((peer) => peer.id === id && peer.phi >= phiOfTheDead))
     return deaf.length > others.length / 2
   })
+
   const names = new Set([
     ...silent.map(({ name, url }) => name ?? url ?? '-'),
     ...unheard.map(({ id }) => titleOfMember(id, members)),
@@ -252,23 +272,30 @@ function absent(reports: readonly Report[], members: readonly Member[]): string[
   return [...names]
 }
 
-/** During an upgrade, members differ. */
-function versions(reports: readonly Report[]): string[] {
-  const found = new Map<string, string[]>()
+/** Lists the members' versions, which differ during an upgrade. */
+function versionNotes(reports: readonly Report[]): string[] {
+  const namesByVersion = new Map<string, string[]>()
   for (const report of reports) {
-    const { said } = report
-    if (said === undefined) continue
-    const own = said.synodVersion === '' ? '' : `Synod ${said.synodVersion} with ${said.engine}, `
-    const version = `${own}etcd API ${said.version}`
-    found.set(version, [...(found.get(version) ?? []), titleOf(report)])
+    const { response } = report
+    if (response === undefined) continue
+    const synod = response.synodVersion === '' ? '' : `Synod ${response.synodVersion} with ${response.engine}, `
+    const version = `${synod}etcd API ${response.version}`
+    namesByVersion.set(version, [...(namesByVersion.get(version) ?? []), titleOf(report)])
   }
-  if (found.size === 1) return [...found.keys()]
-  return [...found].map(([version, names]) => `${names.join(', ')}: ${version}`)
+  return groupLines(namesByVersion)
 }
 
-function missing(by: string, { id, phi }: Decoded<'synod.PeerPhi'>, members: readonly Member[]): string[] {
+/** One line for each text. It names the members that it applies to, unless all have the same text. */
+function groupLines(namesByText: ReadonlyMap<string, readonly string[]>): string[] {
+  if (namesByText.size === 1) return [...namesByText.keys()]
+  return [...namesByText].map(([text, names]) => `${names.join(', ')}: ${text}`)
+}
+
+/** Notes a peer that the member `by` considers dead. `phi` is its failure detector's level of suspicion. */
+function silentPeerNote(by: string, { id, phi }: Decoded<'synod.PeerPhi'>, members: readonly Member[]): string[] {
   if (phi < phiOfTheDead) return []
-  const member = members.find((one) => one.id === id)
+
+  const member = members.find((candidate) => candidate.id === id)
   // A member publishes its name when it first joins.
   if (member?.name === '')
     return [`${by} hears nothing from ${hexadecimal(id)}, which has never published its name: was it started?`]

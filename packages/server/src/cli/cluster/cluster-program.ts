@@ -52,21 +52,24 @@ function addEndpointCommands(program: Command, done: Done): void {
     .command('endpoint')
     .description('Check the health, status or data hash of each member.')
     .exitOverride()
-  const one = (name: string, description: string, settings: readonly Setting[] = []): Command =>
+  const subcommand = (name: string, description: string, settings: readonly Setting[] = []): Command =>
     addCommand(endpoint, name, description, [...settings, clusterSetting, ...clientSettings]).addHelpText(
       'after',
       `\nExample:\n  synod endpoint ${name} --cluster`,
     )
-  one(
+
+  subcommand(
     'health',
     'Check that each member can serve a linearizable read. Exits with 1 if one cannot, as without a quorum, if one reports a problem such as a full disk, or if an alarm is active.',
   ).action(async (options: TargetOptions) =>
     done(await (await import('./endpoint-commands.ts')).endpointHealth(options)),
   )
-  one('status', 'Same as synod status.').action(async (options: TargetOptions) =>
+
+  subcommand('status', 'Same as synod status.').action(async (options: TargetOptions) =>
     done(await (await import('./cluster-commands.ts')).status(options)),
   )
-  one(
+
+  subcommand(
     'hashkv',
     'Compare hashes of the data at a common revision. Exits with 1 if they differ, or if a member does not respond.',
     [
@@ -131,15 +134,16 @@ function addMemberCommands(program: Command, done: Done): void {
       done(await (await import('./member-commands.ts')).memberAdd(name, options)),
     )
 
-  const one = (name: 'promote' | 'remove', description: string, example: string): Command =>
+  const subcommand = (name: 'promote' | 'remove', description: string, example: string): Command =>
     addCommand(member, name, description, clientSettings)
       .argument('<member>', 'Member ID or name')
       .addHelpText('after', `\nExample:\n  synod member ${name} ${example}`)
-  one('promote', 'Promote a learner that has caught up to a voter.', 'm4').action(
+
+  subcommand('promote', 'Promote a learner that has caught up to a voter.', 'm4').action(
     async (named: string, options: ClientOptions) =>
       done(await (await import('./member-commands.ts')).memberPromote(named, options)),
   )
-  one('remove', 'Remove a member. If it is running, its process exits.', '8e9e05c52164694d').action(
+  subcommand('remove', 'Remove a member. If it is running, its process exits.', '8e9e05c52164694d').action(
     async (named: string, options: ClientOptions) =>
       done(await (await import('./member-commands.ts')).memberRemove(named, options)),
   )

@@ -1,3 +1,6 @@
+// `synod endpoint health`, `synod endpoint hashkv` and `synod defrag`. Each sends its request to every "target"
+// separately: the members in `--endpoints`, or all members with `--cluster`.
+
 import { printable } from 'synod/internal/core'
 import { errors } from 'synod/internal/store'
 import { alarmName } from '../../proto/alarm-text.ts'
@@ -24,15 +27,17 @@ interface Health {
 
 /** Checks that each member serves a linearizable read and reports no problem, and that no alarm is active. */
 export async function endpointHealth(options: TargetOptions): Promise<number> {
-  const all = await withClient(options, async (client) =>
-    Promise.all((await targetsOf(client, options)).map(async (target) => healthOf(client, target))),
-  )
+  const all = await withClient(options, async (client) => {
+    const targets = await targetsOf(client, options)
+    return Promise.all(targets.map(async (target) => healthOf(client, target)))
+  })
+
   if (options.json === true) {
     const endpoints = all.map(({ endpoint, ms, error }) => ({
       endpoint,
       health: error === undefined,
       took: took(ms),
-      ...(error === undefined ? {} : { error }),
+      error,
     }))
     printJson({ endpoints })
   } else {
@@ -41,6 +46,7 @@ export async function endpointHealth(options: TargetOptions): Promise<number> {
       else printLine(`${endpoint} is unhealthy: ${error}`)
     }
   }
+
   return all.every(({ error }) => error === undefined) ? exitCodes.ok : exitCodes.failed
 }
 
@@ -60,6 +66,7 @@ async function healthOf(client: Client, target: Target): Promise<Health> {
   )
   const failed = (error: string): Health => ({ endpoint, ms: 0, error: `failed to commit proposal: ${error}` })
   if ('error' in read && !read.error.includes(errors.permissionDenied.message)) return failed(read.error)
+
   const [alarms, status] = await Promise.all([
     askTarget(client, target, ...rpc('/etcdserverpb.Maintenance/Alarm')),
     askTarget(client, target, ...rpc('/etcdserverpb.Maintenance/Status')),
@@ -68,6 +75,7 @@ async function healthOf(client: Client, target: Target): Promise<Health> {
   const confirmed = 'error' in read ? alarms : read
   if ('error' in confirmed) return failed(confirmed.error)
   const { ms } = confirmed
+
   const active = 'error' in alarms ? [] : alarms.answer.alarms.map(({ alarm }) => alarmName(alarm))
   if (active.length > 0) return { endpoint, ms, error: `Active Alarm(s): ${active.join(', ')}` }
   // A member whose disk hangs still serves reads.
@@ -81,20 +89,26 @@ export interface HashKvOptions extends TargetOptions {
 
 /** Hashes all members at the same revision. Exits with 1 if they differ. */
 export async function endpointHashKv(options: HashKvOptions): Promise<number> {
-  const { targets, said } = await withLocalClient(options, async (client) => {
+  const { targets, results } = await withLocalClient(options, async (client) => {
     const asked = await targetsOf(client, options)
     const revision = options.rev ?? (await commonRevision(client, asked))
     const call = rpc('/etcdserverpb.Maintenance/HashKV', { revision })
     const hashes = asked.map(async (target) => askTarget(client, target, ...call))
-    return { targets: asked, said: await Promise.all(hashes) }
+    return { targets: asked, results: await Promise.all(hashes) }
   })
-  const endpoints = targets.map((target, i) => plain(titleOf(target), said[i]))
+
+  const endpoints = targets.map((target, i) => hashReport(titleOf(target), results[i]))
   if (options.json === true) printJson({ endpoints })
   else
-    for (const one of endpoints)
-      printLine('error' in one ? `${one.endpoint} returned no hash: ${one.error}` : `${one.endpoint}, ${one.hash}`)
-  if (said.some((one) => 'error' in one)) return exitCodes.failed
-  if (!areEqual(said))
+    for (const result of endpoints)
+      printLine(
+        'error' in result
+          ? `${result.endpoint} returned no hash: ${result.error}`
+          : `${result.endpoint}, ${result.hash}`,
+      )
+
+  if (results.some((result) => 'error' in result)) return exitCodes.failed
+  if (!hashesAgree(results))
     throw new CommandError('the members differ: see docs/operate/troubleshooting.md#members-have-different-data')
   return exitCodes.ok
 }
@@ -102,31 +116,34 @@ export async function endpointHashKv(options: HashKvOptions): Promise<number> {
 /** The newest revision that all members have. */
 async function commonRevision(client: Client, targets: readonly Target[]): Promise<number> {
   const call = rpc('/etcdserverpb.Maintenance/Status')
-  const all = await Promise.all(targets.map(async (one) => askTarget(client, one, ...call)))
-  const revisions = all.flatMap((one) => ('error' in one ? [] : one.answer.header.revision))
+  const statuses = await Promise.all(targets.map(async (target) => askTarget(client, target, ...call)))
+  const revisions = statuses.flatMap((status) => ('error' in status ? [] : status.answer.header.revision))
   return revisions.length === 0 ? 0 : Math.min(...revisions)
 }
 
-type Plain = { readonly endpoint: string } & ({ readonly error: string } | Omit<HashKvResponse, 'header'>)
+type HashReport = { readonly endpoint: string } & ({ readonly error: string } | Omit<HashKvResponse, 'header'>)
 
-function plain(endpoint: string, said: EndpointResult<HashKvResponse> | undefined): Plain {
-  if (said === undefined || 'error' in said) return { endpoint, error: said?.error ?? '' }
-  const { hash, hashRevision, compactRevision } = said.answer
+function hashReport(endpoint: string, result: EndpointResult<HashKvResponse> | undefined): HashReport {
+  if (result === undefined || 'error' in result) return { endpoint, error: result?.error ?? '' }
+
+  const { hash, hashRevision, compactRevision } = result.answer
   return { endpoint, hash, hashRevision, compactRevision: Math.max(0, compactRevision) }
 }
 
 /** Hashes are comparable only between members with the same compaction revision. */
-function areEqual(said: readonly EndpointResult<HashKvResponse>[]): boolean {
-  const hashes = new Map<number, number>()
-  return said.every((one) => {
-    if ('error' in one) return true
-    const { hash } = one.answer
+function hashesAgree(results: readonly EndpointResult<HashKvResponse>[]): boolean {
+  const hashByCompaction = new Map<number, number>()
+  for (const result of results) {
+    if ('error' in result) continue
+
+    const { hash } = result.answer
     // Before the first compaction, it is -1, or 0 with earlier releases.
-    const compactRevision = Math.max(0, one.answer.compactRevision)
-    const known = hashes.get(compactRevision) ?? hash
-    hashes.set(compactRevision, known)
-    return known === hash
-  })
+    const compactRevision = Math.max(0, result.answer.compactRevision)
+    const expected = hashByCompaction.get(compactRevision) ?? hash
+    if (hash !== expected) return false
+    hashByCompaction.set(compactRevision, hash)
+  }
+  return true
 }
 
 /** Sends the request to each member. Synod members have nothing to defragment. */
@@ -135,21 +152,23 @@ export async function defrag(options: TargetOptions): Promise<number> {
     const asked = await targetsOf(client, options)
     const all = asked.map(async (target) => ({
       endpoint: titleOf(target),
-      said: await askTarget(client, target, ...rpc('/etcdserverpb.Maintenance/Defragment')),
+      result: await askTarget(client, target, ...rpc('/etcdserverpb.Maintenance/Defragment')),
     }))
     return Promise.all(all)
   })
+
   if (options.json === true) {
     printJson({
-      endpoints: results.map(({ endpoint, said }) =>
-        'error' in said ? { endpoint, error: said.error } : { endpoint },
+      endpoints: results.map(({ endpoint, result }) =>
+        'error' in result ? { endpoint, error: result.error } : { endpoint },
       ),
     })
   } else {
-    for (const { endpoint, said } of results) {
-      if ('error' in said) printLine(`Failed to defragment etcd member[${endpoint}]: ${said.error}`)
+    for (const { endpoint, result } of results) {
+      if ('error' in result) printLine(`Failed to defragment etcd member[${endpoint}]: ${result.error}`)
       else printLine(`Finished defragmenting etcd member[${endpoint}]`)
     }
   }
-  return results.every(({ said }) => !('error' in said)) ? exitCodes.ok : exitCodes.failed
+
+  return results.every(({ result }) => !('error' in result)) ? exitCodes.ok : exitCodes.failed
 }

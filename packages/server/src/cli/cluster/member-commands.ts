@@ -1,3 +1,6 @@
+// `synod member list`, `add`, `remove`, `promote` and `update`, and `synod move-leader`. cluster-program.ts declares
+// them. They use etcd's API, so they also work against etcd. Each returns its exit code.
+
 import { dirname } from 'node:path'
 import { Rejected, type Endpoint } from '@synod/client/internal/cluster'
 import { reportedFaultModel } from 'synod/internal/assembly/names'
@@ -48,6 +51,7 @@ async function askMembersOrKnown(client: LocalClient): Promise<MembersResponse> 
   } catch (error) {
     if (!(error instanceof Rejected) || error.code !== Code.unavailable) throw error
   }
+
   const known = await askKnownMembers(client)
   printWarning('this list may be stale, because no quorum confirmed it')
   return known
@@ -56,10 +60,12 @@ async function askMembersOrKnown(client: LocalClient): Promise<MembersResponse> 
 export async function memberList(options: MemberListOptions): Promise<number> {
   const ask = options.serializable === true ? askKnownMembers : askMembersOrKnown
   const { header, members } = await withLocalClient(options, ask)
+
   if (options.json === true) {
     printJson({ clusterId: hexadecimal(header.clusterId), members: members.map(memberJson) })
     return exitCodes.ok
   }
+
   const rows = members.map(({ id, name, peerUrls, clientUrls, isLearner }) => [
     hexadecimal(id),
     name,
@@ -89,17 +95,20 @@ export async function memberAdd(name: string, options: MemberAddOptions): Promis
   checkName(name, '<name>')
   const addresses = parseAddresses(options.peerUrls, '--peer-urls')
   for (const address of addresses) checkReachable(address, '--peer-urls')
+
   const { engine, added } = await addMember(name, addresses, options)
   const { header, member, members } = added
   const [peer] = addresses
   if (member === undefined || peer === undefined)
     throw new CommandError('the response does not say which member was added: check `synod member list`')
+
   const keys = options.signersFile === undefined ? undefined : dirname(options.signersFile)
   const { command, clientUrl, configLines } = addedMemberCommand(name, peer, members, engine, keys)
   if (options.json === true) {
     printJson({ clusterId: hexadecimal(header.clusterId), member: { ...memberJson(member), name }, start: command })
     return exitCodes.ok
   }
+
   const isLearner = options.learner === true
   const role = isLearner
     ? 'as a learner, until it is promoted'
@@ -111,30 +120,36 @@ export async function memberAdd(name: string, options: MemberAddOptions): Promis
     printLine('It reads its certificates from the working directory. If it has none yet, create them:')
     printLine(`  ${invocation()} certificates create --directory … --members ${quoted(`${name}=${peer.host}`)}`)
   }
+
   printLine("With a configuration file, copy another member's file and set these lines:")
   for (const line of configLines) printLine(`  ${line}`)
   printLine('If the file sets listen-peer-urls or advertise-client-urls, change those addresses too.')
   return exitCodes.ok
 }
 
-/** Sends nothing if the name is taken. */
+/**
+ * Adds the member, unless the name is taken. If the outcome is unknown, checks whether the member was added after all.
+ */
 async function addMember(
   name: string,
   addresses: readonly Address[],
   options: MemberAddOptions,
 ): Promise<{ readonly engine: string; readonly added: MemberAddResponse }> {
   const peerUrls = addresses.map(({ url }) => url)
-  const add = { peerUrls, isLearner: options.learner === true }
+  const request = { peerUrls, isLearner: options.learner === true }
+
   let before: readonly Member[] = []
   let engine = ''
   try {
     const added = await withClient(options, async (client) => {
       before = (await askMembers(client)).members
-      if (before.some((one) => one.name === name))
+      if (before.some((member) => member.name === name))
         throw new CommandError(`a member named ${name} already exists: choose another name`)
+
       engine = await askEngine(client)
       const signer = reportedFaultModel(engine).isByzantine ? { 'synod-signer': publicKeyOf(name, options) } : {}
-      return changeMembers(client, { engine, members: before }, ...rpc('/etcdserverpb.Cluster/MemberAdd', add), {
+      const call = rpc('/etcdserverpb.Cluster/MemberAdd', request)
+      return changeMembers(client, { engine, members: before }, ...call, {
         metadata: { 'synod-answer': 'decided', ...signer },
         unknown: changeUnknown,
       })
@@ -151,6 +166,7 @@ async function addMember(
 function publicKeyOf(name: string, { signersFile }: MemberAddOptions): string {
   const key = signersFile === undefined ? undefined : signersIn(signersFile).get(name)
   if (key !== undefined) return key
+
   const missing = signersFile === undefined ? 'this flag is required' : `${signersFile} has no key for member ${name}`
   throw new UsageError(
     `--signers-file: ${missing}, because the members of this cluster sign their messages. ` +
@@ -167,7 +183,9 @@ async function findAdded(
   const known = new Set(before.map(({ id }) => id))
   try {
     const { header, members } = await withClient({ ...options, commandTimeout: '2s' }, askMembers)
-    const member = members.find((one) => !known.has(one.id) && one.peerUrls.some((url) => peerUrls.includes(url)))
+    const member = members.find(
+      ({ id, peerUrls: urls }) => !known.has(id) && urls.some((url) => peerUrls.includes(url)),
+    )
     return member === undefined ? undefined : { header, member, members }
   } catch (error) {
     // The outcome stays unknown, which the caller reports.
@@ -177,11 +195,11 @@ async function findAdded(
 }
 
 export async function memberRemove(member: string, options: ClientOptions): Promise<number> {
-  return changeOne(member, options, 'MemberRemove', 'is removed. If it is running, its process will exit')
+  return changeMember(member, options, 'MemberRemove', 'is removed. If it is running, its process will exit')
 }
 
 export async function memberPromote(member: string, options: ClientOptions): Promise<number> {
-  return changeOne(member, options, 'MemberPromote', 'is a voter')
+  return changeMember(member, options, 'MemberPromote', 'is a voter')
 }
 
 export interface MemberUpdateOptions extends ClientOptions {
@@ -190,15 +208,16 @@ export interface MemberUpdateOptions extends ClientOptions {
 
 export async function memberUpdate(member: string, options: MemberUpdateOptions): Promise<number> {
   const peerUrls = parseAddresses(options.peerUrls, '--peer-urls').map(({ url }) => url)
-  const said = `now has the peer URLs ${peerUrls.join(', ')}`
-  return changeOne(member, options, 'MemberUpdate', said, peerUrls)
+  const confirmation = `now has the peer URLs ${peerUrls.join(', ')}`
+  return changeMember(member, options, 'MemberUpdate', confirmation, peerUrls)
 }
 
-async function changeOne(
+/** Changes the member with the ID or name `named`. `confirmation` completes a sentence that begins with the member. */
+async function changeMember(
   named: string,
   options: ClientOptions,
   method: 'MemberRemove' | 'MemberPromote' | 'MemberUpdate',
-  said: string,
+  confirmation: string,
   peerUrls?: readonly string[],
 ): Promise<number> {
   const { member, members } = await withClient(options, async (client) => {
@@ -206,14 +225,14 @@ async function changeOne(
     const found = memberNamed(named, before)
     const request = { id: found.id, peerUrls }
     const call = rpc(`/etcdserverpb.Cluster/${method}`, request)
-    const unknown = { unknown: changeUnknown }
     // Each member changes its own addresses, with any engine.
     const engine = method === 'MemberUpdate' ? '' : await askEngine(client)
-    const around = { engine, members: before }
-    return { member: found, ...(await changeMembers(client, around, ...call, unknown)) }
+    const response = await changeMembers(client, { engine, members: before }, ...call, { unknown: changeUnknown })
+    return { member: found, ...response }
   })
+
   if (options.json === true) printJson({ member: hexadecimal(member.id), members: members.map(memberJson) })
-  else printLine(`member ${title(member)} ${said}`)
+  else printLine(`member ${title(member)} ${confirmation}`)
   return exitCodes.ok
 }
 
@@ -226,18 +245,19 @@ function memberNamed(text: string, members: readonly Member[]): Member {
   const id = /^(0x)?[0-9a-f]{1,16}$/i.test(text) ? BigInt(`0x${text.replace(/^0x/i, '')}`) : undefined
   const byId = members.find((member) => member.id === id)
   const byName = members.filter((member) => member.name === text)
-  const [found = byId] = byName
+  const found = byName[0] ?? byId
+
   if (byName.length > 1) throw new UsageError(`${byName.length} members are named ${text}: use the member ID`)
   if (found !== undefined) return found
   const known = members.map((member) => title(member)).join(', ')
-  throw new CommandError(`there is no member ${text}: the members are ${known}${nameless(members)}`)
+  throw new CommandError(`there is no member ${text}: the members are ${known}${unnamedMembersHint(members)}`)
 }
 
 /** The name that was given to `member add` may belong to a member that has not published it yet. */
-function nameless(members: readonly Member[]): string {
-  const silent = members.filter(({ name }) => name === '')
-  if (silent.length === 0) return ''
-  const listed = silent.map(({ id, peerUrls }) => `${hexadecimal(id)} at ${peerUrls.join(', ')}`).join('; ')
+function unnamedMembersHint(members: readonly Member[]): string {
+  const unnamed = members.filter(({ name }) => name === '')
+  if (unnamed.length === 0) return ''
+  const listed = unnamed.map(({ id, peerUrls }) => `${hexadecimal(id)} at ${peerUrls.join(', ')}`).join('; ')
   return `. A member has no name until it has started and joined, so use its ID: ${listed}`
 }
 
@@ -248,11 +268,13 @@ export async function moveLeader(target: string, options: ClientOptions): Promis
   const member = await withClient(options, async (client) => {
     const { members } = await askMembers(client)
     const found = memberNamed(target, members)
+
     const leader = await findLeader(client, members)
     const call = rpc('/etcdserverpb.Maintenance/MoveLeader', { target: found.id })
     await client.changeAt(leader, ...call, { unknown: transferUnknown })
     return found
   })
+
   if (options.json === true) printJson({ leader: hexadecimal(member.id) })
   else printLine(`member ${title(member)} is the leader`)
   return exitCodes.ok
@@ -262,22 +284,25 @@ async function findLeader(client: Client, members: readonly Member[]): Promise<E
   const advertised = members.flatMap(({ clientUrls }) => networkAddressIn(clientUrls) ?? [])
   const addresses = [...client.endpoints, ...advertised]
   // Ask all members at once, because a frozen one would use up the command timeout.
-  const leader = await firstOf(addresses.map(async (address) => ((await leads(client, address)) ? address : undefined)))
+  const attempts = addresses.map(async (address) => ((await isLeader(client, address)) ? address : undefined))
+  const leader = await firstDefined(attempts)
   if (leader === undefined) throw new CommandError('no leader was found: check `synod status --cluster`')
   return leader
 }
 
 /** Resolves with the first defined result, or with undefined if there is none. */
-async function firstOf<Answer>(questions: readonly Promise<Answer | undefined>[]): Promise<Answer | undefined> {
+async function firstDefined<Result>(attempts: readonly Promise<Result | undefined>[]): Promise<Result | undefined> {
   return new Promise((resolve, reject) => {
-    for (const question of questions)
-      question.then((answer) => (answer === undefined ? undefined : resolve(answer)), reject)
-    void Promise.allSettled(questions).then(() => resolve(undefined))
+    const resolveIfDefined = (result: Result | undefined): void => {
+      if (result !== undefined) resolve(result)
+    }
+    for (const attempt of attempts) attempt.then(resolveIfDefined, reject)
+    void Promise.allSettled(attempts).then(() => resolve(undefined))
   })
 }
 
 /** An unreachable member counts as not leading, since it could not be asked to transfer leadership either. */
-async function leads(client: Client, address: Endpoint): Promise<boolean> {
+async function isLeader(client: Client, address: Endpoint): Promise<boolean> {
   try {
     const { leader, header } = await client.askOne(address, ...rpc('/etcdserverpb.Maintenance/Status'))
     return leader === header.memberId
@@ -298,12 +323,14 @@ async function changeMembers<Answer>(
 ): Promise<Answer> {
   const { isByzantine, quorum } = reportedFaultModel(engine)
   if (!isByzantine) return client.change(path, write, read, options)
+
   const voters = members.filter(({ isLearner }) => !isLearner).length
   const needed = quorum(voters)
   if (client.endpoints.length < needed)
     throw new UsageError(
       `--endpoints names ${client.endpoints.length} of the members, and ${needed} of ${voters} must consent to this change: name all of them`,
     )
+
   const asked = client.endpoints.map(async (endpoint) => client.changeAt(endpoint, path, write, read, options))
   try {
     return await Promise.any(asked)

@@ -1,3 +1,6 @@
+// Asks members for their status, and works out the cluster's health and quorum from what they report. `synod status`
+// and `synod doctor` share these conclusions and their advice.
+
 import { explained } from '@synod/client/internal/cluster'
 import type { Endpoint } from '@synod/client/internal/cluster'
 import { reportedFaultModel } from 'synod/internal/assembly/names'
@@ -19,13 +22,13 @@ import type { LocalClient } from '../local-client.ts'
 /** The status that a member reports, or why it reports none. */
 export interface MemberStatus {
   readonly url: string | undefined
-  readonly said: StatusResponse | undefined
+  readonly response: StatusResponse | undefined
   readonly error: string | undefined
   /** The member is running, but it refused the request, or the TLS handshake failed on either side. */
   readonly refuses?: boolean
 }
 
-/** The value of φ from which docs/operate/monitoring.md considers a peer dead. */
+/** A member reports its suspicion of each peer as φ. From this value, the peer counts as dead (see monitoring.md). */
 export const phiOfTheDead = 8
 
 export const lostQuorumAdvice: string =
@@ -57,12 +60,13 @@ export const waitingAdvice: string =
 
 export async function askStatus(client: LocalClient, endpoint: Endpoint): Promise<MemberStatus> {
   const { url } = endpoint
-  const [said, isRunning] = await Promise.all([
+  const [response, isRunning] = await Promise.all([
     client.askOne(endpoint, ...rpc('/etcdserverpb.Maintenance/Status')).catch(grpcErrorOnly),
     client.isRunning(endpoint),
   ])
-  if (isError(said)) return { url, said: undefined, error: explained(said), refuses: isRunning }
-  return { url, said, error: undefined }
+
+  if (isError(response)) return { url, response: undefined, error: explained(response), refuses: isRunning }
+  return { url, response, error: undefined }
 }
 
 /** Whether this command rejected the member's certificate. `tlsFailure` begins all such reasons with these words. */
@@ -77,7 +81,9 @@ export function isWaitingForQuorum(error: string): boolean {
 
 /** Whether another member hears from this one. If so it is running, even if its client URL is unreachable from here. */
 export function isHeardByPeers(id: bigint, statuses: readonly MemberStatus[]): boolean {
-  return statuses.some(({ said }) => said?.phis.some((peer) => peer.id === id && peer.phi < phiOfTheDead) === true)
+  return statuses.some(
+    ({ response }) => response?.phis.some((peer) => peer.id === id && peer.phi < phiOfTheDead) === true,
+  )
 }
 
 /** Why a member considers itself unhealthy. Earlier releases report this too. */
@@ -101,24 +107,28 @@ export function reportedHealth(
   statuses: readonly MemberStatus[],
   members: readonly Member[],
 ): ReportedHealth | undefined {
-  const views = statuses.flatMap(({ said }) => (said === undefined || said.conditions.length === 0 ? [] : said))
+  const views = statuses.flatMap(({ response }) => response ?? []).filter((report) => report.conditions.length > 0)
   const view = views.toSorted((a, b) => a.tolerance - b.tolerance)[Math.floor(views.length / 2)]
   if (view === undefined) return undefined
+
   let { tolerance } = view
   const unknown: string[] = []
   const reasons: string[] = []
   for (const { id, condition } of view.conditions) {
-    if (condition === 'healthy' || members.some((member) => member.id === id && member.isLearner)) continue
+    const isLearner = members.some((member) => member.id === id && member.isLearner)
+    if (condition === 'healthy' || isLearner) continue
+
     const title = printable(titleOfMember(id, members))
-    const own = statuses.find(({ said }) => said?.header.memberId === id)?.said
+    const selfReport = statuses.find(({ response }) => response?.header.memberId === id)?.response
     if (condition !== 'unknown') reasons.push(`${title} ${conditionText(condition)}`)
-    else if (own === undefined) unknown.push(title)
-    else if (ownProblem(own) !== undefined) {
+    else if (selfReport === undefined) unknown.push(title)
+    else if (ownProblem(selfReport) !== undefined) {
       // An earlier release reports its problem only to clients. It may still vote, so this does not prove an outage.
       if (tolerance > 0) tolerance--
       reasons.push(`${title} is not ready`)
     }
   }
+
   return { tolerance, unknown: unknown.toSorted(), reasons: reasons.toSorted() }
 }
 
@@ -157,20 +167,22 @@ export interface QuorumState {
 }
 
 export function quorumOf(statuses: readonly MemberStatus[], members: readonly Member[]): QuorumState {
-  const reports = statuses.flatMap(({ said }) => said ?? [])
+  const reports = statuses.flatMap(({ response }) => response ?? [])
   const voters = members.filter(({ isLearner }) => !isLearner)
-  const running = voters.filter(
-    ({ id, clientUrls }) =>
-      reports.some(({ header }) => header.memberId === id) ||
-      statuses.some(({ url = '', refuses }) => refuses === true && clientUrls.includes(url)) ||
-      isHeardByPeers(id, statuses),
-  ).length
-  const repairing = voters.filter(({ id }) =>
-    reports.some(({ header, errors }) => header.memberId === id && errors.includes(repairingError)),
-  ).length
+
+  const isRunning = ({ id, clientUrls }: Member): boolean =>
+    reports.some(({ header }) => header.memberId === id) ||
+    statuses.some(({ url = '', refuses }) => refuses === true && clientUrls.includes(url)) ||
+    isHeardByPeers(id, statuses)
+  const isRepairing = ({ id }: Member): boolean =>
+    reports.some(({ header, errors }) => header.memberId === id && errors.includes(repairingError))
+  const running = voters.filter(isRunning).length
+  const repairing = voters.filter(isRepairing).length
+
   const needed = reportedFaultModel(reports[0]?.engine).quorum(voters.length)
-  // Only an elected leader steps down when it has no quorum.
+  // An elected leader steps down when it has no quorum, so having one suggests a quorum. A PBFT primary does not.
   const hasLeader = reports.some(({ leader, engine }) => leader !== 0n && !reportedFaultModel(engine).isByzantine)
+
   return {
     voters: voters.length,
     running,

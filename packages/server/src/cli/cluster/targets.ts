@@ -14,7 +14,7 @@ export interface TargetOptions extends ClientOptions {
   readonly cluster?: boolean
 }
 
-/** A member that is queried individually. */
+/** A member that a command such as `synod status` or `synod endpoint health` queries individually. */
 export interface Target {
   /** Undefined if the member has never started, never reached a quorum, or serves only Unix sockets. */
   readonly address: Endpoint | undefined
@@ -24,6 +24,7 @@ export interface Target {
 /** Returns the endpoints, or with `--cluster` all members sorted by name. */
 export async function targetsOf(client: Client, options: TargetOptions): Promise<Target[]> {
   if (options.cluster !== true) return client.endpoints.map((address) => ({ address, member: undefined }))
+
   const { members } = await askKnownMembers(client)
   const inOrder = members.toSorted((a, b) => (a.name < b.name ? -1 : 1))
   return inOrder.map((member) => ({ address: networkAddressIn(member.clientUrls), member }))
@@ -36,19 +37,24 @@ export function whyNoAddress(member: Member | undefined): string {
   return `its client URL ${printable(socket)} is a Unix socket, which this command cannot use`
 }
 
+/** Names a target in output: by its URL, or else by its member's name or ID. */
 export function titleOf({ address, member }: Target): string {
-  return address?.url ?? (member === undefined ? '-' : printable(member.name) || hexadecimal(member.id))
+  if (address !== undefined) return address.url
+  if (member === undefined) return '-'
+  return printable(member.name) || hexadecimal(member.id)
 }
 
 /** One member's response, or why there is none. */
 export type EndpointResult<Answer> = { readonly answer: Answer; readonly ms: number } | { readonly error: string }
 
+/** Sends one call to one target, and measures how long it takes. */
 export async function askTarget<Answer>(
   client: Client,
   { address, member }: Target,
   ...call: Rpc<Answer>
 ): Promise<EndpointResult<Answer>> {
   if (address === undefined) return { error: whyNoAddress(member) }
+
   const askedAt = performance.now()
   try {
     const answer = await client.askOne(address, ...call)

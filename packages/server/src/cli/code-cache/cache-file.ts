@@ -5,7 +5,13 @@ import { cachedDataVersionTag } from 'node:v8'
 import { crc32 } from 'node:zlib'
 import { isOpenToOthers } from '../../base/file-modes.ts'
 
+// Reads and writes the file in which `CachedBundle` keeps V8's bytecode between starts, in ~/.cache/synod.
+//
 // The file has a u32 checksum of the rest, and then for each script its u32 key, a u32 length and V8's data.
+
+const checksumBytes = 4
+const keyBytes = 4
+const lengthBytes = 4
 
 /** Compiled scripts, by a checksum of their source. */
 export type CompiledCode = ReadonlyMap<number, Buffer>
@@ -18,6 +24,7 @@ export function cacheFileFor(folder: string, environment: NodeJS.ProcessEnv): st
   const { NODE_DISABLE_COMPILE_CACHE: disabled = '', XDG_CACHE_HOME: caches = '', HOME: home = '' } = environment
   const base = [caches, join(home, '.cache')].find((path) => isAbsolute(path))
   if (disabled !== '' || base === undefined) return undefined
+
   const key = crc32(`${folder} ${process.execPath} ${process.version} ${process.arch}`, cachedDataVersionTag())
   return join(base, 'synod', `code-${key.toString(16)}`)
 }
@@ -25,12 +32,15 @@ export function cacheFileFor(folder: string, environment: NodeJS.ProcessEnv): st
 /** Throws unless the file is intact and private, because V8 runs its contents without checking them. */
 export function readCacheFile(path: string): CompiledCode {
   const bytes = readPrivateFile(path)
-  if (bytes.length < 4 || bytes.readUInt32LE() !== crc32(bytes.subarray(4))) throw new Error(`${path} is damaged`)
+  const isIntact = bytes.length >= checksumBytes && bytes.readUInt32LE() === crc32(bytes.subarray(checksumBytes))
+  if (!isIntact) throw new Error(`${path} is damaged`)
+
   const code = new Map<number, Buffer>()
-  for (let at = 4; at < bytes.length;) {
-    const end = at + 8 + bytes.readUInt32LE(at + 4)
-    code.set(bytes.readUInt32LE(at), bytes.subarray(at + 8, end))
-    at = end
+  for (let offset = checksumBytes; offset < bytes.length;) {
+    const start = offset + keyBytes + lengthBytes
+    const end = start + bytes.readUInt32LE(offset + keyBytes)
+    code.set(bytes.readUInt32LE(offset), bytes.subarray(start, end))
+    offset = end
   }
   return code
 }
@@ -56,14 +66,17 @@ export async function writeCacheFile(path: string, collect: () => CompiledCode):
   const directory = dirname(path)
   createOwnDirectory(directory)
   checkPrivate(directory, statSync(directory))
+
   const body = Buffer.concat([...collect()].flatMap(([key, data]) => [u32(key), u32(data.length), data]))
-  const aside = `${path}-${process.pid}`
+  const temporary = `${path}-${process.pid}`
   try {
-    await promises.writeFile(aside, [u32(crc32(body)), body], { mode: 0o600, flag: 'wx' })
-    await promises.rename(aside, path)
+    await promises.writeFile(temporary, [u32(crc32(body)), body], { mode: 0o600, flag: 'wx' })
+    await promises.rename(temporary, path)
   } finally {
-    await promises.rm(aside, { force: true })
+    await promises.rm(temporary, { force: true })
   }
+
+  // Remove the cache files that have not been written for a week.
   for (const name of await promises.readdir(directory)) {
     const file = join(directory, name)
     if (/^code-[\da-f-]+$/.test(name) && (await promises.stat(file)).mtimeMs < Date.now() - keptMs)
@@ -74,6 +87,7 @@ export async function writeCacheFile(path: string, collect: () => CompiledCode):
 /** Under sudo, the home directory may be that of another user, who could not use a `.cache` that belongs to root. */
 function createOwnDirectory(path: string): void {
   if (statSync(path, { throwIfNoEntry: false }) !== undefined) return
+
   const parent = dirname(path)
   const { uid } = statSync(parent, { throwIfNoEntry: false }) ?? statSync(dirname(parent))
   if (uid !== process.geteuid?.()) throw new Error(`${parent} belongs to another user`)

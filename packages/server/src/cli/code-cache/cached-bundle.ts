@@ -8,7 +8,8 @@ import { readCacheFile, writeCacheFile, type CompiledCode } from './cache-file.t
 
 /**
  * Loads the bundle's files with the bytecode that an earlier start has saved. Unlike Node's own compile cache, this one
- * is saved after the code has run, so it includes the functions that V8 compiles at their first call.
+ * is saved after the code has run, so it includes the functions that V8 compiles at their first call. cached-main.ts
+ * loads the command through it, and `synod start` calls `save`.
  */
 export class CachedBundle {
   /** The bundle from which this process runs, if it uses the cache. */
@@ -21,7 +22,7 @@ export class CachedBundle {
   private readonly scripts = new Map<number, Script>()
   private code: CompiledCode = new Map()
   /** Why the cache must be written again, if it must. */
-  private miss: string | undefined
+  private missReason: string | undefined
 
   constructor(folder: string, cacheFile: string) {
     this.folder = folder
@@ -30,16 +31,18 @@ export class CachedBundle {
     try {
       this.code = readCacheFile(cacheFile)
     } catch (error) {
-      this.miss = String(error)
+      this.missReason = String(error)
     }
   }
 
   /** Takes the place of `require`. */
   readonly load = (name: string): unknown => {
     if (!name.startsWith('./')) return this.require(name)
-    // Node.js has loaded this module and its imports, which must not run twice.
+
+    // A module must not run twice, whether this class or Node.js has loaded it.
     const known = this.modules.get(name) ?? this.require.cache[join(this.folder, name)]
     if (known !== undefined) return known.exports
+
     const filename = join(this.folder, name)
     const run = this.compile(filename).runInThisContext() as (...values: unknown[]) => void
     const module = { exports: {} }
@@ -55,27 +58,30 @@ export class CachedBundle {
 
   private compile(filename: string): Script {
     const source = readFileSync(filename)
-    // V8 compares only the length of the source.
+    // V8 checks only the length of the source against cached code, so the key must cover its contents.
     const key = crc32(source)
     const wrapped = `(function (exports, require, module, __filename, __dirname) {${source.toString()}\n})`
     const script = new Script(wrapped, { filename, cachedData: this.code.get(key) })
-    if (script.cachedDataRejected !== false) this.miss ??= `it had no code for ${filename}`
+
+    if (script.cachedDataRejected !== false) this.missReason ??= `it had no code for ${filename}`
     this.scripts.set(key, script)
     return script
   }
 
   /**
-   * Saves the code that has run so far, unless the cache had every file. V8's flags must be as they were at startup, and
-   * may change as soon as this returns. A failure only makes the next start slower.
+   * Saves the code that has run so far, unless the cache had every file. V8's flags must be as they were at startup,
+   * and may change as soon as this returns. A failure only makes the next start slower.
    */
   async save(log: Pick<Logger, 'debug'>): Promise<void> {
-    const { cacheFile: file, miss: reason } = this
+    const { cacheFile: file, missReason: reason } = this
     const scripts = [...this.scripts]
     this.scripts.clear()
     this.code = new Map()
     if (reason === undefined) return log.debug('started from the code cache', { file })
+
     try {
-      await writeCacheFile(file, () => new Map(scripts.map(([key, script]) => [key, script.createCachedData()])))
+      const collect = (): CompiledCode => new Map(scripts.map(([key, script]) => [key, script.createCachedData()]))
+      await writeCacheFile(file, collect)
       log.debug('saved the code cache', { file, reason })
     } catch (error) {
       log.debug('cannot update the code cache', { file, error })

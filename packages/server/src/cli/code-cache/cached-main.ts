@@ -3,11 +3,14 @@ import { hasFileModes } from '../../base/file-modes.ts'
 import { cacheFileFor } from './cache-file.ts'
 import { CachedBundle } from './cached-bundle.ts'
 
-// Runs the bundled command with a code cache. Only Node's own loader applies source maps.
+// Runs the bundled command with a code cache where that is possible, and with Node's own loader otherwise.
 
 const folder = import.meta.dirname
 const isNode = process.versions['bun'] === undefined && process.versions['deno'] === undefined
-const file = isNode && hasFileModes() && !process.sourceMapsEnabled ? cacheFileFor(folder, process.env) : undefined
+// Only Node's own loader applies source maps.
+const canCache = isNode && hasFileModes() && !process.sourceMapsEnabled
+const file = canCache ? cacheFileFor(folder, process.env) : undefined
 if (file !== undefined) CachedBundle.running = new CachedBundle(folder, file)
+
 const load = CachedBundle.running?.load ?? createRequire(import.meta.url)
 load('./main.cjs')

@@ -36,6 +36,7 @@ export interface DevOptions {
   readonly adversary?: string
   /** Warnings about etcd settings that have no effect in Synod. */
   readonly ignored?: readonly string[]
+  /** Errors about etcd's environment variables. */
   readonly unread?: readonly string[]
   /** The settings that all members share, under their camelCase names. */
   readonly [shared: string]: string | number | boolean | readonly string[] | undefined
@@ -48,29 +49,33 @@ const defaultPort = 2379
 const stopTimeoutMs = 10_000
 
 /**
- * Runs several members on this machine, each in its own process. This process only starts them, reports events and
- * forwards stop signals. A member that dies is not restarted, because users kill members to see how the others react.
- * The command to restart it is printed instead.
+ * `synod cluster dev`: runs several members on this machine, each in its own process. This process only starts them,
+ * reports events and forwards stop signals. A member that dies is not restarted, because users kill members to see how
+ * the others react. The command to restart it is printed instead.
  */
 export async function clusterDev(options: DevOptions, environment: Environment): Promise<number> {
   checkDataDir(options.dataDir)
-  refuseOthers(environment)
+  rejectPerMemberVariables(environment)
   const [unread] = options.unread ?? []
   if (unread !== undefined) throw new UsageError(unread)
+
   const { nodes, basePort, engine } = options
   const { initialMembers, isByzantine } = faultModels[engine]
   const tls = isYes(options.tls)
   const dataDir = resolve(options.dataDir)
   if (nodes < initialMembers.min)
     throw new UsageError('--engine pbft needs at least four members to tolerate one Byzantine fault: add --nodes 4')
-  const liars = liarsIn(options)
+  const adversaries = adversariesIn(options)
+
   const shape = { nodes, basePort, tls, engine }
   claimDirectory(dataDir, shape)
-  const made = tls || isByzantine ? await devCertificates(dataDir, nodes) : undefined
-  const signing = isByzantine ? made : undefined
-  const cluster = new DevCluster(options, tls ? made : undefined, signing, liars)
+  const certificates = tls || isByzantine ? await devCertificates(dataDir, nodes) : undefined
+  const signing = isByzantine ? certificates : undefined
+
+  const cluster = new DevCluster(options, tls ? certificates : undefined, signing, adversaries)
   try {
-    const [equivocator] = [...liars].find(([, attack]) => attack === 'equivocate') ?? []
+    // Record an equivocating member in the directory, because its cluster cannot be restarted.
+    const [equivocator] = [...adversaries].find(([, attack]) => attack === 'equivocate') ?? []
     return await cluster.run(() => {
       if (equivocator !== undefined) writeShape(dataDir, { ...shape, equivocator })
     })
@@ -80,14 +85,15 @@ export async function clusterDev(options: DevOptions, environment: Environment):
 }
 
 /** The Byzantine members and their attacks. */
-function liarsIn({ adversary, nodes, engine }: DevOptions): ReadonlyMap<string, Attack> {
-  const liars = new Map<string, Attack>()
-  if (adversary === undefined) return liars
+function adversariesIn({ adversary, nodes, engine }: DevOptions): ReadonlyMap<string, Attack> {
+  const adversaries = new Map<string, Attack>()
+  if (adversary === undefined) return adversaries
   if (!faultModels[engine].isByzantine)
     throw new UsageError('--adversary needs --engine pbft: the other engines do not tolerate Byzantine faults')
+
   for (const part of adversary.split(',')) {
     const [name = '', text] = part.trim().split(/=(.*)/s)
-    const attack = attacks.find((one) => one === text)
+    const attack = attacks.find((known) => known === text)
     const isMember = /^m[1-9]\d?$/.test(name) && Number(name.slice(1)) <= nodes
     if (attack !== undefined && !isMember)
       throw new UsageError(`--adversary ${JSON.stringify(part)}: the members are m1 to m${nodes}`)
@@ -95,20 +101,21 @@ function liarsIn({ adversary, nodes, engine }: DevOptions): ReadonlyMap<string, 
       throw new UsageError(
         `--adversary ${JSON.stringify(part)}: expected a member and an attack, such as m2=equivocate. The attacks are ${attacks.join(', ')}`,
       )
-    if (liars.has(name)) throw new UsageError(`--adversary names ${name} twice`)
-    liars.set(name, attack)
+    if (adversaries.has(name)) throw new UsageError(`--adversary names ${name} twice`)
+    adversaries.set(name, attack)
   }
-  return liars
+  return adversaries
 }
 
 type Environment = Readonly<Record<string, string | undefined>>
 
 /** Rejects environment variables for settings that must differ between members. */
-function refuseOthers(environment: Environment): void {
-  const ours = new Set(['--data-dir', ...sharedSettings.map(({ flag }) => flag)])
+function rejectPerMemberVariables(environment: Environment): void {
+  const allowed = new Set(['--data-dir', ...sharedSettings.map(({ flag }) => flag)])
   for (const { flag } of startSettings) {
     const name = environmentName(flag)
-    if (ours.has(flag) || (environment[name] ?? '') === '' || yesOrNo(environment[name] ?? '') === false) continue
+    const value = environment[name] ?? ''
+    if (allowed.has(flag) || value === '' || yesOrNo(value) === false) continue
     throw new UsageError(`${name} is set, but cluster dev gives each member its own ${flag}: unset it`)
   }
 }
@@ -116,7 +123,8 @@ function refuseOthers(environment: Environment): void {
 /** The shared settings that differ from a member's defaults. */
 function sharedFlags(options: DevOptions): string[] {
   return sharedSettings.flatMap(({ flag, fallback }) => {
-    const value = options[flag.slice(2).replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase())]
+    const camelCaseName = flag.slice('--'.length).replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase())
+    const value = options[camelCaseName]
     return value === undefined || value === fallback ? [] : [`${flag}=${String(value)}`]
   })
 }
@@ -127,6 +135,7 @@ interface DevMember {
   readonly client: Address
 }
 
+/** Supervises the members' processes, polls them for the leader, and prints what happens. */
 class DevCluster {
   private readonly options: DevOptions
   private readonly certificates: DevCertificates | undefined
@@ -136,15 +145,17 @@ class DevCluster {
   /** Resolves with the exit code. */
   private readonly stop: Resolvers<number> = withResolvers()
   private stopping = false
+  /** Whether the cluster has become ready and its summary has been printed. */
   private summarized = false
-  private readonly unlisten: () => void
+  private readonly removeSignalHandlers: () => void
+  /** The file descriptor of cluster.log. */
   private readonly log: number
 
   constructor(
     options: DevOptions,
     certificates: DevCertificates | undefined,
     signing: Pick<DevCertificates, 'signingFlagsOf'> | undefined,
-    liars: ReadonlyMap<string, Attack>,
+    adversaries: ReadonlyMap<string, Attack>,
   ) {
     this.options = options
     this.certificates = certificates
@@ -152,19 +163,21 @@ class DevCluster {
     const { nodes, basePort } = options
     const dataDir = resolve(options.dataDir)
     this.log = openLog(dataDir, 'cluster.log')
-    this.unlisten = onStopSignals(
-      () => this.signalled(),
+    this.removeSignalHandlers = onStopSignals(
+      () => this.onStopSignal(),
       () => this.stopAtOnce(),
       serverStopSignals(),
     )
-    const first = Array.from({ length: nodes }, (_, i) => ({
+
+    const initial = Array.from({ length: nodes }, (_, i) => ({
       name: `m${i + 1}`,
       peerUrl: `${this.scheme}://127.0.0.1:${basePort + 1 + 2 * i}`,
     }))
-    const initialCluster = first.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
+    const initialCluster = initial.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
     const token = 'synod-cluster-dev'
-    const ids = new Map(identify(first, token).members.map(({ name, id }) => [name, id]))
-    this.members = first.map(({ name }, i) => {
+    const ids = new Map(identify(initial, token).members.map(({ name, id }) => [name, id]))
+
+    this.members = initial.map(({ name }, i) => {
       const client = parseAddress(`${this.scheme}://127.0.0.1:${basePort + 2 * i}`, '--base-port')
       const flags = [
         `--name=${name}`,
@@ -176,12 +189,14 @@ class DevCluster {
         ...(signing?.signingFlagsOf(name) ?? []),
         ...sharedFlags(options),
       ]
-      const attack = liars.get(name)
+
+      const attack = adversaries.get(name)
       if (attack !== undefined) this.print(`${styleText('red', 'UNSAFE')}: ${name} is Byzantine (${attack})`)
       const watcher = {
-        problem: (line: string, level: number) => this.problem(name, line, level),
-        exited: (how: string) => void this.exited(name, how, flags),
+        problem: (line: string, level: number) => this.onProblem(name, line, level),
+        exited: (how: string) => void this.onExit(name, how, flags),
       }
+
       const command = attack === undefined ? ['start'] : ['cluster', 'adversary', `--attack=${attack}`]
       const process = new MemberProcess(name, flags, openLog(dataDir, `${name}.log`), watcher, command)
       return { process, id: ids.get(name) ?? 0n, client }
@@ -196,8 +211,10 @@ class DevCluster {
       `starting ${this.options.nodes} member${this.options.nodes === 1 ? '' : 's'}, data in ${this.options.dataDir}`,
     )
     for (const text of this.options.ignored ?? []) this.print(text)
+
     for (const member of this.members) member.process.start()
-    void this.watch(onReady)
+    void this.watchLeader(onReady)
+
     const exitCode = await this.stop.promise
     await this.stopAll()
     return exitCode
@@ -208,7 +225,7 @@ class DevCluster {
     process.exit(exitCodes.failed)
   }
 
-  private signalled(): void {
+  private onStopSignal(): void {
     this.print('stopping: transferring leadership and finishing requests in progress (Ctrl-C again stops at once)')
     this.stop.resolve(exitCodes.ok)
   }
@@ -216,18 +233,20 @@ class DevCluster {
   private async stopAll(): Promise<void> {
     this.stopping = true
     for (const { process } of this.members) process.terminate()
+
     const stopTimeout = new AbortController()
-    const all = Promise.all(this.members.map(async ({ process }) => process.ended))
+    const allEnded = Promise.all(this.members.map(async ({ process }) => process.ended))
     const timeout = sleep(stopTimeoutMs, 'late', { signal: stopTimeout.signal }).catch(() => 'done')
-    if ((await Promise.race([all, timeout])) === 'late') {
+    const outcome = await Promise.race([allEnded, timeout])
+    if (outcome === 'late') {
       for (const { process } of this.members) process.kill()
-      await all
+      await allEnded
     }
     stopTimeout.abort()
   }
 
   /** Members cannot reach each other while they start or stop, so warnings from then go only to their logs. */
-  private problem(name: string, line: string, level: number): void {
+  private onProblem(name: string, line: string, level: number): void {
     const settled = this.summarized && !this.stopping
     if (settled || level >= severity.error) this.print(`${styleText('bold', name)} ${line}`)
 
@@ -236,38 +255,47 @@ class DevCluster {
       this.print('To use other ports, run: synod cluster dev --base-port PORT --data-dir NEW_DIRECTORY')
   }
 
-  private async exited(name: string, how: string, flags: readonly string[]): Promise<void> {
+  /** Explains why a member's process has exited, and what the user can do. */
+  private async onExit(name: string, how: string, flags: readonly string[]): Promise<void> {
     if (this.stopping) return
+
     const ended = this.members.find(({ process }) => process.name === name)?.process
     if (ended?.gone === 'removed') {
       this.members = this.members.filter(({ process }) => process.name !== name)
       this.print(`${styleText('bold', name)} was removed from the cluster and has exited`)
-      return this.stopIfAlone(await this.askAll())
+      this.stopIfAlone(await this.askAll())
+      return
     }
     if (ended?.gone === 'lost-disk') {
       this.printLostDisk(name)
-      return this.stopIfAlone(await this.askAll())
+      this.stopIfAlone(await this.askAll())
+      return
     }
     if (ended?.ready !== true) {
       this.print(
         `${styleText('red', `${name} ${how} before it was ready`)}; its log is ${join(this.options.dataDir, `${name}.log`)}`,
       )
-      return this.stop.resolve(exitCodes.failed)
+      this.stop.resolve(exitCodes.failed)
+      return
     }
+
     // Count responding members, not child processes: the user may have restarted one with the command printed here.
-    const found = await this.askAll()
+    const reports = await this.askAll()
     if (this.stopping) return
     const starting = this.members.filter(({ process }) => process.running && !process.ready)
-    const running = new Set([...found.flatMap((one) => one?.id ?? []), ...starting.map(({ id }) => id)]).size
+
+    const respondingIds = reports.flatMap((report) => report?.id ?? [])
+    const running = new Set([...respondingIds, ...starting.map(({ id }) => id)]).size
     const { quorum, terms } = faultModels[this.options.engine]
     const needed = quorum(this.members.length)
     const consequence =
       running >= needed
         ? 'the others continue'
         : `no ${terms.quorum} is left: ${needed} of ${this.members.length} are needed`
+
     this.print(`${styleText('red', `${name} ${how}`)}: ${consequence}. It is not restarted automatically. To start it:`)
     this.print(`  ${invocation()} start ${flags.map(quoted).join(' ')}`)
-    this.stopIfAlone(found)
+    this.stopIfAlone(reports)
   }
 
   /**
@@ -278,37 +306,42 @@ class DevCluster {
     const { nodes, basePort, dataDir, engine } = this.options
     const cause = `${join(dataDir, name)} is empty or was replaced, so the other members will not let it rejoin`
     const what = styleText('red', `${name} has lost its disk and has exited`)
-    if (faultModels[engine].isByzantine) return this.print(`${what}: ${cause}. They continue without it`)
+    if (faultModels[engine].isByzantine) {
+      this.print(`${what}: ${cause}. They continue without it`)
+      return
+    }
+
     const lost = this.members.find(({ process }) => process.name === name)
     const endpoints = `--endpoints ${this.endpoints()}${this.certificates?.clientFlags ?? ''}`
-    const another = `m${nodes + 1}`
+    const replacement = `m${nodes + 1}`
     this.print(`${what}: ${cause}. Remove it, and add another member in its place:`)
     this.print(`  ${invocation()} member remove ${hexadecimal(lost?.id ?? 0n)} ${endpoints}`)
     this.print(
-      `  ${invocation()} member add ${another} --peer-urls ${this.scheme}://127.0.0.1:${basePort + 2 * nodes + 1} ${endpoints}`,
+      `  ${invocation()} member add ${replacement} --peer-urls ${this.scheme}://127.0.0.1:${basePort + 2 * nodes + 1} ${endpoints}`,
     )
   }
 
   /** Prints the leader initially and whenever it changes. */
-  private async watch(onReady: () => void): Promise<void> {
-    let leader: bigint | undefined
+  private async watchLeader(onReady: () => void): Promise<void> {
+    let previousLeader: bigint | undefined
     while (!this.stopping) {
-      const found = await this.askAll()
-      this.stopIfAlone(found)
-      const seen = leaderOf(found)
-      const name = seen === undefined ? undefined : this.nameOf(seen)
+      const reports = await this.askAll()
+      this.stopIfAlone(reports)
+      const leader = leaderOf(reports)
+      const name = leader === undefined ? undefined : this.nameOf(leader)
+
       const ready = this.expected.every(({ process }) => process.ready)
-      if (!this.summarized && ready && name !== undefined && found.every((status) => isServedBy(status, seen))) {
+      if (!this.summarized && ready && name !== undefined && reports.every((status) => isServedBy(status, leader))) {
         this.summarized = true
         onReady()
         this.summarize(name)
-      } else if (this.summarized && seen !== leader && !this.stopping) {
+      } else if (this.summarized && leader !== previousLeader && !this.stopping) {
         const { role } = this
         this.print(
           name === undefined ? styleText('yellow', `no ${role}`) : `${styleText('green', name)} is the ${role}`,
         )
       }
-      leader = seen
+      previousLeader = leader
       await sleep(this.summarized ? 1000 : 100)
     }
   }
@@ -337,9 +370,9 @@ class DevCluster {
   }
 
   /** Stops when no member is left, neither a child process nor one that the user restarted. */
-  private stopIfAlone(found: readonly (MemberReport | undefined)[]): void {
-    const answers = found.some((status) => status !== undefined)
-    if (!answers && !this.members.some(({ process }) => process.running)) this.stop.resolve(exitCodes.failed)
+  private stopIfAlone(reports: readonly (MemberReport | undefined)[]): void {
+    const anyResponds = reports.some((report) => report !== undefined)
+    if (!anyResponds && !this.members.some(({ process }) => process.running)) this.stop.resolve(exitCodes.failed)
   }
 
   private async ask(member: DevMember): Promise<MemberReport | undefined> {
@@ -358,22 +391,26 @@ class DevCluster {
     ])
     const endpoints = this.endpoints()
     this.print(`\n${table(rows)}\n`)
-    const [one] = this.expected
-    if (one !== undefined && this.options['console'] !== 'off') this.print(`Web console: ${one.client.url}/console/\n`)
+
+    const [firstMember] = this.expected
+    if (firstMember !== undefined && this.options['console'] !== 'off')
+      this.print(`Web console: ${firstMember.client.url}/console/\n`)
     this.print('Try, in another terminal:')
     this.print(`  ${exportCommand('SYNOD_ENDPOINTS', endpoints)}`)
     for (const line of this.certificates?.exports ?? []) this.print(`  ${line}`)
+
     const tls = this.certificates !== undefined
-    const first = this.options.basePort === defaultPort ? '' : ` --endpoints 127.0.0.1:${this.options.basePort}`
-    this.print(`  ${invocation()} put greeting hello${first}`)
-    this.print(`  ${invocation()} get greeting${first}`)
+    const endpointsFlag = this.options.basePort === defaultPort ? '' : ` --endpoints 127.0.0.1:${this.options.basePort}`
+    this.print(`  ${invocation()} put greeting hello${endpointsFlag}`)
+    this.print(`  ${invocation()} get greeting${endpointsFlag}`)
     this.print(`  ${invocation()} status --endpoints ${endpoints}`)
-    const etcd = tls
+
+    const etcdctlEndpoints = tls
       ? `${this.expected.map(({ client }) => client.url).join(',')}${this.certificates?.clientFlags}`
       : endpoints
     // Only etcdctl before 3.4 needs the variable, and cmd.exe cannot set one for a single command.
     const etcdctl = isForCmd() ? 'etcdctl' : 'ETCDCTL_API=3 etcdctl'
-    this.print(`  ${etcdctl} --endpoints ${etcd} get greeting`)
+    this.print(`  ${etcdctl} --endpoints ${etcdctlEndpoints} get greeting`)
     this.print(`Logs are in ${join(this.options.dataDir, '*.log')}. Ctrl-C stops the cluster; its data stays.\n`)
   }
 
@@ -384,21 +421,22 @@ class DevCluster {
   }
 
   close(): void {
-    this.unlisten()
+    this.removeSignalHandlers()
     closeSync(this.log)
     reader.needed = true
   }
 }
 
-function isServedBy(status: MemberReport | undefined, leader: bigint | undefined): boolean {
-  return status !== undefined && (status.leader === leader || status.serves)
+function isServedBy(report: MemberReport | undefined, leader: bigint | undefined): boolean {
+  return report !== undefined && (report.leader === leader || report.serves)
 }
 
 /** The leader named by the member with the highest term. */
-function leaderOf(found: readonly (MemberReport | undefined)[]): bigint | undefined {
+function leaderOf(reports: readonly (MemberReport | undefined)[]): bigint | undefined {
   let best: MemberReport | undefined
-  for (const status of found) {
-    if (status !== undefined && status.leader !== 0n && (best === undefined || status.term > best.term)) best = status
+  for (const report of reports) {
+    if (report === undefined || report.leader === 0n) continue
+    if (best === undefined || report.term > best.term) best = report
   }
   return best?.leader
 }

@@ -26,8 +26,13 @@ export async function devCertificates(dataDir: string, nodes: number): Promise<D
     const members = new Map(missing.map((name) => [name, ['127.0.0.1', 'localhost']]))
     createCertificates({ directory, members, clients: [], days: 365, authorityDays: 3650, renew: false })
   }
-  const place = join(directory, 'clients', 'client')
-  const client = { cacert: join(place, 'ca.crt'), cert: join(place, 'client.crt'), key: join(place, 'client.key') }
+
+  const clientFolder = join(directory, 'clients', 'client')
+  const client = {
+    cacert: join(clientFolder, 'ca.crt'),
+    cert: join(clientFolder, 'client.crt'),
+    key: join(clientFolder, 'client.key'),
+  }
   return {
     flagsOf: (member) => certificateFlags(join(directory, 'members', member)).map(asArgument),
     signingFlagsOf: (member) => signingFlags(join(directory, 'members', member)).map(asArgument),

@@ -19,7 +19,7 @@ export interface MemberWatcher {
 /** Levels of the log. */
 export const severity = { warning: 40, error: 50 } as const
 
-/** One member in its own process. Its log goes to a file, and problems also to the watcher. */
+/** One member of `synod cluster dev`, in its own process. Its log goes to a file, and problems also to the watcher. */
 export class MemberProcess {
   readonly name: string
   /** The member has reported that it serves. */
@@ -64,8 +64,10 @@ export class MemberProcess {
   }
 
   start(): void {
+    // Run the same program as this process. The member gets all its settings as flags, and none from the environment.
     const program = isExecutable() ? [] : [...process.execArgv, process.argv[1] ?? '']
     const environment = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(SYNOD|ETCD)_/.test(name)))
+
     // The child has its own process group, so Ctrl-C reaches only this process, which stops the members gracefully. The
     // IPC channel closes when this process exits, so a member never outlives its terminal.
     const child = spawn(process.execPath, [...program, ...this.command, ...this.flags, '--log-format', 'json'], {
@@ -76,7 +78,7 @@ export class MemberProcess {
       env: { ...environment, NODE_DISABLE_COMPILE_CACHE: '1' },
     })
     this.child = child
-    const { log } = this
+
     if (child.stderr !== null) {
       createInterface({ input: child.stderr }).on('line', (line) => {
         this.record(line)
@@ -85,6 +87,7 @@ export class MemberProcess {
         if (level >= severity.warning) this.watcher.problem(readableLine(line) ?? printable(line), level)
       })
     }
+
     child.on('message', (message) => {
       if (message === 'serving') this.ready = true
       if (message === 'removed' || message === 'lost-disk') this.gone = message
@@ -92,7 +95,7 @@ export class MemberProcess {
     child.on('error', (error) => this.watcher.problem(`cannot be started: ${error.message}`, severity.error))
     child.on('close', (code, signal) => {
       this.hasEnded = true
-      closeSync(log)
+      closeSync(this.log)
       this.end.resolve()
       this.watcher.exited(signal === null ? `exited with code ${code ?? '?'}` : `was killed by ${signal}`)
     })

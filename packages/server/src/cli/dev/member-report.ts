@@ -23,7 +23,10 @@ type Tls = DevCertificates['client'] | undefined
 const timeoutMs = 1000
 const needsLogin = /user name is empty|permission denied/
 
-/** Returns undefined if the member is down or not ready yet. If its process exits, it reports the reason itself. */
+/**
+ * Asks a member for its status, as `cluster dev` does to follow the leader. Returns undefined if the member is down or
+ * not ready yet. That is no error here, because a process that exits is reported separately.
+ */
 export async function reportOf(address: Address, tls: Tls): Promise<MemberReport | undefined> {
   const client = new Client({ endpoints: address.url, commandTimeout: `${timeoutMs}ms`, ...tls })
   try {
@@ -32,28 +35,31 @@ export async function reportOf(address: Address, tls: Tls): Promise<MemberReport
   } catch (error) {
     if (!(error instanceof GrpcError)) throw error
     if (!needsLogin.test(error.message)) return undefined
+
     // With authentication enabled, the status needs a user, but the metrics do not.
-    return await metricsOf(address, tls).then(reportIn, () => undefined)
+    return await fetchMetrics(address, tls).then(reportFromMetrics, () => undefined)
   } finally {
     client.close()
   }
 }
 
-async function metricsOf({ url }: Address, tls: Tls): Promise<string> {
+async function fetchMetrics({ url }: Address, tls: Tls): Promise<string> {
   const { get } = tls === undefined ? await import('node:http') : await import('node:https')
   const files = tls && { ca: readFileSync(tls.cacert), cert: readFileSync(tls.cert), key: readFileSync(tls.key) }
   const options = { agent: false, signal: AbortSignal.timeout(timeoutMs), ...files }
+
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     get(`${url}/metrics`, options, resolve).on('error', reject)
   })
   return text(response)
 }
 
-function reportIn(metrics: string): MemberReport | undefined {
-  const [, hexadecimal] = /^etcd_server_id\{server_id="([\da-f]+)"\}/m.exec(metrics) ?? []
+function reportFromMetrics(metrics: string): MemberReport | undefined {
+  const [, hexId] = /^etcd_server_id\{server_id="([\da-f]+)"\}/m.exec(metrics) ?? []
   const [, term] = /^synod_term (\d+)$/m.exec(metrics) ?? []
-  if (hexadecimal === undefined || term === undefined) return undefined
-  const id = BigInt(`0x${hexadecimal}`)
+  if (hexId === undefined || term === undefined) return undefined
+
+  const id = BigInt(`0x${hexId}`)
   const leader = /^etcd_server_is_leader 1$/m.test(metrics) ? id : 0n
   return { id, term: Number(term), leader, serves: /^etcd_server_has_leader 1$/m.test(metrics) }
 }

@@ -1,3 +1,5 @@
+// The checks of `synod doctor` for TLS files: certificates, private keys and revocation lists.
+
 import type { X509Certificate } from 'node:crypto'
 import { statSync } from 'node:fs'
 import { certificatesIn } from 'synod/internal/runtime'
@@ -25,7 +27,8 @@ export function checkCertificates(flag: string, file: string, now: number): Find
   if (certificates.length === 0) {
     return [problem(check, `${file} contains no certificate`, 'specify a file with -----BEGIN CERTIFICATE-----')]
   }
-  return certificates.map((certificate) => judge(check, file, certificate, now))
+
+  return certificates.map((certificate) => checkValidity(check, file, certificate, now))
 }
 
 /** Reports which users can read a private key. Its contents are checked where it is used. */
@@ -38,6 +41,7 @@ export function checkKey(flag: string, file: string): Finding {
     return problem(check, `${file} cannot be accessed: ${messageOf(error)}`, 'specify a file that this user can read')
   }
   if (!hasFileModes()) return unknown(check, `the access control list of ${file} was not checked`)
+
   const permissions = `mode 0${(mode & 0o777).toString(8)}`
   if (!isOpenToAll({ mode })) return ok(check, `${file} is not world-readable (${permissions})`)
   const found = `${file} is accessible to all users (${permissions}): anyone who reads it can impersonate its owner`
@@ -47,6 +51,7 @@ export function checkKey(flag: string, file: string): Finding {
 /** A member starts with a revoked certificate, but peers with the same revocation list refuse it. */
 export function checkPeerRevocation(peers: TlsSettings | undefined): Finding[] {
   if (peers?.revocations === undefined) return []
+
   const advice = `replace the certificate, or correct ${peers.revocations.flag} ${peers.revocations.path}`
   const pairs = peers.outgoing === undefined ? [peers] : [peers, { ...peers, ...peers.outgoing }]
   return pairs.flatMap((settings) => {
@@ -57,19 +62,20 @@ export function checkPeerRevocation(peers: TlsSettings | undefined): Finding[] {
   })
 }
 
-function judge(check: string, file: string, certificate: X509Certificate, now: number): Finding {
+function checkValidity(check: string, file: string, certificate: X509Certificate, now: number): Finding {
   const from = Date.parse(certificate.validFrom)
   const to = Date.parse(certificate.validTo)
   const days = daysLeft(certificate, now)
   const names = certificate.subjectAltName ?? subjectText(certificate.subject)
-  const whose = `${file} (${names})`
+  const subject = `${file} (${names})`
   const renew = 'renew it; changed files are reloaded without a restart (docs/operate/tls.md)'
+
   if (now < from) {
-    const found = `${whose} is not valid before ${certificate.validFrom}`
+    const found = `${subject} is not valid before ${certificate.validFrom}`
     return problem(check, found, 'check the clock of this machine and of the one that issued the certificate')
   }
-  if (now > to) return problem(check, `${whose} expired on ${certificate.validTo}`, renew)
+  if (now > to) return problem(check, `${subject} expired on ${certificate.validTo}`, renew)
   if (expiresSoon(certificate, now))
-    return warning(check, `${whose} expires in ${days} days, on ${certificate.validTo}`, renew)
-  return ok(check, `${whose} is valid for ${days} days, until ${certificate.validTo}`)
+    return warning(check, `${subject} expires in ${days} days, on ${certificate.validTo}`, renew)
+  return ok(check, `${subject} is valid for ${days} days, until ${certificate.validTo}`)
 }

@@ -41,7 +41,7 @@ const lagProblem = 5000
  * The φ at which a peer is reported: about 600 ms of silence with the default heartbeat interval. Shorter silences are
  * normal on a busy machine, and still below the election timeout.
  */
-const suspicion = 100
+const silentPhi = 100
 
 /** A single shorter stall is common on a shared machine. */
 const slowSyncWarningMs = 500
@@ -55,28 +55,37 @@ export interface Answer extends MemberStatus {
   readonly ms: number
 }
 
-interface Account {
+/** A member that has returned its status. */
+interface Responder {
   readonly name: string
   readonly url: string
-  readonly said: StatusResponse
+  readonly response: StatusResponse
 }
 
-/** Checks a running cluster through the endpoints and all members that they list. Changes nothing. */
+/**
+ * The cluster checks of `synod doctor`. Asks the endpoints, and all other members that they list, for their status.
+ * Reports whether each can be reached, and then what their responses show together. Changes nothing.
+ */
 export async function checkCluster(options: ClientOptions): Promise<Finding[]> {
   return withLocalClient(options, async (client) => {
     const asked = await Promise.all(client.endpoints.map(async ({ url }) => ask(client, url)))
     const members = await knownMembers(client)
     if (members === undefined) return asked.flatMap(findingsWithoutMembers)
-    const urls = new Set(asked.map(({ url }) => url))
-    const heard = new Set(asked.flatMap(({ said }) => (said === undefined ? [] : [said.header.memberId])))
-    const others = members.flatMap(({ id, clientUrls: [url] }) =>
-      url === undefined || heard.has(id) || urls.has(url) || addressIn(url) === undefined ? [] : [url],
-    )
-    const answers = [...asked, ...(await Promise.all(others.map(async (url) => ask(client, url))))]
+
+    // Also ask the members that the endpoints do not cover.
+    const askedUrls = new Set(asked.map(({ url }) => url))
+    const respondedIds = new Set(asked.flatMap(({ response }) => response?.header.memberId ?? []))
+    const otherUrls = members.flatMap(({ id, clientUrls: [url] }) => {
+      if (url === undefined || respondedIds.has(id) || askedUrls.has(url)) return []
+      return addressIn(url) === undefined ? [] : [url]
+    })
+    const others = await Promise.all(otherUrls.map(async (url) => ask(client, url)))
+    const answers = [...asked, ...others]
+
     const isHeard = (url: string): boolean =>
       members.some(({ id, clientUrls }) => clientUrls.includes(url) && isHeardByPeers(id, answers))
     return [
-      ...answers.map((answer) => reachability(answer, isHeard(answer.url), members)),
+      ...answers.map((answer) => checkReachability(answer, isHeard(answer.url), members)),
       ...clusterFindings(answers, members),
     ]
   })
@@ -100,13 +109,14 @@ async function knownMembers(client: Client): Promise<readonly Member[] | undefin
 
 /** A member under repair may report its status, but refuse to list the members. Its problems still count. */
 function findingsWithoutMembers(answer: Answer): Finding[] {
-  const { url, said } = answer
-  const reported = said === undefined ? [] : complaints({ url, said }, [])
-  return [reachability(answer, false, []), ...reported]
+  const { url, response } = answer
+  const reported = response === undefined ? [] : checkReportedErrors({ url, response }, [])
+  return [checkReachability(answer, false, []), ...reported]
 }
 
-function reachability(
-  { url, ms, said, error = '', refuses }: Answer,
+/** `isHeard` says whether other members report that they hear from this one. */
+function checkReachability(
+  { url, ms, response, error = '', refuses }: Answer,
   isHeard: boolean,
   members: readonly Member[],
 ): Finding {
@@ -124,20 +134,26 @@ function reachability(
     const advice = 'check --user and the TLS flags of this command; the member does not need a restart'
     return problem(check, `the member is running, but refused the request: ${error}`, advice)
   }
-  if (said === undefined && isHeard) {
+  if (response === undefined && isHeard) {
     const found = `the member is running, since its peers hear from it, but cannot be reached from here: ${error}`
     return problem(check, found, 'check the network, and its --advertise-client-urls')
   }
-  if (said === undefined)
+  if (response === undefined)
     return problem(
       check,
       `no response: ${error}`,
       'check the endpoint and the network; if the member is stopped, start it',
     )
-  const { leader, isLearner, engine, header } = said
-  const role = isLearner ? 'learner' : leader === header.memberId ? 'leader' : leader === 0n ? 'no leader' : 'follower'
-  const what = engine === '' ? releaseOf(said) : `${releaseOf(said)}, engine ${engine}`
-  return ok(check, `member ${nameWithId(header.memberId, members)}, ${role}, ${what}, responded in ${ms.toFixed(1)} ms`)
+
+  const release = response.engine === '' ? releaseOf(response) : `${releaseOf(response)}, engine ${response.engine}`
+  const member = nameWithId(response.header.memberId, members)
+  return ok(check, `member ${member}, ${roleOf(response)}, ${release}, responded in ${ms.toFixed(1)} ms`)
+}
+
+function roleOf({ leader, isLearner, header }: StatusResponse): string {
+  if (isLearner) return 'learner'
+  if (leader === header.memberId) return 'leader'
+  return leader === 0n ? 'no leader' : 'follower'
 }
 
 /** In Synod's status, `version` is the version of etcd's API, which many releases share. */
@@ -148,37 +164,42 @@ function releaseOf({ engine, version, synodVersion }: StatusResponse): string {
 
 /** Derives findings from the responses of all members together. */
 export function clusterFindings(answers: readonly Answer[], members: readonly Member[]): Finding[] {
-  const accounts = answers.flatMap(({ url, said }) =>
-    said === undefined ? [] : [{ name: nameOf(said.header.memberId, members), url, said }],
+  const responders = answers.flatMap(({ url, response }) =>
+    response === undefined ? [] : [{ name: nameOf(response.header.memberId, members), url, response }],
   )
-  if (accounts.length === 0) return [unknown('cluster', 'not checked, because no member returned its status')]
-  const cluster = oneCluster(accounts)
+  if (responders.length === 0) return [unknown('cluster', 'not checked, because no member returned its status')]
+
+  const cluster = checkClusterIds(responders)
   if (cluster.status !== 'ok') return [cluster, unknown('quorum', 'not checked, because the clusters differ')]
+
   return [
     cluster,
-    agreement(accounts, members),
-    quorum(answers, members),
-    ...learners(members),
-    ...checkEqual('engine', accounts, ({ engine }) => engine),
-    ...checkEqual('version', accounts, releaseOf),
-    lag(accounts),
+    checkLeader(responders, members),
+    checkQuorum(answers, members),
+    ...checkLearners(members),
+    ...checkEqual('engine', responders, ({ engine }) => engine),
+    ...checkEqual('version', responders, releaseOf),
+    checkLag(responders),
     ...checkPlacement(
-      accounts.map(({ said }) => said),
+      responders.map(({ response }) => response),
       members,
     ),
-    ...accounts.map(quota),
-    ...accounts.flatMap(slowDisk),
-    ...accounts.flatMap(backups),
-    ...accounts.flatMap((account) => complaints(account, members)),
-    ...accounts.flatMap((account) => silences(account, members)),
+    ...responders.map(checkQuota),
+    ...responders.flatMap(checkSyncTimes),
+    ...responders.flatMap(checkBackups),
+    ...responders.flatMap((responder) => checkReportedErrors(responder, members)),
+    ...responders.flatMap((responder) => checkSilentPeers(responder, members)),
   ]
 }
 
-function oneCluster(accounts: readonly Account[]): Finding {
-  const idOf = ({ said }: Account): string => hexadecimal(said.header.clusterId)
-  const [first = '', ...others] = new Set(accounts.map(idOf))
+function checkClusterIds(responders: readonly Responder[]): Finding {
+  const idOf = ({ response }: Responder): string => hexadecimal(response.header.clusterId)
+  const [first = '', ...others] = new Set(responders.map(idOf))
   if (others.length === 0) return ok('cluster', `all responding members belong to cluster ${first}`)
-  const views = accounts.map((one) => `${one.url}: ${idOf(one)} at revision ${one.said.header.revision}`)
+
+  const views = responders.map(
+    (responder) => `${responder.url}: ${idOf(responder)} at revision ${responder.response.header.revision}`,
+  )
   return problem(
     'cluster',
     `the endpoints belong to different clusters: ${views.join('; ')}`,
@@ -188,12 +209,11 @@ function oneCluster(accounts: readonly Account[]): Finding {
   )
 }
 
-function agreement(accounts: readonly Account[], members: readonly Member[]): Finding {
-  const leaders = new Set(accounts.flatMap(({ said }) => (isServedAlone(said) ? [] : said.leader)))
-  const [first] = leaders
+function checkLeader(responders: readonly Responder[], members: readonly Member[]): Finding {
+  const leaders = new Set(responders.flatMap(({ response }) => (isServedAlone(response) ? [] : response.leader)))
   if (leaders.size > 1) {
-    const views = accounts
-      .map(({ name, said }) => `${name} follows ${nameOf(said.leader, members)} in term ${said.raftTerm}`)
+    const views = responders
+      .map(({ name, response }) => `${name} follows ${nameOf(response.leader, members)} in term ${response.raftTerm}`)
       .join('; ')
     return warning(
       'leader',
@@ -201,23 +221,26 @@ function agreement(accounts: readonly Account[], members: readonly Member[]): Fi
       'run this again; if it persists, check the network between them',
     )
   }
-  if (first === undefined)
+
+  const [leader] = leaders
+  if (leader === undefined)
     return warning(
       'leader',
       'these members are waiting for a new view, and are served by the others',
       'check all members',
     )
-  if (first === 0n) {
+  if (leader === 0n) {
     return problem(
       'leader',
       'there is no leader: writes fail',
       `see "quorum"; if enough members are running, check that they can reach each other's peer ports`,
     )
   }
-  const term = Math.max(...accounts.flatMap(({ said }) => (said.leader === first ? said.raftTerm : [])))
-  if (accounts.some(({ said }) => said.header.memberId === first))
-    return ok('leader', `${nameOf(first, members)} is the leader in term ${term}`)
-  const found = `the others follow ${nameOf(first, members)} in term ${term}, but it does not respond`
+
+  const term = Math.max(...responders.flatMap(({ response }) => (response.leader === leader ? response.raftTerm : [])))
+  if (responders.some(({ response }) => response.header.memberId === leader))
+    return ok('leader', `${nameOf(leader, members)} is the leader in term ${term}`)
+  const found = `the others follow ${nameOf(leader, members)} in term ${term}, but it does not respond`
   return warning('leader', found, 'run this again after a write; if that member is down, the others elect a new leader')
 }
 
@@ -232,15 +255,18 @@ function nameWithId(id: bigint, members: readonly Member[]): string {
 }
 
 /** Reports how many more members can fail before writes stop. */
-function quorum(answers: readonly Answer[], members: readonly Member[]): Finding {
+function checkQuorum(answers: readonly Answer[], members: readonly Member[]): Finding {
   const { voters, running, repairing, needed, isLost } = quorumOf(answers, members)
-  const faultModel = reportedFaultModel(answers.find(({ said }) => said !== undefined)?.said?.engine)
+  const faultModel = reportedFaultModel(answers.find(({ response }) => response !== undefined)?.response?.engine)
   const { tolerance = Infinity, reasons = [] } = reportedHealth(answers, members) ?? {}
-  // etcd and earlier releases send no health reports, so only their own status shows a repair.
+  // How many more voters may fail. etcd and earlier releases send no health reports, so only their own status shows a
+  // repair.
   const spare = Math.min(tolerance, running - repairing - needed)
+
   const why = reasons.length === 0 ? '' : ` (${reasons.join('; ')})`
   const damaged = repairing === 0 ? '' : ` (${repairing} cannot vote until repaired)`
   const found = `${running} of ${voters} voters are running${damaged}, ${needed} are needed`
+
   if (isLost) return problem('quorum', `${found}: writes fail`, lostQuorumAdvice)
   if (running < needed) {
     const seen = `only ${running} of ${voters} voters are reachable from here, but there is a leader, which needs ${needed}`
@@ -250,7 +276,8 @@ function quorum(answers: readonly Answer[], members: readonly Member[]): Finding
     const advice = repairing > 0 ? stalledRepairAdvice(faultModel) : unhealthyAdvice
     return problem('quorum', `${found}: writes fail, because too few can store them${why}`, advice)
   }
-  const survives = `${spare} more ${spare === 1 ? 'failure' : 'failures'} can be tolerated${why}`
+
+  const margin = `${spare} more ${spare === 1 ? 'failure' : 'failures'} can be tolerated${why}`
   if (voters === 1) {
     return warning(
       'quorum',
@@ -260,44 +287,44 @@ function quorum(answers: readonly Answer[], members: readonly Member[]): Finding
   }
   if (running < voters) {
     const replace = ', or replace them (docs/operate/membership.md#replace-a-member)'
-    return warning(
-      'quorum',
-      `${found}: ${survives}`,
-      `start the missing members${faultModel.isByzantine ? '' : replace}`,
-    )
+    return warning('quorum', `${found}: ${margin}`, `start the missing members${faultModel.isByzantine ? '' : replace}`)
   }
-  if (repairing > 0) return warning('quorum', `${found}: ${survives}`, 'stop no member until the repair is complete')
-  if (spare < voters - needed) return warning('quorum', `${found}: ${survives}`, unhealthyAdvice)
+  if (repairing > 0) return warning('quorum', `${found}: ${margin}`, 'stop no member until the repair is complete')
+  if (spare < voters - needed) return warning('quorum', `${found}: ${margin}`, unhealthyAdvice)
   if (voters % 2 === 0 && !faultModel.isByzantine) {
     const odd = `${voters} voters tolerate no more failures than ${voters - 1}`
-    return warning('quorum', `${found}: ${survives}; ${odd}`, 'add or remove one voter')
+    return warning('quorum', `${found}: ${margin}; ${odd}`, 'add or remove one voter')
   }
-  return ok('quorum', `${found}: ${survives}`)
+  return ok('quorum', `${found}: ${margin}`)
 }
 
-function learners(members: readonly Member[]): Finding[] {
-  return members
-    .filter(({ isLearner }) => isLearner)
-    .map(({ id, name }) =>
-      ok(
-        'learner',
-        `${nameOf(id, members)}${name === '' ? ' (not started yet)' : ''} does not vote yet: run synod member promote, unless it was added as a voter`,
-      ),
-    )
+function checkLearners(members: readonly Member[]): Finding[] {
+  const learners = members.filter(({ isLearner }) => isLearner)
+  return learners.map(({ id, name }) => {
+    const learner = `${nameOf(id, members)}${name === '' ? ' (not started yet)' : ''}`
+    return ok('learner', `${learner} does not vote yet: run synod member promote, unless it was added as a voter`)
+  })
 }
 
-function checkEqual(check: string, accounts: readonly Account[], of: (said: StatusResponse) => string): Finding[] {
-  const values = new Set(accounts.map(({ said }) => of(said)))
+/** Warns if a property that all members should share differs between them. */
+function checkEqual(
+  check: string,
+  responders: readonly Responder[],
+  propertyOf: (response: StatusResponse) => string,
+): Finding[] {
+  const values = new Set(responders.map(({ response }) => propertyOf(response)))
   if (values.size < 2) return []
-  const found = accounts.map(({ name, said }) => `${name}: ${of(said)}`).join('; ')
+
+  const found = responders.map(({ name, response }) => `${name}: ${propertyOf(response)}`).join('; ')
   return [warning(check, `the members differ: ${found}`, 'expected only during an upgrade: complete the upgrade')]
 }
 
-function lag(accounts: readonly Account[]): Finding {
+function checkLag(responders: readonly Responder[]): Finding {
   // A restored member has applied its snapshot before it reports any committed entry.
-  const newest = Math.max(...accounts.flatMap(({ said }) => [said.raftIndex, said.raftAppliedIndex]))
-  const behind = accounts.map(({ name, said }) => ({ name, entries: newest - said.raftAppliedIndex }))
+  const newest = Math.max(...responders.flatMap(({ response }) => [response.raftIndex, response.raftAppliedIndex]))
+  const behind = responders.map(({ name, response }) => ({ name, entries: newest - response.raftAppliedIndex }))
   const worst = behind.reduce((a, b) => (b.entries > a.entries ? b : a))
+
   const found = `${worst.name} has applied all but ${worst.entries} of ${newest} entries`
   const advice =
     "run this again; if the lag grows, the member's disk or network is too slow, or it is fetching a snapshot (see its log)"
@@ -306,10 +333,11 @@ function lag(accounts: readonly Account[]): Finding {
   return ok('lag', `no member is more than ${worst.entries} ${worst.entries === 1 ? 'entry' : 'entries'} behind`)
 }
 
-function quota({ url, said }: Account): Finding {
-  const { dbSize, dbSizeQuota } = said
+function checkQuota({ url, response }: Responder): Finding {
+  const { dbSize, dbSizeQuota } = response
   const check = `quota ${url}`
   if (dbSizeQuota === 0) return unknown(check, `${size(dbSize)} used; the member does not report its quota`)
+
   const share = dbSize / dbSizeQuota
   const found = `${size(dbSize)} of ${size(dbSizeQuota)} (${(share * 100).toFixed(0)} %)`
   const advice =
@@ -318,25 +346,30 @@ function quota({ url, said }: Account): Finding {
   return share >= 0.8 ? warning(check, found, advice) : ok(check, found)
 }
 
-function slowDisk({ name, url, said }: Account): Finding[] {
-  if (said.slowSyncMs < slowSyncWarningMs) return []
-  const found = `${name}'s recent syncs took up to ${said.slowSyncMs} ms, and each write waits for those of a quorum`
+function checkSyncTimes({ name, url, response }: Responder): Finding[] {
+  if (response.slowSyncMs < slowSyncWarningMs) return []
+
+  const found = `${name}'s recent syncs took up to ${response.slowSyncMs} ms, and each write waits for those of a quorum`
   const advice =
     'find out what else uses this disk, or move to a faster one (docs/concepts/failures.md#all-disks-are-slow)'
   return [warning(`disk ${url}`, found, advice)]
 }
 
-function backups({ name, url, said }: Account): Finding[] {
-  if (said.backups === '') return []
+function checkBackups({ name, url, response }: Responder): Finding[] {
+  if (response.backups === '') return []
+
   const check = `backups ${url}`
-  if (said.backups === 'ok') return [ok(check, `${name} saves scheduled backups, and reports no failure`)]
+  if (response.backups === 'ok') return [ok(check, `${name} saves scheduled backups, and reports no failure`)]
   const advice = "read the member's log, and check --backup-dir and --backup-command (docs/operate/backup.md)"
-  return [problem(check, `${name}'s scheduled backups are ${printable(said.backups)}`, advice)]
+  return [problem(check, `${name}'s scheduled backups are ${printable(response.backups)}`, advice)]
 }
 
 /** Alarms, and other problems that a member reports. */
-function complaints({ url, said }: Pick<Account, 'url' | 'said'>, members: readonly Member[]): Finding[] {
-  return said.errors.map((error) => {
+function checkReportedErrors(
+  { url, response }: Pick<Responder, 'url' | 'response'>,
+  members: readonly Member[],
+): Finding[] {
+  return response.errors.map((error) => {
     const check = `errors ${url}`
     if (error.includes('NOSPACE'))
       return problem(check, error, 'compact the history or delete keys; the alarm then clears by itself')
@@ -353,9 +386,9 @@ function complaints({ url, said }: Pick<Account, 'url' | 'said'>, members: reado
   })
 }
 
-function silences({ url, said }: Account, members: readonly Member[]): Finding[] {
-  return said.phis
-    .filter(({ phi }) => phi >= suspicion)
+function checkSilentPeers({ url, response }: Responder, members: readonly Member[]): Finding[] {
+  return response.phis
+    .filter(({ phi }) => phi >= silentPhi)
     .map(({ id, phi }) => {
       const found = `${nameOf(id, members)} is silent (φ ${phi.toFixed(0)})`
       return warning(`peers ${url}`, found, 'check that it is running, and that the peer ports are reachable')

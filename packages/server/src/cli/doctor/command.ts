@@ -23,30 +23,42 @@ export interface Asked {
   readonly cluster: boolean
 }
 
+/** The names of the options that are paths of certificates, and of private keys. */
+const certificateOptions = /^(?:cacert|cert|(?:peer)?(?:cert|trustedCa)File)$/i
+const keyOptions = /^(?:key|keyFile|peerKeyFile)$/
+
 /**
- * Runs all requested checks without changing anything. Exits with 1 if there is a problem. `complete` reads the
- * configuration file that etcd's settings name.
+ * `synod doctor`: runs all requested checks without changing anything. Exits with 1 if there is a problem. `complete`
+ * reads the configuration file that etcd's settings name.
  */
 export async function doctor(
   options: DoctorOptions,
   asked: Asked,
   complete: (command: Command) => Promise<void>,
 ): Promise<number> {
-  const { cacert, cert, key } = options
+  // With --etcd, the member's settings come from etcd's deployment. They are undefined if they cannot be resolved.
   const etcd = options.etcd === undefined ? undefined : { ...readEtcdDeployment(options.etcd), file: options.etcd }
-  const { findings, options: member } =
-    etcd === undefined
-      ? { findings: new Array<Finding>(), options }
-      : await checkEtcdSettings(etcd.file, etcd, complete)
+  const findings: Finding[] = []
+  let member: StartOptions | undefined = options
+  if (etcd !== undefined) {
+    const checked = await checkEtcdSettings(etcd.file, etcd, complete)
+    findings.push(...checked.findings)
+    member = checked.options
+  }
+
   if (member !== undefined && (asked.machine || etcd !== undefined))
     findings.push(...(await checkMachine(member, etcd)))
+
+  const { cacert, cert, key } = options
   const files = { ...member, cacert, cert, key }
-  const named = (options.certificates?.split(',') ?? []).map((file) => ['--certificates', file.trim()] as const)
-  for (const [flag, file] of [...filesOf(files, /^(?:cacert|cert|(?:peer)?(?:cert|trustedCa)File)$/i), ...named])
+  const additional = (options.certificates?.split(',') ?? []).map((file) => ['--certificates', file.trim()] as const)
+  for (const [flag, file] of [...filesOf(files, certificateOptions), ...additional])
     findings.push(...checkCertificates(flag, file, Date.now()))
-  for (const [flag, file] of filesOf(files, /^(?:key|keyFile|peerKeyFile)$/)) findings.push(checkKey(flag, file))
+  for (const [flag, file] of filesOf(files, keyOptions)) findings.push(checkKey(flag, file))
+
   if (asked.cluster) findings.push(...(await checkCluster(options)))
-  report(findings, options.json === true)
+
+  printFindings(findings, options.json === true)
   return findings.some(({ status }) => status === 'problem') ? exitCodes.failed : exitCodes.ok
 }
 
@@ -58,10 +70,15 @@ function filesOf(options: object, names: RegExp): [string, string][] {
   })
 }
 
-function report(findings: readonly Finding[], asJson: boolean): void {
+function printFindings(findings: readonly Finding[], asJson: boolean): void {
   const count = (status: Finding['status']): number => findings.filter((finding) => finding.status === status).length
-  const [problems, warnings] = [count('problem'), count('warning')]
-  if (asJson) return printJson({ problems, warnings, checks: findings })
+  const problems = count('problem')
+  const warnings = count('warning')
+  if (asJson) {
+    printJson({ problems, warnings, checks: findings })
+    return
+  }
+
   const width = findings.reduce((most, { check }) => Math.max(most, check.length), 0)
   for (const { status, check, found, advice } of findings) {
     printLine(`${status.padEnd(7)}  ${check.padEnd(width)}  ${found}${advice === undefined ? '' : ` -> ${advice}`}`)

@@ -1,3 +1,5 @@
+// The checks of `synod doctor` for a member's data directory. They only read, so the member may be running.
+
 import { readdirSync, readlinkSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { isError } from 'synod/internal/core'
@@ -13,26 +15,28 @@ import { checkStoredData } from './stored-data.ts'
 export interface DataDirectory {
   readonly path: string
   /** The directory itself, or its nearest existing ancestor. */
-  readonly standing: string
+  readonly nearestExisting: string
   readonly exists: boolean
   readonly usedBytes: number
   /** The ID of the process that uses the directory, if one can be found. */
   readonly owner: number | undefined
 }
 
-/** Throws the system error if the directory cannot be read. */
-export function lookAt(directory: string): DataDirectory {
+/** Collects the facts that the checks need. Throws the system error if the directory cannot be read. */
+export function inspectDirectory(directory: string): DataDirectory {
   const given = resolve(directory)
-  const exists = isThere(given)
+  const exists = pathExists(given)
   const path = exists ? realpathSync(given) : given
-  let standing = path
-  while (!isThere(standing)) standing = dirname(standing)
+
+  let nearestExisting = path
+  while (!pathExists(nearestExisting)) nearestExisting = dirname(nearestExisting)
+
   const files = exists ? readdirSync(path, { withFileTypes: true }).filter((entry) => entry.isFile()) : []
   const usedBytes = files.reduce((sum, { name }) => sum + sizeOf(join(path, name)), 0)
-  return { path, standing, exists, usedBytes, owner: exists ? runningOwner(path) : undefined }
+  return { path, nearestExisting, exists, usedBytes, owner: exists ? runningOwner(path) : undefined }
 }
 
-function isThere(path: string): boolean {
+function pathExists(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false }) !== undefined
 }
 
@@ -47,9 +51,10 @@ function sizeOf(path: string): number {
 function runningOwner(path: string): number | undefined {
   const pid = lockOwner(path)
   if (pid === undefined || !isAlive(pid)) return undefined
+
   try {
     const files = `/proc/${pid}/fd`
-    const open = readdirSync(files).map((descriptor) => target(join(files, descriptor)))
+    const open = readdirSync(files).map((descriptor) => linkTarget(join(files, descriptor)))
     // After a crash, the process ID may have been reused.
     return open.some((file) => file.startsWith(`${path}/`)) ? pid : undefined
   } catch {
@@ -61,6 +66,7 @@ function runningOwner(path: string): number | undefined {
 
 function isAlive(pid: number): boolean {
   try {
+    // Signal 0 only tests whether the process exists.
     return process.kill(pid, 0)
   } catch (error) {
     // The process exists, and belongs to another user.
@@ -68,8 +74,8 @@ function isAlive(pid: number): boolean {
   }
 }
 
-/** The descriptor may be closed by now. */
-function target(descriptor: string): string {
+/** Returns the path of an open file, or an empty string if its descriptor has been closed by now. */
+function linkTarget(descriptor: string): string {
   try {
     return readlinkSync(descriptor)
   } catch {
@@ -84,11 +90,16 @@ export function checkPermissions({ path, exists }: DataDirectory): Finding {
   const stats = statSync(path)
   if (!stats.isDirectory()) return problem(check, `${path} is not a directory`, 'specify a directory with --data-dir')
   if (!hasFileModes()) return unknown(check, `the access control list of ${path} was not checked`)
+
   const mode = (stats.mode & 0o777).toString(8).padStart(4, '0')
-  const me = process.getuid?.() ?? stats.uid
+  const user = process.getuid?.() ?? stats.uid
   const found = `${path} belongs to user ${stats.uid}, mode ${mode}`
-  if (me !== 0 && stats.uid !== me) {
-    return problem(check, `${found}, but this is user ${me}`, `run the member as its owner, or chown -R ${me} ${path}`)
+  if (user !== 0 && stats.uid !== user) {
+    return problem(
+      check,
+      `${found}, but this is user ${user}`,
+      `run the member as its owner, or chown -R ${user} ${path}`,
+    )
   }
   if ((stats.mode & 0o700) !== 0o700) return problem(check, found, `its owner cannot use it: chmod 0700 ${path}`)
   if (isOpenToOthers(stats)) return warning(check, `${found}: other users have access`, `chmod 0700 ${path}`)
@@ -100,10 +111,12 @@ export async function checkContents(directory: DataDirectory, engine: string): P
   if (!directory.exists) return []
   const unfinished = findUnfinishedRestore(directory.path)
   if (unfinished !== undefined) return [problem('identity', unfinished.found, unfinished.advice)]
+
   const files = new Directory(new ReadOnlyDisk(directory.path), nativeChecksum)
   const identity = await new Promise<Identity | Error | undefined>((done) => files.readIdentity(done))
   if (isError(identity)) return [problem('identity', identity.message, 'follow the advice in this message')]
   if (identity === undefined) return [withoutIdentity(directory.path)]
+
   const { cluster, self, protocol } = identity
   const found = `member ${self} of cluster ${cluster}, engine ${protocol}`
   const removed = await new Promise<{ readonly reason: string } | Error | undefined>((done) => files.readRemoved(done))
@@ -117,18 +130,19 @@ export async function checkContents(directory: DataDirectory, engine: string): P
       ),
     ]
   }
-  const other =
+
+  const identityFinding =
     protocol === engine
       ? ok('identity', found)
       : problem('identity', `${found}, not ${engine}`, `start it with --engine=${protocol}`)
   const etcdRun = findEtcdRun(directory.path)
   const leftovers = etcdRun === undefined ? [] : [warning('data', etcdRun.found, etcdRun.advice)]
-  return [other, ...leftovers, ...(await checkStoredData(directory, protocol))]
+  return [identityFinding, ...leftovers, ...(await checkStoredData(directory, protocol))]
 }
 
-/** The file `openings` is first written after `identity`. */
+/** A member first writes `openings` after `identity`, so a directory that has only the former has lost a file. */
 function withoutIdentity(path: string): Finding {
-  if (!isThere(join(path, 'openings')) || isThere(join(path, 'new-cluster')))
+  if (!pathExists(join(path, 'openings')) || pathExists(join(path, 'new-cluster')))
     return ok('identity', 'the directory holds no member data yet')
   const advice = 'restore that file from a copy, or remove the member and add it again with an empty directory'
   return problem('identity', 'the directory has data but no "identity" file', advice)

@@ -1,3 +1,5 @@
+// The checks of `synod doctor` for the disk of a data directory: sync latency and free space.
+
 import { closeSync, fdatasyncSync, fsyncSync, openSync, statfsSync, unlinkSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { messageOf } from '../../base/exit.ts'
@@ -12,7 +14,7 @@ const measureMs = 2000
 const guidanceMs = 10
 /** Space for two journal segments, plus the part of the journal that is kept after a snapshot. */
 const journalBytes = 512 * 1024 * 1024
-const almostNothing = 128 * 1024 * 1024
+const freeBytesMin = 128 * 1024 * 1024
 
 /** The duration of syncs on one disk, in milliseconds. */
 export interface SyncTimes {
@@ -32,6 +34,7 @@ export function measureSyncs(directory: string): SyncTimes {
   try {
     writeSync(descriptor, new Uint8Array(recordBytes * records))
     fsyncSync(descriptor)
+
     const record = new Uint8Array(recordBytes).fill(1)
     const until = performance.now() + measureMs
     for (let i = 0; i < records && performance.now() < until; i++) {
@@ -44,9 +47,10 @@ export function measureSyncs(directory: string): SyncTimes {
     closeSync(descriptor)
     unlinkSync(path)
   }
+
   times.sort((a, b) => a - b)
-  const at = (share: number): number => times[Math.floor((times.length - 1) * share)] ?? 0
-  return { p50: at(0.5), p99: at(0.99), count: times.length }
+  const percentile = (share: number): number => times[Math.floor((times.length - 1) * share)] ?? 0
+  return { p50: percentile(0.5), p99: percentile(0.99), count: times.length }
 }
 
 export function checkSyncs(directory: string, heartbeatInterval: number): Finding {
@@ -82,7 +86,7 @@ export function checkSpace(directory: string, usedBytes: number, quotaBytes: num
 export function spaceFinding(freeBytes: number, usedBytes: number, quotaBytes: number): Finding {
   const needed = 3 * quotaBytes + journalBytes
   const found = `${size(freeBytes)} free, ${size(usedBytes)} used by this member`
-  if (freeBytes < almostNothing) {
+  if (freeBytes < freeBytesMin) {
     return problem('disk space', found, 'free some space: writes are rejected while the disk is full')
   }
   if (freeBytes + usedBytes < needed) {

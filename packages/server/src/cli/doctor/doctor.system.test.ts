@@ -327,9 +327,9 @@ describe("a cluster, based on its members' status", () => {
   }
   const account = (id: bigint, other: Partial<typeof status> = {}, clusterId = 7n): Answer => {
     const header = { clusterId, memberId: id, revision: 1, raftTerm: 2 }
-    return { url: `http://m${id}:1`, ms: 1, error: undefined, said: { ...status, ...other, header } }
+    return { url: `http://m${id}:1`, ms: 1, error: undefined, response: { ...status, ...other, header } }
   }
-  const silent = (id: bigint): Answer => ({ url: `http://m${id}:1`, ms: 1, error: 'refused', said: undefined })
+  const silent = (id: bigint): Answer => ({ url: `http://m${id}:1`, ms: 1, error: 'refused', response: undefined })
   const all = [account(1n), account(2n), account(3n)]
   const trouble = (answers: Answer[], of = members): string[] =>
     clusterFindings(answers, of)
@@ -440,7 +440,7 @@ describe("a cluster, based on its members' status", () => {
     expect(trouble([account(2n), silent(1n), silent(3n)])).toContain('warning quorum')
     const leader = account(1n)
     const phis = [2n, 3n].map((id) => ({ id, phi: 0.1 }))
-    const hearing = { ...leader, said: leader.said && { ...leader.said, phis } }
+    const hearing = { ...leader, response: leader.response && { ...leader.response, phis } }
     expect(trouble([hearing, silent(2n), silent(3n)])).toEqual([])
   })
 
@@ -456,7 +456,7 @@ describe("a cluster, based on its members' status", () => {
   test('a peer that is silent for too long is named', () => {
     const first = account(1n)
     const answers = [
-      { ...first, said: first.said && { ...first.said, phis: [{ id: 3n, phi: 120 }] } },
+      { ...first, response: first.response && { ...first.response, phis: [{ id: 3n, phi: 120 }] } },
       account(2n),
       account(3n),
     ]

@@ -1,6 +1,6 @@
 /**
- * The result of one check. `problem` means that something does not work or will fail, `warning` that it works less well
- * or less safely than it should, and `unknown` that it cannot be determined from here.
+ * The result of one check of `synod doctor`. `problem` means that something does not work or will fail, `warning` that
+ * it works less well or less safely than it should, and `unknown` that it cannot be determined from here.
  */
 export interface Finding {
   readonly check: string

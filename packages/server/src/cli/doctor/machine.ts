@@ -13,7 +13,7 @@ import type { StartOptions } from '../../config/start-settings.ts'
 import { CommandError, messageOf } from '../../base/exit.ts'
 import { memoryHere, quotaOf } from '../../base/memory.ts'
 import { checkPeerRevocation } from './certificates.ts'
-import { checkContents, checkPermissions, lookAt } from './directory.ts'
+import { checkContents, checkPermissions, inspectDirectory } from './directory.ts'
 import type { DataDirectory } from './directory.ts'
 import { checkSpace, checkSyncs } from './disk.ts'
 import { checkEtcdData, checkV2Keys } from './etcd/data.ts'
@@ -31,10 +31,15 @@ const stepMs = 100
 const nothing = (): void => undefined
 const silentLogger: Logger = { debug: nothing, info: nothing, warn: nothing, error: nothing }
 
-/** Checks this machine for a member with these settings. If it replaces `etcd`, that may have its directory and ports. */
+/**
+ * The machine checks of `synod doctor`: whether a member with these settings could run here. It checks the settings,
+ * the data directory, the disk, memory, ports and the clock, and stops early at a problem that later checks depend on.
+ * If the member is to replace `etcd`, then etcd's data in its directory and etcd on its ports are expected.
+ */
 export async function checkMachine(options: StartOptions, etcd: EtcdDeployment | undefined): Promise<Finding[]> {
   const replacesEtcd = etcd !== undefined
   const clocks = { wall: Date.now(), monotonic: performance.now() }
+
   let config: ServerConfig
   try {
     config = resolveConfig(options)
@@ -44,51 +49,61 @@ export async function checkMachine(options: StartOptions, etcd: EtcdDeployment |
     if (!(error instanceof CommandError)) throw error
     return [problem('settings', error.message, 'fix the settings: a member would not start with them')]
   }
-  const settings = [
+  const findings = [
     ok('settings', `member ${config.name}, one of ${config.cluster.members.length} initial members`),
     ...checkPeerRevocation(config.tls.peers),
   ]
+
   const here = memoryHere()
   const memory = { ...here, machineBytes: Math.min(here.machineBytes, etcd?.memoryBytes ?? Infinity) }
   const quotaBytes = quotaOf(options.quotaBackendBytes, memory)
+
   const foreign = findForeignData(config.directory)
   const isImport = replacesEtcd && foreign?.kind === 'etcd'
   if (isImport)
-    settings.push(
+    findings.push(
       ...estimateImport(foreign.path, options.quotaBackendBytes, memory),
       ...checkV2Keys(foreign.path, options),
       ...checkEtcdData(foreign, config, options),
     )
   else if (foreign !== undefined) {
     const [found = '', ...steps] = foreignDataError(config.directory, foreign, options).message.split('\n')
-    return [...settings, problem('directory', found, steps.join('\n'))]
+    return [...findings, problem('directory', found, steps.join('\n'))]
   }
+
   let directory: DataDirectory
   try {
-    directory = lookAt(config.directory)
+    directory = inspectDirectory(config.directory)
   } catch (error) {
     const found = `${config.directory} cannot be accessed: ${messageOf(error)}`
-    return [...settings, problem('directory', found, "run this as the member's user")]
+    return [...findings, problem('directory', found, "run this as the member's user")]
   }
   if (replacesEtcd && foreign === undefined) {
     const advice = "run this on etcd's host, and in etcd's working directory if --data-dir is relative"
-    settings.push(warning('data', `${directory.path} has no etcd data to import`, advice))
+    findings.push(warning('data', `${directory.path} has no etcd data to import`, advice))
   }
+
   const permissions = checkPermissions(directory)
-  const findings = [
-    ...settings,
-    ...config.warnings.map((text) => warning('settings', text, 'see docs/operate/production.md')),
-    permissions,
-    ...(permissions.status === 'problem' || isImport ? [] : await checkContents(directory, config.engine)),
-    checkSyncs(directory.standing, config.heartbeatInterval),
-    checkSpace(directory.standing, directory.usedBytes, quotaBytes),
+  findings.push(...config.warnings.map((text) => warning('settings', text, 'see docs/operate/production.md')))
+  findings.push(permissions)
+  if (permissions.status !== 'problem' && !isImport) findings.push(...(await checkContents(directory, config.engine)))
+
+  return [
+    ...findings,
+    checkSyncs(directory.nearestExisting, config.heartbeatInterval),
+    checkSpace(directory.nearestExisting, directory.usedBytes, quotaBytes),
     ok('memory', capacityText({ ...config, quotaBytes }, memory)),
     checkDescriptors(directory.owner),
+    ...(await checkPorts(config, directory.owner, replacesEtcd)),
+    checkClock(clocks),
   ]
-  return [...findings, ...(await checkPorts(config, directory.owner, replacesEtcd)), checkClock(clocks)]
 }
 
-async function checkPorts(config: ServerConfig, member: number | undefined, replacesEtcd: boolean): Promise<Finding[]> {
+async function checkPorts(
+  config: ServerConfig,
+  memberPid: number | undefined,
+  replacesEtcd: boolean,
+): Promise<Finding[]> {
   const findings: Finding[] = []
   const listeners = {
     '--listen-client-urls': config.clientAddresses,
@@ -97,20 +112,21 @@ async function checkPorts(config: ServerConfig, member: number | undefined, repl
     '--listen-peer-urls': peerAddressesOf(config),
   }
   for (const [flag, addresses] of Object.entries(listeners))
-    for (const at of addresses)
-      findings.push(await checkPort(flag, { ...at, host: listenHost(at, config) }, member, replacesEtcd))
+    for (const address of addresses)
+      findings.push(await checkPort(flag, { ...address, host: listenHost(address, config) }, memberPid, replacesEtcd))
   return findings
 }
 
 /** Checks the open file limit of the running member, or else of this process. */
-function checkDescriptors(member: number | undefined): Finding {
+function checkDescriptors(memberPid: number | undefined): Finding {
   const check = 'descriptors'
   let limits: string
   try {
-    limits = readFileSync(`/proc/${member ?? 'self'}/limits`, 'utf8')
+    limits = readFileSync(`/proc/${memberPid ?? 'self'}/limits`, 'utf8')
   } catch {
     return unknown(check, 'this system does not report its open file limit')
   }
+
   const [, , hard] = /^Max open files\s+(\S+)\s+(\S+)/m.exec(limits) ?? []
   // Node.js raises the soft limit to the hard one.
   const limit = hard === 'unlimited' ? Infinity : Number(hard)
@@ -123,7 +139,10 @@ function checkDescriptors(member: number | undefined): Finding {
   )
 }
 
-/** The protocols do not depend on the wall clock: elections, leases and deadlines use monotonic clocks. */
+/**
+ * Checks that the wall clock has not jumped since `before`, and that it is synchronized. Neither is more than a
+ * warning, because elections, leases and deadlines use monotonic clocks.
+ */
 function checkClock(before: { readonly wall: number; readonly monotonic: number }): Finding {
   const check = 'clock'
   const step = Date.now() - before.wall - (performance.now() - before.monotonic)
@@ -134,6 +153,7 @@ function checkClock(before: { readonly wall: number; readonly monotonic: number 
       `the system clock has just jumped by ${Math.round(step)} ms; ${harm}`,
       'check NTP on this machine',
     )
+
   const { stdout, status } = spawnSync('timedatectl', ['show', '--property=NTPSynchronized', '--value'], {
     encoding: 'utf8',
     timeout: 2000,

@@ -7,7 +7,7 @@ import { ok, unknown, warning, type Finding } from './finding.ts'
 type Status = Pick<StatusResponse, 'leader' | 'engine' | 'conditions' | 'leaderPriority' | 'roundTrips'> & {
   readonly header: { readonly memberId: bigint }
 }
-type Listed = Pick<Member, 'id' | 'name' | 'isLearner'>
+type ListedMember = Pick<Member, 'id' | 'name' | 'isLearner'>
 
 /** A healthy voter, or the leader. */
 interface Voter {
@@ -23,34 +23,45 @@ const manual = '(docs/operate/regions.md)'
 /** A busy machine alone can add this much to a round trip. */
 const noiseMs = 10
 
-/** Reports the round trips between members, and whether another voter would be a better leader. */
-export function checkPlacement(statuses: readonly Status[], members: readonly Listed[]): Finding[] {
+/**
+ * For `synod doctor`: reports the round-trip times between members, and whether another voter would be a better leader,
+ * because it has a higher `--leader-priority` or is much nearer to a quorum.
+ */
+export function checkPlacement(statuses: readonly Status[], members: readonly ListedMember[]): Finding[] {
   const byId = new Map(statuses.map((status) => [status.header.memberId, status]))
-  const measured = (from: Listed, to: Listed): number =>
+  const measured = (from: ListedMember, to: ListedMember): number =>
     (byId.get(from.id)?.roundTrips.find(({ id }) => id === to.id)?.microseconds ?? Infinity) / 1000
   // Load only ever adds to a measurement, so the lower of the two directions is the better one.
-  const between = (a: Listed, b: Listed): number => (a === b ? 0 : Math.min(measured(a, b), measured(b, a)))
+  const between = (a: ListedMember, b: ListedMember): number => (a === b ? 0 : Math.min(measured(a, b), measured(b, a)))
+
   const roundTrips = members.flatMap((from) => {
     const peers = members.filter((to) => to !== from && between(from, to) < Infinity)
     const found = peers.map((to) => `${ms(between(from, to))} to ${nameOf(to)}`).join(', ')
     return peers.length === 0 ? [] : ok(`round trips ${nameOf(from)}`, found)
   })
+
   const leading = statuses.find(({ leader, header }) => leader === header.memberId)
   if (roundTrips.length === 0 || leading === undefined || reportedFaultModel(leading.engine).isByzantine)
     return roundTrips
 
   const voters = members.filter(({ isLearner }) => !isLearner)
-  const isUnhealthy = (voter: Listed): boolean =>
+  const isUnhealthy = (voter: ListedMember): boolean =>
     leading.conditions.some(({ id, condition }) => id === voter.id && !['healthy', 'unknown'].includes(condition))
-  const able = voters.filter((voter) => voter.id === leading.leader || !isUnhealthy(voter))
-  const described = able.map((voter) => ({
+  const healthy = voters.filter((voter) => voter.id === leading.leader || !isUnhealthy(voter))
+  // A voter has a quorum once a majority, counting itself, has responded.
+  const quorumMsOf = (voter: ListedMember): number => {
+    const nearestFirst = healthy.map((to) => between(voter, to)).toSorted((a, b) => a - b)
+    return nearestFirst[majority(voters.length) - 1] ?? Infinity
+  }
+  const candidates = healthy.map((voter) => ({
     id: voter.id,
     name: nameOf(voter),
     priority: byId.get(voter.id)?.leaderPriority ?? 0,
-    quorumMs: able.map((to) => between(voter, to)).toSorted((a, b) => a - b)[majority(voters.length) - 1] ?? Infinity,
+    quorumMs: quorumMsOf(voter),
   }))
-  const leader = described.find(({ id }) => id === leading.leader)
-  return leader === undefined ? roundTrips : [...roundTrips, placementOf(leader, described)]
+
+  const leader = candidates.find(({ id }) => id === leading.leader)
+  return leader === undefined ? roundTrips : [...roundTrips, placementOf(leader, candidates)]
 }
 
 function placementOf(leader: Voter, voters: readonly Voter[]): Finding {
@@ -61,6 +72,7 @@ function placementOf(leader: Voter, voters: readonly Voter[]): Finding {
       `${leader.name} leads with priority ${leader.priority}, although ${preferred.name} has priority ${preferred.priority}`,
       `this is expected for a while after a restart, a failure or move-leader; to move it now, run synod move-leader ${preferred.name} ${manual}`,
     )
+
   if (leader.quorumMs === Infinity) return unknown(check, 'the round trips to a healthy quorum are not known')
   const nearest = voters.reduce((a, b) => (b.quorumMs < a.quorumMs ? b : a), leader)
   const found = `the leader ${leader.name} reaches a quorum in ${ms(leader.quorumMs)}`
@@ -72,7 +84,7 @@ function placementOf(leader: Voter, voters: readonly Voter[]): Finding {
   )
 }
 
-function nameOf({ id, name }: Listed): string {
+function nameOf({ id, name }: ListedMember): string {
   return name === '' ? hexadecimal(id) : printable(name)
 }
 

@@ -4,15 +4,19 @@ import { whyUnusable, type Address } from '../../config/addresses.ts'
 import { ok, problem, unknown } from './finding.ts'
 import type { Finding } from './finding.ts'
 
-/** Checks whether a member could listen on the address. `member` is the process that uses the directory, if any. */
+/**
+ * For `synod doctor`: checks whether a member could listen on the address, and if not, who uses it. `memberPid` is the
+ * process that uses the data directory, if any.
+ */
 export async function checkPort(
   flag: string,
   address: Address,
-  member: number | undefined,
+  memberPid: number | undefined,
   replacesEtcd: boolean,
 ): Promise<Finding> {
   const { host, port, url } = address
   if (address.path !== undefined) return ok('socket', `${flag} ${url} is checked only when the member starts`)
+
   const check = `port ${port}`
   const code = await tryToListen(host, port)
   if (code === undefined) return ok(check, `${flag} ${url} is free`)
@@ -23,8 +27,9 @@ export async function checkPort(
       'choose another address',
     )
   }
+
   const owner = ownerOf(port)
-  if (owner !== undefined && owner.pid === member)
+  if (owner !== undefined && owner.pid === memberPid)
     return ok(check, `${flag} ${url} is in use by this member (process ${owner.pid})`)
   if (replacesEtcd && owner === undefined)
     return unknown(check, `${flag} ${url} is in use, probably by etcd (run as root to see)`)
@@ -44,13 +49,15 @@ async function tryToListen(host: string, port: number): Promise<string | undefin
   })
 }
 
-/** Works only on Linux, and only if this user may inspect the process. */
+/** Finds the process that listens on the port. Works only on Linux, and only if this user may inspect the process. */
 function ownerOf(port: number): { readonly pid: number; readonly name: string } | undefined {
-  const inodes = new Set(['tcp', 'tcp6'].flatMap((table) => listening(table, port)))
+  const inodes = new Set(['tcp', 'tcp6'].flatMap((table) => listeningInodes(table, port)))
   if (inodes.size === 0) return undefined
-  for (const pid of names('/proc').filter((name) => /^\d+$/.test(name))) {
-    for (const descriptor of names(`/proc/${pid}/fd`)) {
-      const inode = /^socket:\[(\d+)\]$/.exec(attempt(() => readlinkSync(`/proc/${pid}/fd/${descriptor}`)) ?? '')?.[1]
+
+  for (const pid of entriesOf('/proc').filter((name) => /^\d+$/.test(name))) {
+    for (const descriptor of entriesOf(`/proc/${pid}/fd`)) {
+      const link = attempt(() => readlinkSync(`/proc/${pid}/fd/${descriptor}`)) ?? ''
+      const inode = /^socket:\[(\d+)\]$/.exec(link)?.[1]
       if (inode === undefined || !inodes.has(inode)) continue
       return { pid: Number(pid), name: attempt(() => readFileSync(`/proc/${pid}/comm`, 'utf8').trim()) ?? '?' }
     }
@@ -59,22 +66,27 @@ function ownerOf(port: number): { readonly pid: number; readonly name: string } 
 }
 
 /** The inodes of the sockets that listen on this port. In proc(5), they have state 0A and a hexadecimal port. */
-function listening(table: string, port: number): string[] {
+function listeningInodes(table: string, port: number): string[] {
   const suffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`
-  return (attempt(() => readFileSync(`/proc/net/${table}`, 'utf8')) ?? '').split('\n').flatMap((line) => {
+  const text = attempt(() => readFileSync(`/proc/net/${table}`, 'utf8')) ?? ''
+  return text.split('\n').flatMap((line) => {
     const fields = line.trim().split(/\s+/)
-    return fields[1]?.endsWith(suffix) === true && fields[3] === '0A' ? (fields[9] ?? []) : []
+    const localAddress = fields[1]
+    const state = fields[3]
+    const inode = fields[9]
+    const isListening = localAddress?.endsWith(suffix) === true && state === '0A'
+    return isListening ? (inode ?? []) : []
   })
 }
 
-function names(directory: string): string[] {
+function entriesOf(directory: string): string[] {
   return attempt(() => readdirSync(directory)) ?? []
 }
 
 /** Returns undefined if the process has exited or belongs to another user. */
-function attempt<T>(look: () => T): T | undefined {
+function attempt<T>(read: () => T): T | undefined {
   try {
-    return look()
+    return read()
   } catch {
     return undefined
   }

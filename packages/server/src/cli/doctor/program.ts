@@ -57,25 +57,30 @@ export function addDoctor(
   complete: (command: Command) => Promise<void>,
   run: (options: DoctorOptions, asked: Asked) => Promise<void>,
 ): void {
-  const known = new Set(startSettings.map(({ flag }) => flag))
-  addSettings(command, [...clientSettings.filter(({ flag }) => !known.has(flag)), certificates, etcd, ...startSettings])
+  const memberFlags = new Set(startSettings.map(({ flag }) => flag))
+  const clientOnly = clientSettings.filter(({ flag }) => !memberFlags.has(flag))
+  addSettings(command, [...clientOnly, certificates, etcd, ...startSettings])
   for (const option of command.options) {
-    if (known.has(option.long ?? '') && !shown.has(option.long ?? '')) option.hideHelp()
+    if (memberFlags.has(option.long ?? '') && !shown.has(option.long ?? '')) option.hideHelp()
   }
+
   addEtcdFlags(command)
     .addHelpText('after', help)
     .hook('preAction', complete)
-    .action(async (options: DoctorOptions) => run(options, asked(command)))
+    .action(async (options: DoctorOptions) => run(options, requestedChecks(command)))
 }
 
-function asked(command: Command): Asked {
+/** Decides from the given options whether to check this machine, the cluster or both. */
+function requestedChecks(command: Command): Asked {
   const sourceOf = (flag: string): string => {
     const option = command.options.find(({ long }) => long === flag)
     return (option === undefined ? undefined : command.getOptionValueSource(option.attributeName())) ?? 'default'
   }
   const isGiven = (flag: string): boolean => sourceOf(flag) !== 'default'
+
   const cluster = isGiven('--endpoints')
   const machine = !cluster || isGiven('--data-dir') || isGiven('--config-file')
+
   const ignored = startSettings.find(({ flag }) => sourceOf(flag) === 'cli')
   if (isGiven('--etcd') && ignored !== undefined)
     throw new UsageError(`--etcd takes all settings from its file: set ${ignored.flag} there`)

@@ -10,12 +10,16 @@ import { messageOf } from '../../base/exit.ts'
 import { size } from '../../base/size.ts'
 import { ok, problem, unknown, warning, type Finding } from './finding.ts'
 
-const rescued = 'restore a backup, or save what is left with `synod snapshot save FILE --data-dir DIR --skip-damaged`'
-const wiped = `if the other members have a quorum, remove this member, delete the directory, and add the member again. Otherwise ${rescued}`
-const replaced = 'add a member with a new key, then remove this one (docs/operate/pbft.md)'
-const repaired = `check the disk, and start the member: its peers repair it, and until then it neither votes nor serves. Without peers, ${rescued}`
+const rescueAdvice =
+  'restore a backup, or save what is left with `synod snapshot save FILE --data-dir DIR --skip-damaged`'
+const rejoinAdvice = `if the other members have a quorum, remove this member, delete the directory, and add the member again. Otherwise ${rescueAdvice}`
+const replaceAdvice = 'add a member with a new key, then remove this one (docs/operate/pbft.md)'
+const repairAdvice = `check the disk, and start the member: its peers repair it, and until then it neither votes nor serves. Without peers, ${rescueAdvice}`
 
-/** Verifies the files that the member's next start will read. `owner` is the process that uses them, if any. */
+/**
+ * For `synod doctor`: verifies the journal, the snapshot and the metadata that the member's next start will read.
+ * `owner` is the process that uses them, if any.
+ */
 export async function checkStoredData(
   { path, owner }: { readonly path: string; readonly owner: number | undefined },
   engineName: string,
@@ -24,30 +28,30 @@ export async function checkStoredData(
   const segments = names.filter((name) => /^journal-\d+$/.test(name))
   // A running member may just have removed a file.
   const sizes = segments.map((name) => statSync(join(path, name), { throwIfNoEntry: false })?.size ?? 0)
-  const files = `${segments.length} ${segments.length === 1 ? 'file' : 'files'}, ${size(sizes.reduce((sum, bytes) => sum + bytes, 0))}`
+  const totalBytes = sizes.reduce((sum, bytes) => sum + bytes, 0)
+  const files = `${segments.length} ${segments.length === 1 ? 'file' : 'files'}, ${size(totalBytes)}`
   if (owner !== undefined)
     return [unknown('journal', `${files}; not verified, because a running member is writing to it`)]
+
   const engine = engines[isEngineName(engineName) ? engineName : defaultEngine]
   const disk = new ReadOnlyDisk(path)
   try {
     const { codec } = engine
     const scan = await new Promise<Scan<unknown> | Error>((done) => scanJournal({ disk, codec, checksum }, names, done))
     if (isError(scan)) throw scan
+
     const { damage, snapshotIndex } = await recover(disk, engine, names)
+    const journalDamage = damage.find((text) => text.startsWith('the journal'))
+    const snapshotDamage = damage.find((text) => !text.startsWith('the journal'))
     return [
       ...(await checkMetadata(disk)),
-      checkJournal(
-        scan,
-        files,
-        damage.find((text) => text.startsWith('the journal')),
-      ),
-      ...checkSnapshot(
-        snapshotIndex,
-        damage.find((text) => !text.startsWith('the journal')),
-      ),
+      checkJournal(scan, files, journalDamage),
+      ...checkSnapshot(snapshotIndex, snapshotDamage),
     ]
   } catch (error) {
-    return [problem('journal', `${files}; ${messageOf(error)}`, engine.faultModel.isByzantine ? replaced : wiped)]
+    return [
+      problem('journal', `${files}; ${messageOf(error)}`, engine.faultModel.isByzantine ? replaceAdvice : rejoinAdvice),
+    ]
   }
 }
 
@@ -58,12 +62,13 @@ async function recover(
   names: readonly string[],
 ): Promise<Pick<Salvaged, 'damage' | 'snapshotIndex'>> {
   const sink = { write: (): void => undefined, finish: (): void => undefined }
-  // A database of `sqlite()` stands for the snapshot.
+  // A member that uses `sqlite()` has a database in place of a snapshot.
   const stored = names.includes('state.sqlite') ? { index: Infinity } : undefined
   const parts = neverStarted({ digest: nativeDigest })
   const outcome = await new Promise<Salvaged | Error>((done) =>
     salvageMember({ disk, checksum, codec, stored, install: () => sink, engine: (env) => create(env, parts) }, done),
   )
+
   if (outcome instanceof NothingToSalvage) return { damage: outcome.damage, snapshotIndex: 0 }
   if (isError(outcome)) throw outcome
   return { damage: outcome.damage, snapshotIndex: stored === undefined ? outcome.snapshotIndex : 0 }
@@ -77,21 +82,23 @@ async function checkMetadata(disk: ReadOnlyDisk): Promise<Finding[]> {
   return errors.map(({ message }) => problem('identity', message, 'follow the advice in this message'))
 }
 
-/** `loss` is set if the log needs something that the journal lacks. */
+/** `files` describes the journal's files. `loss` is set if the log needs something that the journal lacks. */
 function checkJournal(scan: Scan<unknown>, files: string, loss: string | undefined): Finding {
-  const bad = scan.unreadable.map(({ file, from, to }) => `${file} from ${from} to ${to}`).join(', ')
-  if (bad !== '') {
-    return (loss === undefined ? warning : problem)(
+  const unreadable = scan.unreadable.map(({ file, from, to }) => `${file} from ${from} to ${to}`).join(', ')
+  if (unreadable !== '') {
+    const finding = loss === undefined ? warning : problem
+    return finding(
       'journal',
-      `${files}; the disk cannot read ${bad}`,
+      `${files}; the disk cannot read ${unreadable}`,
       'replace the disk. If the other members have a quorum, start this one: its peers repair it, and until then it neither votes nor serves. Or remove it and add it again on the new disk. Without peers, restore it from a backup',
     )
   }
+
   const holes = scan.items.filter(({ type }) => type === 'hole').length
   const ranges = `${holes} synced ${holes === 1 ? 'range' : 'ranges'} cannot be read`
   if (loss !== undefined) {
     const isInside = holes > 0 && scan.lostEnd === undefined
-    return problem('journal', `${files}; ${isInside ? ranges : loss}`, repaired)
+    return problem('journal', `${files}; ${isInside ? ranges : loss}`, repairAdvice)
   }
   if (holes > 0)
     return warning(
@@ -104,6 +111,6 @@ function checkJournal(scan: Scan<unknown>, files: string, loss: string | undefin
 }
 
 function checkSnapshot(index: number, damage: string | undefined): Finding[] {
-  if (damage !== undefined) return [problem('snapshot', damage, repaired)]
+  if (damage !== undefined) return [problem('snapshot', damage, repairAdvice)]
   return index === 0 ? [] : [ok('snapshot', `at index ${index}, intact`)]
 }

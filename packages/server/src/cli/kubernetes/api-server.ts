@@ -8,7 +8,7 @@ import { CommandError, messageOf } from '../../base/exit.ts'
 
 const timeoutMs = 5000
 
-/** Kubernetes omits a zero and an empty map. */
+// The parts of the responses that are used. Kubernetes omits a zero and an empty map.
 const scale = v.object({ spec: v.object({ replicas: v.optional(v.number(), 0) }) })
 const configMap = v.looseObject({ data: v.optional(v.record(v.string(), v.string()), {}) })
 const pod = v.object({ metadata: v.object({ deletionTimestamp: v.optional(v.string()) }) })
@@ -37,13 +37,15 @@ export class ApiServer {
 
   /** The number of pods that the StatefulSet should have. */
   async replicas(statefulSet: string): Promise<number> {
-    return (await this.call('GET', 'apis/apps/v1', `statefulsets/${statefulSet}/scale`, scale)).spec.replicas
+    const { spec } = await this.call('GET', 'apis/apps/v1', `statefulsets/${statefulSet}/scale`, scale)
+    return spec.replicas
   }
 
   /** Whether the pod is terminating or gone. */
   async isDeleted(name: string): Promise<boolean> {
     try {
-      return (await this.call('GET', 'api/v1', `pods/${name}`, pod)).metadata.deletionTimestamp !== undefined
+      const { metadata } = await this.call('GET', 'api/v1', `pods/${name}`, pod)
+      return metadata.deletionTimestamp !== undefined
     } catch (error) {
       if (error instanceof ApiError && error.status === 404) return true
       throw error
@@ -51,7 +53,8 @@ export class ApiServer {
   }
 
   async configMap(name: string): Promise<ConfigMapData> {
-    return (await this.call('GET', 'api/v1', `configmaps/${name}`, configMap)).data
+    const { data } = await this.call('GET', 'api/v1', `configmaps/${name}`, configMap)
+    return data
   }
 
   /**
@@ -62,8 +65,10 @@ export class ApiServer {
     const found = await this.call('GET', 'api/v1', `configmaps/${name}`, configMap)
     const added = additions(found.data)
     if (Object.entries(added).every(([key, value]) => found.data[key] === value)) return found.data
+
     const changed = { ...found, data: { ...found.data, ...added } }
-    return (await this.call('PUT', 'api/v1', `configmaps/${name}`, configMap, changed)).data
+    const { data } = await this.call('PUT', 'api/v1', `configmaps/${name}`, configMap, changed)
+    return data
   }
 
   private async call<Result>(
@@ -75,12 +80,13 @@ export class ApiServer {
   ): Promise<Result> {
     let status = 0
     try {
-      // The kubelet replaces the token before it expires.
-      const [namespace, token, ca] = await Promise.all(
-        ['namespace', 'token', 'ca.crt'].map(async (name) =>
-          (await readFile(join(this.accountDirectory, name), 'utf8')).trim(),
-        ),
-      )
+      // Read the files for every request, because the kubelet replaces the token before it expires.
+      const [namespace, token, ca] = await Promise.all([
+        this.readAccountFile('namespace'),
+        this.readAccountFile('token'),
+        this.readAccountFile('ca.crt'),
+      ])
+
       const url = new URL(`${group}/namespaces/${namespace}/${resource}`, this.url)
       const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
       const response = await new Promise<IncomingMessage>((resolve, reject) => {
@@ -88,6 +94,7 @@ export class ApiServer {
           .on('error', reject)
           .end(body === undefined ? undefined : JSON.stringify(body))
       })
+
       const content = await text(response)
       status = response.statusCode ?? 0
       if (status !== 200) throw new Error(`status ${status}: ${content.trim()}`)
@@ -95,5 +102,10 @@ export class ApiServer {
     } catch (error) {
       throw new ApiError(`Kubernetes API request ${method} ${resource} failed: ${messageOf(error)}`, status)
     }
+  }
+
+  private async readAccountFile(name: string): Promise<string> {
+    const content = await readFile(join(this.accountDirectory, name), 'utf8')
+    return content.trim()
   }
 }

@@ -9,24 +9,32 @@ import type { Client, ClientOptions } from '../client.ts'
 import { printJson, printLine } from '../../terminal/output.ts'
 import { parseUsers, rolePrefix } from './chart-users.ts'
 
-/** `synod kubernetes users`: makes the users match the description. It is safe to repeat, also after a failure. */
+/**
+ * `synod kubernetes users`: makes the cluster's users match the Helm chart's description, and enables authentication.
+ * Each user gets a role of its own, named with `rolePrefix`. It is safe to repeat, also after a failure.
+ */
 export async function applyUsers(json: string, options: ClientOptions): Promise<number> {
   const users = parseUsers(json, '<json>')
-  // Otherwise enabling authentication would lock everybody out.
+  // Without root's certificate, enabling authentication would lock everybody out.
   if (options.cert === undefined) throw new UsageError(`--cert is required: use the client certificate of ${rootName}`)
+
   await withClient(options, async (client) => {
     await addUser(client, rootName, rootName)
     for (const [name, permissions] of users) {
       await addUser(client, name, rolePrefix + name)
       await setPermissions(client, rolePrefix + name, permissions)
     }
+
+    // Delete the roles of users that the chart no longer lists.
     const { roles } = await client.ask(...rpc('/etcdserverpb.Auth/RoleList'))
     for (const role of roles) {
       if (role.startsWith(rolePrefix) && !users.has(role.slice(rolePrefix.length)))
         await client.change(...rpc('/etcdserverpb.Auth/RoleDelete', { role }))
     }
+
     await client.change(...rpc('/etcdserverpb.Auth/AuthEnable'))
   })
+
   const names = [rootName, ...users.keys()]
   if (options.json === true) printJson({ users: names })
   else printLine(`authentication is enabled, with the users ${names.join(', ')}`)
@@ -34,12 +42,20 @@ export async function applyUsers(json: string, options: ClientOptions): Promise<
 }
 
 async function addUser(client: Client, name: string, role: string): Promise<void> {
-  await create(client, rpc('/etcdserverpb.Auth/UserAdd', { name, options: { noPassword: true } }), errors.userExists)
-  await create(client, rpc('/etcdserverpb.Auth/RoleAdd', { name: role }), errors.roleExists)
+  await createUnlessExists(
+    client,
+    rpc('/etcdserverpb.Auth/UserAdd', { name, options: { noPassword: true } }),
+    errors.userExists,
+  )
+  await createUnlessExists(client, rpc('/etcdserverpb.Auth/RoleAdd', { name: role }), errors.roleExists)
   await client.change(...rpc('/etcdserverpb.Auth/UserGrantRole', { user: name, role }))
 }
 
-async function create(client: Client, call: Rpc<unknown>, exists: { readonly message: string }): Promise<void> {
+async function createUnlessExists(
+  client: Client,
+  call: Rpc<unknown>,
+  exists: { readonly message: string },
+): Promise<void> {
   try {
     await client.change(...call)
   } catch (error) {
@@ -50,9 +66,12 @@ async function create(client: Client, call: Rpc<unknown>, exists: { readonly mes
 /** Grants before it revokes, so that a client never lacks a permission that it has both before and after. */
 async function setPermissions(client: Client, role: string, wanted: readonly Permission[]): Promise<void> {
   for (const perm of wanted) await client.change(...rpc('/etcdserverpb.Auth/RoleGrantPermission', { name: role, perm }))
+
   const { perm: granted } = await client.ask(...rpc('/etcdserverpb.Auth/RoleGet', { role }))
   for (const { key, rangeEnd } of granted) {
-    if (!wanted.some((one) => Buffer.compare(one.key, key) === 0 && Buffer.compare(one.rangeEnd, rangeEnd) === 0))
-      await client.change(...rpc('/etcdserverpb.Auth/RoleRevokePermission', { role, key, rangeEnd }))
+    const isWanted = wanted.some(
+      (permission) => Buffer.compare(permission.key, key) === 0 && Buffer.compare(permission.rangeEnd, rangeEnd) === 0,
+    )
+    if (!isWanted) await client.change(...rpc('/etcdserverpb.Auth/RoleRevokePermission', { role, key, rangeEnd }))
   }
 }

@@ -4,8 +4,9 @@ import type { ConfigMapData } from './api-server.ts'
 import { firstOrdinals } from './pod.ts'
 import type { Pod } from './pod.ts'
 
-// A pod with an empty volume that reaches no cluster cannot tell a first start from a data loss. A ConfigMap, which
-// outlives the volumes, tells it. Its entries are:
+// The "bootstrap record" is a ConfigMap that the pods of a StatefulSet share. A pod with an empty volume that reaches
+// no cluster cannot tell a first start from a data loss, but the record can, because it outlives the volumes. Its
+// entries:
 //
 // - `volume-N`: the ID of the only volume with which pod N may be an initial member. It is written before the member
 //   starts, so the volumes can never be lost without a trace.
@@ -17,6 +18,7 @@ import type { Pod } from './pod.ts'
 // - `replaced`: the IDs of clusters that a restore or a forced cluster has replaced. Their members must not run.
 // - `restore`, `restore-revision` and `restore-bump`: the last `Restore`.
 
+/** A restore that `synod kubernetes restore` has committed. */
 export interface Restore {
   readonly cluster: string
   /** The new cluster's first revision, which is the snapshot's plus `bump`. */
@@ -35,13 +37,15 @@ export function recordName({ statefulSet }: Pod): string {
 
 export async function readRecord(pod: Pod): Promise<BootstrapRecord> {
   const { replaced, restore: cluster, ...rest } = await pod.api.configMap(recordName(pod))
-  const [revision, bump] = [Number(rest['restore-revision']), Number(rest['restore-bump'])]
-  return { replaced: listed(replaced), restore: cluster === undefined ? undefined : { cluster, revision, bump } }
+  const revision = Number(rest['restore-revision'])
+  const bump = Number(rest['restore-bump'])
+  return { replaced: splitList(replaced), restore: cluster === undefined ? undefined : { cluster, revision, bump } }
 }
 
 /**
- * Returns the settings of the new cluster if this pod, with this volume, is one of its initial members. Rejects with a
- * `CommandError` while too few pods have asked, or while other pods create the cluster.
+ * Registers this pod's volume in the record. Returns the settings of the new cluster if this pod, with this volume, is
+ * one of its initial members, and undefined if the pod must join instead. Rejects with a `CommandError` while too few
+ * pods have registered, or while other pods create the cluster.
  */
 export async function claimInitialMember(
   pod: Pod,
@@ -53,11 +57,18 @@ export async function claimInitialMember(
   const majority = Math.floor(replicas / 2) + 1
   const record = await pod.api.extendConfigMap(recordName(pod), (found) => {
     if ('cluster' in found) return {}
-    if ('token' in found) return pod.ordinal < Number(found['size']) && !(name in found) ? { [name]: volume } : {}
-    const registered = firstOrdinals(replicas).filter((one) => one === pod.ordinal || `volume-${one}` in found)
-    const chosen = registered.length >= majority && { members: registered.join(','), token: randomUUID() }
-    return { size: '0', [key]: volume, ...chosen }
+    if ('token' in found) {
+      // The initial members are already chosen. If an earlier release chose them, they still register by name.
+      const mustRegister = pod.ordinal < Number(found['size']) && !(name in found)
+      return mustRegister ? { [name]: volume } : {}
+    }
+
+    const isRegistered = (ordinal: number): boolean => ordinal === pod.ordinal || `volume-${ordinal}` in found
+    const registered = firstOrdinals(replicas).filter(isRegistered)
+    if (registered.length < majority) return { size: '0', [key]: volume }
+    return { size: '0', [key]: volume, members: registered.join(','), token: randomUUID() }
   })
+
   const { cluster, token, members, size } = record
   if (cluster !== undefined) return undefined
   if (token === undefined) {
@@ -66,23 +77,26 @@ export async function claimInitialMember(
         'run helm upgrade with replicas=1 or antiAffinity=preferred',
     )
   }
-  const ordinals = members === undefined ? firstOrdinals(Number(size)) : listed(members).map(Number)
+
+  const ordinals = members === undefined ? firstOrdinals(Number(size)) : splitList(members).map(Number)
   if (!ordinals.includes(pod.ordinal)) {
     const names = ordinals.map((ordinal) => pod.nameOf(ordinal)).join(', ')
     throw new CommandError(
       `no other pod has confirmed a quorum yet. ConfigMap ${recordName(pod)} shows that ${names} are creating the cluster`,
     )
   }
-  return (record[key] ?? record[name]) === volume ? { ordinals, token } : undefined
+
+  const registeredVolume = record[key] ?? record[name]
+  return registeredVolume === volume ? { ordinals, token } : undefined
 }
 
-/** Records the cluster in which this pod's member has a quorum. */
+/** Records the cluster in which this pod's member has a quorum. It replaces the clusters that it was forced from. */
 export async function recordCluster(pod: Pod, cluster: string, forcedFrom: readonly string[]): Promise<void> {
   await pod.api.extendConfigMap(recordName(pod), (found) => {
-    if (listed(found['replaced']).includes(cluster)) return {}
+    if (splitList(found['replaced']).includes(cluster)) return {}
     // An operator may have moved the files of an old cluster back.
-    const older = forcedFrom.filter((one) => one !== cluster)
-    return older.length === 0 ? { cluster } : { cluster, replaced: replacing(found, older) }
+    const older = forcedFrom.filter((other) => other !== cluster)
+    return older.length === 0 ? { cluster } : { cluster, replaced: withReplaced(found, older) }
   })
 }
 
@@ -94,17 +108,18 @@ export async function recordRestore(
 ): Promise<void> {
   await pod.api.extendConfigMap(recordName(pod), (found) => ({
     cluster,
-    replaced: replacing(found, [...listed(found['cluster']), ...listed(found['restore']), ...others]),
+    replaced: withReplaced(found, [...splitList(found['cluster']), ...splitList(found['restore']), ...others]),
     restore: cluster,
     'restore-revision': String(revision),
     'restore-bump': String(bump),
   }))
 }
 
-function replacing({ replaced }: ConfigMapData, clusters: readonly string[]): string {
-  return [...new Set([...listed(replaced), ...clusters])].join(',')
+/** The entry `replaced`, with these clusters added. */
+function withReplaced({ replaced }: ConfigMapData, clusters: readonly string[]): string {
+  return [...new Set([...splitList(replaced), ...clusters])].join(',')
 }
 
-function listed(entry: string | undefined): string[] {
+function splitList(entry: string | undefined): string[] {
   return entry?.split(',').filter((item) => item !== '') ?? []
 }

@@ -13,7 +13,7 @@ export const rolePrefix = 'chart-'
 
 const types = { read: permissionTypes.read, write: permissionTypes.write, readwrite: permissionTypes.readWrite }
 
-// `v.record` would drop keys such as "prototype".
+// Turns a JSON object into a Map, because `v.record` would drop keys such as "prototype".
 const entries = v.pipe(
   v.custom<object>(isPlainObject, 'a value is not an object'),
   v.transform((value): unknown => new Map(Object.entries(value))),
@@ -22,7 +22,7 @@ const userName = v.pipe(v.string(), v.nonEmpty('a user name is empty'), v.notVal
 const accessByPrefix = v.pipe(entries, v.map(v.string(), v.picklist(['read', 'write', 'readwrite'])))
 const description = v.pipe(entries, v.map(userName, accessByPrefix))
 
-/** `source` names the text in an error. */
+/** Parses the Helm chart's users, such as `{"app": {"app/": "readwrite"}}`. `source` names the text in an error. */
 export function parseUsers(json: string, source: string): ChartUsers {
   try {
     const users = [...v.parse(description, JSON.parse(json))]
@@ -40,22 +40,23 @@ function permissionOf([prefix, type]: readonly [string, keyof typeof types]): Pe
 
 /** Does to a snapshot's users what `synod kubernetes users` does to those of a running cluster. */
 export function imposeUsers(stored: Users, wanted: ChartUsers): void {
-  const make = (change: UsersChange): void => {
+  const applyChange = (change: UsersChange): void => {
     const refused = stored.change(change)
     if (refused !== undefined) throw new CommandError(`cannot add the chart's users: ${refused.message}`)
   }
-  const add = (name: string, role: string): void => {
-    if (!stored.users.has(name)) make({ type: 'userAdd', name, password: new Uint8Array(), noPassword: true })
-    if (!stored.roles.has(role)) make({ type: 'roleAdd', name: role })
-    make({ type: 'userRoleAdd', name, role })
+  const addUser = (name: string, role: string): void => {
+    if (!stored.users.has(name)) applyChange({ type: 'userAdd', name, password: new Uint8Array(), noPassword: true })
+    if (!stored.roles.has(role)) applyChange({ type: 'roleAdd', name: role })
+    applyChange({ type: 'userRoleAdd', name, role })
   }
-  for (const name of stored.roles.keys()) if (name.startsWith(rolePrefix)) make({ type: 'roleDelete', name })
-  add(rootName, rootName)
+
+  for (const name of stored.roles.keys()) if (name.startsWith(rolePrefix)) applyChange({ type: 'roleDelete', name })
+  addUser(rootName, rootName)
   for (const [name, permissions] of wanted) {
     const role = rolePrefix + name
-    add(name, role)
+    addUser(name, role)
     for (const { type, key, rangeEnd } of permissions)
-      make({ type: 'permissionAdd', role, permission: type, key, rangeEnd })
+      applyChange({ type: 'permissionAdd', role, permission: type, key, rangeEnd })
   }
-  make({ type: 'enable' })
+  applyChange({ type: 'enable' })
 }

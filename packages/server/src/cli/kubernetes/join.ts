@@ -8,24 +8,34 @@ import type { Pod, PodMembership } from './pod.ts'
 import { finishRestore } from './staged-restore.ts'
 import type { Volume } from './volume.ts'
 
+/** How many times the other pods are asked for a quorum before a new cluster is forced. */
 const quorumChecks = 10
 
-/** Waits until the pod can run a member, and returns that member's settings. Every step is safe to repeat. */
+/**
+ * Decides how `synod kubernetes start` runs a pod's member: with the data on its volume, by joining the running
+ * cluster, or as an initial member of a new one. Waits until one of these is possible, and returns the member's
+ * settings. Every step is safe to repeat.
+ */
 export async function prepareMember(pod: Pod, volume: Volume, log: Logger): Promise<StartOptions> {
   // The volume is read again each time, because the operator may restore a backup into it while the pod waits.
-  for (let reported = ''; ; await sleep(pod.options.electionTimeout)) {
+  let reported = ''
+  for (;;) {
     const outcome = await attempt(prepareOnce(pod, volume, log))
     if (!(outcome instanceof CommandError)) return outcome
+
     if (outcome.message !== reported) log.warn(`this pod is waiting to join: ${outcome.message}`)
     reported = outcome.message
+    await sleep(pod.options.electionTimeout)
   }
 }
 
+/** Rejects with a `CommandError` if the pod must wait. */
 async function prepareOnce(pod: Pod, volume: Volume, log: Logger): Promise<StartOptions> {
   // A member with data needs neither Kubernetes nor a quorum to start: the quorum may be waiting for it.
   const record = await attempt(readRecord(pod))
   const { replaced = [], restore } = record instanceof CommandError ? {} : record
   if (restore !== undefined) await finishRestore(pod, volume, restore, log)
+
   const owner = await volume.owner()
   if (owner === undefined) return joinOrBootstrap(pod, volume, log)
   if (owner === 'forced') return pod.startOptions([])
@@ -33,35 +43,42 @@ async function prepareOnce(pod: Pod, volume: Volume, log: Logger): Promise<Start
     await volume.setAside(log)
     return joinOrBootstrap(pod, volume, log)
   }
+
   if (volume.hasForceRequest()) {
     const settings = await volume.forceSettings()
-    const living = await livingCluster(pod)
+    const liveCluster = await findLiveCluster(pod)
     await volume.clearForceRequest()
-    if (living === undefined) return { ...pod.startOptions([]), ...settings }
-    log.warn(`the request to force a new cluster is ignored, because cluster ${living} has a quorum`)
+    if (liveCluster === undefined) return { ...pod.startOptions([]), ...settings }
+    log.warn(`the request to force a new cluster is ignored, because cluster ${liveCluster} has a quorum`)
   }
+
+  // Compare the volume's member with the membership that the other pods confirm. If they cannot, start with the data.
   const found = await attempt(pod.replicas().then(async (replicas) => pod.membership(pod.others(replicas))))
   if (found instanceof CommandError) return pod.startOptions([])
-  if (found.cluster !== owner.cluster && volume.isRemoved()) {
-    await volume.setAside(log)
-    return joinOrBootstrap(pod, volume, log)
-  }
+
   if (found.cluster !== owner.cluster) {
+    if (volume.isRemoved()) {
+      await volume.setAside(log)
+      return joinOrBootstrap(pod, volume, log)
+    }
     log.warn(
       `this pod has the data of cluster ${owner.cluster}, but other pods serve cluster ${found.cluster}. ` +
         "If theirs is the right one, delete this pod's data claim and the pod",
     )
-  }
-  if (found.cluster !== owner.cluster || found.members.some(({ id }) => id === owner.self))
     return pod.startOptions(ordinalsIn(found))
+  }
+  if (found.members.some(({ id }) => id === owner.self)) return pod.startOptions(ordinalsIn(found))
+
   log.info(`member ${owner.self} was removed from the cluster, so this pod deletes its data and joins again`)
   await volume.discardMember()
   return joinOrBootstrap(pod, volume, log)
 }
 
+/** For a pod without data: joins the other pods' cluster, or takes part in creating one if none has ever existed. */
 async function joinOrBootstrap(pod: Pod, volume: Volume, log: Logger): Promise<StartOptions> {
   const replicas = await pod.replicas()
   if (pod.ordinal >= replicas) throw new CommandError(`the StatefulSet has only ${replicas} replicas`)
+
   const others = pod.others(replicas)
   const found = await attempt(pod.membership(others))
   if (found instanceof CommandError) {
@@ -73,21 +90,25 @@ async function joinOrBootstrap(pod: Pod, volume: Volume, log: Logger): Promise<S
     )
     return pod.startOptions(claim.ordinals, claim.token)
   }
-  if ((await readRecord(pod)).replaced.includes(found.cluster))
+
+  const { replaced } = await readRecord(pod)
+  if (replaced.includes(found.cluster))
     throw new CommandError(`other pods still serve cluster ${found.cluster}, which was replaced`)
-  // Even a member that has never started is replaced: a peer may remember a disk for it.
+
+  // Remove the earlier member at this pod's address, even if it has never started: a peer may remember a disk for it.
   const earlier = found.members.find(({ ordinal }) => ordinal === pod.ordinal)
   if (earlier !== undefined) {
     await pod.remove(others, earlier.id)
     log.info(`removed member ${earlier.id} from the cluster, because this pod does not have its data`)
   }
+
   await volume.discardMember()
   await pod.addSelf(others)
   return pod.startOptions(ordinalsIn(found))
 }
 
 /** Returns the ID of the cluster if the other pods have a quorum. Asks repeatedly, since they may be in an election. */
-async function livingCluster(pod: Pod): Promise<string | undefined> {
+async function findLiveCluster(pod: Pod): Promise<string | undefined> {
   const others = pod.others(await pod.replicas())
   for (let round = 0; round < quorumChecks; round++) {
     const found = await attempt(pod.membership(others))

@@ -10,11 +10,26 @@ import type { PodOptions } from './pod.ts'
 import type { RestoreOptions } from './restore.ts'
 
 const podSettings: readonly Setting[] = [
-  ['--pod-peer-url', 'url', 'Peer URL of each pod, with {n} for its ordinal'],
-  ['--pod-client-url', 'url', 'Client URL of each pod, with {n} for its ordinal'],
-  ['--api-server', 'url', 'URL of the Kubernetes API server'],
-  ['--service-account-dir', 'directory', "Directory with the pod's token, ca.crt and namespace"],
-].map(([flag = '', argument = '', description = '']) => ({ flag, argument, description, required: true }))
+  {
+    flag: '--pod-peer-url',
+    argument: 'url',
+    description: 'Peer URL of each pod, with {n} for its ordinal',
+    required: true,
+  },
+  {
+    flag: '--pod-client-url',
+    argument: 'url',
+    description: 'Client URL of each pod, with {n} for its ordinal',
+    required: true,
+  },
+  { flag: '--api-server', argument: 'url', description: 'URL of the Kubernetes API server', required: true },
+  {
+    flag: '--service-account-dir',
+    argument: 'directory',
+    description: "Directory with the pod's token, ca.crt and namespace",
+    required: true,
+  },
+]
 
 const restoreSettings: readonly Setting[] = [
   { flag: '--replace', description: 'Replace the cluster even if it has a quorum', environment: false },
@@ -84,24 +99,27 @@ function hidden(setting: Setting): Setting {
 /** Adds the commands that the Helm chart runs. */
 export function addKubernetes(program: Command, done: Done): void {
   const kubernetes = program.command('kubernetes').description('Commands that the Helm chart runs.').exitOverride()
-  const own = [...podSettings, ...clientSettings.filter(({ flag }) => credentials.test(flag))]
-  const start = addCommand(kubernetes, 'start', 'Run the member of a StatefulSet pod.', own)
-  const shared = startSettings.filter(({ flag }) => !derived.test(flag))
-  addSettings(start, shared.map(hidden))
+  const podAndTls = [...podSettings, ...clientSettings.filter(({ flag }) => credentials.test(flag))]
+  const memberSettings = startSettings.filter(({ flag }) => !derived.test(flag))
+
+  const start = addCommand(kubernetes, 'start', 'Run the member of a StatefulSet pod.', podAndTls)
+  addSettings(start, memberSettings.map(hidden))
     .addHelpText('after', startHelp)
     .action(async (options: PodOptions) => done(await (await import('./start-pod.ts')).startPod(options)))
+
   const restore = addCommand(
     kubernetes,
     'restore',
     "Replace the data of the chart's cluster with a snapshot.",
     restoreSettings,
   )
-  addSettings(restore, [...own, ...shared].map(hidden))
+  addSettings(restore, [...podAndTls, ...memberSettings].map(hidden))
     .argument('<file>')
     .addHelpText('after', restoreHelp)
     .action(async (file: string, options: RestoreOptions) =>
       done(await (await import('./restore.ts')).restore(file, options)),
     )
+
   addCommand(kubernetes, 'users', 'Create users from a JSON description, and enable authentication.', clientSettings)
     .argument('<json>')
     .addHelpText('after', usersHelp)

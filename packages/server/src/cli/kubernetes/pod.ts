@@ -42,7 +42,21 @@ export function firstOrdinals(count: number): number[] {
   return Array.from({ length: count }, (_, ordinal) => ordinal)
 }
 
-/** One pod of a StatefulSet, and its access to the other pods and to Kubernetes. */
+function checkUrlTemplate(flag: string, url: string): void {
+  if (url.split(placeholder).length !== 2)
+    throw new UsageError(`${flag} ${url}: expected a URL with ${placeholder} in place of the pod's ordinal`)
+
+  // Members are recognized by comparing their URLs as text, so the URL must be in its normal form.
+  const first = url.replace(placeholder, '0')
+  if (parseAddress(first, flag).url !== first)
+    throw new UsageError(`${flag} ${url}: expected http://host:port or https://host:port`)
+}
+
+/**
+ * One pod of a StatefulSet, and its access to the other pods and to Kubernetes. The `synod kubernetes` commands work
+ * through it. Pods are identified by their ordinals: that of `synod-2` is 2. Methods that ask the cluster take the
+ * ordinals of the pods to ask.
+ */
 export class Pod {
   readonly options: PodOptions
   readonly statefulSet: string
@@ -56,17 +70,9 @@ export class Pod {
       throw new UsageError(`--name ${options.name}: expected the name of a StatefulSet's pod, such as synod-0`)
     if (faultModels[options.engine].isByzantine)
       throw new UsageError(`--engine ${options.engine}: pods cannot change its membership, so use synod start`)
-    for (const [flag, url] of [
-      ['--pod-peer-url', options.podPeerUrl],
-      ['--pod-client-url', options.podClientUrl],
-    ] as const) {
-      if (url.split(placeholder).length !== 2)
-        throw new UsageError(`${flag} ${url}: expected a URL with ${placeholder} in place of the pod's ordinal`)
-      // Members are recognized by comparing their URLs as text.
-      const first = url.replace(placeholder, '0')
-      if (parseAddress(first, flag).url !== first)
-        throw new UsageError(`${flag} ${url}: expected http://host:port or https://host:port`)
-    }
+    checkUrlTemplate('--pod-peer-url', options.podPeerUrl)
+    checkUrlTemplate('--pod-client-url', options.podClientUrl)
+
     this.options = options
     this.statefulSet = statefulSet
     this.ordinal = Number(ordinal)
@@ -104,6 +110,7 @@ export class Pod {
     const { header, members: listed } = await withLocalClient(this.clientOptions(asked), async (client) =>
       client.firstResponse(async (endpoint) => client.askOne(endpoint, ...list, undefined, requireLeader)),
     )
+
     const cluster = hexadecimal(header.clusterId)
     const members = listed.map(({ id, peerUrls }) => ({ id: hexadecimal(id), ordinal: this.ordinalAt(peerUrls) }))
     // A stale DNS record may lead to a pod of another cluster that has taken over the IP address.
@@ -117,17 +124,19 @@ export class Pod {
       const { conditions, isLearner } = await client.ask(...rpc('/etcdserverpb.Maintenance/Status'))
       // A learner does not list the members.
       if (isLearner) return { reachesMajority: false, voters: [] }
+
       const { members } = await client.ask(...rpc('/etcdserverpb.Cluster/MemberList'))
       const voters = members
         .filter((member) => !member.isLearner)
         .map(({ id, peerUrls }) => {
-          const condition = conditions.find((one) => one.id === id)?.condition
+          const condition = conditions.find((reported) => reported.id === id)?.condition
           return {
             ordinal: this.ordinalAt(peerUrls),
             condition,
             isHealthy: condition === 'healthy' || condition === 'unknown',
           }
         })
+
       const reached = voters.filter(({ condition }) => condition !== 'unreachable')
       return { reachesMajority: 2 * reached.length > voters.length, voters }
     })
@@ -154,6 +163,7 @@ export class Pod {
     return { ...this.options, endpoints, commandTimeout: '5s' }
   }
 
+  /** The ordinal of the pod that has the first of these peer URLs, if it belongs to this StatefulSet. */
   private ordinalAt([url = '']: readonly string[]): number | undefined {
     const [before = '', after = ''] = this.options.podPeerUrl.split(placeholder)
     const digits = url.slice(before.length, url.length - after.length)

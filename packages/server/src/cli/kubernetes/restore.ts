@@ -22,10 +22,16 @@ export interface RestoreOptions extends PodOptions {
   readonly bumpRevision: number
 }
 
-/** `synod kubernetes restore`: verifies and stages a snapshot, and then tells all pods to replace their cluster. */
+/**
+ * `synod kubernetes restore`: verifies a snapshot and "stages" it, that is, puts a copy beside this pod's data
+ * directory. It then commits the restore in the bootstrap record, a ConfigMap that tells all pods to replace their
+ * cluster. staged-restore.ts does the rest when this pod restarts.
+ */
 export async function restore(file: string, options: RestoreOptions): Promise<number> {
   if (options.dataDir === undefined) throw new UsageError('--data-dir is required: run this in a pod of the chart')
-  const [pod, volume] = [new Pod(options), new Volume(options.dataDir)]
+
+  const pod = new Pod(options)
+  const volume = new Volume(options.dataDir)
   const lock = await volume.explaining(async () => {
     createDirectory(stagingFolder(volume))
     return lockDirectory(stagingFolder(volume))
@@ -39,8 +45,10 @@ export async function restore(file: string, options: RestoreOptions): Promise<nu
 }
 
 async function replaceCluster(file: string, pod: Pod, volume: Volume, options: RestoreOptions): Promise<void> {
-  const earlier = (await readRecord(pod)).restore
+  const { restore: earlier } = await readRecord(pod)
   const cluster = randomBytes(8).toString('hex')
+
+  // The snapshot of an earlier, committed restore stays, because the pod may not have used it yet.
   const discardUncommitted = (): void => {
     for (const name of readdirSync(stagingFolder(volume)))
       if (name.endsWith('.db') && name !== `${earlier?.cluster}.db`) rmSync(join(stagingFolder(volume), name))
@@ -54,6 +62,7 @@ async function replaceCluster(file: string, pod: Pod, volume: Volume, options: R
     discardUncommitted()
     throw new CommandError(`nothing was changed: ${messageOf(error)}`)
   })
+
   // A second restore of the same snapshot must not repeat the revisions of the first.
   const base = options.bumpRevision === 0 ? staged.revision : Math.max(staged.revision, earlier?.revision ?? 0)
   const revision = base + options.bumpRevision
@@ -66,6 +75,7 @@ async function replaceCluster(file: string, pod: Pod, volume: Volume, options: R
       exitCodes.unknown,
     )
   }
+
   printLine(`Verified ${staged.contents}. The pods now restart as cluster ${cluster}, at revision ${revision}.`)
 }
 
@@ -78,38 +88,46 @@ interface Staged {
 async function stage(file: string, pod: Pod, volume: Volume, cluster: string): Promise<Staged> {
   const configMap = `${pod.statefulSet}-users`
   const users = parseUsers((await pod.api.configMap(configMap))['users'] ?? '', `ConfigMap ${configMap}`)
-  const input = join(stagingFolder(volume), 'standard-input.db')
+
+  const standardInputCopy = join(stagingFolder(volume), 'standard-input.db')
   if (file === '-') {
-    await pipeline(process.stdin, createWriteStream(input, { mode: 0o600 }))
-    if (statSync(input).size === 0) throw new Error('standard input is empty: kubectl exec needs the flag -i')
+    await pipeline(process.stdin, createWriteStream(standardInputCopy, { mode: 0o600 }))
+    if (statSync(standardInputCopy).size === 0)
+      throw new Error('standard input is empty: kubectl exec needs the flag -i')
   } else if (!existsSync(file))
     throw new Error(`${file} does not exist in this pod. For a file elsewhere, pass - and use standard input`)
+
   const asSaved = { skipHashCheck: false, bumpRevision: 0, markCompacted: false }
-  const { store } = (await readSnapshot(file === '-' ? input : file, asSaved)).machine
-  rmSync(input, { force: true })
+  const { store } = (await readSnapshot(file === '-' ? standardInputCopy : file, asSaved)).machine
+  rmSync(standardInputCopy, { force: true })
   imposeUsers(store.users, users)
   const bytes = writeSnapshot(store, stagedSnapshot(volume, cluster))
+
   syncDirectory(stagingFolder(volume))
   const { bavail, bsize } = statfsSync(stagingFolder(volume))
   if (bavail * bsize < bytes) throw new Error(`the data volume needs ${size(2 * bytes)} of free space`)
   return { revision: store.revision, contents: `${store.tree.count} keys at revision ${store.revision}` }
 }
 
-/** The record may lack them, because pods update it only every few seconds, and only with a quorum. */
+/**
+ * Returns the IDs of this pod's cluster and of the running one. The record may lack them, because pods update it only
+ * every few seconds, and only with a quorum. Throws if a cluster has a quorum, unless `mayReplaceLive` is set.
+ */
 async function clustersToReplace(
   pod: Pod,
   volume: Volume,
   { contents }: Staged,
-  mayBeLiving: boolean,
+  mayReplaceLive: boolean,
 ): Promise<string[]> {
   const replicas = await pod.replicas()
   if (pod.ordinal >= replicas) throw new Error(`the StatefulSet has only ${replicas} replicas: use another pod`)
-  const own = await attempt(volume.cluster())
-  const clusters = typeof own === 'string' ? [own] : []
-  const living = await attempt(pod.membership(firstOrdinals(replicas)))
-  if (living instanceof CommandError) return clusters
-  if (mayBeLiving) return [...clusters, living.cluster]
+
+  const stored = await attempt(volume.cluster())
+  const clusters = typeof stored === 'string' ? [stored] : []
+  const live = await attempt(pod.membership(firstOrdinals(replicas)))
+  if (live instanceof CommandError) return clusters
+  if (mayReplaceLive) return [...clusters, live.cluster]
   throw new Error(
-    `cluster ${living.cluster} has a quorum. Add --replace to replace all its data with the snapshot's ${contents}`,
+    `cluster ${live.cluster} has a quorum. Add --replace to replace all its data with the snapshot's ${contents}`,
   )
 }

@@ -7,13 +7,17 @@ import { firstOrdinals } from './pod.ts'
 import type { Pod, PodHealth } from './pod.ts'
 import { isSurplus, removeSurplus } from './scale-down.ts'
 
+// Delays the stop of a pod's member while the quorum depends on it.
+//
 // The StatefulSet controller ignores disruption budgets. It restarts a pod while one with a lower ordinal is down, and
-// it stops all surplus pods at once. So each member decides for itself when it can stop, within the grace period.
+// it stops all surplus pods (those beyond its replicas) at once. So each member decides for itself when it can stop,
+// within the grace period.
 
 /** For how many election timeouts a pod tries to reach the API server and a majority, before it does without. */
 const timeoutsToWait = 30
 
 export interface StopRequest extends Pick<PodHealth, 'voters'> {
+  /** The ordinal of the pod that wants to stop. */
   readonly self: number
   readonly replicas: number
   /** The other pods that are terminating or gone. */
@@ -23,40 +27,57 @@ export interface StopRequest extends Pick<PodHealth, 'voters'> {
 /** Whether the member must keep running for the cluster to keep its quorum. */
 export function isNeeded({ self, replicas, voters, deleted }: StopRequest): boolean {
   if (!voters.some(({ ordinal }) => ordinal === self)) return false
-  // The remaining pods may not be a quorum of the old membership.
+  // A surplus voter stays until it is removed, because the remaining pods may not be a quorum of the old membership.
   if (isSurplus(self, replicas)) return true
-  if (!voters.some(({ ordinal }) => isSurplus(ordinal, replicas))) {
+
+  const isScalingDown = voters.some(({ ordinal }) => isSurplus(ordinal, replicas))
+  if (!isScalingDown) {
     // Waiting cannot help in so small a cluster, or if all pods are meant to stop.
     if (Math.max(replicas, voters.length) < 3) return false
     if (firstOrdinals(replicas).every((ordinal) => ordinal === self || deleted.includes(ordinal))) return false
   }
+
   // Of two terminating pods, the one with the higher ordinal goes first.
   const leaving = new Set<number | undefined>([self, ...deleted.filter((ordinal) => ordinal > self)])
-  return 2 * voters.filter(({ ordinal, isHealthy }) => isHealthy && !leaving.has(ordinal)).length <= voters.length
+  const staying = voters.filter(({ ordinal, isHealthy }) => isHealthy && !leaving.has(ordinal))
+  return 2 * staying.length <= voters.length
 }
 
-/** Called when the pod is told to stop. After a scale-down, it also removes the surplus members. */
+/**
+ * Called when the pod is told to stop. Checks once per election timeout, and resolves when the member is not needed, or
+ * when waiting cannot help. After a scale-down, it also removes the surplus members.
+ */
 export async function waitUntilSafeToStop(pod: Pod, log: Logger, signal: AbortSignal): Promise<void> {
   const { electionTimeout } = pod.options
   const deadline = performance.now() + timeoutsToWait * electionTimeout
+  // The last number of replicas that the API server has reported.
   let replicas: number | undefined
+  // Whether this pod has seen that a running majority depends on it.
   let hadMajority = false
-  for (let reported = ''; !signal.aborted; await sleep(electionTimeout)) {
+  let reported = ''
+
+  for (; !signal.aborted; await sleep(electionTimeout)) {
     const wanted = await attempt(pod.replicas())
     if (wanted === 0 || (!hadMajority && isUninstalled(wanted))) return
     if (typeof wanted === 'number') replicas = wanted
-    // This may be a scale-down.
+    // Without the number of replicas, this stop cannot be told from a scale-down, so wait for the API server.
     if (replicas === undefined && performance.now() < deadline) continue
+
     const refusal = isSurplus(pod.ordinal, replicas ?? 0) ? await attempt(leave(pod, log)) : undefined
     const health = await attempt(pod.health())
     if (signal.aborted) return
     if (!(health instanceof CommandError) && !isNeeded(await requestOf(pod, health, replicas))) return
+
     if (health instanceof CommandError || !health.reachesMajority) {
-      // A pod that has begun to wait also outlasts another failure, since its successor may not start.
-      if (hadMajority ? !isUninstalled(wanted) : performance.now() < deadline) continue
+      // Wait for a majority until the deadline. A pod that has been needed keeps waiting through another failure, since
+      // its successor may not start.
+      const keepsWaiting = hadMajority ? !isUninstalled(wanted) : performance.now() < deadline
+      if (keepsWaiting) continue
       const why = health instanceof CommandError ? health.message : 'the quorum is already lost'
-      return log.warn(`this pod stops without waiting for the others: ${why}`)
+      log.warn(`this pod stops without waiting for the others: ${why}`)
+      return
     }
+
     hadMajority = true
     const reason =
       refusal === undefined ? dependenceText(pod, health) : `it cannot leave the cluster: ${refusal.message}`
@@ -71,17 +92,23 @@ function isUninstalled(outcome: unknown): boolean {
   return outcome instanceof ApiError && [401, 403, 404].includes(outcome.status)
 }
 
+/** Removes the surplus members, which include this pod's. Returns the first failure. */
 async function leave(pod: Pod, log: Logger): Promise<CommandError | undefined> {
-  return (await removeSurplus(pod, await pod.membership(firstOrdinals(await pod.replicas())), log))[0]
+  const replicas = await pod.replicas()
+  const membership = await pod.membership(firstOrdinals(replicas))
+  const [failure] = await removeSurplus(pod, membership, log)
+  return failure
 }
 
-/** Without the API server, it assumes that all other pods stay. */
+/** Collects what `isNeeded` must know. Without the API server, it assumes that all other pods stay. */
 async function requestOf(pod: Pod, { voters }: PodHealth, replicas: number | undefined): Promise<StopRequest> {
-  const span = Math.max(replicas ?? 0, ...voters.map(({ ordinal = 0 }) => ordinal + 1))
-  const deleted = await Promise.all(
-    pod.others(span).map(async (one) => ((await attempt(pod.api.isDeleted(pod.nameOf(one)))) === true ? [one] : [])),
-  )
-  return { self: pod.ordinal, replicas: replicas ?? span, voters, deleted: deleted.flat() }
+  const podCount = Math.max(replicas ?? 0, ...voters.map(({ ordinal = 0 }) => ordinal + 1))
+  const ordinalIfDeleted = async (ordinal: number): Promise<number[]> => {
+    const isDeleted = await attempt(pod.api.isDeleted(pod.nameOf(ordinal)))
+    return isDeleted === true ? [ordinal] : []
+  }
+  const deleted = await Promise.all(pod.others(podCount).map(ordinalIfDeleted))
+  return { self: pod.ordinal, replicas: replicas ?? podCount, voters, deleted: deleted.flat() }
 }
 
 function dependenceText(pod: Pod, { voters }: PodHealth): string {

@@ -4,7 +4,9 @@ import { attempt } from './attempt.ts'
 import { firstOrdinals } from './pod.ts'
 import type { Pod, PodMembership } from './pod.ts'
 
-/** A StatefulSet without replicas is a stopped cluster, which keeps its members. */
+/**
+ * Whether the pod is beyond the StatefulSet's replicas. With 0 replicas the cluster is stopped, and keeps its members.
+ */
 export function isSurplus(ordinal: number | undefined, replicas: number): boolean {
   return replicas > 0 && ordinal !== undefined && ordinal >= replicas
 }

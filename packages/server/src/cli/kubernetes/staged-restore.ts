@@ -27,14 +27,19 @@ export function stagedSnapshot(volume: Volume, cluster: string): string {
 export async function finishRestore(pod: Pod, volume: Volume, { cluster, bump }: Restore, log: Logger): Promise<void> {
   const file = stagedSnapshot(volume, cluster)
   if (!existsSync(file)) return
-  // The old directory may be unreadable.
-  if ((await attempt(volume.cluster())) !== cluster) {
+
+  // An earlier attempt may have installed the snapshot already. An unreadable directory is replaced like any other.
+  const installed = await attempt(volume.cluster())
+  if (installed !== cluster) {
     // Two clusters must not accept writes behind one Service.
-    const living = await attempt(pod.membership(pod.others(await pod.replicas())))
-    if (!(living instanceof CommandError))
-      throw new CommandError(`the snapshot is restored once the other pods have stopped cluster ${living.cluster}`)
+    const others = pod.others(await pod.replicas())
+    const live = await attempt(pod.membership(others))
+    if (!(live instanceof CommandError))
+      throw new CommandError(`the snapshot is restored once the other pods have stopped cluster ${live.cluster}`)
+
     await volume.setAside(log)
     await volume.explaining(async () => {
+      // Build the directory beside the real one and rename it, so that a crash leaves no partial directory.
       const directory = join(stagingFolder(volume), 'data')
       rmSync(directory, { recursive: true, force: true })
       const { machine } = await readSnapshot(file, {
@@ -45,11 +50,13 @@ export async function finishRestore(pod: Pod, volume: Volume, { cluster, bump }:
       const config = resolveConfig(pod.startOptions([], cluster))
       const { self, membership } = initialMemberIdentity(config)
       await restoreDirectory({ directory, engine: config.engine, cluster, self, membership, state: machine })
+
       renameSync(directory, volume.directory)
       syncDirectory(dirname(volume.directory))
       log.info(`restored ${machine.store.tree.count} keys at revision ${machine.store.revision} as cluster ${cluster}`)
     })
   }
+
   await volume.explaining(async () => {
     rmSync(stagingFolder(volume), { recursive: true })
     syncDirectory(dirname(volume.directory))

@@ -25,13 +25,16 @@ export async function startPod(options: PodOptions): Promise<number> {
   const { directory } = resolveConfig(pod.startOptions([]))
   refuseForeignData(directory, options)
   const log = openProcessLog(options, directory, false)
+
   // The first process of a container ignores signals that it has no handler for. `start` adds its own once it serves.
   const exitUnlessServing = (): void => {
     if (process.listenerCount('SIGTERM') === 1) exitNow(exitCodes.ok)
   }
   onStopSignals(exitUnlessServing, exitUnlessServing, serverStopSignals())
+
   const volume = new Volume(directory)
   const settings = await prepareMember(pod, volume, log)
+
   const stopped = new AbortController()
   void reconcile(pod, volume, log, stopped)
   try {
@@ -42,28 +45,34 @@ export async function startPod(options: PodOptions): Promise<number> {
 }
 
 /**
- * Records that the cluster exists, and removes the members of pods that were deleted without leaving. If the cluster
- * has been replaced, stops the member, so that Kubernetes restarts the container.
+ * Runs in the background until `stopped` aborts. Records that the cluster exists, and removes the members of pods that
+ * were deleted without leaving. If the cluster has been replaced, stops the member, so that Kubernetes restarts it.
  */
 async function reconcile(pod: Pod, volume: Volume, log: Logger, stopped: AbortController): Promise<void> {
   const { signal } = stopped
   const step = async (): Promise<CommandError | undefined> => {
-    const own = await volume.cluster()
-    if (own !== undefined && (await readRecord(pod)).replaced.includes(own)) {
-      log.warn(`cluster ${own} was replaced, so this pod restarts`)
+    const cluster = await volume.cluster()
+    if (cluster !== undefined && (await readRecord(pod)).replaced.includes(cluster)) {
+      log.warn(`cluster ${cluster} was replaced, so this pod restarts`)
       stopped.abort()
       process.kill(process.pid, 'SIGTERM')
       return undefined
     }
+
     const found = await attempt(pod.membership([pod.ordinal]))
-    // The member itself reports that it has no quorum.
+    // A missing quorum is not reported here, because the member logs that itself.
     if (found instanceof CommandError) return isUnavailable(found) ? undefined : found
-    // Every time, because a reinstallation of the chart may have emptied the ConfigMap.
+
+    // Record it every time, because a reinstallation of the chart may have emptied the ConfigMap.
     await recordCluster(pod, found.cluster, await volume.forcedFrom())
-    return (await removeSurplus(pod, found, log))[0]
+    const [failure] = await removeSurplus(pod, found, log)
+    return failure
   }
-  for (let reported: string | undefined; !signal.aborted;) {
-    const problem = (await attempt(step()))?.message
+
+  let reported: string | undefined
+  while (!signal.aborted) {
+    const failure = await attempt(step())
+    const problem = failure?.message
     if (problem !== undefined && problem !== reported)
       log.warn(`cannot compare the membership with the StatefulSet, and will retry: ${problem}`)
     reported = problem
@@ -71,7 +80,7 @@ async function reconcile(pod: Pod, volume: Volume, log: Logger, stopped: AbortCo
   }
 }
 
-/** A learner, too, is only unavailable for now. */
+/** Whether the member cannot serve at the moment, because it has no quorum or is still a learner. */
 function isUnavailable({ cause }: CommandError): boolean {
   return cause instanceof Rejected && cause.code === Code.unavailable
 }

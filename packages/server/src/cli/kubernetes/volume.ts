@@ -9,10 +9,13 @@ import { parseRevisionBump } from '../../config/start-settings.ts'
 import type { StartOptions } from '../../config/start-settings.ts'
 import { forgetForcedStart } from '../../member/force-new-cluster.ts'
 
-/** Unlike a flag, a file applies to only one pod, and only once. */
+/** An operator creates this file to force a new cluster. Unlike a flag, it applies to only one pod, and only once. */
 const forceRequest = 'force-new-cluster'
 
-/** The data directory on a pod's volume. Every failure is a `CommandError`. */
+/**
+ * The data directory on a pod's volume, which `synod kubernetes start` inspects and prepares before it starts the
+ * member. Every failure is a `CommandError`.
+ */
 export class Volume {
   readonly directory: string
 
@@ -29,8 +32,10 @@ export class Volume {
       if (!existsSync(this.directory)) return undefined
       const names = readdirSync(this.directory)
       if (names.includes('new-cluster')) return 'forced'
+
       const stored = await storedIdentity({ disk: new ReadOnlyDisk(this.directory), checksum: nativeChecksum })
       if (stored !== undefined) return stored.isUsed ? stored : undefined
+
       if (!names.some((name) => /^(journal|snapshot)-/.test(name))) return undefined
       throw new Error("it has data but no identity file. If the other pods have a quorum, delete this pod's volume")
     })
@@ -40,7 +45,8 @@ export class Volume {
   async cluster(): Promise<string | undefined> {
     return this.explaining(async () => {
       if (!existsSync(this.directory)) return undefined
-      return (await storedIdentity({ disk: new ReadOnlyDisk(this.directory), checksum: nativeChecksum }))?.cluster
+      const stored = await storedIdentity({ disk: new ReadOnlyDisk(this.directory), checksum: nativeChecksum })
+      return stored?.cluster
     })
   }
 
@@ -60,8 +66,12 @@ export class Volume {
   async setAside(log: Logger): Promise<void> {
     return this.explaining(async () => {
       if (!existsSync(this.directory)) return
-      if (readdirSync(this.directory).every((name) => name.startsWith('.')))
-        return rmSync(this.directory, { recursive: true })
+      const hasOnlyHiddenFiles = readdirSync(this.directory).every((name) => name.startsWith('.'))
+      if (hasOnlyHiddenFiles) {
+        rmSync(this.directory, { recursive: true })
+        return
+      }
+
       const aside = `${this.directory}.replaced-${new Date().toISOString().replaceAll(/[-:]/g, '')}`
       await this.moveTo(aside)
       log.warn(`this pod's cluster was replaced. Its data is kept in ${aside}; delete that when you no longer need it`)
@@ -78,7 +88,8 @@ export class Volume {
     const file = join(this.directory, forceRequest)
     const text = await this.explaining(async () => readFileSync(file, 'utf8').trim())
     try {
-      return { forceNewCluster: true, ...(text !== '' && { bumpRevision: parseRevisionBump(text) }) }
+      if (text === '') return { forceNewCluster: true }
+      return { forceNewCluster: true, bumpRevision: parseRevisionBump(text) }
     } catch (error) {
       throw new CommandError(`${file} must be empty or hold a revision bump. ${messageOf(error)}`)
     }
@@ -112,6 +123,7 @@ export class Volume {
     return this.explaining(async () => {
       const aside = `${this.directory}.discarded`
       rmSync(aside, { recursive: true, force: true })
+
       if (!existsSync(join(this.directory, 'identity'))) return
       await this.moveTo(aside)
       rmSync(aside, { recursive: true })

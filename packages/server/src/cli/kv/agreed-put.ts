@@ -10,6 +10,8 @@ import { agreedRange } from './agreement.ts'
 import type { Agreement } from './agreement.ts'
 import type { Client } from '../client.ts'
 
+// `synod put --agree`: a write to a PBFT cluster that trusts no single member.
+//
 // The member that receives the write may be Byzantine: it may report success and do nothing, or the reverse. So the
 // client reads the key back from all members. The write is a transaction that requires the key to be unchanged since
 // the client read it. That makes it safe to retry at the next member, even if the previous one applies it later.
@@ -20,8 +22,8 @@ export interface AgreedPut extends Pick<Agreement, 'agreeing' | 'asked'> {
 }
 
 /**
- * Writes a key, and returns once f + 1 endpoints confirm it. `timeout` is how long each member gets for the write, in
- * milliseconds.
+ * Writes a key, and returns once f + 1 endpoints confirm it, where f is the number of Byzantine members that the
+ * cluster tolerates. `timeout` is how long each member gets for the write, in milliseconds.
  */
 export async function agreedPut(client: Client, put: PutRequest, timeout: number): Promise<AgreedPut> {
   let known = await read(client, put)
@@ -41,7 +43,7 @@ async function readBack(client: Client, put: PutRequest, revision = 0): Promise<
   try {
     return await read(client, put, revision)
   } catch (error) {
-    throw error instanceof CommandError ? unknown([error.message]) : error
+    throw error instanceof CommandError ? unknownOutcome([error.message]) : error
   }
 }
 
@@ -54,32 +56,37 @@ async function tryAll(
 ): Promise<AgreedPut | Agreement> {
   const [previous] = known.answer.kvs
   const failures: string[] = []
-  // An honest member may have applied the write, or may still apply it.
-  let isOpen = false
+  // Set once an honest member may have applied the write, or may still apply it.
+  let mayBeApplied = false
+
   for (const endpoint of client.endpoints) {
-    const said = await writeAt(client, endpoint, ifUnchanged(put, previous), timeout)
-    if (said.failure !== undefined) failures.push(`${endpoint.url}: ${said.failure}`)
-    isOpen ||= said.isOpen === true
-    const { revision = 0 } = said
+    const response = await writeAt(client, endpoint, ifUnchanged(put, previous), timeout)
+    if (response.failure !== undefined) failures.push(`${endpoint.url}: ${response.failure}`)
+    mayBeApplied ||= response.mayBeApplied === true
+    const { revision = 0 } = response
+
+    // Whatever the member has responded, see what the members agree on. If the key is unchanged, try the next member.
     const newest = await readBack(client, put)
     const [found] = newest.answer.kvs
     if (found?.modRevision === previous?.modRevision) {
-      if (said.failure === undefined)
+      if (response.failure === undefined)
         failures.push(`${endpoint.url}: it reports that the key has changed, but the others do not`)
       // Another client may have deleted the new key since.
-      isOpen ||= revision > 0 && previous === undefined
+      mayBeApplied ||= revision > 0 && previous === undefined
       continue
     }
-    // Another client may have written the key since.
-    const isHidden = !isWrittenBy(put, found) && revision > 0 && revision <= newest.newest
-    const { answer, agreeing, asked } = isHidden ? await readBack(client, put, revision) : newest
+
+    // The key has changed. Another client may have overwritten this write since, so then read at the write's revision.
+    const mayBeOverwritten = !isWrittenBy(put, found) && revision > 0 && revision <= newest.newest
+    const { answer, agreeing, asked } = mayBeOverwritten ? await readBack(client, put, revision) : newest
     const [written] = answer.kvs
     const isNew = (written?.modRevision ?? 0) > (previous?.modRevision ?? 0)
     if (written !== undefined && isNew && isWrittenBy(put, written)) return { written, previous, agreeing, asked }
-    if (isOpen) throw unknown([...failures, 'Another client has changed the key.'])
+    if (mayBeApplied) throw unknownOutcome([...failures, 'Another client has changed the key.'])
     return newest
   }
-  if (isOpen) throw unknown(failures)
+
+  if (mayBeApplied) throw unknownOutcome(failures)
   throw new CommandError(`${failures.join('\n')}\nThe write is rejected: no endpoint accepted it.`)
 }
 
@@ -88,7 +95,7 @@ interface WriteOutcome {
   readonly revision?: number
   readonly failure?: string
   /** The member may still apply the write despite the failure. */
-  readonly isOpen?: boolean
+  readonly mayBeApplied?: boolean
 }
 
 async function writeAt(client: Client, endpoint: Endpoint, txn: TxnRequest, timeout: number): Promise<WriteOutcome> {
@@ -98,11 +105,12 @@ async function writeAt(client: Client, endpoint: Endpoint, txn: TxnRequest, time
     return { revision: answer.succeeded ? answer.header.revision : 0 }
   } catch (error) {
     if (!(error instanceof GrpcError)) throw error
-    const isOpen = error.mayHaveBeenSent && error.trailers.get('synod-outcome') !== 'rejected'
-    return { failure: explained(error), isOpen }
+    const mayBeApplied = error.mayHaveBeenSent && error.trailers.get('synod-outcome') !== 'rejected'
+    return { failure: explained(error), mayBeApplied }
   }
 }
 
+/** A transaction that makes the write only if the key is still as in `previous`. */
 function ifUnchanged(put: PutRequest, previous: KeyValue | undefined): TxnRequest {
   const operand = { field: 'modRevision', number: previous?.modRevision ?? 0 } as const
   const { equal: result } = compareResults
@@ -114,8 +122,8 @@ function isWrittenBy({ value, lease }: PutRequest, found: KeyValue | undefined):
   return found !== undefined && found.lease === lease && Buffer.from(found.value).equals(value)
 }
 
-function unknown(said: readonly string[]): Unknown {
+function unknownOutcome(reasons: readonly string[]): Unknown {
   return new Unknown(
-    `${said.join('\n')}\nThe outcome is unknown: the write may have been applied, or may still be. Read the key before you retry.`,
+    `${reasons.join('\n')}\nThe outcome is unknown: the write may have been applied, or may still be. Read the key before you retry.`,
   )
 }

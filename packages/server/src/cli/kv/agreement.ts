@@ -8,8 +8,8 @@ import type { Endpoint } from '@synod/client/internal/cluster'
 import type { Client } from '../client.ts'
 import { keyValueJson } from '../../terminal/output.ts'
 
-// An ordinary client of a PBFT cluster trusts the member that it talks to. This one queries all members, of which f may
-// be Byzantine, and accepts only a result that f + 1 of them return identically.
+// `synod get --agree`. An ordinary client of a PBFT cluster trusts the member that it talks to. This one queries all
+// members, of which f may be Byzantine, and accepts only a result that f + 1 of them return identically.
 
 export interface Agreement {
   readonly answer: RangeResponse
@@ -30,6 +30,10 @@ interface Round {
   readonly failures: readonly string[]
 }
 
+/**
+ * Reads in two rounds, because members may be at different revisions. The first finds a revision that an honest member
+ * has reached, and the second reads at that revision from all members and compares the results.
+ */
 export async function agreedRange(client: Client, request: RangeRequest): Promise<Agreement> {
   const asked = client.endpoints.length
   const faults = Math.floor((asked - 1) / 3)
@@ -39,6 +43,7 @@ export async function agreedRange(client: Client, request: RangeRequest): Promis
     )
   }
   refuseRepeated(client.endpoints)
+
   // A Byzantine member may claim any revision. Among 2f + 1 revisions, the one after the f highest lies between two
   // honest ones.
   const isEnough = (answers: readonly Answered[]): boolean => onePerMember(answers).length > 2 * faults
@@ -48,20 +53,24 @@ export async function agreedRange(client: Client, request: RangeRequest): Promis
     .map(({ answer }) => answer.header.revision)
     .toSorted((a, b) => b - a)
   const newest = revisions[faults] ?? 0
+
   const revision = request.revision === 0 ? newest : request.revision
-  const second = await askAll(client, { ...request, revision }, (some) => (groupsOf(some)[0] ?? []).length > faults)
+  const hasAgreement = (answers: readonly Answered[]): boolean => (groupsOf(answers)[0] ?? []).length > faults
+  const second = await askAll(client, { ...request, revision }, hasAgreement)
   if (second.answers.length <= faults) throw tooFew(second, asked, faults + 1)
+
   const groups = groupsOf(second.answers)
   const [largest = []] = groups
-  const [one] = largest
-  if (one === undefined || largest.length <= faults) {
-    const said = groups.map((group) => group.map(({ address }) => address.url).join(', '))
+  const [agreed] = largest
+  if (agreed === undefined || largest.length <= faults) {
+    const lines = groups.map((group) => group.map(({ address }) => address.url).join(', '))
     throw new CommandError(
-      `no ${faults + 1} endpoints agree on the data at revision ${revision}. Each line lists endpoints with the same response:\n${[...said, ...second.failures].join('\n')}`,
+      `no ${faults + 1} endpoints agree on the data at revision ${revision}. Each line lists endpoints with the same response:\n${[...lines, ...second.failures].join('\n')}`,
     )
   }
-  // The endpoints have not agreed on the header.
-  const answer = { ...one.answer, header: { ...one.answer.header, revision: newest } }
+
+  // The comparison did not cover the header, so take its revision from the first round.
+  const answer = { ...agreed.answer, header: { ...agreed.answer.header, revision: newest } }
   return { answer, newest, agreeing: largest.length, asked }
 }
 
@@ -72,19 +81,19 @@ function refuseRepeated(endpoints: readonly Endpoint[]): void {
     throw new UsageError(`--agree: --endpoints names ${repeated} more than once: name each member once`)
 }
 
-/** Several addresses may lead to one member. */
+/** Keeps the first response of each member, since several addresses may lead to one member. */
 function onePerMember(answers: readonly Answered[]): readonly Answered[] {
-  return answers.filter((one) => firstOfMember(answers, one) === one)
+  return answers.filter((answered) => firstOfMember(answers, answered) === answered)
 }
 
-function firstOfMember(answers: readonly Answered[], one: Answered): Answered {
-  return answers.find(({ answer }) => answer.header.memberId === one.answer.header.memberId) ?? one
+function firstOfMember(answers: readonly Answered[], answered: Answered): Answered {
+  return answers.find(({ answer }) => answer.header.memberId === answered.answer.header.memberId) ?? answered
 }
 
 function tooFew({ answers, failures }: Round, asked: number, needed: number): CommandError {
-  const repeated = answers.flatMap((one) => {
-    const first = firstOfMember(answers, one)
-    return first === one ? [] : `${one.address.url}: it claims to be the same member as ${first.address.url}`
+  const repeated = answers.flatMap((answered) => {
+    const first = firstOfMember(answers, answered)
+    return first === answered ? [] : `${answered.address.url}: it claims to be the same member as ${first.address.url}`
   })
   const count = `${onePerMember(answers).length} of ${asked} endpoints responded`
   return new CommandError([`${count}, which is too few (${needed} are needed):`, ...failures, ...repeated].join('\n'))
@@ -96,10 +105,10 @@ function tooFew({ answers, failures }: Round, asked: number, needed: number): Co
  */
 function groupsOf(answers: readonly Answered[]): readonly (readonly Answered[])[] {
   const groups = new Map<string, readonly Answered[]>()
-  for (const one of answers) {
-    const { kvs, count, more } = one.answer
+  for (const answered of answers) {
+    const { kvs, count, more } = answered.answer
     const text = JSON.stringify({ kvs: kvs.map(keyValueJson), count, more })
-    groups.set(text, [...(groups.get(text) ?? []), one])
+    groups.set(text, [...(groups.get(text) ?? []), answered])
   }
   return [...groups.values()].map(onePerMember).toSorted((a, b) => b.length - a.length)
 }
@@ -128,6 +137,7 @@ async function askAll(
       failures.push(`${address.url}: ${error.message}`)
     }
   })
+
   await Promise.race([Promise.all(all), enough])
   clearTimeout(timer)
   return { answers, failures }

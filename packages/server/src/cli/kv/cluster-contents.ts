@@ -12,12 +12,12 @@ import { atDestination } from './destination.ts'
 import { keyPages } from './key-pages.ts'
 import { quotedBytes } from '../../terminal/key-text.ts'
 
-/** Names, each with a description that is equal in two clusters exactly if the things are. */
+/** Leases, users or roles by name. Each has a description that is equal in two clusters exactly if they match. */
 export type Described = ReadonlyMap<string, string>
 
 const callsAtOnce = 32
 
-/** Reads a cluster's data for a comparison. Its errors say which cluster failed. */
+/** Reads a cluster's data for `synod compare`. Its errors say which of the two clusters failed. */
 export class ClusterContents {
   private readonly client: Client
   private readonly side: 'source' | 'destination'
@@ -30,14 +30,15 @@ export class ClusterContents {
   /** Uses a linearizable read, so a member without a quorum fails instead of showing old data. */
   async header(): Promise<ResponseHeader> {
     const request = rangeOf(Uint8Array.of(0))
-    return (await this.ask(['/etcdserverpb.KV/Range', (out) => writeRange(out, request), readRangeResponse])).header
+    const { header } = await this.ask(['/etcdserverpb.KV/Range', (out) => writeRange(out, request), readRangeResponse])
+    return header
   }
 
   async *keys(): AsyncGenerator<KeyValue, undefined> {
     try {
       for await (const { kvs } of keyPages(this.client, new Uint8Array(0))) yield* kvs
     } catch (error) {
-      throw this.located(error)
+      throw this.withSide(error)
     }
   }
 
@@ -88,28 +89,32 @@ export class ClusterContents {
   }
 
   private async ask<Response>(call: Rpc<Response>): Promise<Response> {
+    // Each call gets the whole command timeout.
     this.client.startClock()
     try {
       return await this.client.ask(...call)
     } catch (error) {
-      throw this.located(error)
+      throw this.withSide(error)
     }
   }
 
-  private located(error: unknown): unknown {
+  private withSide(error: unknown): unknown {
     if (this.side === 'destination') return atDestination(error)
     if (error instanceof Rejected) error.message = `source: ${error.message}`
     return error
   }
 }
 
+/** Describes the items in batches, which limits the number of calls in flight. */
 async function describeEach<Item>(
   items: readonly Item[],
   describe: (item: Item) => Promise<readonly [string, string]>,
 ): Promise<Described> {
   const entries: (readonly [string, string])[] = []
-  for (let at = 0; at < items.length; at += callsAtOnce)
-    entries.push(...(await Promise.all(items.slice(at, at + callsAtOnce).map(describe))))
+  for (let start = 0; start < items.length; start += callsAtOnce) {
+    const batch = items.slice(start, start + callsAtOnce)
+    entries.push(...(await Promise.all(batch.map(describe))))
+  }
   return new Map(entries)
 }
 

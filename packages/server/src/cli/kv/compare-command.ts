@@ -25,7 +25,7 @@ class Differences {
     if (count <= listedMax) this.listed.push(`${kind}${name === '' ? '' : ` ${printable(name)}`}: ${how}`)
   }
 
-  /** A missing thing has no description. */
+  /** Compares the descriptions of one item. A cluster that lacks the item has no description. */
   compare(kind: string, name: string, source: string | undefined, destination: string | undefined): void {
     if (source === destination) return
     if (destination === undefined) this.add(kind, name, 'only in the source')
@@ -33,7 +33,7 @@ class Differences {
     else this.add(kind, name, `${source} in the source, ${destination} in the destination`)
   }
 
-  /** Returns how many the source has. */
+  /** Returns how many items the source has. */
   compareAll(kind: string, [source, destination]: readonly [Described, Described]): number {
     for (const name of new Set([...source.keys(), ...destination.keys()]))
       this.compare(kind, name, source.get(name), destination.get(name))
@@ -41,7 +41,9 @@ class Differences {
   }
 }
 
-/** Compares the cluster at `--endpoints` with the destination, and prints the differences. */
+/**
+ * `synod compare`: compares the cluster at `--endpoints` (the source) with the destination, and prints the differences.
+ */
 export async function compare(destination: string, options: DestinationOptions): Promise<number> {
   const target = await destinationOptions(destination, options)
   const differences = new Differences()
@@ -50,9 +52,10 @@ export async function compare(destination: string, options: DestinationOptions):
       compareClusters(new ClusterContents(from, 'source'), new ClusterContents(to, 'destination'), differences),
     ),
   )
+
   const { count, listed } = differences
   const { revision, ...counts } = totals
-  const contents = Object.entries(counts).map(([things, n]) => `${n} ${n === 1 ? things.slice(0, -1) : things}`)
+  const contents = Object.entries(counts).map(([plural, n]) => `${n} ${n === 1 ? plural.slice(0, -1) : plural}`)
   if (options.json === true) printJson({ match: count === 0, ...totals, differenceCount: count, differences: listed })
   else if (count === 0) printLine(`The clusters match at revision ${revision}: ${contents.join(', ')}`)
   else {
@@ -61,6 +64,7 @@ export async function compare(destination: string, options: DestinationOptions):
       [...listed, `The clusters have ${count} ${count === 1 ? 'difference' : 'differences'}${shown}`].join('\n'),
     )
   }
+
   return count === 0 ? exitCodes.ok : exitCodes.failed
 }
 
@@ -72,24 +76,29 @@ async function compareClusters(
 ): Promise<Record<'revision' | 'keys' | 'leases' | 'users' | 'roles', number>> {
   const both = async <Result>(read: (cluster: ClusterContents) => Promise<Result>): Promise<[Result, Result]> =>
     Promise.all([read(source), read(destination)])
-  const [ours, theirs] = await both(async (one) => one.header())
-  if (ours.clusterId === theirs.clusterId) {
+  const [sourceHeader, destinationHeader] = await both(async (cluster) => cluster.header())
+  if (sourceHeader.clusterId === destinationHeader.clusterId) {
     throw new UsageError(
-      `both sides have the cluster ID ${hexadecimal(ours.clusterId)}: name one cluster in --endpoints, and the other as the destination`,
+      `both sides have the cluster ID ${hexadecimal(sourceHeader.clusterId)}: name one cluster in --endpoints, and the other as the destination`,
     )
   }
-  differences.compare('revision', '', String(ours.revision), String(theirs.revision))
-  const auth = await both(async (one) => ((await one.isAuthEnabled()) ? 'enabled' : 'disabled'))
+
+  differences.compare('revision', '', String(sourceHeader.revision), String(destinationHeader.revision))
+  const auth = await both(async (cluster) => ((await cluster.isAuthEnabled()) ? 'enabled' : 'disabled'))
   differences.compare('authentication', '', ...auth)
-  const users = differences.compareAll('user', await both(async (one) => one.users()))
-  const roles = differences.compareAll('role', await both(async (one) => one.roles()))
-  const leases = differences.compareAll('lease', await both(async (one) => one.leases()))
+  const users = differences.compareAll('user', await both(async (cluster) => cluster.users()))
+  const roles = differences.compareAll('role', await both(async (cluster) => cluster.roles()))
+  const leases = differences.compareAll('lease', await both(async (cluster) => cluster.leases()))
   const keys = await compareKeys(source.keys(), destination.keys(), differences)
-  const after = await both(async (one) => one.header())
-  const moved = [ours, theirs].findIndex(({ revision }, i) => revision !== after[i]?.revision)
-  if (moved < 0) return { revision: ours.revision, keys, leases, users, roles }
+
+  // The result means nothing if either cluster has changed meanwhile.
+  const [sourceAfter, destinationAfter] = await both(async (cluster) => cluster.header())
+  const hasSourceChanged = sourceAfter.revision !== sourceHeader.revision
+  const hasDestinationChanged = destinationAfter.revision !== destinationHeader.revision
+  if (!hasSourceChanged && !hasDestinationChanged)
+    return { revision: sourceHeader.revision, keys, leases, users, roles }
   throw new CommandError(
-    `the ${moved === 0 ? 'source' : 'destination'} changed during the comparison, by a write or an expired lease: stop its clients, and compare again`,
+    `the ${hasSourceChanged ? 'source' : 'destination'} changed during the comparison, by a write or an expired lease: stop its clients, and compare again`,
   )
 }
 
@@ -100,25 +109,42 @@ async function compareKeys(
   differences: Differences,
 ): Promise<number> {
   let count = 0
-  let [ours, theirs] = [(await source.next()).value, (await destination.next()).value]
-  while (ours !== undefined || theirs !== undefined) {
-    const order = ours === undefined ? 1 : theirs === undefined ? -1 : Buffer.compare(ours.key, theirs.key)
-    compareKey(order <= 0 ? ours : undefined, order >= 0 ? theirs : undefined, differences)
+  let inSource = (await source.next()).value
+  let inDestination = (await destination.next()).value
+  while (inSource !== undefined || inDestination !== undefined) {
+    // Take the lower key. If the keys are equal, take both.
+    const order = keyOrder(inSource, inDestination)
+    compareKey(order <= 0 ? inSource : undefined, order >= 0 ? inDestination : undefined, differences)
     if (order <= 0) {
       count++
-      ours = (await source.next()).value
+      inSource = (await source.next()).value
     }
-    if (order >= 0) theirs = (await destination.next()).value
+    if (order >= 0) inDestination = (await destination.next()).value
   }
   return count
 }
 
+/** Orders two keys. A sequence that has ended sorts last. */
+function keyOrder(a: KeyValue | undefined, b: KeyValue | undefined): number {
+  if (a === undefined) return 1
+  if (b === undefined) return -1
+  return Buffer.compare(a.key, b.key)
+}
+
 /** Values are not printed, because they may be secrets. */
-function compareKey(ours: KeyValue | undefined, theirs: KeyValue | undefined, differences: Differences): void {
-  const name = keyText((ours ?? theirs)?.key ?? new Uint8Array(0))
-  if (ours !== undefined && theirs !== undefined && Buffer.compare(ours.value, theirs.value) !== 0)
+function compareKey(
+  inSource: KeyValue | undefined,
+  inDestination: KeyValue | undefined,
+  differences: Differences,
+): void {
+  const name = keyText((inSource ?? inDestination)?.key ?? new Uint8Array(0))
+  if (
+    inSource !== undefined &&
+    inDestination !== undefined &&
+    Buffer.compare(inSource.value, inDestination.value) !== 0
+  )
     differences.add('key', name, 'the values differ')
-  else differences.compare('key', name, ours && metadataOf(ours), theirs && metadataOf(theirs))
+  else differences.compare('key', name, inSource && metadataOf(inSource), inDestination && metadataOf(inDestination))
 }
 
 function metadataOf({ createRevision, modRevision, version, lease }: KeyValue): string {

@@ -5,7 +5,7 @@ import { withPassword } from '../auth/password-input.ts'
 import { isRefusedEverywhere } from '../client.ts'
 import type { ClientOptions } from '../client.ts'
 
-/** The options of a command that connects to a second cluster. */
+/** The options of `synod make-mirror` and `synod compare`, which connect to a second cluster: the destination. */
 export interface DestinationOptions extends ClientOptions {
   readonly destCacert?: string
   readonly destCert?: string
@@ -18,19 +18,22 @@ export interface DestinationOptions extends ClientOptions {
 /** The destination's client options. The source's credentials are never sent there. */
 export async function destinationOptions(destination: string, options: DestinationOptions): Promise<ClientOptions> {
   const endpointsName = '<destination>'
-  // Before the password is asked for.
+  // Reject an invalid address before prompting for a password.
   parseAddresses(destination, endpointsName)
+
   const { destUser, destPassword } = options
   const login = await withPassword({
     ...(destUser === undefined ? {} : { user: destUser }),
     ...(destPassword === undefined ? {} : { password: destPassword }),
   })
-  const pattern = login.password === undefined ? /^[^:]+:/ : /./
-  if (destUser !== undefined && !pattern.test(destUser)) {
+  // Without a separate password, the user must be `name:password`.
+  const userPattern = login.password === undefined ? /^[^:]+:/ : /./
+  if (destUser !== undefined && !userPattern.test(destUser)) {
     throw new UsageError(
       '--dest-user: expected name:password, or a name with the password in --dest-password or SYNOD_DEST_PASSWORD',
     )
   }
+
   return {
     ...login,
     endpoints: destination,

@@ -8,7 +8,10 @@ import type { Client } from '../client.ts'
 const pageKeys = { least: 100, most: 1000 } as const
 const pageBytes = 4 * 1024 * 1024
 
-/** Reads all keys with the prefix in key order, at one revision. Each page has the whole command timeout. */
+/**
+ * Reads all keys with the prefix in key order, at one revision, for `synod make-mirror` and `synod compare`. Each page
+ * has the whole command timeout. Throws if the cluster is replaced meanwhile, as by a restore.
+ */
 export async function* keyPages(
   client: Client,
   prefix: Uint8Array,
@@ -17,19 +20,26 @@ export async function* keyPages(
   let key = prefix.length === 0 ? Uint8Array.of(0) : prefix
   let revision = 0
   let limit: number = pageKeys.least
+  // A timeline is one history of revisions. It ends when a response shows that the cluster was replaced.
   const timeline = client.timelines.current
+
   for (;;) {
     const request = rangeOf(key, { rangeEnd, revision, limit })
     client.startClock()
     const read = client.timelines.checking(readRangeResponse)
     const page = await client.ask('/etcdserverpb.KV/Range', (out) => writeRange(out, request), read)
     if (timeline.end !== undefined) throw timeline.end
+
     revision ||= page.header.revision
     yield { kvs: page.kvs, revision }
+
     const last = page.kvs.at(-1)
     if (!page.more || last === undefined) return
+
+    // Continue right after the last key, with as many keys as would have made this page `pageBytes` large.
     key = Buffer.concat([last.key, Uint8Array.of(0)])
     const bytes = page.kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0)
-    limit = Math.max(pageKeys.least, Math.min(pageKeys.most, Math.floor((limit * pageBytes) / bytes)))
+    const keysThatFit = Math.floor((limit * pageBytes) / bytes)
+    limit = Math.max(pageKeys.least, Math.min(pageKeys.most, keysThatFit))
   }
 }

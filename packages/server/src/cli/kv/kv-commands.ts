@@ -1,3 +1,6 @@
+// `synod put`, `get`, `del`, `compaction` and `txn`, which kv-program.ts declares. Each sends one request, prints the
+// response as etcdctl does (or as JSON), and returns the exit code.
+
 import {
   writeCompaction,
   writeDeleteRange,
@@ -51,38 +54,42 @@ async function valueFromInput(): Promise<Uint8Array> {
 
 export async function put(key: string, value: string | undefined, options: PutOptions): Promise<number> {
   const given = putRequest(key, value, options)
-  const request = value !== undefined || given.ignoreValue ? given : { ...given, value: await valueFromInput() }
+  const needsInput = value === undefined && !given.ignoreValue
+  const request = needsInput ? { ...given, value: await valueFromInput() } : given
   if (options.agree === true) return putAgreed(request, options)
+
   const answer = await withClient(options, async (client) =>
     client.change('/etcdserverpb.KV/Put', (out) => writePut(out, request), readPutResponse),
   )
-  const { prevKv } = answer
-  if (options.json === true) {
-    printJson({ revision: answer.header.revision, ...(prevKv === undefined ? {} : { prevKv: keyValueJson(prevKv) }) })
-    return exitCodes.ok
-  }
-  printLine('OK')
-  if (prevKv !== undefined) printBytes(prevKv.key, prevKv.value)
+  printPut(answer.header.revision, answer.prevKv, options)
   return exitCodes.ok
 }
 
+/** `agreement` holds additional fields for JSON. */
+function printPut(revision: number, prevKv: KeyValue | undefined, options: PutOptions, agreement: object = {}): void {
+  if (options.json === true) {
+    printJson({ revision, prevKv: prevKv && keyValueJson(prevKv), ...agreement })
+    return
+  }
+
+  printLine('OK')
+  if (prevKv !== undefined) printBytes(prevKv.key, prevKv.value)
+}
+
+/** `put --agree`, which verifies the write with all members of a PBFT cluster. */
 async function putAgreed(request: PutRequest, options: PutOptions): Promise<number> {
   if (request.ignoreValue || request.ignoreLease)
     throw new UsageError(
       '--agree verifies the written value and lease, so it cannot be used with --ignore-value or --ignore-lease',
     )
-  const { written, previous, agreeing, asked } = await withClient(options, async (client) =>
-    agreedPut(client, { ...request, prevKv: false }, parseTime(options.commandTimeout) / (client.endpoints.length + 1)),
-  )
+
+  const { written, previous, agreeing, asked } = await withClient(options, async (client) => {
+    const timeoutPerMember = parseTime(options.commandTimeout) / (client.endpoints.length + 1)
+    return agreedPut(client, { ...request, prevKv: false }, timeoutPerMember)
+  })
+
   printAgreement(agreeing, asked)
-  const prevKv = request.prevKv ? previous : undefined
-  if (options.json === true) {
-    const known = prevKv === undefined ? {} : { prevKv: keyValueJson(prevKv) }
-    printJson({ revision: written.modRevision, ...known, agreeing, asked })
-    return exitCodes.ok
-  }
-  printLine('OK')
-  if (prevKv !== undefined) printBytes(prevKv.key, prevKv.value)
+  printPut(written.modRevision, request.prevKv ? previous : undefined, options, { agreeing, asked })
   return exitCodes.ok
 }
 
@@ -94,24 +101,24 @@ export async function get(key: string, end: string | undefined, options: GetOpti
   const request = getRequest(key, end, options)
   if (options.agree === true && request.serializable)
     throw new UsageError('--agree reads the latest data, so it cannot be used with --serializable')
+
   // A normal login needs a quorum, which a serializable read does not.
   const withReader = request.serializable && options.user !== undefined ? withLocalClient : withClient
-  const { answer, agreeing, asked } = await withReader(options, async (client) =>
-    options.agree === true
-      ? agreedRange(client, request)
-      : {
-          answer: await client.ask('/etcdserverpb.KV/Range', (out) => writeRange(out, request), readRangeResponse),
-          agreeing: undefined,
-          asked: undefined,
-        },
-  )
+  const { answer, agreeing, asked } = await withReader(options, async (client) => {
+    if (options.agree === true) return agreedRange(client, request)
+    const response = await client.ask('/etcdserverpb.KV/Range', (out) => writeRange(out, request), readRangeResponse)
+    return { answer: response, agreeing: undefined, asked: undefined }
+  })
+
   if (asked !== undefined) printAgreement(agreeing, asked)
   if (options.json === true) {
     const { header, kvs, count, more } = answer
     printJson({ revision: header.revision, count, more, kvs: kvs.map(keyValueJson), agreeing, asked })
   } else if (options.countOnly === true) printLine(String(answer.count))
   else for (const kv of answer.kvs) printFound(kv, options)
-  return answer.count === 0 && request.rangeEnd.length === 0 ? exitCodes.notFound : exitCodes.ok
+
+  const isKeyMissing = answer.count === 0 && request.rangeEnd.length === 0
+  return isKeyMissing ? exitCodes.notFound : exitCodes.ok
 }
 
 function printFound(kv: KeyValue, options: GetOptions): void {
@@ -135,6 +142,7 @@ export async function del(key: string, end: string | undefined, options: DelOpti
   const answer = await withClient(options, async (client) =>
     client.change('/etcdserverpb.KV/DeleteRange', (out) => writeDeleteRange(out, request), readDeleteRangeResponse),
   )
+
   if (options.json === true) {
     printJson({ revision: answer.header.revision, ...deletionJson(answer) })
     return exitCodes.ok
@@ -155,6 +163,7 @@ export async function compaction(revision: number, options: CompactionOptions): 
       unknown: 'the compaction may have been done, or may still be. It is safe to retry.',
     }),
   )
+
   if (options.json === true) printJson({ revision: header.revision, compacted: revision })
   else printLine(`compacted revision ${revision}`)
   return exitCodes.ok
@@ -166,11 +175,13 @@ export async function txn(options: ClientOptions): Promise<number> {
       'Enter comparisons, success operations and failure operations, separated by empty lines. Finish with Ctrl-D:\n',
     )
   }
+
   const { parseTxn } = await import('./txn-text.ts')
   const request = parseTxn(await readStandardInput())
   const answer = await withClient(options, async (client) =>
     client.change('/etcdserverpb.KV/Txn', (out) => writeTxn(out, request), readTxnResponse),
   )
+
   if (options.json === true) printJson({ revision: answer.header.revision, ...txnJson(answer) })
   else printTxn(answer)
   return exitCodes.ok
@@ -190,22 +201,22 @@ function operationJson(answer: ResponseOp): object {
 
 function printTxn(answer: TxnResponse): void {
   printLine(answer.succeeded ? 'SUCCESS' : 'FAILURE')
-  for (const one of answer.responses) {
+  for (const response of answer.responses) {
     printLine('')
-    switch (one?.type) {
+    switch (response?.type) {
       case 'put':
         printLine('OK')
-        if (one.prevKv !== undefined) printBytes(one.prevKv.key, one.prevKv.value)
+        if (response.prevKv !== undefined) printBytes(response.prevKv.key, response.prevKv.value)
         break
       case 'range':
-        for (const kv of one.kvs) printBytes(kv.key, kv.value)
+        for (const kv of response.kvs) printBytes(kv.key, kv.value)
         break
       case 'deleteRange':
-        printLine(String(one.deleted))
-        for (const kv of one.prevKvs) printBytes(kv.key, kv.value)
+        printLine(String(response.deleted))
+        for (const kv of response.prevKvs) printBytes(kv.key, kv.value)
         break
       case 'txn':
-        printTxn(one)
+        printTxn(response)
         break
       case undefined:
         break

@@ -29,7 +29,7 @@ const agree: Setting = {
 }
 
 /** etcdctl's names for flags that Synod has under other names. */
-const otherWords: readonly Setting[] = [
+const etcdctlAliases: readonly Setting[] = [
   { flag: '--print-value-only', description: 'the same as --values-only', environment: false, hidden: true },
   {
     flag: '--consistency',
@@ -50,7 +50,7 @@ function addRangeCommands(program: Command, done: Done): void {
     agree,
     hex,
     serializable,
-    ...otherWords,
+    ...etcdctlAliases,
   ])
     .argument('<key>')
     .argument('[end]', 'End of the range (exclusive)')

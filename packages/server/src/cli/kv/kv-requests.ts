@@ -53,6 +53,7 @@ export function intervalOf(
   if ([end !== undefined, prefix, fromKey].filter(Boolean).length > 1)
     throw new UsageError('give only one of --prefix, --from-key and a range end')
   if (!prefix && !fromKey) return { key: bytes(key), rangeEnd: end === undefined ? noBytes : bytes(end) }
+
   // The API has no empty key: everything begins at `\0`.
   const first = key.length === 0 ? Uint8Array.of(0) : bytes(key)
   return { key: first, rangeEnd: prefix ? prefixEnd(bytes(key)) : Uint8Array.of(0) }
@@ -62,6 +63,7 @@ export function putRequest(key: Word, value: Word | undefined, flags: PutFlags):
   const { lease, prevKv = false, ignoreValue = false, ignoreLease = false } = flags
   if (ignoreValue && value !== undefined) throw new UsageError('give a value or --ignore-value, not both')
   if (ignoreLease && lease !== undefined) throw new UsageError('give --lease or --ignore-lease, not both')
+
   return {
     type: 'put',
     key: bytes(key),

@@ -26,18 +26,18 @@ const operationsMax = 128
 const bytesMax = 1024 * 1024
 const reportMs = 30_000
 
-/** Copies the keys of a cluster to another one, and then each change, until it is stopped. */
+/** `synod make-mirror`: copies the keys of a cluster to another one, and then each change, until it is stopped. */
 export async function makeMirror(destination: string, options: MirrorOptions): Promise<number> {
   const target = await destinationOptions(destination, options)
   const stopping = new AbortController()
   const stop = (): void => stopping.abort()
-  const release = onStopSignals(stop, () => process.exit(exitCodes.interrupted))
+  const removeSignalHandlers = onStopSignals(stop, () => process.exit(exitCodes.interrupted))
   try {
     return await withClient(options, async (from) =>
       withClient(target, async (to) => new Mirror(from, to, options, stopping.signal).run()),
     )
   } finally {
-    release()
+    removeSignalHandlers()
   }
 }
 
@@ -47,6 +47,10 @@ async function headerOf(client: Client): Promise<ResponseHeader> {
   return header
 }
 
+/**
+ * Copies the keys under `prefix` from one cluster to another, where they get `newPrefix` instead. It first copies all
+ * keys at one revision, and then follows the source's changes from there with a watch.
+ */
 class Mirror {
   private readonly from: Client
   private readonly to: Client
@@ -71,12 +75,13 @@ class Mirror {
 
   async run(): Promise<number> {
     await this.checkDestination()
-    if (this.options.rev === undefined) await this.copy()
+    if (this.options.rev === undefined) await this.copyKeys()
     else this.revision = this.options.rev - 1
     if (this.stop.aborted) return exitCodes.interrupted
+
     const timer = setInterval(() => void this.reportAndCheck(), reportMs)
     try {
-      await this.goOn()
+      await this.followChanges()
     } catch (error) {
       if (error instanceof ClusterReplaced)
         throw new CommandError(`at the source, ${error.message}. Start again without --rev, with an empty destination`)
@@ -90,27 +95,30 @@ class Mirror {
     } finally {
       clearInterval(timer)
     }
+
     await this.reportAndCheck()
     return exitCodes.ok
   }
 
   /** Mirroring into the source's own prefix would copy the copies forever. */
   private async checkDestination(): Promise<void> {
-    if (Buffer.compare(this.newPrefix.subarray(0, this.prefix.length), this.prefix) !== 0) return
+    const isInsideSource = Buffer.compare(this.newPrefix.subarray(0, this.prefix.length), this.prefix) === 0
+    if (!isInsideSource) return
+
     // Clusters with the same initial settings have the same ID. If it is one cluster, the destination's revision must
     // also lie between two readings of the source's.
     const before = await headerOf(this.from)
-    const there = await headerOf(this.to).catch((error: unknown) => {
+    const atTarget = await headerOf(this.to).catch((error: unknown) => {
       throw atDestination(error)
     })
     const after = await headerOf(this.from)
-    const isWithin = before.revision <= there.revision && there.revision <= after.revision
-    if (there.clusterId === before.clusterId && isWithin)
+    const isWithin = before.revision <= atTarget.revision && atTarget.revision <= after.revision
+    if (atTarget.clusterId === before.clusterId && isWithin)
       throw new UsageError('the destination is the same cluster: give a --prefix, and a --dest-prefix outside of it')
   }
 
   /** Copies the current keys in pages, all at one revision. */
-  private async copy(): Promise<void> {
+  private async copyKeys(): Promise<void> {
     let revision = 0
     for await (const page of keyPages(this.from, this.prefix)) {
       revision = page.revision
@@ -122,17 +130,18 @@ class Mirror {
   }
 
   /** Copies later changes one revision at a time, so that a transaction stays atomic. */
-  private async goOn(): Promise<void> {
+  private async followChanges(): Promise<void> {
     const key = this.prefix.length === 0 ? Uint8Array.of(0) : this.prefix
     const followed = { key, rangeEnd: prefixEnd(this.prefix), startRevision: this.revision + 1, prevKv: false }
     for await (const changes of follow(this.from, followed, parseTime(this.options.commandTimeout), this.stop)) {
-      let together: RequestOp[] = []
+      let batch: RequestOp[] = []
       for (const [i, event] of changes.events.entries()) {
-        together.push(this.operationOf(event))
+        batch.push(this.operationOf(event))
         const { modRevision } = event.kv
-        if (changes.events[i + 1]?.kv.modRevision === modRevision) continue
-        await this.write(together)
-        together = []
+        const isLastOfRevision = changes.events[i + 1]?.kv.modRevision !== modRevision
+        if (!isLastOfRevision) continue
+        await this.write(batch)
+        batch = []
         this.revision = modRevision
       }
       this.revision = changes.revision
@@ -141,19 +150,20 @@ class Mirror {
 
   /** Splits the operations into transactions that etcd accepts. */
   private async write(operations: readonly RequestOp[]): Promise<void> {
-    let together: RequestOp[] = []
+    let batch: RequestOp[] = []
     let bytes = 0
     for (const operation of operations) {
       const size = operation?.type === 'put' ? operation.key.length + operation.value.length : 0
-      if (together.length > 0 && (together.length === operationsMax || bytes + size > bytesMax)) {
-        await this.transact(together)
-        together = []
+      const isFull = batch.length === operationsMax || bytes + size > bytesMax
+      if (batch.length > 0 && isFull) {
+        await this.transact(batch)
+        batch = []
         bytes = 0
       }
-      together.push(operation)
+      batch.push(operation)
       bytes += size
     }
-    if (together.length > 0) await this.transact(together)
+    if (batch.length > 0) await this.transact(batch)
   }
 
   private async transact(success: readonly RequestOp[]): Promise<void> {
@@ -180,7 +190,10 @@ class Mirror {
     return Buffer.concat([this.newPrefix, key.subarray(this.prefix.length)])
   }
 
-  /** A source without a quorum sends no changes, just like an idle one. The operator must not switch over then. */
+  /**
+   * Reports progress, and warns if the source has no quorum. It then sends no changes, just like an idle one, and the
+   * operator must not switch over.
+   */
   private async reportAndCheck(): Promise<void> {
     this.report()
     this.from.startClock()

@@ -14,15 +14,20 @@ type Flags = PutFlags & GetFlags & DelFlags
 
 const expected = 'expected put <key> <value>, get <key> [<end>] or del <key> [<end>]'
 
-/** Parses one operation in etcdctl's syntax. It accepts the flags of the command with the same name. */
+/**
+ * Parses one operation of `synod txn`, such as `get config/ --prefix`, in etcdctl's syntax. It accepts the flags of the
+ * command with the same name.
+ */
 export function parseOperation(line: string): RequestOp {
   const [first, ...words] = wordsOf(line)
   const verb = first?.text
   if (verb !== 'put' && verb !== 'get' && verb !== 'del') throw new UsageError(expected)
-  const { operands, flagWords } = separate(verb, words)
+
+  const { operands, flagWords } = separateFlags(verb, words)
   const flags = flagsOf(requestSettings[verb], flagWords)
   const [key, second, ...more] = operands
   if (key === undefined || more.length > 0) throw new UsageError(expected)
+
   if (verb === 'get') return getRequest(key, second, flags)
   if (verb === 'del') return deletionOf(key, second, flags)
   if (second === undefined && flags.ignoreValue !== true) throw new UsageError(expected)
@@ -35,19 +40,23 @@ export function deletionOf(key: Uint8Array, end: Uint8Array | undefined, flags: 
   throw new UsageError(String.raw`the key is empty: to delete all keys, write del "\x00" --from-key`)
 }
 
-function separate(verb: Verb, words: readonly Word[]): { operands: Uint8Array[]; flagWords: string[] } {
+/** Sorts the words after the verb into operands, and flags with their values. Everything after `--` is an operand. */
+function separateFlags(verb: Verb, words: readonly Word[]): { operands: Uint8Array[]; flagWords: string[] } {
   const operands: Word[] = []
   const flagWords: string[] = []
   const dashes = words.findIndex(({ text, isQuoted }) => text === '--' && !isQuoted)
-  // `put -- v` and `get --` name a key.
-  const end = dashes >= 0 && words.length > (verb === 'put' ? 2 : 1) ? dashes : words.length
-  let isArgument = false
+  // In `put -- v` and `get --`, there are no other words for the key, so `--` is the key.
+  const operandsNeeded = verb === 'put' ? 2 : 1
+  const end = dashes >= 0 && words.length > operandsNeeded ? dashes : words.length
+
+  let isFlagValue = false
   for (const word of words.slice(0, end)) {
-    const setting: Setting | undefined = isArgument ? undefined : settingOf(verb, word, operands.length)
-    if (isArgument || setting !== undefined) flagWords.push(word.text)
+    const setting: Setting | undefined = isFlagValue ? undefined : settingOf(verb, word, operands.length)
+    if (isFlagValue || setting !== undefined) flagWords.push(word.text)
     else operands.push(word)
-    isArgument = setting?.argument !== undefined && !word.text.includes('=')
+    isFlagValue = setting?.argument !== undefined && !word.text.includes('=')
   }
+
   refuseUnknownFlag(verb, operands)
   return { operands: [...operands, ...words.slice(end + 1)].map(({ bytes }) => bytes), flagWords }
 }
@@ -70,10 +79,9 @@ function refuseUnknownFlag(verb: Verb, operands: readonly Word[]): void {
 function flagsOf(settings: readonly Setting[], words: readonly string[]): Flags {
   if (words.length === 0) return {}
   const command = new Command().exitOverride().configureOutput({ outputError: () => {} })
-  addSettings(
-    command,
-    settings.map((setting) => ({ ...setting, environment: false })),
-  )
+  const withoutEnvironment = settings.map((setting) => ({ ...setting, environment: false as const }))
+  addSettings(command, withoutEnvironment)
+
   try {
     return command.parse(writtenOut(words, command), { from: 'user' }).opts<Flags>()
   } catch (error) {

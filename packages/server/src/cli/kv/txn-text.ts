@@ -1,5 +1,6 @@
 import { isError } from 'synod/internal/core'
 import { noBytes } from 'synod/internal/wire'
+import { compareTargets } from 'synod/internal/store'
 import type { Compare, CompareOperand, RequestOp, TxnRequest } from 'synod/internal/store'
 import { UsageError } from '../../base/exit.ts'
 import { getRequest, putRequest } from './kv-requests.ts'
@@ -8,14 +9,21 @@ import { deletionOf, parseOperation } from './txn-operation.ts'
 import { quotedWord, utf8, wordsOf } from './txn-words.ts'
 
 /**
- * Parses a transaction as JSON or in etcdctl's syntax: comparisons, success operations and failure operations, each
- * part ended by an empty line.
+ * Parses the input of `synod txn`. It is JSON, or in etcdctl's syntax: comparisons, success operations and failure
+ * operations, each part ended by an empty line. For example:
+ *
+ *     version("lock") = "0"
+ *
+ *     put lock me
+ *
+ *     get lock
  */
 export function parseTxn(text: string): TxnRequest {
   if (text.trim() === '') throw new UsageError('the transaction is empty: see `synod txn --help` for the input format')
   return text.trimStart().startsWith('{') ? parseJson(text) : parseLines(text)
 }
 
+// The values of the API's enums, by the names that the input may use.
 const results: Readonly<Record<string, number>> = { '=': 0, '>': 1, '<': 2, '!=': 3 }
 const resultNames: Readonly<Record<string, number>> = { EQUAL: 0, GREATER: 1, LESS: 2, NOT_EQUAL: 3, ...results }
 const targets: Readonly<Record<string, number>> = {
@@ -33,23 +41,25 @@ const targets: Readonly<Record<string, number>> = {
 function parseLines(text: string): TxnRequest {
   const parts: { line: string; number: number }[][] = [[], [], []]
   let part = 0
-  for (const [index, line] of text.split(text.includes('\n') ? /\r?\n/ : '\r').entries()) {
+  const lines = text.split(text.includes('\n') ? /\r?\n/ : '\r')
+  for (const [index, line] of lines.entries()) {
     if (line.trim() === '') part++
     else if (part > 2)
       throw new UsageError(`line ${index + 1}: a transaction has only three parts: check for an extra empty line`)
     else parts[part]?.push({ line: line.trim(), number: index + 1 })
   }
+
   const [compares = [], success = [], failure = []] = parts
   return {
     type: 'txn',
-    compare: compares.map(({ line, number }) => placed(`line ${number}: ${line}`, () => parseCompare(line))),
-    success: success.map(({ line, number }) => placed(`line ${number}: ${line}`, () => parseOperation(line))),
-    failure: failure.map(({ line, number }) => placed(`line ${number}: ${line}`, () => parseOperation(line))),
+    compare: compares.map(({ line, number }) => withLocation(`line ${number}: ${line}`, () => parseCompare(line))),
+    success: success.map(({ line, number }) => withLocation(`line ${number}: ${line}`, () => parseOperation(line))),
+    failure: failure.map(({ line, number }) => withLocation(`line ${number}: ${line}`, () => parseOperation(line))),
   }
 }
 
 /** Prefixes errors with their location. */
-function placed<Result>(where: string, read: () => Result): Result {
+function withLocation<Result>(where: string, read: () => Result): Result {
   try {
     return read()
   } catch (error) {
@@ -57,11 +67,13 @@ function placed<Result>(where: string, read: () => Result): Result {
   }
 }
 
+/** Captures the target, the key, the operator and the operand of `mod("key") > "0"`. */
 const comparison = new RegExp(String.raw`^(\w+)\s*\(\s*(${quotedWord}|[^)]*?)\s*\)\s*([!=<>~]+)\s*(.+)$`, 'su')
 
 function parseCompare(line: string): Compare {
   const match = comparison.exec(line)
   if (match === null) throw new UsageError('expected a comparison such as mod("key") > "0"')
+
   const [, target = '', key = '', operator = '', operand = ''] = match
   const result = entryOf(results, operator)
   if (result === undefined) throw new UsageError(`unknown operator ${operator}: expected =, !=, < or >`)
@@ -71,8 +83,8 @@ function parseCompare(line: string): Compare {
 /** A misread comparison lets a guarded write through, so anything but a simple name or number must be quoted. */
 function comparedWord(text: string, role: string): Uint8Array {
   const [word, ...more] = wordsOf(text)
-  if (word !== undefined && more.length === 0 && (word.isQuoted || /^[\p{L}\p{M}\p{N}_./:@+-]+$/u.test(word.text)))
-    return word.bytes
+  const isBare = word !== undefined && /^[\p{L}\p{M}\p{N}_./:@+-]+$/u.test(word.text)
+  if (word !== undefined && more.length === 0 && (word.isQuoted || isBare)) return word.bytes
   throw new UsageError(`expected one ${role} in double quotes, found ${text === '' ? 'nothing' : text}`)
 }
 
@@ -89,18 +101,21 @@ function entryOf(table: Readonly<Record<string, number>>, name: string): number 
 }
 
 function operandOf(target: number, bytes: Uint8Array): CompareOperand {
-  if (target === 3) return { field: 'value', bytes }
+  if (target === compareTargets.value) return { field: 'value', bytes }
+
   const text = new TextDecoder().decode(bytes)
-  if (target === 4) return { field: 'lease', id: leaseId(text, 'the operand') }
+  if (target === compareTargets.lease) return { field: 'lease', id: leaseId(text, 'the operand') }
+
   const number = Number(text)
   if (!/^-?\d+(\.0+)?$/.test(text) || !Number.isSafeInteger(number))
     throw new UsageError(`${text}: expected an integer`)
-  return { field: target === 0 ? 'version' : target === 1 ? 'createRevision' : 'modRevision', number }
+  if (target === compareTargets.version) return { field: 'version', number }
+  return { field: target === compareTargets.createRevision ? 'createRevision' : 'modRevision', number }
 }
 
 // The JSON form.
 
-type Plain = Readonly<Record<string, unknown>>
+type JsonObject = Readonly<Record<string, unknown>>
 
 function parseJson(text: string): TxnRequest {
   let value: unknown
@@ -111,20 +126,24 @@ function parseJson(text: string): TxnRequest {
   } catch (error) {
     throw new UsageError(`the transaction is not JSON: ${isError(error) ? error.message : String(error)}`)
   }
+
   const repeated = repeatedName(text)
   if (repeated !== undefined)
     throw new UsageError(`${repeated} appears twice in one object, so one of them would be ignored`)
-  const txn = record(value, 'the transaction', ['compare', 'success', 'failure'])
+
+  const txn = asObject(value, 'the transaction', ['compare', 'success', 'failure'])
   return {
     type: 'txn',
-    compare: list(txn['compare'], 'compare').map((one, i) => jsonCompare(one, `compare[${i}]`)),
-    success: list(txn['success'], 'success').map((one, i) => jsonOperation(one, `success[${i}]`)),
-    failure: list(txn['failure'], 'failure').map((one, i) => jsonOperation(one, `failure[${i}]`)),
+    compare: asList(txn['compare'], 'compare').map((item, i) => jsonCompare(item, `compare[${i}]`)),
+    success: asList(txn['success'], 'success').map((item, i) => jsonOperation(item, `success[${i}]`)),
+    failure: asList(txn['failure'], 'failure').map((item, i) => jsonOperation(item, `failure[${i}]`)),
   }
 }
 
 /** Finds a key that one JSON object has more than once. `JSON.parse` would silently keep the last value. */
 function repeatedName(json: string): string | undefined {
+  // The keys seen so far in each enclosing object. A token is a brace or a string, and a string before a colon is a
+  // key.
   const open: Set<unknown>[] = []
   for (const [token, quoted = '', colon] of json.matchAll(/[{}]|("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g)) {
     if (token === '{') open.push(new Set())
@@ -146,31 +165,36 @@ function withNumbersAsText(json: string): string {
 }
 
 function jsonCompare(value: unknown, where: string): Compare {
-  const { target, key, result = '=', operand } = record(value, where, ['target', 'result', 'key', 'operand'])
+  const { target, key, result = '=', operand } = asObject(value, where, ['target', 'result', 'key', 'operand'])
   const operator = entryOf(resultNames, asText(result, `${where}.result`))
   if (operator === undefined) throw new UsageError(`${where}.result: expected =, !=, < or >`)
   const name = asText(target, `${where}.target`)
-  const [keyBytes, operandBytes] = [asBytes(key, `${where}.key`), asBytes(operand, `${where}.operand`)]
-  return placed(where, () => compareOf(name, keyBytes, operator, operandBytes))
+  const keyBytes = asBytes(key, `${where}.key`)
+  const operandBytes = asBytes(operand, `${where}.operand`)
+  return withLocation(where, () => compareOf(name, keyBytes, operator, operandBytes))
 }
 
 function jsonOperation(value: unknown, where: string): RequestOp {
-  const [verb, ...others] = Object.keys(record(value, where, ['put', 'get', 'del']))
+  const operation = asObject(value, where, ['put', 'get', 'del'])
+  const [verb, ...others] = Object.keys(operation)
   if (verb === undefined || others.length > 0) throw new UsageError(`${where}: expected one of put, get, del`)
+
   const at = `${where}.${verb}`
   const fields = verb === 'put' ? ['key', 'value'] : ['key', 'end', 'prefix']
-  const body = record(record(value, where, [verb])[verb], at, fields)
+  const body = asObject(operation[verb], at, fields)
   const key = asBytes(body['key'], `${at}.key`)
   if (verb === 'put') return putRequest(key, asBytes(body['value'], `${at}.value`), {})
+
   const { end, prefix = false } = body
   if (typeof prefix !== 'boolean') throw new UsageError(`${at}.prefix: expected true or false`)
   if (prefix && end !== undefined) throw new UsageError(`${at}: give one of end, prefix`)
   const request = verb === 'get' ? getRequest : deletionOf
   const endBytes = end === undefined ? undefined : asBytes(end, `${at}.end`)
-  return placed(at, () => request(key, endBytes, { prefix }))
+  return withLocation(at, () => request(key, endBytes, { prefix }))
 }
 
-function record(value: unknown, where: string, known: readonly string[]): Plain {
+/** Throws unless the value is an object with only `known` keys. `where` names it in the error. */
+function asObject(value: unknown, where: string, known: readonly string[]): JsonObject {
   if (typeof value !== 'object' || value === null || Array.isArray(value))
     throw new UsageError(`${where}: expected an object`)
   const entries: [string, unknown][] = Object.entries(value)
@@ -180,7 +204,7 @@ function record(value: unknown, where: string, known: readonly string[]): Plain 
   return Object.fromEntries(entries)
 }
 
-function list(value: unknown, where: string): readonly unknown[] {
+function asList(value: unknown, where: string): readonly unknown[] {
   if (value === undefined) return []
   if (!Array.isArray(value)) throw new UsageError(`${where}: expected a list`)
   return value
@@ -188,7 +212,7 @@ function list(value: unknown, where: string): readonly unknown[] {
 
 function asBytes(value: unknown, where: string): Uint8Array {
   const text = asText(value, where)
-  return placed(where, () => utf8(text))
+  return withLocation(where, () => utf8(text))
 }
 
 function asText(value: unknown, where: string): string {

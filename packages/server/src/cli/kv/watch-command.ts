@@ -17,8 +17,8 @@ export interface WatchOptions extends RangeOptions {
 }
 
 /**
- * Prints every change to the keys, and optionally runs a command for each, until stopped. Resumes at another member if
- * the current one fails.
+ * `synod watch`: prints every change to the keys, and optionally runs a command for each, until stopped. Resumes at
+ * another member if the current one fails. `words` are all positional arguments, and `behindDashes` those after `--`.
  */
 export async function watch(
   words: readonly string[],
@@ -31,13 +31,14 @@ export async function watch(
     startRevision: options.rev ?? 0,
     prevKv: options.prevKv === true,
   }
+
   return withClient(options, async (client) => {
     for await (const { events, revision } of follow(client, followed, parseTime(options.commandTimeout))) {
       if (events.length === 0 && options.progressNotify === true) printProgress(revision, options)
       for (const event of events) {
         print(event, options)
         if (command.length === 0) continue
-        const exitCode = await react(command, event)
+        const exitCode = await runForEvent(command, event)
         if (exitCode !== exitCodes.ok) throw new CommandError(`${command.join(' ')}: exit code ${exitCode}`, exitCode)
       }
       await printed()
@@ -52,21 +53,27 @@ interface Words {
   readonly command: readonly string[]
 }
 
-/** The arguments after `--` are the command, unless the key is there too, as a key that begins with `-` must be. */
+/**
+ * The arguments after `--` are the command: `watch key -- ls`. But a key that begins with `-` must come after `--` too,
+ * and then the command follows a second one: `watch -- -key -- ls`.
+ */
 function splitArguments(words: readonly string[], behindDashes: readonly string[]): Words {
-  const before = words.slice(0, words.length - behindDashes.length)
-  if (before.length === 0) {
-    const second = words.indexOf('--')
-    if (second > 0)
-      return splitArguments([...words.slice(0, second), ...words.slice(second + 1)], words.slice(second + 1))
-  }
-  const [key = '', end, ...more] = before.length === 0 ? words : before
+  const beforeDashes = words.slice(0, words.length - behindDashes.length)
+  if (beforeDashes.length > 0) return wordsOf(beforeDashes, behindDashes)
+
+  const secondDashes = words.indexOf('--')
+  if (secondDashes > 0) return wordsOf(words.slice(0, secondDashes), words.slice(secondDashes + 1))
+  return wordsOf(words, [])
+}
+
+function wordsOf(range: readonly string[], command: readonly string[]): Words {
+  const [key = '', end, ...more] = range
   if (more.length > 0) throw new UsageError(`${more.join(' ')}: a command that runs for each change comes after --`)
-  return { key, end, command: before.length === 0 ? [] : behindDashes }
+  return { key, end, command }
 }
 
 /** Passes the event in the same environment variables as etcdctl. */
-async function react(command: readonly string[], { isDeletion, kv }: WatchedEvent): Promise<number> {
+async function runForEvent(command: readonly string[], { isDeletion, kv }: WatchedEvent): Promise<number> {
   return runChild(command, {
     ETCD_WATCH_REVISION: String(kv.modRevision),
     ETCD_WATCH_EVENT_TYPE: isDeletion ? 'DELETE' : 'PUT',
@@ -86,6 +93,7 @@ function print({ isDeletion, kv, prevKv }: WatchedEvent, options: WatchOptions):
     printJson({ type: isDeletion ? 'delete' : 'put', ...keyValueJson(kv), ...previous })
     return
   }
+
   const before = prevKv === undefined ? [] : [prevKv.key, prevKv.value]
   printLine(isDeletion ? 'DELETE' : 'PUT')
   printParts(options, ...before, kv.key, kv.value)

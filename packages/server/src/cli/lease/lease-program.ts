@@ -10,7 +10,7 @@ import type { ElectOptions, TurnCommandOptions } from './turn-commands.ts'
 
 /** The longest TTL that the store accepts, in seconds. */
 const ttlMax = 9_000_000_000
-const sessionSeconds = 10
+const defaultTtlSeconds = 10
 
 /**
  * Adds the commands for leases, and for the locks and elections built on them. Their code is loaded only when they run.
@@ -20,7 +20,7 @@ export function addLeaseCommands(program: Command, done: Done): void {
     .command('lease')
     .description('Manage leases, which delete their keys when they expire.')
     .exitOverride()
-  const one = (name: string, description: string, settings: readonly Setting[]): Command =>
+  const commandWithId = (name: string, description: string, settings: readonly Setting[]): Command =>
     addCommand(lease, name, description, [...settings, ...clientSettings]).argument('<id>', 'Lease ID, in hexadecimal')
 
   addCommand(lease, 'grant', 'Create a lease that expires unless it is renewed.', clientSettings)
@@ -29,41 +29,46 @@ export function addLeaseCommands(program: Command, done: Done): void {
     .action(async (ttl: number, options: ClientOptions) =>
       done(await (await import('./lease-commands.ts')).leaseGrant(ttl, options)),
     )
-  one('revoke', 'Revoke a lease and delete its keys.', [])
+
+  commandWithId('revoke', 'Revoke a lease and delete its keys.', [])
     .addHelpText('after', '\nExample:\n  synod lease revoke 32695410dcc0ca06')
     .action(async (id: string, options: ClientOptions) =>
       done(await (await import('./lease-commands.ts')).leaseRevoke(id, options)),
     )
-  one('timetolive', 'Show the remaining time of a lease.', [
+
+  commandWithId('timetolive', 'Show the remaining time of a lease.', [
     { flag: '--keys', description: 'Also list the attached keys', environment: false },
   ])
     .addHelpText('after', '\nExample:\n  synod lease timetolive 32695410dcc0ca06 --keys')
     .action(async (id: string, options: TimeToLiveOptions) =>
       done(await (await import('./lease-commands.ts')).leaseTimeToLive(id, options)),
     )
+
   addCommand(lease, 'list', 'List all leases.', clientSettings)
     .addHelpText('after', '\nExample:\n  synod lease list')
     .action(async (options: ClientOptions) => done(await (await import('./lease-commands.ts')).leaseList(options)))
-  one('keep-alive', 'Keep renewing a lease until Ctrl-C. Uses any member that responds.', [
+
+  commandWithId('keep-alive', 'Keep renewing a lease until Ctrl-C. Uses any member that responds.', [
     { flag: '--once', description: 'Renew once and exit', environment: false },
   ])
     .addHelpText('after', '\nExample:\n  synod lease keep-alive 32695410dcc0ca06')
     .action(async (id: string, options: KeepAliveOptions) =>
       done(await (await import('./lease-commands.ts')).leaseKeepAlive(id, options)),
     )
-  addTurns(program, done)
+
+  addLockAndElect(program, done)
 }
 
 const ttl: Setting = {
   flag: '--ttl',
   argument: 'seconds',
-  fallback: sessionSeconds,
+  fallback: defaultTtlSeconds,
   parse: whole(1, ttlMax),
   description: 'Lease TTL: how long the lock or leadership is still held if this process dies or is disconnected',
   environment: false,
 }
 
-function addTurns(program: Command, done: Done): void {
+function addLockAndElect(program: Command, done: Done): void {
   addCommand(program, 'lock', 'Hold a lock while a command runs, or until Ctrl-C.', [ttl, ...clientSettings])
     .argument('<name>')
     .argument('[command...]', 'Command to run. Put it after -- if it has flags')
@@ -73,7 +78,7 @@ function addTurns(program: Command, done: Done): void {
 Waits for the lock, runs the command, and exits with the command's exit code.
 The command receives the lock's key in ETCD_LOCK_KEY and a fencing token in
 ETCD_LOCK_REV. The token increases with each holder, so the protected resource
-should reject an older one. If the lock may have been lost, the command gets
+should reject an older commandWithId. If the lock may have been lost, the command gets
 SIGTERM. These locks are compatible with those of etcd's clients.
 
 Examples:

@@ -1,3 +1,6 @@
+// `synod lock` and `synod elect`. Both wait in a queue of keys under a name, each key attached to its owner's lease.
+// It is a process's "turn" when its key is the oldest: it then holds the lock, or is the leader.
+
 import { holders, Leases, Rejected, renewalProgram, takeTurn } from '@synod/client/internal/cluster'
 import type { Holder, Lease, Turn } from '@synod/client/internal/cluster'
 import { noBytes } from 'synod/internal/wire'
@@ -10,7 +13,7 @@ import type { ClientOptions } from '../client.ts'
 import { named, printBytes, printError, printJson, reader } from '../../terminal/output.ts'
 import { onStopSignals, stopSignals } from '../../terminal/stop-signals.ts'
 
-// The client looks for its thread's program on the disk.
+// The client renews leases in a thread, whose program it looks for on the disk. A single executable must supply it.
 if (isExecutable()) renewalProgram.find = () => threadProgram(new URL('renewal-worker.cjs', import.meta.url)).href
 
 export interface TurnCommandOptions extends ClientOptions {
@@ -24,18 +27,19 @@ export interface ElectOptions extends TurnCommandOptions {
 
 /** Waits for a lock, and holds it while the command runs, or until this process is stopped. */
 export async function lock(name: string, command: readonly string[], options: TurnCommandOptions): Promise<number> {
-  return inTurn(name, noBytes, command, options)
+  return holdTurn(name, noBytes, command, options)
 }
 
 /** Waits until this process is elected, and remains the leader until it is stopped. */
 export async function elect(name: string, proposal: string | undefined, options: ElectOptions): Promise<number> {
   if (options.listen === true) return listen(name, options)
-  return inTurn(name, new TextEncoder().encode(proposal ?? ''), [], options)
+  return holdTurn(name, new TextEncoder().encode(proposal ?? ''), [], options)
 }
 
 const exitNow = (): never => process.exit(exitCodes.interrupted)
 
-async function inTurn(
+/** Waits for the turn, and keeps it until `command` exits. Without a command, keeps it until a stop signal. */
+async function holdTurn(
   name: string,
   value: Uint8Array,
   command: readonly string[],
@@ -43,11 +47,13 @@ async function inTurn(
 ): Promise<number> {
   const stopping = new AbortController()
   const stop = (): void => stopping.abort()
+
   // If the reader of standard output exits, release the lock instead of exiting with it held.
   reader.needed = false
   process.stdout.once('error', stop)
-  let ignoreSignals = onStopSignals(stop, exitNow)
-  const patience = parseTime(options.commandTimeout)
+  let removeSignalHandlers = onStopSignals(stop, exitNow)
+
+  const timeout = parseTime(options.commandTimeout)
   return withClient(options, async (client) => {
     const leases = new Leases(client)
     const lease = await leases.grant(options.ttl, stopping.signal).catch((error: unknown) => {
@@ -57,26 +63,30 @@ async function inTurn(
       leases.close()
       return exitCodes.interrupted
     }
+
     // The command timeout no longer applies.
     client.stopClock()
     try {
-      const turn = await takeTurn(client, lease, { name, value, patience, stop: stopping.signal })
+      const turn = await takeTurn(client, lease, { name, value, patience: timeout, stop: stopping.signal })
       if (turn === undefined) return exitCodes.interrupted
+
       if (command.length === 0) {
         print({ ...turn, value }, options)
-        await firstOf(stopping.signal, lease.signal)
+        await untilAnyAborts(stopping.signal, lease.signal)
         lease.signal.throwIfAborted()
         return exitCodes.ok
       }
+
       lease.signal.throwIfAborted()
-      ignoreSignals()
-      const exitCode = await underLock(command, turn, lease.signal)
-      ignoreSignals = onStopSignals(() => undefined, exitNow)
+      // While the command runs, signals are forwarded to it. Afterwards, one signal must not interrupt the release.
+      removeSignalHandlers()
+      const exitCode = await runUnderLock(command, turn, lease.signal)
+      removeSignalHandlers = onStopSignals(() => undefined, exitNow)
       return exitCode
     } finally {
       await release(lease)
       leases.close()
-      ignoreSignals()
+      removeSignalHandlers()
     }
   })
 }
@@ -95,37 +105,39 @@ async function release(lease: Lease): Promise<void> {
 }
 
 /** Runs the command with the variables that etcdctl sets, and terminates it if the lock may have been lost. */
-async function underLock(command: readonly string[], { key, revision }: Turn, lost: AbortSignal): Promise<number> {
+async function runUnderLock(command: readonly string[], { key, revision }: Turn, lost: AbortSignal): Promise<number> {
   const variables = { ETCD_LOCK_KEY: new TextDecoder().decode(key), ETCD_LOCK_REV: String(revision) }
   const child = runChild(command, variables)
-  const end = (): void => {
+  const terminate = (): void => {
     printError(`synod: terminating the command: ${messageOf(lost.reason)}`)
     child.kill('SIGTERM')
   }
+
   // A terminal sends Ctrl-C to the command itself.
   const isTerminal = process.stdin.isTTY || process.stderr.isTTY
-  const pass = (signal: NodeJS.Signals): void => {
+  const forward = (signal: NodeJS.Signals): void => {
     if (signal !== 'SIGINT' || !isTerminal) child.kill(signal)
   }
-  for (const signal of stopSignals) process.on(signal, pass)
-  lost.addEventListener('abort', end)
+  for (const signal of stopSignals) process.on(signal, forward)
+  lost.addEventListener('abort', terminate)
+
   try {
     return await child.ended
   } finally {
-    lost.removeEventListener('abort', end)
-    for (const signal of stopSignals) process.off(signal, pass)
+    lost.removeEventListener('abort', terminate)
+    for (const signal of stopSignals) process.off(signal, forward)
   }
 }
 
-async function firstOf(...signals: readonly AbortSignal[]): Promise<void> {
+async function untilAnyAborts(...signals: readonly AbortSignal[]): Promise<void> {
   const any = AbortSignal.any([...signals])
   if (any.aborted) return
   await new Promise((resolve) => any.addEventListener('abort', resolve))
 }
 
 function print({ key, value, revision }: Holder, { json }: ClientOptions): void {
-  if (json !== true) return printBytes(key, value)
-  printJson({ ...named('key', key), ...named('value', value), revision })
+  if (json === true) printJson({ ...named('key', key), ...named('value', value), revision })
+  else printBytes(key, value)
 }
 
 /** Prints the current leader and each later one. */

@@ -27,11 +27,13 @@ export async function withMembers<Result>(
   const tls = tlsOf(options)
   const timeout = parseTime(options.dialTimeout)
   if (timeout === 0) throw new UsageError('--dial-timeout must be greater than 0')
+
   const attempts = await Promise.allSettled(
     addressesOf(options, tls !== undefined).map(async (address) => connectAdmin(address, { tls, timeout })),
   )
   const members = attempts.flatMap((attempt) => (attempt.status === 'fulfilled' ? attempt.value : []))
   const failures = attempts.flatMap((attempt) => (attempt.status === 'rejected' ? messageOf(attempt.reason) : []))
+
   try {
     const [first, ...others] = members.toSorted((a, b) => Number(isReady(b)) - Number(isReady(a)))
     if (first === undefined) throw new CommandError([...failures, advice].join('\n'))
@@ -39,6 +41,7 @@ export async function withMembers<Result>(
       const found = members.map(({ status, cluster }) => `${status.member} in ${cluster}`)
       throw new CommandError(`--endpoints names members of different clusters: ${found.join(', ')}`)
     }
+
     for (const failure of failures) printWarning(failure)
     return await use([first, ...others])
   } catch (error) {

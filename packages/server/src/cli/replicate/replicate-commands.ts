@@ -1,3 +1,6 @@
+// The `synod replicate` commands, which replicate-program.ts declares. They operate the cluster of a program that uses
+// `replicate()`, through the admin protocol on its members' client ports. Each returns its exit code.
+
 import { createPublicKey } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { reportedFaultModel } from 'synod/internal/assembly/names'
@@ -23,9 +26,11 @@ export async function status(options: AdminOptions): Promise<number> {
 
 export async function add(name: string, address: string, options: AddOptions): Promise<number> {
   const votes = options.nonVoting !== true
-  const key = options.publicKey !== undefined && { publicKey: readPublicKey(options.publicKey) }
+  const key = options.publicKey === undefined ? {} : { publicKey: readPublicKey(options.publicKey) }
   const before = await change('add', { name, address, votes, ...key }, options)
-  const members = Object.fromEntries([...before.members, { name, address }].map((one) => [one.name, one.address]))
+
+  const all = [...before.members, { name, address }]
+  const members = Object.fromEntries(all.map((member) => [member.name, member.address]))
   const start = { node: name, join: true, members }
   const advice = `Start it with an empty data directory, and these options:\n${JSON.stringify(start)}`
   return print(options, start, `Member ${name} added. ${advice}`)
@@ -69,7 +74,7 @@ async function statusOf([member]: Connections): Promise<ClusterStatus> {
   return (await member.call('status')) as ClusterStatus
 }
 
-/** Returns the status before the change. */
+/** Requests a change, from one member or with PBFT from all. Returns the status before the change. */
 async function change(
   operation: string,
   input: Readonly<Record<string, unknown>>,
@@ -78,17 +83,21 @@ async function change(
   const uncertain = 'the change may still be made: check with `synod replicate status`'
   return withMembers(options, async (members) => {
     const before = await statusOf(members)
-    // A member that is removed may stop before it responds.
-    const one = members.find((member) => isReady(member) && member.status.member !== input['name']) ?? members[0]
-    const asked = reportedFaultModel(before.engine).isByzantine ? members : [one]
+
+    // Prefer a member other than the one that is changed, because a member that is removed may stop before it responds.
+    const preferred = members.find((member) => isReady(member) && member.status.member !== input['name']) ?? members[0]
+    const asked = reportedFaultModel(before.engine).isByzantine ? members : [preferred]
+
+    // If all fail, an unknown outcome takes precedence over rejections.
+    const throwWorst = ({ errors }: AggregateError): never => {
+      const unknown = errors.find((error) => error instanceof Unknown)
+      if (unknown === undefined) throw errors[0]
+      throw new CommandError(`${unknown.message}\n${uncertain}`, exitCodes.unknown)
+    }
     await interruptible(members, uncertain, async () =>
-      Promise.any(asked.map(async (member) => member.call(operation, input))).catch(({ errors }: AggregateError) => {
-        const unknown = errors.find((error) => error instanceof Unknown)
-        throw unknown === undefined
-          ? errors[0]
-          : new CommandError(`${unknown.message}\n${uncertain}`, exitCodes.unknown)
-      }),
+      Promise.any(asked.map(async (member) => member.call(operation, input))).catch(throwWorst),
     )
+
     reader.waitsForWrite = true
     return before
   })
@@ -106,6 +115,7 @@ async function interruptible<Result>(
     controller.abort()
     for (const member of members) member.close()
   })
+
   try {
     return await work(controller.signal)
   } catch (error) {

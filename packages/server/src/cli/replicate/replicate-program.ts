@@ -5,8 +5,8 @@ import type { AdminOptions } from './admin-session.ts'
 import type * as Commands from './replicate-commands.ts'
 import type * as TimerCommands from './timer-commands.ts'
 
-const timerCommands = async (): Promise<typeof TimerCommands> => import('./timer-commands.ts')
-const commands = async (): Promise<typeof Commands> => import('./replicate-commands.ts')
+const loadTimerCommands = async (): Promise<typeof TimerCommands> => import('./timer-commands.ts')
+const loadCommands = async (): Promise<typeof Commands> => import('./replicate-commands.ts')
 
 const settings: readonly Setting[] = [
   {
@@ -46,55 +46,63 @@ export function addReplicateCommands(program: Command, done: Done): void {
     .command('replicate')
     .description('Operate the cluster of a program that uses replicate().')
     .exitOverride()
-  const add = (example: string, description: string, help: string, more: readonly Setting[] = []): Command =>
+  // The first word of `example` is the subcommand's name.
+  const subcommand = (example: string, description: string, help: string, more: readonly Setting[] = []): Command =>
     addCommand(group, example.replace(/ .*/, ''), description, [...more, ...settings]).addHelpText(
       'after',
       `\n${help}\n\nExample:\n  synod replicate ${example} --endpoints 127.0.0.1:7101`,
     )
 
-  add(
+  subcommand(
     'status',
     'Show the members, their health and the state of an upgrade.',
     'The first endpoint that is ready reports on all members. The exit code is 1 if\nnone is ready.',
-  ).action(async (options: AdminOptions) => done(await (await commands()).status(options)))
-  add('add d 127.0.0.1:7004', 'Add a member. Then start it with `join: true`.', consent, addSettings)
+  ).action(async (options: AdminOptions) => done(await (await loadCommands()).status(options)))
+
+  subcommand('add d 127.0.0.1:7004', 'Add a member. Then start it with `join: true`.', consent, addSettings)
     .argument('<name>')
     .argument('<address>', 'Its address in the option `members`, as host:port')
     .action(async (name: string, address: string, options: Commands.AddOptions) =>
-      done(await (await commands()).add(name, address, options)),
+      done(await (await loadCommands()).add(name, address, options)),
     )
-  add('promote d', 'Make a non-voting member a voter.', consent)
+
+  subcommand('promote d', 'Make a non-voting member a voter.', consent)
     .argument('<name>')
-    .action(async (name: string, options: AdminOptions) => done(await (await commands()).promote(name, options)))
-  add('remove d', 'Remove a member. It stops, and cannot rejoin with its data.', consent)
+    .action(async (name: string, options: AdminOptions) => done(await (await loadCommands()).promote(name, options)))
+
+  subcommand('remove d', 'Remove a member. It stops, and cannot rejoin with its data.', consent)
     .argument('<name>')
-    .action(async (name: string, options: AdminOptions) => done(await (await commands()).remove(name, options)))
-  add(
+    .action(async (name: string, options: AdminOptions) => done(await (await loadCommands()).remove(name, options)))
+
+  subcommand(
     'backup bank.backup',
     'Save a backup on this machine.',
     'The backup has every command that was acknowledged before it began. The file is\nreplaced only once the backup is verified. Restore it with restoreFromBackup().',
   )
     .argument('<file>')
-    .action(async (file: string, options: AdminOptions) => done(await (await commands()).backup(file, options)))
-  add(
+    .action(async (file: string, options: AdminOptions) => done(await (await loadCommands()).backup(file, options)))
+
+  subcommand(
     'finalize',
     'Finalize a Synod upgrade that `holdUpgrade` has kept reversible. This cannot be undone.',
     consent,
-  ).action(async (options: AdminOptions) => done(await (await commands()).finalize(options)))
+  ).action(async (options: AdminOptions) => done(await (await loadCommands()).finalize(options)))
 
-  add(
+  subcommand(
     'timers',
     'List the timers that have failed, or wait for a missing command.',
     'It shows the oldest 1,000 of each kind.',
-  ).action(async (options: AdminOptions) => done(await (await timerCommands()).list(options)))
-  add('retry-timers hold:7A', 'Make failed timers due again.', unknownTimer)
+  ).action(async (options: AdminOptions) => done(await (await loadTimerCommands()).list(options)))
+
+  subcommand('retry-timers hold:7A', 'Make failed timers due again.', unknownTimer)
     .argument('<names...>')
     .action(async (names: string[], options: AdminOptions) =>
-      done(await (await timerCommands()).change('retryTimers', names, options)),
+      done(await (await loadTimerCommands()).change('retryTimers', names, options)),
     )
-  add('drop-timers hold:7A', 'Delete failed or waiting timers.', unknownTimer)
+
+  subcommand('drop-timers hold:7A', 'Delete failed or waiting timers.', unknownTimer)
     .argument('<names...>')
     .action(async (names: string[], options: AdminOptions) =>
-      done(await (await timerCommands()).change('dropTimers', names, options)),
+      done(await (await loadTimerCommands()).change('dropTimers', names, options)),
     )
 }

@@ -3,15 +3,20 @@ import { table } from '../../terminal/output.ts'
 
 /** The output of `synod replicate status`. */
 export function statusText(status: ClusterStatus): string {
-  const { cluster, engine, machineVersion, reportedBy, problem, leader, upgrade } = status
+  const { cluster, engine, machineVersion, reportedBy, problem, leader } = status
+  const roleOf = (name: string, votes: boolean): string => {
+    if (name === leader) return 'leader'
+    return votes ? 'voter' : 'non-voter'
+  }
   const rows = status.members.map(({ name, address, clientAddress, votes, condition, lag }) => [
     name,
     address ?? '-',
     clientAddress ?? '-',
-    name === leader ? 'leader' : votes ? 'voter' : 'non-voter',
+    roleOf(name, votes),
     condition,
     String(lag ?? '-'),
   ])
+
   return [
     table([['MEMBER', 'ADDRESS', 'CLIENTS', 'ROLE', 'CONDITION', 'LAG'], ...rows]),
     '',
@@ -20,8 +25,13 @@ export function statusText(status: ClusterStatus): string {
     ...switchLines(status),
     ...timerLines(status),
     toleranceText(status),
-    `the Synod upgrade is ${upgrade.finalized ? 'finalized' : `not finalized: ${upgrade.obstacle ?? 'waiting for a quorum'}`}`,
+    upgradeText(status),
   ].join('\n')
+}
+
+function upgradeText({ upgrade }: ClusterStatus): string {
+  if (upgrade.finalized) return 'the Synod upgrade is finalized'
+  return `the Synod upgrade is not finalized: ${upgrade.obstacle ?? 'waiting for a quorum'}`
 }
 
 function switchLines({ blockedSwitch }: ClusterStatus): string[] {

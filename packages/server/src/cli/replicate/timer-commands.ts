@@ -4,6 +4,7 @@ import { CommandError, exitCodes } from '../../base/exit.ts'
 import { printJson, printLine, printWarning, reader, table } from '../../terminal/output.ts'
 import { withMembers, type AdminOptions } from './admin-session.ts'
 
+/** `synod replicate timers`: lists the timers that have failed, or that wait for a missing command. */
 export async function list(options: AdminOptions): Promise<number> {
   const { timers, status } = await withMembers(options, async ([member]) => ({
     timers: (await member.call('timers')) as ListedTimer[],
@@ -31,6 +32,7 @@ function timersText(timers: readonly ListedTimer[]): string {
   return table([['NAME', 'STATE', 'TIME', 'COMMAND', 'ERROR'], ...rows])
 }
 
+/** The words with which each operation is reported. */
 const changes = {
   retryTimers: {
     done: 'retried',
@@ -40,6 +42,7 @@ const changes = {
   dropTimers: { done: 'dropped', candidates: 'failed or waiting', advice: '' },
 } as const
 
+/** `synod replicate retry-timers` and `drop-timers`. Exits with 1 if one of the names is not found. */
 export async function change(
   operation: keyof typeof changes,
   names: readonly string[],

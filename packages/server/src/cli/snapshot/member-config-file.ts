@@ -13,9 +13,11 @@ import type { StartOptions } from '../../config/start-settings.ts'
 export function applyMemberConfigFile(command: Command): void {
   const { configFile } = command.opts<StartOptions>()
   if (configFile === undefined) return
+
   const member = addEtcdFlags(addSettings(new Command(), startSettings))
   const { faults } = applyConfigFile(member, configFile)
   if (faults.length > 0) throw errorInFile(configFile, faults)
+
   for (const key of command.options.map((option) => option.attributeName())) {
     const isUnset = (command.getOptionValueSource(key) ?? 'default') === 'default'
     if (isUnset && member.getOptionValueSource(key) === 'config')

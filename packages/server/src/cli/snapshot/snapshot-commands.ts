@@ -1,3 +1,6 @@
+// `synod snapshot save`, `status` and `restore`, which snapshot-program.ts declares. The file formats are in
+// ../../snapshots. `status` and `restore` also accept a stopped etcd's data directory in place of a snapshot file.
+
 import { existsSync, renameSync, rmSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { lockDirectory, StartFailed, syncDirectory, type DirectoryLock } from 'synod/internal/runtime'
@@ -33,7 +36,8 @@ export interface SnapshotSaveOptions extends DownloadOptions {
 export async function snapshotSave(file: string, options: SnapshotSaveOptions): Promise<number> {
   if (options.dataDir !== undefined) return saveOffline(file, options.dataDir, options)
   if (isYes(options.skipDamaged)) throw new UsageError('--skip-damaged needs --data-dir')
-  const { bytes, endpoint, staleRevision } = await writeWhole(file, async (part) => download(part, options))
+
+  const { bytes, endpoint, staleRevision } = await writeAtomically(file, async (part) => download(part, options))
   if (staleRevision !== undefined) {
     printWarning(
       `the snapshot may be stale, because no quorum confirmed it. ${endpoint} was at revision ${staleRevision}; ` +
@@ -58,7 +62,8 @@ async function download(part: string, options: DownloadOptions): Promise<Downloa
 async function saveOffline(file: string, dataDir: string, options: SnapshotSaveOptions): Promise<number> {
   checkDataDir(dataDir)
   const skipDamaged = isYes(options.skipDamaged)
-  const saved = await writeWhole(file, async (part) => snapshotFromDirectory(part, dataDir, skipDamaged))
+  const saved = await writeAtomically(file, async (part) => snapshotFromDirectory(part, dataDir, skipDamaged))
+
   const { machine, bytes, ...counts } = saved
   for (const damage of saved.damage) printWarning(`${damage}: committed writes may be missing`)
   const { revision, tree } = machine.store
@@ -68,11 +73,12 @@ async function saveOffline(file: string, dataDir: string, options: SnapshotSaveO
 }
 
 /** The file gets its name only when it is complete and durable, so a failure never replaces a good snapshot. */
-async function writeWhole<Result>(file: string, write: (part: string) => Promise<Result>): Promise<Result> {
+async function writeAtomically<Result>(file: string, write: (part: string) => Promise<Result>): Promise<Result> {
   const directory = dirname(file)
   if (!existsSync(directory)) throw new CommandError(`${file} cannot be written: there is no directory ${directory}`)
   if (statSync(file, { throwIfNoEntry: false })?.isDirectory() === true)
     throw new CommandError(`${file} is a directory: give the name of the snapshot file`)
+
   const part = `${file}.part`
   try {
     const result = await write(part)
@@ -93,10 +99,11 @@ export interface SnapshotStatusOptions {
 /** Verifies the whole file, as a restore does, and prints a summary. */
 export async function snapshotStatus(file: string, options: SnapshotStatusOptions): Promise<number> {
   const skipHashCheck = isYes(options.skipHashCheck)
-  const read = await readSource(file, { skipHashCheck, bumpRevision: 0, markCompacted: false }, options.etcdWalDir)
-  const { store } = read.machine
-  const { bytes, etcd } = read
-  const told = {
+  const source = await readSource(file, { skipHashCheck, bumpRevision: 0, markCompacted: false }, options.etcdWalDir)
+
+  const { store } = source.machine
+  const { bytes, etcd } = source
+  const summary = {
     revision: store.revision,
     compacted: store.compacted,
     keys: store.tree.count,
@@ -104,10 +111,10 @@ export async function snapshotStatus(file: string, options: SnapshotStatusOption
     users: store.users.users.size,
   }
   const wal = etcd === undefined ? {} : { wal: { replayed: etcd.replayed, ...etcd.last } }
-  if (options.json === true) printJson({ ...told, bytes, sha256: read.digest, leftOut: [], ...wal })
+  if (options.json === true) printJson({ ...summary, bytes, sha256: source.digest, leftOut: [], ...wal })
   else {
-    const rows = Object.entries({ ...told, size: size(bytes) }).map(([name, value]) => [name, String(value)] as const)
-    printLine(table([rows.map(([name]) => name), rows.map(([, value]) => value)]))
+    const columns = { ...summary, size: size(bytes) }
+    printLine(table([Object.keys(columns), Object.values(columns).map(String)]))
     if (etcd !== undefined) printLine(describeWal(etcd))
   }
   return exitCodes.ok
@@ -126,7 +133,8 @@ export async function snapshotRestore(file: string, options: SnapshotRestoreOpti
   const { dataDir, name, engine, bumpRevision = 0 } = options
   checkDataDir(dataDir)
   const markCompacted = isYes(options.markCompacted)
-  if (markCompacted !== bumpRevision > 0) {
+  const isBumped = bumpRevision > 0
+  if (markCompacted !== isBumped) {
     throw new UsageError(
       '--bump-revision and --mark-compacted must be used together, so that watches learn that their revisions are gone',
     )
@@ -134,32 +142,38 @@ export async function snapshotRestore(file: string, options: SnapshotRestoreOpti
   const { isByzantine } = faultModels[engine]
   if (isByzantine && options.signersFile === undefined)
     throw new UsageError(`--engine ${engine}: --signers-file is missing: it must list the public keys of all members`)
-  const first = resolveInitialMember(options)
+
+  const initial = resolveInitialMember(options)
   const skipHashCheck = isYes(options.skipHashCheck)
   const directory = dataDir ?? `synod-data/${name}`
   refuseForeignData(directory, options)
-  const read = await readSource(file, { skipHashCheck, bumpRevision, markCompacted }, options.etcdWalDir)
+  const source = await readSource(file, { skipHashCheck, bumpRevision, markCompacted }, options.etcdWalDir)
+
   const signersFile = isByzantine ? options.signersFile : undefined
-  const signing = signersFile === undefined ? undefined : { publicKeys: publicKeysIn(signersFile, first.cluster) }
-  const { self, membership } = initialMemberIdentity({ ...first, signing })
-  const cluster = restoredCluster(first.cluster, read.digest, String(bumpRevision))
+  const signing = signersFile === undefined ? undefined : { publicKeys: publicKeysIn(signersFile, initial.cluster) }
+  const { self, membership } = initialMemberIdentity({ ...initial, signing })
+  const cluster = restoredCluster(initial.cluster, source.digest, String(bumpRevision))
+
   // Until here, nothing was written, and a signal may end the process at once.
   const interruption = new Interruption()
-  const restored = { directory, engine, cluster, self, membership, state: read.machine }
+  const restored = { directory, engine, cluster, self, membership, state: source.machine }
   await restoreDirectory(restored, () => interruption.happened).finally(interruption.release)
-  const { store } = read.machine
+
+  const { store } = source.machine
   printLine(`Restored ${store.tree.count} keys at revision ${store.revision} into ${directory}`)
-  const others = first.cluster.members.flatMap((member) => (member.name === name ? [] : member.name))
-  if (read.etcd !== undefined) reportImport(read.etcd, others, cluster)
+  const others = initial.cluster.members.flatMap((member) => (member.name === name ? [] : member.name))
+  if (source.etcd !== undefined) reportImport(source.etcd, others, cluster)
   else if (others.length > 0) printLine(`Restore the same file for ${others.join(', ')} too, then start all of them.`)
   return exitCodes.ok
 }
 
+/** `others` names the other initial members. */
 function reportImport(etcd: EtcdData, others: readonly string[], cluster: string): void {
   printLine(describeWal(etcd))
   if (others.length > 0) {
     printLine(`Import the directories of ${others.join(', ')} too. Each must report the same cluster ID: ${cluster}`)
   }
+
   if (etcd.members <= others.length + 1) return
   printWarning(
     `etcd had ${etcd.members} members, but --initial-cluster names ${others.length + 1}. This member may lack writes ` +
@@ -175,7 +189,7 @@ async function snapshotFromDirectory(
   skipDamaged: boolean,
 ): Promise<SalvagedData & { readonly bytes: number }> {
   const { protocol } = await memberOnDisk(directory)
-  const lock = await keepMemberOut(directory)
+  const lock = await lockIfWritable(directory)
   const data = await salvageDirectory(directory, protocol).finally(() => lock?.release())
   if (data.damage.length > 0 && !skipDamaged) {
     throw new CommandError(
@@ -183,6 +197,7 @@ async function snapshotFromDirectory(
         `${data.machine.store.revision}. Use another member's directory, or add --skip-damaged to save what is left`,
     )
   }
+
   try {
     return { ...data, bytes: writeSnapshot(data.machine.store, file) }
   } catch (error) {
@@ -191,7 +206,7 @@ async function snapshotFromDirectory(
 }
 
 /** Returns undefined if the lock cannot be written, as on a read-only or full disk, which must not prevent a rescue. */
-async function keepMemberOut(directory: string): Promise<DirectoryLock | undefined> {
+async function lockIfWritable(directory: string): Promise<DirectoryLock | undefined> {
   try {
     return await lockDirectory(directory)
   } catch (error) {
@@ -212,6 +227,7 @@ interface Source extends ReadSnapshot {
   readonly etcd?: EtcdData
 }
 
+/** Reads a snapshot file, or etcd's data if `path` is its directory or the database in it. */
 async function readSource(path: string, options: ReadOptions, etcdWalDir: string | undefined): Promise<Source> {
   const files = findEtcdFiles(path, etcdWalDir)
   if (files === undefined) {
@@ -222,16 +238,19 @@ async function readSource(path: string, options: ReadOptions, etcdWalDir: string
       )
     return { ...read, bytes: statSync(path).size }
   }
+
   const etcd = await readEtcdFiles(files)
   const leftOut = v2KeysWarning(files)
   if (leftOut !== undefined) printWarning(leftOut)
   const bytes = statSync(files.database).size
+
   // If the database file was named and is complete, other members may be restored from copies of it.
   if (files.database === path && etcd.replayed === 0) return { ...(await readSnapshot(path, options)), bytes }
   if (options.markCompacted)
     throw new UsageError(
       "--bump-revision needs a snapshot file. etcd's data directory keeps its revisions: omit the flag",
     )
+
   // Each etcd member lays out its database differently. With a digest of the contents, every host can import its own
   // directory, and only members with the same data form a cluster. If they are a majority of etcd's members, that data
   // includes every acknowledged write.

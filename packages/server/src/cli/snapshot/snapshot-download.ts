@@ -44,41 +44,49 @@ const noQuorumAdvice = `No endpoint could confirm with a quorum that its data is
 Name more members in --endpoints, or pass --serializable to accept a snapshot that may lack acknowledged writes.`
 
 /**
- * Writes a snapshot from the first endpoint that has every acknowledged write. If there is none, `serializable` falls
- * back to the endpoint that has applied the most.
+ * For `synod snapshot save`: writes a snapshot from the first endpoint that has every acknowledged write. If there is
+ * none, `serializable` falls back to the endpoint that has applied the most.
  */
 export async function downloadSnapshot(file: string, options: DownloadOptions): Promise<Download> {
   const mayBeStale = isYes(options.serializable)
   return withLocalClient(options, async (client) => {
+    // Probe all endpoints at once, but use them in order.
+    const probes = client.endpoints.map(async (endpoint) => probe(client, endpoint, mayBeStale))
     const sources: Source[] = []
-    for (const probed of client.endpoints.map(async (endpoint) => probe(client, endpoint, mayBeStale))) {
+    for (const probed of probes) {
       const source = await probed
       const result = source.failure ?? (await receive(client, source.endpoint, file, {}))
       if (typeof result === 'number') return { bytes: result, endpoint: source.endpoint.url }
       sources.push({ ...source, failure: result })
     }
+
     const failures = new Map(sources.map(({ endpoint, failure }) => [endpoint.url, failure]))
-    for (const { endpoint, status } of mayBeStale ? newestFirst(sources) : []) {
+    const staleSources = mayBeStale ? newestFirst(sources) : []
+    for (const { endpoint, status } of staleSources) {
       const result = await receive(client, endpoint, file, acceptStale)
       if (typeof result === 'number')
         return { bytes: result, endpoint: endpoint.url, staleRevision: status?.header.revision }
       failures.set(endpoint.url, result)
     }
+
     const lines = [...failures].flatMap(([url, failure]) => (failure ? `${url}: ${explained(failure)}` : []))
-    throw new CommandError([...lines, ...(!mayBeStale && sources.some(lacksQuorum) ? [noQuorumAdvice] : [])].join('\n'))
+    if (!mayBeStale && sources.some(lacksQuorum)) lines.push(noQuorumAdvice)
+    throw new CommandError(lines.join('\n'))
   })
 }
 
 /**
- * A member that completes a linearizable read has every write that was acknowledged before. The client checks this
- * itself, because etcd and earlier Synod releases send a snapshot without a quorum.
+ * Checks whether an endpoint is current: a member that completes a linearizable read has every write that was
+ * acknowledged before. The client checks this itself, because etcd and earlier Synod releases send a snapshot without a
+ * quorum.
  */
 async function probe(client: LocalClient, endpoint: Endpoint, failFast: boolean): Promise<Source> {
   let status: StatusResponse | undefined
   try {
     status = await client.askOne(endpoint, ...rpc('/etcdserverpb.Maintenance/Status'))
     // A learner refuses linearizable reads. A Synod learner makes the same check before it sends a snapshot.
-    if (!status.isLearner || status.engine === '') {
+    const isSynodLearner = status.isLearner && status.engine !== ''
+    if (!isSynodLearner) {
       await client.askOne(
         endpoint,
         '/etcdserverpb.KV/Range',
@@ -88,9 +96,10 @@ async function probe(client: LocalClient, endpoint: Endpoint, failFast: boolean)
         failFast ? requireLeader : {},
       )
     }
+
     return { endpoint, status, failure: undefined }
   } catch (error) {
-    // The download from another endpoint has finished, and nothing waits for this result.
+    // The client was closed because a download from another endpoint has finished, so nothing waits for this result.
     if (error instanceof Rejected) return { endpoint, status, failure: new GrpcError(error.code, error.message, false) }
     return { endpoint, status, failure: grpcErrorOnly(error) }
   }
@@ -116,7 +125,7 @@ async function receive(
   const channel = connect(endpoint.host, endpoint.port, { tls: endpoint.secure ? tls : undefined })
   try {
     const login = await client.logIn(endpoint)
-    return await new Saving(channel, file, timeout, { ...metadata, ...login }).ended
+    return await new SnapshotReceiver(channel, file, timeout, { ...metadata, ...login }).ended
   } catch (error) {
     return grpcErrorOnly(error)
   } finally {
@@ -124,8 +133,11 @@ async function receive(
   }
 }
 
-/** Writes one member's stream to a file. A `GrpcError` means that the member failed, any other error that the file did. */
-class Saving {
+/**
+ * Writes one member's stream to a file. The stream's last message is the SHA-256 digest of all earlier ones. A
+ * `GrpcError` means that the member failed, any other error that the file did.
+ */
+class SnapshotReceiver {
   /** The size of the file. */
   readonly ended: Promise<number>
   private readonly stream: ClientStream
@@ -140,6 +152,7 @@ class Saving {
   constructor(channel: GrpcChannel, file: string, timeoutMs: number, metadata: Readonly<Record<string, string>>) {
     this.timeoutMs = timeoutMs
     this.descriptor = open(file)
+
     const { promise, resolve, reject } = withResolvers<number>()
     this.ended = promise.finally(() => {
       clearTimeout(this.timer)
@@ -149,13 +162,14 @@ class Saving {
       reject(error)
       this.stream.cancel()
     }
+
     this.stream = channel.stream(
       path,
       {
         message: (message) => {
           try {
-            this.take(decode('SnapshotResponse', message).blob)
-            this.wait(fail)
+            this.append(decode('SnapshotResponse', message).blob)
+            this.restartTimeout(fail)
           } catch (error) {
             fail(new CommandError(`${file}: ${messageOf(error)}`))
           }
@@ -170,12 +184,13 @@ class Saving {
       },
       { metadata },
     )
-    this.wait(fail)
+
+    this.restartTimeout(fail)
     this.stream.send(new Uint8Array(0))
     this.stream.end()
   }
 
-  private wait(fail: (error: GrpcError) => void): void {
+  private restartTimeout(fail: (error: GrpcError) => void): void {
     clearTimeout(this.timer)
     const silent = new GrpcError(
       Code.deadlineExceeded,
@@ -185,10 +200,12 @@ class Saving {
     this.timer = startTimeout(() => fail(silent), this.timeoutMs)
   }
 
-  private take(blob: Uint8Array): void {
+  private append(blob: Uint8Array): void {
+    // Hash one message behind, so that the digest itself is left out.
     this.hash.update(this.last)
     this.last = new Uint8Array(blob)
-    for (let at = 0; at < blob.length;) at += writeSync(this.descriptor, blob, at)
+    let written = 0
+    while (written < blob.length) written += writeSync(this.descriptor, blob, written)
     this.bytes += blob.length
   }
 

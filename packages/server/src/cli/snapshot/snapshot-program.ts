@@ -19,7 +19,7 @@ const etcdWalDir: Setting = {
   environment: false,
 }
 
-const source = "Snapshot saved by synod or etcdctl, or a stopped etcd's data directory"
+const sourceDescription = "Snapshot saved by synod or etcdctl, or a stopped etcd's data directory"
 
 /** The settings of `synod start` that determine the member's identity. */
 const initialMemberSettings = startSettings.filter(({ flag }) =>
@@ -82,7 +82,7 @@ Examples:
     { flag: '--json', description: 'Print JSON' },
     format,
   ])
-    .argument('<file>', source)
+    .argument('<file>', sourceDescription)
     .addHelpText('after', '\nExample:\n  synod snapshot status backup.db')
     .action(async (file: string, options: SnapshotStatusOptions) =>
       done(await (await import('./snapshot-commands.ts')).snapshotStatus(file, options)),
@@ -116,7 +116,7 @@ function addRestore(snapshot: Command, done: Done): void {
       etcdWalDir,
     ],
   )
-    .argument('<file>', source)
+    .argument('<file>', sourceDescription)
     .addHelpText(
       'after',
       `

@@ -28,7 +28,8 @@ Examples:
 export function withEtcdCommand(argv: readonly string[]): readonly string[] {
   const [node = '', program = '', ...args] = argv
   // In the single executable, only argv0 has the name by which it was called.
-  if ([program, process.argv0].some((path) => basename(path) === 'etcd')) return [node, program, 'etcd', '--', ...args]
+  const isNamedEtcd = [program, process.argv0].some((path) => basename(path) === 'etcd')
+  if (isNamedEtcd) return [node, program, 'etcd', '--', ...args]
   return args[0] === 'etcd' ? [node, program, 'etcd', '--', ...args.slice(1)] : argv
 }
 

@@ -15,7 +15,7 @@ const etcdDefaults: Readonly<Record<string, string>> = {
   '--log-format': 'json',
 }
 
-/** Runs one member with etcd's conventions, and returns the exit code. */
+/** `synod etcd`: runs one member with etcd's conventions, and returns the exit code. */
 export async function runAsEtcd(
   args: readonly string[],
   environment: Environment,
@@ -27,11 +27,16 @@ export async function runAsEtcd(
     printLine(`Synod Version: ${synodVersion()}`)
     return exitCodes.ok
   }
+
   const options = await etcdOptions(args, environment, complete)
-  return (await import('./start.ts')).start(options, { asEtcd: true })
+  const { start } = await import('./start.ts')
+  return start(options, { asEtcd: true })
 }
 
-/** `print` receives the message of a `CommanderError` before it is thrown. */
+/**
+ * Resolves etcd's arguments and variables to a member's options. `complete` reads the configuration file. `print`
+ * receives the message of a `CommanderError` before it is thrown.
+ */
 export async function etcdOptions(
   args: readonly string[],
   environment: Environment,
@@ -42,13 +47,16 @@ export async function etcdOptions(
     .exitOverride()
     .configureOutput({ outputError: print })
   for (const option of command.options) {
+    // Commander must not read the variables, because `translateCommandLine` applies them by etcd's rules.
     delete option.envVar
     const fallback = etcdDefaults[option.long ?? '']
     if (fallback !== undefined) command.setOptionValueWithSource(option.attributeName(), fallback, 'default')
   }
+
   const translation = translateCommandLine(command, args, environment)
   command.parse([...translation.args], { from: 'user' })
   await complete(command)
+
   const options = command.opts<StartOptions>()
   const { name, dataDir = `${name}.etcd`, ignored = [] } = options
   return { ...options, dataDir, ignored: [...translation.warnings, ...ignored] }

@@ -8,15 +8,16 @@ const poolRequest = /^(?:FSReq|CloseReq|GetAddrInfoReq)/
  * the process ends those threads and keeps the exit code. Where that is not supported, SIGKILL has to do.
  */
 export function exitNow(code: number): void {
-  if (process.getActiveResourcesInfo().some((resource) => poolRequest.test(resource))) {
+  const isPoolBusy = process.getActiveResourcesInfo().some((resource) => poolRequest.test(resource))
+  if (isPoolBusy) {
     if (process.execve === undefined || process.platform === 'win32') process.kill(process.pid, 'SIGKILL')
-    else process.execve(process.execPath, [process.execPath, ...exiting(code)], withoutNodeSettings())
+    else process.execve(process.execPath, [process.execPath, ...exitArguments(code)], withoutNodeSettings())
   }
   process.exit(code)
 }
 
 /** The arguments with which this process's executable only exits. */
-function exiting(code: number): string[] {
+function exitArguments(code: number): string[] {
   return isExecutable() ? ['--exit-with', String(code)] : ['-e', `process.exit(${code})`]
 }
 

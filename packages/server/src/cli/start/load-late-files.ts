@@ -6,14 +6,18 @@ import { builtSite } from '../../http/site.ts'
 import { passwordProgram } from '../../users/passwords.ts'
 
 /**
- * Loads the bundle's files that a member would otherwise read at their first use. An upgrade may have replaced or deleted
- * them by then, while the member keeps running.
+ * Loads the bundle's files that a member would otherwise read at their first use. An upgrade may have replaced or
+ * deleted them by then, while the member keeps running.
  */
 export function loadLateFiles(): void {
-  if (isExecutable() || !import.meta.filename.endsWith('.cjs')) return
+  const isBundle = import.meta.filename.endsWith('.cjs')
+  if (isExecutable() || !isBundle) return
+
+  // The first call reads the web console's files, and keeps them.
   builtSite('console-page')
   retainThreadProgram(passwordProgram())
-  // Unlike `import()`, this does not run the library yet, which would slow down every restart.
+
+  // Unlike `import()`, this does not run the metrics library yet, which would slow down every restart.
   const load = CachedBundle.running?.load ?? createRequire(import.meta.url)
   for (const name of readdirSync(import.meta.dirname)) if (/^prom-client-.*\.cjs$/.test(name)) load(`./${name}`)
 }

@@ -43,12 +43,15 @@ export function checkLogOutputs(list: string | undefined): void {
   }
 }
 
-/** Files are opened in the background. While a destination cannot be written, its lines also go to standard error. */
+/**
+ * Opens one destination of `--log-outputs`, for `createLogger`. Files are opened in the background. While a destination
+ * cannot be written, its lines also go to standard error. `report` logs the destination's own problems.
+ */
 export function openLogOutput(name: string, report: Logger['error']): LogOutput {
-  const gapIn = (where: string) => (dropped: number) =>
+  const gapReporter = (where: string) => (dropped: number) =>
     report(`dropped log lines, because ${where} was stalled or could not be written`, { dropped })
 
-  const fallback = new LogQueue(standardOutput(2), gapIn('stderr'))
+  const fallback = new LogQueue(standardOutput(2), gapReporter('stderr'))
   const copyToFallback = (line: string): void => {
     if (line !== '') fallback.write(`synod: --log-outputs ${name} cannot be written (${output.error}): ${line}`)
   }
@@ -59,7 +62,7 @@ export function openLogOutput(name: string, report: Logger['error']): LogOutput 
   const descriptor = descriptors.get(name)
   const output: Output =
     descriptor === undefined ? new Output(new LazySink(name), copyWaiting) : standardOutput(descriptor)
-  const queue = new LogQueue(output, gapIn(name))
+  const queue = new LogQueue(output, gapReporter(name))
 
   return {
     isTerminal: descriptor !== undefined && isatty(descriptor),
@@ -67,7 +70,7 @@ export function openLogOutput(name: string, report: Logger['error']): LogOutput 
       const wasFailing = output.error !== undefined
       queue.write(line)
 
-      // A path that begins to fail copies its waiting lines by itself.
+      // When a file begins to fail, `copyWaiting` has already copied this line with the others that were waiting.
       const isFailing = descriptor === undefined ? wasFailing : output.error !== undefined
       if (isFailing && output !== fallback.output) copyToFallback(line)
     },

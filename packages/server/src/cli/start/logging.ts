@@ -49,15 +49,18 @@ export function createLogger(
 ): ServerLogger {
   const report: Logger['error'] = (message, fields) => log.error(fields ?? {}, message)
   const opened = logDestinations(outputs).map((name) => openLogOutput(name, report))
+
   const readable = format === 'text' || (format === 'auto' && opened.every(({ isTerminal }) => isTerminal))
   const write = (record: string): void => {
     const json = jsonLine(record.trimEnd())
     const line = readable ? `${readableLine(json) ?? json.trimEnd()}\n` : json
     for (const output of opened) output.write(readable && !output.isTerminal ? stripVTControlCharacters(line) : line)
   }
+
   const shape = asEtcd && !readable ? etcdShape : {}
   const serializers = { cause: asError, error: asError }
   const log = pino({ level, base: { pid: process.pid }, serializers, ...shape }, { write })
+
   return {
     debug: (message, fields) => log.debug(fields ?? {}, message),
     info: (message, fields) => log.info(fields ?? {}, message),
@@ -66,7 +69,9 @@ export function createLogger(
     reopen: () => {
       for (const output of opened) output.reopen()
     },
-    flush: async () => void (await finishesWithin(flushMs, Promise.all(opened.map(async (output) => output.flush())))),
+    flush: async () => {
+      await finishesWithin(flushMs, Promise.all(opened.map(async (output) => output.flush())))
+    },
   }
 }
 
@@ -99,16 +104,21 @@ function isLogLine(value: unknown): value is LogLine {
   return typeof value === 'object' && value !== null && 'msg' in value && 'level' in value && 'time' in value
 }
 
-/** Formats a JSON log line as time, level, message and name=value pairs. Peers supply some of the text, so it is escaped. */
+/**
+ * Formats a JSON log line as time, level, message and name=value pairs. Peers supply some of the text, so it is
+ * escaped.
+ */
 export function readableLine(line: string): string | undefined {
   const parsed = parseLogLine(line)
   if (parsed === undefined) return undefined
+
   const { level, time, msg, ...fields } = parsed
-  const rest = Object.entries(fields)
-    .filter(([name]) => name !== 'pid')
-    .map(([name, value]) =>
-      styleText('gray', printable(` ${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`)),
-    )
+  const pairs = Object.entries(fields).filter(([name]) => name !== 'pid')
+  const rest = pairs.map(([name, value]) => {
+    const text = typeof value === 'string' ? value : JSON.stringify(value)
+    return styleText('gray', printable(` ${name}=${text}`))
+  })
+  // Only the time of day, as in 12:34:56.789.
   const clock = new Date(time).toISOString().slice(11, 23)
   return `${styleText('gray', clock)} ${levelNames[level] ?? String(level)} ${printable(msg)}${rest.join('')}`
 }

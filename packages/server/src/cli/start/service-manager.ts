@@ -40,7 +40,7 @@ export class ServiceManager {
 
   /** Reports readiness. From then on, the unit's watchdog, if it has one, is notified twice per interval. */
   ready(status: string): void {
-    if (this.isAsked) void this.report(['READY=1', `STATUS=${status}`])
+    if (this.hasNotifySocket) void this.report(['READY=1', `STATUS=${status}`])
   }
 
   /**
@@ -52,8 +52,10 @@ export class ServiceManager {
     status: string,
     limitMs: number = joinLimitMs - performance.now(),
   ): Promise<void> {
-    if (!this.isAsked) return
-    const hasJoined = await Promise.race([joined.then(() => true), sleep(Math.max(0, limitMs), false, { ref: false })])
+    if (!this.hasNotifySocket) return
+
+    const limit = sleep(Math.max(0, limitMs), false, { ref: false })
+    const hasJoined = await Promise.race([joined.then(() => true), limit])
     if (this.isStopping) return
     if (!hasJoined) this.log.warn('reporting readiness to systemd, although this member has no leader yet')
     this.ready(status)
@@ -62,35 +64,40 @@ export class ServiceManager {
   stopping(): void {
     this.isStopping = true
     clearTimeout(this.timer)
-    if (this.isAsked) void this.tell(['STOPPING=1'])
+    if (this.hasNotifySocket) void this.enqueue(['STOPPING=1'])
   }
 
   /** Whether systemd has started this process. It then has no terminal. */
   get isService(): boolean {
-    return this.isAsked || this.environment['SYSTEMD_EXEC_PID'] === String(process.pid)
+    return this.hasNotifySocket || this.environment['SYSTEMD_EXEC_PID'] === String(process.pid)
   }
 
-  private get isAsked(): boolean {
+  private get hasNotifySocket(): boolean {
     return (this.environment['NOTIFY_SOCKET'] ?? '') !== ''
   }
 
   /** Sends a message and schedules the next one. A failed message is repeated before the watchdog's time is up. */
-  private async report(words: readonly string[]): Promise<void> {
+  private async report(assignments: readonly string[]): Promise<void> {
     const startedAt = performance.now()
-    const isSent = await this.tell(words)
+    const isSent = await this.enqueue(assignments)
     if (this.isStopping) return
+
     const interval = this.watchdogMs ?? Infinity
-    const pause = isSent
-      ? interval / 2 - (performance.now() - startedAt)
-      : Math.min(firstRetryMs * 2 ** (this.failures - 1), longestRetryMs, interval / 8)
-    this.timer = startTimeout(() => void this.report(isSent ? ['WATCHDOG=1'] : words), Math.max(0, pause)).unref()
+    const untilWatchdog = interval / 2 - (performance.now() - startedAt)
+    const untilRetry = Math.min(firstRetryMs * 2 ** (this.failures - 1), longestRetryMs, interval / 8)
+    const pause = isSent ? untilWatchdog : untilRetry
+    const next = isSent ? ['WATCHDOG=1'] : assignments
+    this.timer = startTimeout(() => void this.report(next), Math.max(0, pause)).unref()
   }
 
-  /** Returns whether the message was sent. Only the first of consecutive failures is logged. */
-  private async tell(words: readonly string[]): Promise<boolean> {
-    const sending = this.lastMessage.then(async () => this.send(words)).catch(messageOf)
+  /**
+   * Sends a message after all earlier ones, and returns whether it was sent. Logs the first of consecutive failures.
+   */
+  private async enqueue(assignments: readonly string[]): Promise<boolean> {
+    const sending = this.lastMessage.then(async () => this.send(assignments)).catch(messageOf)
     this.lastMessage = sending
     const failure = await sending
+
     this.failures = failure === undefined ? 0 : this.failures + 1
     if (this.failures === 1) {
       this.log.warn(
@@ -101,26 +108,27 @@ export class ServiceManager {
     return failure === undefined
   }
 
-  private async send(words: readonly string[]): Promise<string | undefined> {
+  /** Sends a message directly if possible, and otherwise through the helper. Resolves with the reason if that fails. */
+  private async send(assignments: readonly string[]): Promise<string | undefined> {
     try {
-      sendDatagram(this.environment['NOTIFY_SOCKET'] ?? '', words.join('\n'))
+      sendDatagram(this.environment['NOTIFY_SOCKET'] ?? '', assignments.join('\n'))
       return undefined
     } catch (error) {
-      if (this.failures === 0 && words.includes('READY=1')) {
-        const advice = dropInAdvice(ownUnit(), 'NotifyAccess=all')
+      if (this.failures === 0 && assignments.includes('READY=1')) {
+        const advice = dropInAdvice(currentUnit(), 'NotifyAccess=all')
         this.log.info(
           `systemd-notify reports readiness, because ${messageOf(error)}. If the start times out, ${advice}`,
         )
       }
-      return this.run(words)
+      return this.sendWithHelper(assignments)
     }
   }
 
   /** Resolves with the reason if the helper fails. `spawn` may also throw, as when memory is short. */
-  private async run(words: readonly string[]): Promise<string | undefined> {
+  private async sendWithHelper(assignments: readonly string[]): Promise<string | undefined> {
     const timeout = Math.max(1000, Math.min(notifyTimeoutMs, (this.watchdogMs ?? Infinity) / 4))
     return new Promise((resolve) => {
-      const helper = spawn('systemd-notify', words, {
+      const helper = spawn('systemd-notify', assignments, {
         stdio: 'ignore',
         env: this.environment,
         signal: AbortSignal.timeout(Math.ceil(timeout)),
@@ -141,7 +149,7 @@ export function dropInAdvice(unit: string, setting: string): string {
   return `add the two lines [Service] and ${setting} to ${file}, and run systemctl daemon-reload`
 }
 
-function ownUnit(): string {
+function currentUnit(): string {
   const groups = existsSync('/proc/self/cgroup') ? readFileSync('/proc/self/cgroup', 'utf8') : ''
   return /[^/\n]+\.service$/m.exec(groups)?.[0] ?? 'NAME.service'
 }

@@ -1,3 +1,7 @@
+// `synod start`: the life of a member's process. member/server.ts runs the member itself. This file adds the log, the
+// signals, systemd's notifications, garbage collector settings and the exit. `process.connected` is true for a member
+// of `synod cluster dev`, which has a channel to its parent process.
+
 import { statSync, writeFileSync } from 'node:fs'
 import { faultModels } from 'synod/internal/assembly/names'
 import type { Attack } from 'synod/internal/lab/pbft'
@@ -33,6 +37,7 @@ function warnOfOpenDirectory(directory: string, log: ServerLogger): void {
   log.warn(`--data-dir ${directory} is accessible to other users on this machine. Run: chmod 700 ${quoted(directory)}`)
 }
 
+/** Warns if etcd has run in this directory, and leaves a file there that keeps etcd from starting in it. */
 function guardDirectory(directory: string, log: ServerLogger): void {
   const etcdRun = findEtcdRun(directory)
   if (etcdRun !== undefined) log.warn(`${etcdRun.found}: ${etcdRun.advice}`)
@@ -78,10 +83,12 @@ export async function start(options: StartOptions, variant: Variant = {}): Promi
   try {
     return await run(options, variant)
   } catch (error) {
+    if (!(error instanceof MemberHalted)) throw error
+
     // Report the reason to the parent process. It would otherwise mistake a removal for a graceful stop, and a lost
     // disk for a problem that a restart fixes.
-    if (error instanceof MemberHalted && process.connected) process.send?.(error.code)
-    if (error instanceof MemberHalted && faultModels[options.engine].isByzantine)
+    if (process.connected) process.send?.(error.code)
+    if (faultModels[options.engine].isByzantine)
       error.message = error.message.replace(/remove (?:it|this one|the member) and add it again.*/, replacementWithPbft)
     throw error
   }
@@ -91,8 +98,9 @@ async function run(
   options: StartOptions,
   { attack, asEtcd = false, beforeStop, log: opened }: Variant,
 ): Promise<number> {
-  const config = attack === undefined ? resolveConfig(options) : lying(resolveConfig(options), attack)
+  const config = attack === undefined ? resolveConfig(options) : asByzantine(resolveConfig(options), attack)
   refuseForeignData(config.directory, options)
+
   const log = opened ?? openProcessLog(options, config.directory, asEtcd)
   nameProcess(asEtcd ? 'etcd' : 'synod', log)
   process.on('SIGUSR1', () => log.reopen())
@@ -100,19 +108,26 @@ async function run(
   for (const warning of config.warnings) log.warn(warning)
   log.info(capacityText(config, memoryHere()))
   warnOfOpenDirectory(config.directory, log)
+
   // Until the member serves clients, a signal exits at once: there is nothing to finish, and startup may hang.
   if (process.connected) {
-    process.once('disconnect', leave)
+    process.once('disconnect', exitWithFailure)
     process.channel?.unref()
   }
   // A member of `cluster dev` reports to its parent process instead.
   const manager = new ServiceManager(process.connected ? {} : process.env, log)
+  // A service, or a member with certificates, reloads at SIGHUP instead of stopping.
   const reloading = manager.isService || config.tls.clients !== undefined || config.tls.peers !== undefined
   let started: RunningServer | undefined
   const signals = serverStopSignals({ reloading })
   if (!signals.includes('SIGHUP')) process.on('SIGHUP', () => reload(started, log))
   // The first process of a container ignores signals that it has no handler for.
-  const endOfStartup = onStopSignals(() => exitNow(exitCodes.ok), leave, process.pid === 1 ? signals : [])
+  const removeStartupHandlers = onStopSignals(
+    () => exitNow(exitCodes.ok),
+    exitWithFailure,
+    process.pid === 1 ? signals : [],
+  )
+
   loadLateFiles()
   collectLessOften(log)
   const server = await startServer(config, log).catch(async (error: unknown) => {
@@ -122,39 +137,44 @@ async function run(
   started = server
   guardDirectory(config.directory, log)
   collectAfterStartup()
-  const stop = stopRequests(signals)
-  endOfStartup()
+
+  const stopRequested = untilStopRequested(signals)
+  removeStartupHandlers()
+
   // The parent cannot tell by probing the port, because another process may be listening there.
   if (process.connected) process.send?.('serving')
-  const serves = `member ${config.name} serves clients on ${server.clientUrls.join(', ')}`
-  if (asEtcd) void manager.readyAfter(server.ready, serves)
-  else manager.ready(serves)
-  log.info(serves, {
+  const status = `member ${config.name} serves clients on ${server.clientUrls.join(', ')}`
+  if (asEtcd) void manager.readyAfter(server.ready, status)
+  else manager.ready(status)
+  log.info(status, {
     member: server.identity.self,
     cluster: server.identity.cluster,
     directory: config.directory,
     ...(server.metricsUrls.length === 0 ? {} : { metrics: server.metricsUrls.join(', ') }),
   })
   if (asEtcd) void server.ready.then(() => log.info('ready to serve client requests'))
-  const ended = await Promise.race([stop.then(beforeStop).then(() => undefined), server.halted])
+
+  // Serve until a stop is requested, or until the member halts by itself.
+  const readyToStop = stopRequested.then(beforeStop).then(() => undefined)
+  const halt = await Promise.race([readyToStop, server.halted])
   manager.stopping()
-  if (ended !== undefined) {
+  if (halt !== undefined) {
     await stopServer(server, 0, log)
-    throw new MemberHalted(ended.code === 'removed' ? ended.message : `the member stopped: ${ended.message}`, ended)
+    throw new MemberHalted(halt.code === 'removed' ? halt.message : `the member stopped: ${halt.message}`, halt)
   }
-  await stopInOrder(server, log)
+  await stopGracefully(server, log)
   return exitCodes.ok
 }
 
 /** Byzantine members are only for experiments on one machine. */
-function lying(config: ServerConfig, attack: Attack): ServerConfig {
-  const reached = [
+function asByzantine(config: ServerConfig, attack: Attack): ServerConfig {
+  const listeners = [
     ...config.clientAddresses,
     ...config.httpAddresses,
     ...config.metricsAddresses,
     ...peerAddressesOf(config),
   ]
-  if (faultModels[config.engine].isByzantine && reached.every(isLoopback)) return { ...config, attack }
+  if (faultModels[config.engine].isByzantine && listeners.every(isLoopback)) return { ...config, attack }
   throw new UsageError('a Byzantine member must listen only on loopback, and needs --engine pbft')
 }
 
@@ -163,11 +183,11 @@ function reload(server: RunningServer | undefined, log: ServerLogger): void {
   server?.reloadCertificates({ inBackground: true })
 }
 
-function leave(): void {
+function exitWithFailure(): void {
   exitNow(exitCodes.failed)
 }
 
-async function stopInOrder(server: RunningServer, log: ServerLogger): Promise<void> {
+async function stopGracefully(server: RunningServer, log: ServerLogger): Promise<void> {
   log.info(`stopping: transferring leadership and finishing requests in progress, for at most ${graceMs / 1000} s`)
   await stopServer(server, graceMs, log)
 }
@@ -176,7 +196,7 @@ async function stopInOrder(server: RunningServer, log: ServerLogger): Promise<vo
 async function stopServer(server: RunningServer, grace: number, log: ServerLogger): Promise<void> {
   const deadline = setTimeout(() => {
     log.error(`the member has not stopped within ${(grace + closingMs) / 1000} s, so it exits now: check its disk`)
-    void log.flush().then(leave)
+    void log.flush().then(exitWithFailure)
   }, grace + closingMs)
   try {
     await server.stop(grace)
@@ -198,11 +218,11 @@ async function prepareExit(log: ServerLogger): Promise<void> {
  * Resolves at the first stop signal. A second one exits at once. A member of `cluster dev` also stops when the channel
  * to its parent closes, because its terminal is gone.
  */
-async function stopRequests(signals: readonly NodeJS.Signals[]): Promise<void> {
+async function untilStopRequested(signals: readonly NodeJS.Signals[]): Promise<void> {
   return new Promise((resolve) => {
-    onStopSignals(resolve, leave, signals)
+    onStopSignals(resolve, exitWithFailure, signals)
     if (process.connected) {
-      process.off('disconnect', leave)
+      process.off('disconnect', exitWithFailure)
       process.on('disconnect', resolve)
       process.channel?.unref()
     }
@@ -211,8 +231,8 @@ async function stopRequests(signals: readonly NodeJS.Signals[]): Promise<void> {
 
 /** With V8's own limits, full garbage collections would take nearly half of a follower's CPU time. */
 function collectLessOften(log: ServerLogger): void {
-  // A changed flag invalidates the precompiled code of every module that is loaded later, so startup goes first.
-  // So does the code cache, which by now includes an election and the first requests.
+  // Wait, because a changed V8 flag invalidates the precompiled code of every module that is loaded later. The code
+  // cache is saved just before the change, when it includes an election and the first requests.
   setTimeout(() => {
     void CachedBundle.running?.save(log)
     adaptHeapGrowth()

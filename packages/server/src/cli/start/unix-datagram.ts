@@ -1,6 +1,9 @@
 import type * as Ffi from 'node:ffi'
 
-// Linux's constants. Node.js has no Unix datagram sockets, so this calls the C library.
+// Sends systemd's notifications for `ServiceManager`. Node.js has no Unix datagram sockets, so this calls the C
+// library.
+
+// Linux's constants.
 const AF_UNIX = 1
 const SOCK_DGRAM = 2
 const MSG_DONTWAIT = 0x40
@@ -20,9 +23,12 @@ export function canSendDatagrams(): boolean {
 export function sendDatagram(path: string, text: string): void {
   const ffi = loadFfi()
   if (ffi === undefined) throw new Error(`Node.js ${process.versions.node} cannot send Unix datagrams`)
+
+  // A `struct sockaddr_un`: the address family in native byte order, and then the path.
   const family = Buffer.from(Uint16Array.of(AF_UNIX).buffer)
   const address = Buffer.concat([family, Buffer.from(path.replace(/^@/, '\0'))])
   const message = Buffer.from(text)
+
   const { lib, functions } = ffi.dlopen(null, signatures)
   try {
     const socket = functions.socket(AF_UNIX, SOCK_DGRAM, 0)
@@ -35,9 +41,10 @@ export function sendDatagram(path: string, text: string): void {
   }
 }
 
-/** Node.js warns that the module is experimental. An operator cannot act on that, and the line is not JSON. */
+/** Loads `node:ffi` without its warning that it is experimental: an operator cannot act on that, and it is not JSON. */
 function loadFfi(): typeof Ffi | undefined {
   if (process.platform !== 'linux') return undefined
+
   const emitWarning = Reflect.get(process, 'emitWarning')
   process.emitWarning = (): void => undefined
   try {

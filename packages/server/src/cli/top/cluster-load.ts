@@ -6,6 +6,7 @@ type ReportedRow = Decoded<'LoadRow'>
 const measures = ['requests', 'bytes', 'time', 'watches', 'errors'] as const
 export type Measure = (typeof measures)[number]
 
+/** The ways in which a member groups its load. A "source" is one combination of client, user, method and prefix. */
 export const lists = ['sources', 'clients', 'users', 'methods', 'prefixes'] as const
 export type List = (typeof lists)[number]
 
@@ -17,14 +18,21 @@ export interface ClusterLoad {
   readonly rows: (list: List) => Row[]
 }
 
-/** Adds up the members' rates, and keeps the first `limit` rows of each list. */
+/**
+ * Adds up the members' rates for `synod top`, and keeps the first `limit` rows of each list. Without `sort`, a row
+ * ranks by its largest share of any total.
+ */
 export function clusterLoad(reports: readonly Report[], sort: Measure | undefined, limit: number): ClusterLoad {
   const total = totalOf(reports)
-  // A single error would be all of its total, so errors are compared with requests.
-  const share = (row: Row, measure: Measure): number =>
-    row[measure] / (total[measure === 'errors' ? 'requests' : measure] || 1)
+
+  const share = (row: Row, measure: Measure): number => {
+    // A single error would be all of its total, so errors are compared with requests.
+    const whole = total[measure === 'errors' ? 'requests' : measure]
+    return row[measure] / (whole || 1)
+  }
   const rank = (row: Row): number =>
     sort === undefined ? Math.max(...measures.map((measure) => share(row, measure))) : row[sort]
+
   const rows = (list: List): Row[] =>
     summed(reports, (report) => report[list])
       .toSorted((a, b) => rank(b) - rank(a))
@@ -33,22 +41,24 @@ export function clusterLoad(reports: readonly Report[], sort: Measure | undefine
 }
 
 export function totalOf(reports: readonly Report[]): Record<Measure, number> {
-  const [total = nothing()] = summed(reports, ({ total: row }) => (row === undefined ? [] : [row]))
+  const [total = zeroMeasures()] = summed(reports, ({ total: row }) => (row === undefined ? [] : [row]))
   return total
 }
 
-function nothing(): Record<Measure, number> {
+function zeroMeasures(): Record<Measure, number> {
   return { requests: 0, bytes: 0, time: 0, watches: 0, errors: 0 }
 }
 
+/** Converts each member's counts to rates, and adds up the rows that have the same client, user, method and prefix. */
 function summed(reports: readonly Report[], rowsOf: (report: Report) => readonly ReportedRow[]): Row[] {
   const sums = new Map<string, Row>()
   for (const report of reports) {
     const seconds = report.milliseconds / 1000
     for (const { client, user, method, prefix, ...amounts } of rowsOf(report)) {
       const id = JSON.stringify([client, user, method, prefix?.join()])
-      const sum = sums.get(id) ?? { client, user, method, prefix, ...nothing() }
+      const sum = sums.get(id) ?? { client, user, method, prefix, ...zeroMeasures() }
       sums.set(id, sum)
+
       sum.requests += amounts.requests / seconds
       sum.bytes += amounts.bytes / seconds
       sum.time += amounts.microseconds / 1e6 / seconds

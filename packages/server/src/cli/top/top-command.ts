@@ -22,26 +22,30 @@ export interface TopOptions extends TargetOptions {
 type Report = Decoded<'LoadResponse'> & { readonly member: string }
 type Stored = Pick<Report, 'stored' | 'storedRevision'>
 
-/** Prints the heaviest sources of load on the members, and the largest prefixes. */
+/** `synod top`: prints the heaviest sources of load on the members, and the prefixes that store the most data. */
 export async function top(options: TopOptions): Promise<number> {
   const { reports, failures } = await withLocalClient(options, async (client) =>
     askMembers(client, await targetsOf(client, options), options.seconds),
   )
   const [first] = reports
   if (first === undefined) throw new CommandError(failures.join('\n'))
+
   const load = clusterLoad(reports, options.sort, options.limit)
   const { storedRevision } = first
   const stored = first.stored.toSorted((a, b) => b.bytes - a.bytes).slice(0, options.limit)
+
   if (options.json === true) printJson(asJson(reports, load, { stored, storedRevision }))
   else {
-    const rates = [...(reports.length > 1 ? [memberTable(reports)] : []), ...tables(load)]
+    const rates = listTables(load)
+    if (reports.length > 1) rates.unshift(memberTable(reports))
     printLine([heading(reports, load, options), ...rates, storedTable({ stored, storedRevision })].join('\n\n'))
   }
+
   for (const failure of failures) printWarning(`a member's load is not included: ${failure}`)
   return failures.length === 0 ? exitCodes.ok : exitCodes.failed
 }
 
-/** Only the member of the first report is asked to count the stored keys. */
+/** Asks one member at a time until one responds, and then the rest at once, so that only one counts the stored keys. */
 async function askMembers(
   client: Client,
   targets: readonly Target[],
@@ -50,12 +54,17 @@ async function askMembers(
   const reports: Report[] = []
   const failures: string[] = []
   const ask = async (target: Target, stored: boolean): Promise<void> => {
-    const said = await askTarget(client, target, ...rpc('/etcdserverpb.Maintenance/Load', { seconds, stored }))
-    if ('error' in said) failures.push(`${titleOf(target)}: ${explainedFailure(said.error)}`)
+    const result = await askTarget(client, target, ...rpc('/etcdserverpb.Maintenance/Load', { seconds, stored }))
+    if ('error' in result) {
+      failures.push(`${titleOf(target)}: ${explainedFailure(result.error)}`)
+      return
+    }
+
     // Two endpoints may lead to the same member.
-    else if (reports.every(({ header }) => header.memberId !== said.answer.header.memberId))
-      reports.push({ ...said.answer, member: printable(target.member?.name ?? '') || titleOf(target) })
+    const isNew = reports.every(({ header }) => header.memberId !== result.answer.header.memberId)
+    if (isNew) reports.push({ ...result.answer, member: printable(target.member?.name ?? '') || titleOf(target) })
   }
+
   const rest: Promise<void>[] = []
   for (const target of targets) {
     if (reports.length === 0) await ask(target, true)
@@ -84,7 +93,8 @@ function secondsOf(reports: readonly Report[]): number {
   return Math.ceil(Math.max(...reports.map(({ milliseconds }) => milliseconds)) / 1000)
 }
 
-const names: Readonly<Record<List, readonly ('client' | 'user' | 'method' | 'prefix')[]>> = {
+/** The columns that identify a row in each list. */
+const nameColumns: Readonly<Record<List, readonly ('client' | 'user' | 'method' | 'prefix')[]>> = {
   sources: ['client', 'user', 'method', 'prefix'],
   clients: ['client'],
   users: ['user'],
@@ -111,12 +121,12 @@ function memberTable(reports: readonly Report[]): string {
   return table([['MEMBER', ...rateTitles], ...rows])
 }
 
-function tables(load: ClusterLoad): string[] {
+function listTables(load: ClusterLoad): string[] {
   return lists.flatMap((list) => {
     const rows = load.rows(list)
-    const head = [...names[list].map((name) => name.toUpperCase()), ...rateTitles]
+    const head = [...nameColumns[list].map((name) => name.toUpperCase()), ...rateTitles]
     const cells = (row: Row): string[] => [
-      ...names[list].map((name) => (name === 'prefix' ? prefixText(row.prefix) : row[name] || '-')),
+      ...nameColumns[list].map((name) => (name === 'prefix' ? prefixText(row.prefix) : row[name] || '-')),
       ...rateCells(row),
     ]
     return rows.length === 0 ? [] : table([head, ...rows.map(cells)])

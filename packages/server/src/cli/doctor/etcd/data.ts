@@ -10,24 +10,30 @@ import { ok, unknown, warning } from '../finding.ts'
 import type { Finding } from '../finding.ts'
 
 /**
- * Reports how to import etcd's data. etcd reads `--initial-cluster` only at its first start, so that list may be
- * outdated, but the import must name the current members.
+ * For `synod doctor --etcd`: reports how to import etcd's data. etcd reads `--initial-cluster` only at its first start,
+ * so that list may be outdated, but the import must name the current members.
  */
 export function checkEtcdData(data: ForeignData, config: ServerConfig, options: StartOptions): Finding[] {
-  const steps = (settings: StartOptions): Finding => {
+  const importSteps = (settings: StartOptions): Finding => {
+    // The error with which `synod start` refuses this directory lists the steps, after its first line.
     const [, ...lines] = foreignDataError(config.directory, data, settings).message.split('\n')
     return { ...ok('data', `${data.path} has etcd's data`), advice: lines.join('\n') }
   }
+
   let members: readonly EtcdMember[]
   try {
     members = readEtcdMembers(data.path)
   } catch (error) {
     if (!(error instanceof SnapshotUnusable)) throw error
     const advice = "the import's --initial-cluster must name all current members: compare it with etcdctl member list"
-    return [warning('members', `etcd's members are unknown: ${error.message}`, advice), steps(options)]
+    return [warning('members', `etcd's members are unknown: ${error.message}`, advice), importSteps(options)]
   }
-  const [current, listed] = [namesOf(members), namesOf(config.cluster.members)]
-  if (current === listed) return [ok('members', `--initial-cluster names etcd's members: ${current}`), steps(options)]
+
+  const current = namesOf(members)
+  const listed = namesOf(config.cluster.members)
+  if (current === listed)
+    return [ok('members', `--initial-cluster names etcd's members: ${current}`), importSteps(options)]
+
   const pairs = members.flatMap(({ name, peerUrls }) => peerUrls.map((url) => `${name}=${url}`))
   return [
     warning(
@@ -35,10 +41,11 @@ export function checkEtcdData(data: ForeignData, config: ServerConfig, options: 
       `etcd's members are ${current}, but --initial-cluster names ${listed}`,
       'import with the current members, as the command below does',
     ),
-    steps({ ...options, initialCluster: pairs.toSorted().join(',') }),
+    importSteps({ ...options, initialCluster: pairs.toSorted().join(',') }),
   ]
 }
 
+/** Warns if etcd has keys in its old v2 store. */
 export function checkV2Keys(directory: string, { walDir }: StartOptions): Finding[] {
   try {
     const files = findEtcdFiles(directory, typeof walDir === 'string' ? walDir : undefined)

@@ -2,7 +2,7 @@ import { resolve } from 'node:path'
 import { readBytes, decodeText } from '../../../base/input.ts'
 import type { Finding } from '../finding.ts'
 
-/** How etcd is started. */
+/** How etcd is started, as `synod doctor --etcd` reads it from a systemd unit, a Pod manifest or another file. */
 export interface EtcdDeployment {
   readonly args: readonly string[]
   readonly variables: Readonly<Record<string, string>>
@@ -18,6 +18,7 @@ export interface EtcdDeployment {
   readonly runsAsImageUser: boolean
 }
 
+/** The defaults, for a file that says nothing about the process that runs etcd. */
 export const plainDeployment: EtcdDeployment = {
   args: [],
   variables: {},
@@ -37,13 +38,14 @@ export function readDeploymentFile(file: string): string {
   return decodeText(readBytes(file, file, { bytes: 2_000_000 }), file).replaceAll(/\r\n?/g, '\n')
 }
 
-/** Returns each flag, with its value if that is a separate argument. */
+/** Groups each flag with its separate value: `--name a --debug` becomes `[['--name', 'a'], ['--debug']]`. */
 export function groupFlags(words: readonly string[]): string[][] {
   const flags: string[][] = []
   for (const word of words) {
-    const flag = /^--?[a-z]/.test(word) ? undefined : flags.at(-1)
-    if (flag === undefined) flags.push([word])
-    else flag.push(word)
+    const previous = flags.at(-1)
+    const isFlag = /^--?[a-z]/.test(word)
+    if (isFlag || previous === undefined) flags.push([word])
+    else previous.push(word)
   }
   return flags
 }

@@ -1,7 +1,11 @@
+// Reads an environment file such as /etc/default/etcd, for `synod doctor --etcd`. A value is any number of quoted parts
+// followed by an unquoted ("bare") rest: `NAME="a b"'c'd` sets NAME to `a bcd`.
+
 import { unknown, warning, type Finding } from '../finding.ts'
 import { isSettingVariable, plainDeployment, type EtcdDeployment } from './deployment.ts'
 import { splitWords } from './unit-file.ts'
 
+/** Text in single or double quotes, and the spaces after it. The closing quote may be missing. */
 const quotedPart = /'([^']*)'?[ \t]*|"((?:[^"\\]|\\.)*)"?[ \t]*/gs
 /** A comment, or a name and a value. Quotes count only at the start of a value, and may span lines. */
 const statement = new RegExp(
@@ -20,21 +24,30 @@ export function readAssignments(
 ): { readonly values: Map<string, string>; readonly findings: Finding[] } {
   const values = new Map<string, string>()
   const findings: Finding[] = []
-  let [line, counted] = [1, 0]
-  const report = (what: string, advice: string): void =>
-    void findings.push(warning('file', `${file}, line ${line} ${what}`, advice))
+  let line = 1
+  let countedUpTo = 0
+  const report = (what: string, advice: string): void => {
+    findings.push(warning('file', `${file}, line ${line} ${what}`, advice))
+  }
+
   for (const { index, groups } of text.matchAll(statement)) {
-    for (; counted < index; counted++) if (text[counted] === '\n') line++
+    for (; countedUpTo < index; countedUpTo++) if (text[countedUpTo] === '\n') line++
+
     const { name: written, quoted = '', bare } = groups ?? {}
-    if (written === undefined) continue
+    const isComment = written === undefined
+    if (isComment) continue
     const name = (isScript ? written.replace(/^export\s/, '') : written).trim()
     if (bare === undefined || !/^[a-z_]\w*$/i.test(name)) {
       report('is not NAME=value, so systemd and this check ignore it', 'correct or remove the line')
       continue
     }
-    const comment = bare.search(quoted === '' ? /\s#/ : /(^|\s)#/)
-    if (comment >= 0 && !isScript) report(`has a comment, which systemd adds to ${name}`, 'move it to its own line')
-    const rest = comment >= 0 && isScript ? bare.slice(0, comment) : bare
+
+    // A shell drops a trailing comment, but systemd keeps it as part of the value.
+    const commentAt = bare.search(quoted === '' ? /\s#/ : /(^|\s)#/)
+    if (commentAt >= 0 && !isScript) report(`has a comment, which systemd adds to ${name}`, 'move it to its own line')
+    const rest = commentAt >= 0 && isScript ? bare.slice(0, commentAt) : bare
+
+    // A backslash joins two lines, or escapes the next character.
     const value = unquoted(quoted) + rest.trimEnd().replaceAll(/\\(?:\n|$|(.))/g, '$1')
     if (/\n[A-Z_]+=/.test(value)) report('opens a quote that includes later assignments', 'close the quote')
     values.set(name, value)
@@ -42,6 +55,7 @@ export function readAssignments(
   return { values, findings }
 }
 
+/** Removes the quotes. Escape sequences count only within double quotes. */
 function unquoted(text: string): string {
   return text.replaceAll(
     quotedPart,
@@ -51,19 +65,22 @@ function unquoted(text: string): string {
 
 /** Reads a file without its unit. A variable that holds flags, such as Debian's `DAEMON_ARGS`, is the command line. */
 export function fromEnvironmentFile(text: string, file: string): EtcdDeployment {
-  const { values, findings } = readAssignments(text, file, /^[ \t]*export\s/m.test(text))
+  const isScript = /^[ \t]*export\s/m.test(text)
+  const { values, findings } = readAssignments(text, file, isScript)
+
   const variables: Record<string, string> = {}
   const args: string[] = []
   const unresolved: string[] = []
   for (const [name, value] of values) {
     const hasFlags = /^\s*--?[a-z]/.test(value)
+    const needsShell = /\$[\w{(]/.test(value)
     if (!hasFlags && !isSettingVariable(name))
       findings.push(unknown('file', `${name} is not a setting of etcd, but its unit may use it`))
-    // A shell would expand this.
-    else if (/\$[\w{(]/.test(value)) unresolved.push(name)
+    else if (needsShell) unresolved.push(name)
     else if (hasFlags) args.push(...splitWords(value))
     else variables[name] = value
   }
+
   findings.push(unknown('unit', `only ${file} was read: if systemd starts etcd, use --etcd NAME.service`))
   return { ...plainDeployment, args, variables, unresolved, findings }
 }

@@ -21,6 +21,7 @@ export function estimateImport(directory: string, quotaSetting: number, memory: 
     if (!(error instanceof SnapshotUnusable || (isError(error) && 'syscall' in error))) throw error
     return [warning('quota', `the size of etcd's data is unknown: ${error.message}`, 'run this again, as root')]
   }
+
   const { user, system } = process.cpuUsage(began)
   const seconds = Math.ceil(fixedSeconds + (passesPerImport * (user + system)) / 1e6)
   return [
@@ -36,6 +37,7 @@ function checkFit(bytes: number, quotaSetting: number, memory: Memory): Finding 
     const needs = `may need ${size(3 * bytes)} of memory, but the member would have ${size(memory.machineBytes)}`
     return problem('quota', `${found}, and ${needs}`, "compact etcd's history, or give the member more memory")
   }
+
   const advice = `compact etcd's history, or raise --quota-backend-bytes on all members, for example to ${2 * bytes}`
   if (bytes >= quota) return problem('quota', `${found}, so writes would be rejected`, advice)
   return bytes >= 0.8 * quota ? warning('quota', found, advice) : ok('quota', found)

@@ -10,16 +10,25 @@ import { fromPod, isObject } from './pod-manifest.ts'
 import { environmentFilesOf, fromUnit } from './systemd-service.ts'
 import { findUnit, systemUnitFolders, UnitFile } from './unit-file.ts'
 
-/** Reads a systemd unit, a Pod manifest, a configuration file or an environment file. Throws a `CommandError`. */
+/**
+ * Reads the file that `synod doctor --etcd` names, and tells from its contents whether it is a systemd unit, a Pod
+ * manifest, a configuration file or an environment file. Throws a `CommandError`.
+ */
 export function readEtcdDeployment(file: string, unitFolders: readonly string[] = systemUnitFolders): EtcdDeployment {
-  if (file === basename(file) && !existsSync(file)) return fromInstalledUnit(file, unitFolders)
+  const isUnitName = file === basename(file) && !existsSync(file)
+  if (isUnitName) return fromInstalledUnit(file, unitFolders)
+
   const text = readDeploymentFile(file)
   const lines = text.split('\n').map((line) => line.trim())
+  // The first line that is neither empty nor a comment.
   const first = lines.find((line) => /^[^#;]/.test(line))
-  if (/^\[[A-Z][\w-]*\]$/.test(first ?? '')) return fromUnit(new UnitFile(file, unitFolders))
-  const isYaml = /^(---|%YAML|\{|"?[\w-]+"?:)/.test(first ?? '')
-  if (isYaml || (first !== undefined && !lines.some((line) => /^(export\s+)?\w+\s*=/.test(line))))
-    return fromYaml(text, file)
+  const beginsWithSection = /^\[[A-Z][\w-]*\]$/.test(first ?? '')
+  if (beginsWithSection) return fromUnit(new UnitFile(file, unitFolders))
+
+  const beginsLikeYaml = /^(---|%YAML|\{|"?[\w-]+"?:)/.test(first ?? '')
+  const hasAssignment = lines.some((line) => /^(export\s+)?\w+\s*=/.test(line))
+  if (beginsLikeYaml || (first !== undefined && !hasAssignment)) return fromYaml(text, file)
+
   // Debian's unit sets the name and the data directory itself, so its environment file alone would mislead.
   const path = findUnit('etcd.service', unitFolders)
   const unit = path === undefined ? undefined : new UnitFile(path, unitFolders)
@@ -35,19 +44,21 @@ function fromInstalledUnit(name: string, folders: readonly string[]): EtcdDeploy
   return fromUnit(new UnitFile(path, folders, unit))
 }
 
+/** A document without `kind` is etcd's configuration file. */
 function fromYaml(text: string, file: string): EtcdDeployment {
   const [contents, ...others] = documentsIn(text, file)
   if (!isObject(contents)) throw unrecognized(file, '')
   if (contents['kind'] === undefined) return { ...plainDeployment, args: [`--config-file=${file}`] }
   if (contents['kind'] !== 'Pod')
     throw new UsageError(`${file} is not a Pod: name the output of kubectl get pod NAME -o yaml`)
+
   const pod = fromPod(contents, file)
   if (others.length === 0) return pod
   const found = `only the first of the ${others.length + 1} documents in ${file} was read`
   return { ...pod, findings: [warning('file', found, 'check each Pod in its own file'), ...pod.findings] }
 }
 
-/** Leaves out empty documents. */
+/** Parses YAML with every scalar as a string or null. Leaves out empty documents. */
 function documentsIn(text: string, file: string): unknown[] {
   return parseAllDocuments(text, { schema: 'failsafe', customTags: ['null'], merge: true }).flatMap((document) => {
     try {

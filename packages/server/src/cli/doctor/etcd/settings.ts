@@ -20,8 +20,9 @@ interface Checked {
 }
 
 /**
- * Resolves etcd's settings as `synod etcd` would. It reports every setting that is refused, and returns the options
- * without those, with this machine's paths, if the rest can be resolved. `complete` reads a configuration file.
+ * For `synod doctor --etcd`: resolves etcd's settings as `synod etcd` would, and reports every setting that is refused.
+ * If the rest can be resolved, it also returns them as options, with this machine's paths. `complete` reads a
+ * configuration file.
  */
 export async function checkEtcdSettings(file: string, etcd: EtcdDeployment, complete: Complete): Promise<Checked> {
   const checked = await checkEach(file, etcd, async (command) => {
@@ -31,11 +32,14 @@ export async function checkEtcdSettings(file: string, etcd: EtcdDeployment, comp
   })
   const findings = [...etcd.findings, ...checked.findings]
   if (checked.options === undefined) return { findings }
+
+  // Translate the paths, except that of the configuration file, which was translated above.
   const paths = Object.entries(checked.options).flatMap(([key, value]) =>
     /(?<!config)File$|Dir$/.test(key) && typeof value === 'string' ? [[key, etcd.locate(value)] as const] : [],
   )
   const options = { ...checked.options, ...Object.fromEntries(paths) }
-  return { findings: [...findings, ...(etcd.runsAsImageUser ? checkImageUser(options) : [])], options }
+  if (etcd.runsAsImageUser) findings.push(...checkImageUser(options))
+  return { findings, options }
 }
 
 async function checkEach(
@@ -47,29 +51,34 @@ async function checkEach(
   const findings = unresolved.map((name) =>
     problem('settings', `${name} gets its value from outside ${file}`, 'check a copy that has the value written out'),
   )
-  const refused = (why: string): void => void findings.push(problem('settings', why, `change it in ${file}`))
-  let options = await resolved({ flags, variables }, complete)
+  const reportRefusal = (why: string): void => {
+    findings.push(problem('settings', why, `change it in ${file}`))
+  }
+
+  let options = await resolveSettings({ flags, variables }, complete)
   if (typeof options === 'string') {
     // Startup stops at the first refusal, so try each setting alone.
-    const isAccepted = async (one: Settings): Promise<boolean> => {
-      const result = await resolved(one, complete)
-      if (typeof result === 'string') refused(result)
+    const isAccepted = async (setting: Settings): Promise<boolean> => {
+      const result = await resolveSettings(setting, complete)
+      if (typeof result === 'string') reportRefusal(result)
       return typeof result !== 'string'
     }
-    const rest: { flags: (readonly string[])[]; variables: Record<string, string> } = { flags: [], variables: {} }
-    for (const flag of flags) if (await isAccepted({ flags: [flag], variables: {} })) rest.flags.push(flag)
+    const accepted: { flags: (readonly string[])[]; variables: Record<string, string> } = { flags: [], variables: {} }
+    for (const flag of flags) if (await isAccepted({ flags: [flag], variables: {} })) accepted.flags.push(flag)
     for (const [name, value] of Object.entries(variables))
-      if (await isAccepted({ flags: [], variables: { [name]: value } })) rest.variables[name] = value
+      if (await isAccepted({ flags: [], variables: { [name]: value } })) accepted.variables[name] = value
+
     // Without its file or with unknown values, the member would be checked with defaults that it does not have.
-    if (rest.flags.length === 0 && Object.keys(rest.variables).length === 0) return { findings }
-    options = await resolved(rest, complete)
+    if (accepted.flags.length === 0 && Object.keys(accepted.variables).length === 0) return { findings }
+    options = await resolveSettings(accepted, complete)
   }
-  if (typeof options === 'string') refused(options)
+
+  if (typeof options === 'string') reportRefusal(options)
   return typeof options === 'string' || unresolved.length > 0 ? { findings } : { findings, options }
 }
 
 /** Returns the message if the settings are refused. */
-async function resolved({ flags, variables }: Settings, complete: Complete): Promise<StartOptions | string> {
+async function resolveSettings({ flags, variables }: Settings, complete: Complete): Promise<StartOptions | string> {
   try {
     return await etcdOptions(flags.flat(), variables, complete, () => undefined)
   } catch (error) {

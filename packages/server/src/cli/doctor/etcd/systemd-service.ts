@@ -10,16 +10,18 @@ import { isSettingVariable, readDeploymentFile, type EtcdDeployment } from './de
 import { readAssignments } from './environment-file.ts'
 import { splitWords, type UnitFile } from './unit-file.ts'
 
-/** Derives the command line and the environment that systemd gives etcd: see systemd.service(5). */
+/**
+ * Derives the command line and the environment that systemd gives etcd, for `synod doctor --etcd`. The rules are those
+ * of systemd.service(5). File names with wildcards ("patterns") are not followed, and are reported as unresolved.
+ */
 export function fromUnit(unit: UnitFile): EtcdDeployment {
   const files = environmentFilesOf(unit)
   const patterns = files.filter(isPattern)
-  const { values, findings } = environmentOf(
-    unit,
-    files.filter((file) => !isPattern(file)),
-  )
+  const plainFiles = files.filter((file) => !isPattern(file))
+  const { values, findings } = environmentOf(unit, plainFiles)
   const args = argumentsOf(unit, values)
   const directory = unit.expand(unit.last('WorkingDirectory') ?? '/').replace(/^-/, '')
+
   return {
     args,
     variables: Object.fromEntries([...values].filter(([name]) => isSettingVariable(name))),
@@ -44,7 +46,8 @@ export function fromUnit(unit: UnitFile): EtcdDeployment {
 export function environmentFilesOf(unit: UnitFile): string[] {
   return unit.all('EnvironmentFile').flatMap((value) => {
     const file = unit.expand(value.replace(/^-/, ''))
-    return value.startsWith('-') && !isPattern(file) && isMissing(file) ? [] : file
+    const isOptional = value.startsWith('-')
+    return isOptional && !isPattern(file) && isMissing(file) ? [] : file
   })
 }
 
@@ -62,7 +65,7 @@ function isPattern(file: string): boolean {
   return /[*?[]/.test(file)
 }
 
-/** The files override `Environment=`, wherever that stands. */
+/** Returns the unit's variables. Those from `files` override `Environment=`, whatever their order in the unit. */
 function environmentOf(unit: UnitFile, files: readonly string[]): ReturnType<typeof readAssignments> {
   const values = new Map<string, string>()
   const findings: Finding[] = []
@@ -72,39 +75,47 @@ function environmentOf(unit: UnitFile, files: readonly string[]): ReturnType<typ
     if (name === undefined) findings.push(warning('file', found, 'put quotes around an assignment with spaces'))
     else values.set(name, value)
   }
+
   for (const file of files) {
     const read = readAssignments(readDeploymentFile(file), file)
     for (const [name, value] of read.values) values.set(name, value)
     for (const finding of read.findings) findings.push(finding)
   }
+
   const unset = new Set(unit.all('UnsetEnvironment').flatMap(splitWords))
   for (const [name, value] of values) if (unset.has(name) || unset.has(`${name}=${value}`)) values.delete(name)
   return { values, findings }
 }
 
-/** `$NAME` as a whole word is split into words, and `${NAME}` is not. */
+/** Returns etcd's arguments from `ExecStart=`, which may run `etcd` or `synod etcd`. */
 function argumentsOf(unit: UnitFile, values: ReadonlyMap<string, string>): string[] {
   const [first = '', ...rest] = splitWords(unit.last('ExecStart') ?? '').map((word) => unit.expand(word))
+  // Of the prefixes before the program, `@` means that the next word is argv[0], and `:` turns off substitution.
   const [, prefixes = '', program = ''] = /^([-@:+!]*)(.*)/s.exec(first) ?? []
   const words = rest.slice(prefixes.includes('@') ? 1 : 0)
-  if ((basename(program) === 'synod' ? words.shift() : basename(program)) !== 'etcd') {
+  const command = basename(program) === 'synod' ? words.shift() : basename(program)
+  if (command !== 'etcd') {
     const advice = "check a copy whose ExecStart= has etcd's own command line"
     throw new UsageError(`${unit.files.join(', ')} does not run etcd directly: ${advice}`)
   }
+
   if (prefixes.includes(':')) return words
-  return words.flatMap((word) =>
-    /^\$\w+$/.test(word)
-      ? splitWords(values.get(word.slice(1)) ?? '')
-      : word.replaceAll(/\$\$|\$\{(\w+)\}/g, (_, name?: string) =>
-          name === undefined ? '$' : (values.get(name) ?? ''),
-        ),
-  )
+  return words.flatMap((word) => substituteVariables(word, values))
+}
+
+/** `$NAME` as a whole word is split into words, and `${NAME}` is not. `$$` is a dollar sign. */
+function substituteVariables(word: string, values: ReadonlyMap<string, string>): string[] {
+  if (/^\$\w+$/.test(word)) return splitWords(values.get(word.slice(1)) ?? '')
+
+  const valueOf = (_: string, name?: string): string => (name === undefined ? '$' : (values.get(name) ?? ''))
+  return [word.replaceAll(/\$\$|\$\{(\w+)\}/g, valueOf)]
 }
 
 /** Finds the settings under which etcd runs, but Synod does not. */
 function checkUnit(unit: UnitFile): Finding[] {
   const findings: Finding[] = []
-  if (unit.last('Type')?.startsWith('notify') === true && unit.last('NotifyAccess') !== 'all' && !canSendDatagrams()) {
+  const notifies = unit.last('Type')?.startsWith('notify') === true
+  if (notifies && unit.last('NotifyAccess') !== 'all' && !canSendDatagrams()) {
     const found = `the start would time out, because on Node.js ${process.versions.node} a helper process reports readiness`
     findings.push(
       problem('unit', found, `use the single executable, or ${dropInAdvice(unit.name, 'NotifyAccess=all')}`),
@@ -117,8 +128,10 @@ function checkUnit(unit: UnitFile): Finding[] {
   return findings
 }
 
+/** Parses a memory limit such as `512M` or `50%`. Anything else means no limit. */
 function bytesOf(limit: string): number {
   const [, count, unit = ''] = /^(\d+(?:\.\d+)?)\s*([KMGT%]?)$/.exec(limit) ?? []
   if (count === undefined) return Infinity
-  return Number(count) * (unit === '%' ? totalmem() / 100 : 1024 ** ' KMGT'.indexOf(unit))
+  const unitBytes = unit === '%' ? totalmem() / 100 : 1024 ** ' KMGT'.indexOf(unit)
+  return Number(count) * unitBytes
 }

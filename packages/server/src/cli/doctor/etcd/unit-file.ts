@@ -4,7 +4,8 @@ import { basename, dirname, join } from 'node:path'
 import { warning, type Finding } from '../finding.ts'
 import { readDeploymentFile } from './deployment.ts'
 
-// The syntax of systemd's units: see systemd.unit(5) and systemd.syntax(7).
+// Parses systemd's units, so that `synod doctor --etcd` can see how etcd is started. See systemd.unit(5) and
+// systemd.syntax(7). A "drop-in" is a file NAME.service.d/*.conf that adds to a unit or overrides its settings.
 
 /** In order of precedence. `systemctl set-property` writes to the first. */
 export const systemUnitFolders: readonly string[] = [
@@ -12,10 +13,13 @@ export const systemUnitFolders: readonly string[] = [
   ...['/etc', '/run', '/usr/local/lib', '/usr/lib', '/lib'].map((root) => `${root}/systemd/system`),
 ]
 
+/** Returns the path of the unit, or else of its template. */
 export function findUnit(name: string, folders: readonly string[]): string | undefined {
-  return [name, templateOf(name)].flatMap((one) => folders.map((folder) => join(folder, one))).find(existsSync)
+  const paths = [name, templateOf(name)].flatMap((unit) => folders.map((folder) => join(folder, unit)))
+  return paths.find(existsSync)
 }
 
+/** The template of `etcd@a.service` is `etcd@.service`. Any other name is returned unchanged. */
 function templateOf(name: string): string {
   return name.replace(/@.*\./, '@.')
 }
@@ -32,10 +36,11 @@ export class UnitFile {
   /** A file outside `folders` is a copy, to which the installed drop-ins do not apply. */
   constructor(path: string, folders: readonly string[], name: string = basename(path)) {
     this.name = name.endsWith('.service') ? name : 'etcd.service'
-    const own = realpathSync(dirname(path))
-    const isInstalled = folders.some((folder) => existsSync(folder) && realpathSync(folder) === own)
+    const unitFolder = realpathSync(dirname(path))
+    const isInstalled = folders.some((folder) => existsSync(folder) && realpathSync(folder) === unitFolder)
     const main = isInstalled ? (findUnit(name, folders) ?? path) : path
-    this.files = [main, ...dropInsOf(name, isInstalled ? folders : [own])]
+    this.files = [main, ...dropInsOf(name, isInstalled ? folders : [unitFolder])]
+
     for (const file of this.files) this.read(file)
   }
 
@@ -56,6 +61,7 @@ export class UnitFile {
     const folders = { S: '/var/lib', E: '/etc', C: '/var/cache', L: '/var/log', t: '/run' }
     const host = { H: hostname(), l: hostname().split('.')[0] }
     const known: Record<string, string | undefined> = { ...names, ...folders, ...host, '%': '%' }
+
     return text.replaceAll(/%([a-z%])/gi, (specifier, letter: string) => {
       if (known[letter] === undefined) this.unknownSpecifiers.add(specifier)
       return known[letter] ?? specifier
@@ -63,20 +69,28 @@ export class UnitFile {
   }
 
   private read(file: string): void {
-    let [section, continued] = ['', '']
+    let section = ''
+    // The earlier parts of a line that backslashes continue.
+    let continued = ''
     for (const [i, written] of `${readDeploymentFile(file)}\n`.split('\n').entries()) {
-      if (/^\s*[#;]/.test(written)) continue
-      if (written.replaceAll('\\\\', '').endsWith('\\')) {
+      const isComment = /^\s*[#;]/.test(written)
+      if (isComment) continue
+      const isContinued = written.replaceAll('\\\\', '').endsWith('\\')
+      if (isContinued) {
         continued += `${written.slice(0, -1)} `
         continue
       }
+
       const line = (continued + written).trim()
       continued = ''
       const [, key, value = ''] = /^([A-Z][\w-]*)\s*=\s*(.*)/.exec(line) ?? []
-      if (/^\[.*\]$/.test(line)) section = line
+      const isSectionHeader = /^\[.*\]$/.test(line)
+      // Other sections have their own settings, which are skipped silently.
+      const isMisplaced = key === undefined || section === '' || /^(Exec|Environment)/.test(key)
+      if (isSectionHeader) section = line
       else if (key !== undefined && section === '[Service]')
         this.settings.set(key, value === '' ? [] : [...this.all(key), value])
-      else if (line !== '' && (key === undefined || section === '' || /^(Exec|Environment)/.test(key))) {
+      else if (line !== '' && isMisplaced) {
         const found = `${file}, line ${i + 1} is not a setting of its section, so systemd and this check ignore it`
         this.findings.push(warning('file', found, 'correct or remove the line'))
       }
@@ -86,23 +100,33 @@ export class UnitFile {
 
 /** Drop-ins apply in the order of their names. Of two with the same name, only the first that is found counts. */
 function dropInsOf(name: string, folders: readonly string[]): string[] {
-  const places = [name, templateOf(name), 'service'].flatMap((one) => folders.map((at) => join(at, `${one}.d`)))
-  const files = new Map<string, string>()
-  for (const place of places.filter(existsSync).toReversed())
-    for (const file of readdirSync(place)) if (/^[^.].*\.conf$/.test(file)) files.set(file, join(place, file))
-  return [...files].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, path]) => path)
+  const units = [name, templateOf(name), 'service']
+  const directories = units.flatMap((unit) => folders.map((folder) => join(folder, `${unit}.d`)))
+
+  // In reverse, so that an earlier directory overwrites a later one's file.
+  const pathByName = new Map<string, string>()
+  for (const directory of directories.filter(existsSync).toReversed()) {
+    for (const file of readdirSync(directory))
+      if (/^[^.].*\.conf$/.test(file)) pathByName.set(file, join(directory, file))
+  }
+  return [...pathByName].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, path]) => path)
 }
 
+/** A part of a word: in double quotes, in single quotes, or unquoted. Each alternative captures its contents. */
 const wordPart = /"((?:[^"\\]|\\.)*)"?|'((?:[^'\\]|\\.)*)'?|((?:[^\s"'\\]|\\.?)+)/gs
 const escapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', s: ' ', t: '\t' }
 
 /** Splits text at spaces, except within quotes, and replaces escape sequences. */
 export function splitWords(text: string): string[] {
-  return (text.match(new RegExp(`(?:${wordPart.source})+`, 'gs')) ?? []).map((word) =>
-    word
-      .replaceAll(wordPart, '$1$2$3')
-      .replaceAll(/\\(x[\da-fA-F]{2}|.)/gs, (_, code: string) =>
-        code.length > 1 ? String.fromCodePoint(Number(`0${code}`)) : (escapes[code] ?? code),
-      ),
-  )
+  const words = text.match(new RegExp(`(?:${wordPart.source})+`, 'gs')) ?? []
+  return words.map((word) => {
+    const unquoted = word.replaceAll(wordPart, '$1$2$3')
+    return unquoted.replaceAll(/\\(x[\da-fA-F]{2}|.)/gs, (_, code: string) => unescaped(code))
+  })
+}
+
+/** `code` is what follows a backslash: one character, or a hexadecimal byte such as `x41`. */
+function unescaped(code: string): string {
+  if (code.length > 1) return String.fromCodePoint(Number(`0${code}`))
+  return escapes[code] ?? code
 }
