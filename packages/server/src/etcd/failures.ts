@@ -5,6 +5,9 @@ import { errors } from 'synod/internal/store'
 import { TooLong, type TooMany } from 'synod/internal/wire'
 import { repairRefusal } from '../proto/status-errors.ts'
 
+// The errors of etcd's API, and the functions that end a call with one. Each function also tells the client the
+// outcome: `refuse` means that the request was not applied, and `leaveOpen` that it may have been.
+
 /** A gRPC status. The messages are part of the API, because clients compare them. */
 export interface Status {
   readonly code: number
@@ -13,42 +16,57 @@ export interface Status {
   readonly reason?: string
 }
 
-const unavailable = 14
+// gRPC status codes.
+const cancelled = 1
+const invalidArgument = 3
+const notFound = 5
 const resourceExhausted = 8
+const failedPrecondition = 9
 const internal = 13
+const unavailable = 14
 
 /** Errors that the server itself raises, with etcd's messages. */
-export const requestTooLarge: Status = { code: 3, message: 'etcdserver: request is too large' }
+export const requestTooLarge: Status = { code: invalidArgument, message: 'etcdserver: request is too large' }
 export const noLeader: Status = { code: unavailable, message: 'etcdserver: no leader' }
 export const beingRepaired: Status = {
   code: unavailable,
   message: `etcdserver: ${repairRefusal}`,
 }
 
-export const invalidUrls: Status = { code: 3, message: 'etcdserver: given member URLs are invalid' }
-export const badKey: Status = { code: 3, message: 'etcdserver: the new member needs a public key of its own' }
-export const memberNotFound: Status = { code: 5, message: 'etcdserver: member not found' }
-export const urlTaken: Status = { code: 9, message: 'etcdserver: Peer URLs already exists' }
-export const notLeader: Status = { code: 9, message: 'etcdserver: not leader' }
-export const badTransferee: Status = { code: 9, message: 'etcdserver: bad leader transferee' }
+export const invalidUrls: Status = { code: invalidArgument, message: 'etcdserver: given member URLs are invalid' }
+export const badKey: Status = {
+  code: invalidArgument,
+  message: 'etcdserver: the new member needs a public key of its own',
+}
+export const memberNotFound: Status = { code: notFound, message: 'etcdserver: member not found' }
+export const urlTaken: Status = { code: failedPrecondition, message: 'etcdserver: Peer URLs already exists' }
+export const notLeader: Status = { code: failedPrecondition, message: 'etcdserver: not leader' }
+export const badTransferee: Status = { code: failedPrecondition, message: 'etcdserver: bad leader transferee' }
 export const slowTransfer: Status = {
   code: unavailable,
   message: 'etcdserver: request timed out, leader transfer took too long',
 }
-export const notForLearners: Status = { code: 9, message: 'etcdserver: rpc not supported for learner' }
-export const wrongVersionFormat: Status = { code: 3, message: 'etcdserver: wrong downgrade target version format' }
-export const invalidTargetVersion: Status = { code: 3, message: 'etcdserver: invalid downgrade target version' }
-export const noDowngrade: Status = { code: 9, message: 'etcdserver: no inflight downgrade job' }
-export const invalidAction: Status = { code: 3, message: 'etcdserver: invalid downgrade action' }
+export const notForLearners: Status = { code: failedPrecondition, message: 'etcdserver: rpc not supported for learner' }
+export const wrongVersionFormat: Status = {
+  code: invalidArgument,
+  message: 'etcdserver: wrong downgrade target version format',
+}
+export const invalidTargetVersion: Status = {
+  code: invalidArgument,
+  message: 'etcdserver: invalid downgrade target version',
+}
+export const noDowngrade: Status = { code: failedPrecondition, message: 'etcdserver: no inflight downgrade job' }
+export const invalidAction: Status = { code: invalidArgument, message: 'etcdserver: invalid downgrade action' }
 export const tooManyRequests: Status = { code: resourceExhausted, message: 'etcdserver: too many requests' }
 export const serverStopped: Status = { code: unavailable, message: 'etcdserver: server stopped' }
 
 export const timedOut: Status = { code: unavailable, message: 'etcdserver: request timed out' }
 const notEnough: Status = {
-  code: 9,
+  code: failedPrecondition,
   message: 'etcdserver: re-configuration failed due to not enough started members',
 }
 
+/** etcd's status for each reason for which a member rejects a request. */
 const rejections: Readonly<Partial<Record<RejectedDetail['code'], Status>>> = {
   overloaded: tooManyRequests,
   'too-large': requestTooLarge,
@@ -61,19 +79,19 @@ const rejections: Readonly<Partial<Record<RejectedDetail['code'], Status>>> = {
   // Only the client creates this detail.
   rpc: timedOut,
   'unknown-member': memberNotFound,
-  exists: { code: 9, message: 'etcdserver: member ID already exist' },
-  'not-learner': { code: 9, message: 'etcdserver: can only promote a learner member' },
+  exists: { code: failedPrecondition, message: 'etcdserver: member ID already exist' },
+  'not-learner': { code: failedPrecondition, message: 'etcdserver: can only promote a learner member' },
   'not-caught-up': {
-    code: 9,
+    code: failedPrecondition,
     message: 'etcdserver: can only promote a learner member which is in sync with leader',
   },
   'loses-quorum': notEnough,
   'no-voters': notEnough,
-  'too-many-learners': { code: 9, message: 'etcdserver: too many learner members in cluster' },
-  'lost-disk': { code: 9, message: 'etcdserver: another disk of this member takes part' },
+  'too-many-learners': { code: failedPrecondition, message: 'etcdserver: too many learner members in cluster' },
+  'lost-disk': { code: failedPrecondition, message: 'etcdserver: another disk of this member takes part' },
   malformed: invalidUrls,
-  aborted: { code: 1, message: 'context canceled' },
-  'fixed-members': { code: 9, message: 'etcdserver: the members of this cluster stay the same' },
+  aborted: { code: cancelled, message: 'context canceled' },
+  'fixed-members': { code: failedPrecondition, message: 'etcdserver: the members of this cluster stay the same' },
 }
 
 /** A rejection that has no counterpart in etcd keeps its own status and message. */
@@ -85,23 +103,29 @@ function statusOf(rejection: Rejected): Status {
 const explained: ReadonlySet<RejectedDetail['code']> = new Set(['loses-quorum', 'no-voters', 'fixed-members'])
 
 /** The trailer that says whether a write may have been applied, which etcd's codes do not show. */
-const outcome = 'synod-outcome'
+const outcomeTrailer = 'synod-outcome'
 /** The trailer with details that etcd's messages lack, such as numbers. */
-const reason = 'synod-reason'
+const reasonTrailer = 'synod-reason'
 
 /** A unary call or a stream. */
 type Failing = Pick<Unary, 'fail'>
 
 /** Ends a call whose request was certainly not applied, and never will be. */
-export function refuse(call: Failing, { code, message, reason: given }: Status, why: string | undefined = given): void {
-  const printable = why?.replaceAll(/[^ -~]/g, '?')
-  call.fail(code, message, { [outcome]: 'rejected', ...(printable === undefined ? {} : { [reason]: printable }) })
+export function refuse(call: Failing, status: Status, reason: string | undefined = status.reason): void {
+  const trailers: Record<string, string> = { [outcomeTrailer]: 'rejected' }
+  // A trailer may only contain printable ASCII.
+  if (reason !== undefined) trailers[reasonTrailer] = reason.replaceAll(/[^ -~]/g, '?')
+
+  call.fail(status.code, status.message, trailers)
 }
 
-/** The response to a call that the transport refuses because the member has no processor time for it. */
+/** The response to a call that the transport refuses because the member has no CPU time for it. */
 export const overloadRefusal: NonNullable<UnaryRoute['overloadRefusal']> = {
   message: tooManyRequests.message,
-  trailers: { [outcome]: 'rejected', [reason]: 'this member receives more calls than it can handle in time' },
+  trailers: {
+    [outcomeTrailer]: 'rejected',
+    [reasonTrailer]: 'this member receives more calls than it can handle in time',
+  },
 }
 
 /** Rejects a request whose decoder has stopped at a limit. */
@@ -113,54 +137,58 @@ export function refuseTooMany(call: Failing, { message }: TooMany, status: Statu
  * The trailers for a status that the transport sets itself, for example when a deadline passes. A request that never
  * reached a handler was not applied.
  */
-export function outcomeOf(asked: 'read' | 'write', taken: boolean): Readonly<Record<string, string>> {
-  return { [outcome]: asked === 'write' && taken ? 'unknown' : 'rejected' }
+export function outcomeOf(kind: 'read' | 'write', reachedHandler: boolean): Readonly<Record<string, string>> {
+  return { [outcomeTrailer]: kind === 'write' && reachedHandler ? 'unknown' : 'rejected' }
 }
 
 /** Ends a call whose request may have been applied, or may still be. */
 export function leaveOpen(call: Failing, { code, message }: Status): void {
-  call.fail(code, message, { [outcome]: 'unknown' })
+  call.fail(code, message, { [outcomeTrailer]: 'unknown' })
 }
 
 /**
  * Handles a response that is too large to send. A write has already been applied at that point, so it must not get
  * grpc-go's code 8, which clients take to mean that the write was not applied.
  */
-export function failTooLong(call: Failing, error: unknown, asked: 'read' | 'write'): void {
+export function failTooLong(call: Failing, error: unknown, kind: 'read' | 'write'): void {
   if (!(error instanceof TooLong)) throw error
+
   const { message } = error
-  if (asked === 'read') return refuse(call, { code: resourceExhausted, message })
+  if (kind === 'read') return refuse(call, { code: resourceExhausted, message })
   leaveOpen(call, { code: internal, message })
 }
 
 /** Runs `answer`, and fails the call if the response is too long. */
-export function answerNow(call: Failing, answer: () => void, asked: 'read' | 'write' = 'read'): void {
+export function answerNow(call: Failing, answer: () => void, kind: 'read' | 'write' = 'read'): void {
   try {
     answer()
   } catch (error) {
-    failTooLong(call, error, asked)
+    failTooLong(call, error, kind)
   }
 }
 
 /** Describes a failed read, for responses that have no gRPC status. */
 export function readFailure(failure: Failure): string {
-  const known = failure instanceof Rejected && failure.detail.code !== 'no-leader'
-  return (known ? statusOf(failure) : timedOut).message
+  const hasOwnStatus = failure instanceof Rejected && failure.detail.code !== 'no-leader'
+  const status = hasOwnStatus ? statusOf(failure) : timedOut
+  return status.message
 }
 
 /** Ends a call with the status that corresponds to the member's failure. */
-export function failCall(call: Failing, failure: Failure, asked: 'read' | 'write'): void {
+export function failCall(call: Failing, failure: Failure, kind: 'read' | 'write'): void {
   if (failure instanceof Rejected) {
-    // For a read, use etcd's timeout message. etcd uses it for writes too, because it does not know their outcome.
-    // Here, a write without a leader was certainly not applied.
-    const waited = failure.detail.code === 'no-leader' && asked === 'read'
-    const { code } = failure.detail
-    const { code: status, message } = waited ? timedOut : statusOf(failure)
-    const text = explained.has(code) ? `${message}: ${failure.message}` : message
-    return refuse(call, { code: status, message: text }, failure.message)
+    const cause = failure.detail.code
+
+    // A read that found no leader gets etcd's timeout message. etcd uses it for writes too, because it does not know
+    // their outcome. Here, a write without a leader was certainly not applied.
+    const isLeaderlessRead = cause === 'no-leader' && kind === 'read'
+    const { code, message } = isLeaderlessRead ? timedOut : statusOf(failure)
+    const text = explained.has(cause) ? `${message}: ${failure.message}` : message
+    return refuse(call, { code, message: text }, failure.message)
   }
+
   const status = failure.detail.code === 'stopping' ? serverStopped : timedOut
   // A read is always safe to retry.
-  if (asked === 'read') refuse(call, status)
+  if (kind === 'read') refuse(call, status)
   else leaveOpen(call, status)
 }

@@ -13,10 +13,18 @@ import { membersLacking, nextAutomaticLevel } from './cluster/raise-conditions.t
 
 export type Replicated = Pick<OpenedMember, 'identity' | 'replica' | 'machine' | 'applied' | 'mayLackUsersChange'>
 
-/** For a raise, whose outcome shows in the result of the operation that needs it. */
+/**
+ * Ignores the outcome of a proposal to raise the cluster level. It shows in the result of the operation that follows.
+ */
 const withoutResponse: StoreContext = { applied: () => {}, readable: () => {}, failed: () => {} }
 
-/** The member that this process runs. Gives access to its replicated state, and proposes operations. */
+/**
+ * The member that this process runs, as the handlers of etcd's API see it. Gives access to its replicated state, and
+ * proposes operations.
+ *
+ * Some operations need a minimum cluster level, which ensures that every member can apply them. `submit` raises the
+ * level first if necessary. The store's README describes the levels.
+ */
 export class LocalMember {
   readonly startedAt: number = performance.now()
   readonly identity: Replicated['identity']
@@ -58,24 +66,29 @@ export class LocalMember {
    */
   get isLearner(): boolean {
     const { committedMembership, membership } = this.replica.status
-    return ![committedMembership, membership].some(
-      ({ voters, outgoing }) => voters.includes(this.identity.self) || outgoing.includes(this.identity.self),
-    )
+    const { self } = this.identity
+    const votesIn = ({ voters, outgoing }: Membership): boolean => voters.includes(self) || outgoing.includes(self)
+    return !votesIn(committedMembership) && !votesIn(membership)
   }
 
-  /** Proposes an operation that has been validated. */
+  /** Proposes an operation that has been validated. The context learns of a refusal in a later tick. */
   submit(operation: Operation, context: StoreContext): void {
     const refused = this.prepare(operation)
     if (refused !== undefined) return void setImmediate(() => context.applied(refused))
+
     const out = this.operation
     out.reset()
     encodeOperation(out, operation)
+
     const tooLarge = out.length > defaultOperationBytes ? this.refuseLarge() : undefined
     if (tooLarge !== undefined) return void setImmediate(() => context.failed(tooLarge))
+
     this.replica.submit(out.control.subarray(0, out.length), context)
   }
 
-  /** Makes the proposer's checks from the operation's row, and raises the cluster level if the operation needs that. */
+  /**
+   * Makes the checks that the operation's table row requires of its proposer, and raises the cluster level if needed.
+   */
   private prepare(operation: Operation): StoreError | undefined {
     const bare = withoutCaller(operation)
     const { level, budget } = rowOf(bare)
@@ -117,6 +130,7 @@ export class LocalMember {
   private refuseLarge(): Rejected | undefined {
     const older = membersWithout(this, features.largeFrames)
     if (older.length === 0) return undefined
+
     const message = `a write of more than 14 MiB needs this release on all members: upgrade or start ${older.join(', ')}`
     return new Rejected(message, { code: 'too-large' })
   }
@@ -129,7 +143,10 @@ export class LocalMember {
   /** The active alarms, by their names in the API. */
   alarms(): readonly string[] {
     const { noSpace, corrupt } = this.store.alarms
-    return [...(noSpace ? ['NOSPACE'] : []), ...(corrupt ? ['CORRUPT'] : [])]
+    const names: string[] = []
+    if (noSpace) names.push('NOSPACE')
+    if (corrupt) names.push('CORRUPT')
+    return names
   }
 
   /** The members, ordered by id. A member has an empty name until it has published one. */

@@ -19,7 +19,10 @@ import { SpaceKeeper } from './maintenance/space-keeper.ts'
 import { Responses } from './responses.ts'
 import { MemberWatches } from './watch/member-watches.ts'
 
-/** The parts that serve etcd's API on one member. A handler names those that it uses with `Needs`. */
+/**
+ * The parts that serve etcd's API on one member. Every handler receives them as `etcd`, and names those that it uses
+ * with `Needs`.
+ */
 export interface EtcdParts {
   readonly config: ServerConfig
   readonly member: LocalMember
@@ -45,7 +48,7 @@ export interface EtcdParts {
 
 export type Needs<Name extends keyof EtcdParts> = Pick<EtcdParts, Name>
 
-/** Builds the parts and connects them. `now` is the clock for leases. */
+/** Builds the parts and connects them. `now` is the clock for leases, and `observe` adds an observer of the store. */
 export function createEtcdParts(
   opened: Replicated & Partial<Pick<OpenedMember, 'peers' | 'traffic' | 'needResponsiveness'>>,
   config: ServerConfig,
@@ -55,13 +58,16 @@ export function createEtcdParts(
   const { electionTimeout } = config
   const member = new LocalMember(opened, config.engine)
   const leader = new LeaderPresence(member, electionTimeout)
+
   const graceMs = 2 * electionTimeout
   const lessor = member.faultModel.isByzantine
     ? new WatchedLessor(member, lessorPorts(now), 10 * electionTimeout, graceMs)
     : new Lessor(member, lessorPorts(now ?? clockWithoutPauses()), graceMs)
+
   const watches = new MemberWatches(member.store)
   const corruption = new CorruptionCheck(member, config)
   member.machine.observe(lessor, watches.watches, watches, corruption, observe?.(member))
+
   const responses = new Responses(member, config.storeHeapBytes)
   return {
     config,

@@ -57,7 +57,7 @@ export function tryToCatchUp(member: Pick<LocalMember, 'replica' | 'read'>, then
 
 /** Whether this member's own data may be served: it has caught up, or has restarted and found no leader in time. */
 function hasLocalData(member: LocalMember): boolean {
-  return member.machine.hasCaughtUp || untilServingAlone(member) === 0
+  return member.machine.hasCaughtUp || msUntilServingAlone(member) === 0
 }
 
 function hasRevision({ store }: LocalMember, revision: number): boolean {
@@ -68,14 +68,14 @@ function hasRevision({ store }: LocalMember, revision: number): boolean {
  * Milliseconds until a restarted member serves its replayed data without a leader, or undefined if it has none. It tries
  * to catch up first, because a crash may have cost it the last commits.
  */
-function untilServingAlone({ replica, startedAt }: LocalMember): number | undefined {
+function msUntilServingAlone({ replica, startedAt }: LocalMember): number | undefined {
   if (replica.replay?.hasRestoredData !== true) return undefined
   return Math.max(0, Math.ceil(startedAt + catchUpAfterStartMs - performance.now()))
 }
 
 /** Waits for the leader like a linearizable read, but no longer than until a restarted member may serve its own data. */
 function awaitLocalData(member: LocalMember, revision: number, read: ReadCall): void {
-  const delay = member.machine.hasCaughtUp ? undefined : untilServingAlone(member)
+  const delay = member.machine.hasCaughtUp ? undefined : msUntilServingAlone(member)
   if (delay === undefined) member.replica.read(read)
   else readWithin(member, delay, () => hasRevision(member, revision), read)
 }
@@ -92,15 +92,18 @@ function readWithin(
     if (!isWaiting) return
     isWaiting = false
     clearTimeout(timer)
+
     if (failure === undefined) read.readable()
     else read.failed(failure)
   }
+
   const timer = startTimeout(() => {
     if (maySkip()) finish()
   }, delayMs)
   member.read(() => finish(), finish)
 }
 
+/** A call that waits for a linearizable read. It runs `run` when the store is recent enough, or fails. */
 class ReadCall implements StoreContext {
   private readonly call: Reading
   private readonly run: () => void

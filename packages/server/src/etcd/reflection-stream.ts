@@ -47,19 +47,23 @@ export class ReflectionStream implements StreamHandler {
 
 function responseTo(request: Request): Response {
   descriptors ??= new Descriptors()
-  const { fileByFilename: file, fileContainingSymbol: symbol, allExtensionNumbersOfType: extended } = request
+  const { fileByFilename: file, fileContainingSymbol: symbol, allExtensionNumbersOfType: extendedType } = request
+
   if (request.listServices !== undefined)
     return { listServicesResponse: { service: descriptors.services.map((name) => ({ name })) } }
-  if (file !== undefined) return filesOr(descriptors.file(file), `file not found: ${file}`)
-  if (symbol !== undefined) return filesOr(descriptors.fileWith(symbol), `symbol not found: ${symbol}`)
+  if (file !== undefined) return filesOrNotFound(descriptors.file(file), `file not found: ${file}`)
+  if (symbol !== undefined) return filesOrNotFound(descriptors.fileWith(symbol), `symbol not found: ${symbol}`)
   if (request.fileContainingExtension !== undefined) return failure(notFound, 'no message has extensions')
-  if (extended === undefined) return failure(invalidArgument, 'the request is empty')
-  if (descriptors.hasMessage(extended)) return { allExtensionNumbersResponse: { baseTypeName: extended } }
-  return failure(notFound, `message type not found: ${extended}`)
+
+  if (extendedType === undefined) return failure(invalidArgument, 'the request is empty')
+  if (descriptors.hasMessage(extendedType)) return { allExtensionNumbersResponse: { baseTypeName: extendedType } }
+  return failure(notFound, `message type not found: ${extendedType}`)
 }
 
-function filesOr(files: readonly Uint8Array[], otherwise: string): Response {
-  return files.length > 0 ? { fileDescriptorResponse: { fileDescriptorProto: files } } : failure(notFound, otherwise)
+function filesOrNotFound(files: readonly Uint8Array[], notFoundMessage: string): Response {
+  return files.length > 0
+    ? { fileDescriptorResponse: { fileDescriptorProto: files } }
+    : failure(notFound, notFoundMessage)
 }
 
 function failure(errorCode: number, errorMessage: string): Response {

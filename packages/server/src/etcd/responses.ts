@@ -8,7 +8,10 @@ import { StepQueue } from './step-queue.ts'
 const heapBytesPerPair = 1024
 const pairsInAnyHeap = 4096
 
-/** Encodes responses with their header. The result is valid until the next response is begun. */
+/** The protobuf field numbers of etcd's `ResponseHeader`. */
+const headerFields = { clusterId: 1, memberId: 2, revision: 3, raftTerm: 4 } as const
+
+/** Encodes the responses of etcd's API with their header. The result is valid until the next response is begun. */
 export class Responses {
   /** One buffer for all responses: the transport copies what it is given. */
   readonly out: ProtoWriter = new ProtoWriter()
@@ -17,15 +20,17 @@ export class Responses {
   /** The responses that are being built in steps. */
   readonly steps: StepQueue = new StepQueue()
   private readonly member: LocalMember
-  /** Fields 1 and 2 of every header, which never change. */
+  /** The encoded cluster ID and member ID, which are the same in every header. */
   private readonly ids: Uint8Array
 
   constructor(member: LocalMember, storeHeapBytes: number) {
     this.member = member
     this.pairsMax = Math.max(pairsInAnyHeap, Math.floor(storeHeapBytes / heapBytesPerPair))
-    this.begin().bigint(2, BigInt(`0x${member.identity.self}`))
-    this.out.bigint(1, BigInt(`0x${member.identity.cluster}`))
-    this.ids = this.out.finish().slice()
+
+    const out = this.begin()
+    out.bigint(headerFields.memberId, BigInt(`0x${member.identity.self}`))
+    out.bigint(headerFields.clusterId, BigInt(`0x${member.identity.cluster}`))
+    this.ids = out.finish().slice()
   }
 
   /** `revision` goes into the header, and defaults to the current one. */
@@ -48,8 +53,8 @@ export class Responses {
   writeHeader(revision: number): void {
     const { out } = this
     const mark = out.begin()
-    out.number(4, this.member.replica.status.term)
-    out.number(3, revision)
+    out.number(headerFields.raftTerm, this.member.replica.status.term)
+    out.number(headerFields.revision, revision)
     out.raw(this.ids)
     out.end(1, mark)
   }

@@ -1,4 +1,4 @@
-import type { Route, Streaming, StreamHandler, Unary } from 'synod/internal/grpc'
+import { Code, type Route, type Streaming, type StreamHandler, type Unary } from 'synod/internal/grpc'
 import { errors } from 'synod/internal/store'
 import { TooDeep, TooMany, WireError } from 'synod/internal/wire'
 import type { Right } from './auth/access.ts'
@@ -17,15 +17,17 @@ import type { EtcdParts } from './parts.ts'
 import { rpcs } from './rpcs.ts'
 import type { Rpc, ServedBy, StreamRpc, UnaryRpc } from './rpc-row.ts'
 
-const internal = 13
-
 /**
- * Wraps each RPC's handler in the checks that its table row specifies. The transport refuses other paths with code 12.
+ * The routes that the transport serves, by gRPC path. Each wraps an RPC's handler in the checks that its row in rpcs.ts
+ * specifies. The transport refuses other paths as unimplemented.
  */
 export function etcdRoutes(etcd: EtcdParts): Map<string, Route> {
-  return new Map(
-    [...rpcs].map(([path, rpc]) => [path, rpc.kind === 'stream' ? streamRoute(etcd, rpc) : unaryRoute(etcd, rpc)]),
-  )
+  const routes = new Map<string, Route>()
+  for (const [path, rpc] of rpcs) {
+    const route = rpc.kind === 'stream' ? streamRoute(etcd, rpc) : unaryRoute(etcd, rpc)
+    routes.set(path, route)
+  }
+  return routes
 }
 
 function unaryRoute(etcd: EtcdParts, rpc: UnaryRpc): Route {
@@ -35,16 +37,17 @@ function unaryRoute(etcd: EtcdParts, rpc: UnaryRpc): Route {
     try {
       handler(etcd, call, message)
     } catch (error) {
-      answerFault(rpc, call, error)
+      refuseMalformed(rpc, call, error)
     }
   }
+
   return {
     unary: (call, message) => {
       const refusal = refusalOf(etcd, call, servedBy)
       if (refusal !== undefined) refuse(call, refusal)
       else etcd.access.admit(call, message, admission, handle)
     },
-    trailers: (taken) => outcomeOf(kind, taken),
+    trailers: (reachedHandler) => outcomeOf(kind, reachedHandler),
     ...(rpc.isSheddable === true && { overloadRefusal }),
   }
 }
@@ -57,11 +60,14 @@ function streamRoute(etcd: EtcdParts, rpc: StreamRpc): Route {
       refuse(call, refusal)
       return { message: () => {} }
     }
+
     etcd.access.keepTokenAlive(call)
     const handler = new Handler(etcd, call)
+
     // A handler that waits for a read of its own must learn of a failure first, so that it can end the stream.
-    catchUp(etcd, call, right)
+    catchUpIfRefused(etcd, call, right)
     if (call.metadata('hasleader') === 'true') etcd.leaderLoss.watch(waitingStream(call, handler))
+
     return {
       message: (message) => {
         const refused = check === 'handler' ? undefined : etcd.access.refusalOf(call, right)
@@ -69,10 +75,11 @@ function streamRoute(etcd: EtcdParts, rpc: StreamRpc): Route {
           refuse(call, refused)
           return handler.cancelled?.()
         }
+
         try {
           handler.message(message)
         } catch (error) {
-          answerFault(rpc, call, error)
+          refuseMalformed(rpc, call, error)
           // Release whatever the call has open, such as watches.
           handler.cancelled?.()
         }
@@ -82,6 +89,7 @@ function streamRoute(etcd: EtcdParts, rpc: StreamRpc): Route {
       cancelled: () => handler.cancelled?.(),
     }
   }
+
   return { stream }
 }
 
@@ -96,24 +104,26 @@ function refusalOf(
 ): Status | undefined {
   if (member.replica.isRemoved) return { ...serverStopped, reason: 'this member was removed from the cluster' }
   if (servedBy === 'voters' && member.isLearner) return notForLearners
+
   if (leader.isServing || call.metadata('hasleader') !== 'true') return undefined
   const reason = leader.problem
   return reason === undefined ? noLeader : { ...noLeader, reason }
 }
 
 /** A stream's credentials arrive when it opens. If they are refused, catch up first: the user may be new. */
-function catchUp({ access, member }: EtcdParts, call: Streaming, right: Right): void {
+function catchUpIfRefused({ access, member }: EtcdParts, call: Streaming, right: Right): void {
   if (access.refusalOf(call, right) === undefined) return
+
   call.pause()
   const resume = (): void => call.resume()
   member.read(resume, resume)
 }
 
 /** Responds to a malformed request. Rethrows other errors, which are bugs. */
-function answerFault(rpc: Rpc, call: Pick<Unary, 'fail'>, error: unknown): void {
+function refuseMalformed(rpc: Rpc, call: Pick<Unary, 'fail'>, error: unknown): void {
   if (error instanceof TooMany) return refuseTooMany(call, error, rpc.tooManyError)
   // `checkTxn` has the same error for a transaction that nests too deep.
   if (error instanceof TooDeep) return refuse(call, errors.tooManyOperations)
   if (!(error instanceof WireError)) throw error
-  refuse(call, { code: internal, message: `grpc: error unmarshalling request: ${error.message}` })
+  refuse(call, { code: Code.internal, message: `grpc: error unmarshalling request: ${error.message}` })
 }

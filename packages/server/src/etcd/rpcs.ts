@@ -39,6 +39,9 @@ import * as locks from './locks/lock-service.ts'
 import * as health from './cluster/health-service.ts'
 import * as maintenance from './maintenance/maintenance-service.ts'
 
+// The table of all RPCs that a member serves. Each row names the handler, the permission that the call requires, its
+// paths in the JSON gateway, and how it is logged. routes.ts turns the rows into routes.
+
 type ServiceOf<Path> = Path extends `/${infer Service}/${string}` ? Service : never
 
 /** One row for each of the schema's `methods`, and no others. */
@@ -464,16 +467,20 @@ const table: Table = {
 }
 
 /** The rows by gRPC path. */
-export const rpcs: ReadonlyMap<string, Rpc> = new Map(
-  Object.entries(table).flatMap(([service, rows]) =>
-    Object.entries<UnaryRow<never> | StreamRow<never>>(rows).map(([name, row]) => {
+export const rpcs: ReadonlyMap<string, Rpc> = rowsByPath()
+
+function rowsByPath(): Map<string, Rpc> {
+  const byPath = new Map<string, Rpc>()
+  for (const [service, rows] of Object.entries(table)) {
+    for (const [name, row] of Object.entries<UnaryRow<never> | StreamRow<never>>(rows)) {
       const path = `/${service}/${name}` as MethodPath
       // `Table` has checked that the summary accepts this message.
       const request = methods[path][0].replace('stream ', '') as MessageName
-      return [path, { ...row, summarize: summarizing(request, row.summary as Summarizer<unknown>) }] as const
-    }),
-  ),
-)
+      byPath.set(path, { ...row, summarize: summarizing(request, row.summary as Summarizer<unknown>) })
+    }
+  }
+  return byPath
+}
 
 /** The row of a call that has reached a route. */
 export function rpcAt(path: string): Rpc {
@@ -482,5 +489,7 @@ export function rpcAt(path: string): Rpc {
 
 /** The method and the messages behind each path of the JSON gateway. */
 export const gatewayRoutes: ReadonlyMap<string, Method> = new Map(
-  [...rpcs].flatMap(([path, { json }]) => json.map((one) => [`/v3/${one}`, method(path as MethodPath)] as const)),
+  [...rpcs].flatMap(([path, { json }]) =>
+    json.map((jsonPath) => [`/v3/${jsonPath}`, method(path as MethodPath)] as const),
+  ),
 )

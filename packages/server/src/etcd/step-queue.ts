@@ -10,6 +10,7 @@ export class StepQueue {
   add(step: () => boolean): void {
     this.tasks.push(step)
     if (this.isScheduled) return
+
     this.isScheduled = true
     setImmediate(() => this.run())
   }
@@ -18,6 +19,10 @@ export class StepQueue {
     const due = this.tasks.splice(0, stepsPerTick)
     this.isScheduled = this.tasks.length > 0
     if (this.isScheduled) setImmediate(() => this.run())
-    for (const step of due) if (step()) this.add(step)
+
+    for (const step of due) {
+      const hasMore = step()
+      if (hasMore) this.add(step)
+    }
   }
 }

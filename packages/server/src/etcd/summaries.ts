@@ -6,7 +6,8 @@ import { decodeTxn, type TxnSettings } from '../config/decoding-limits.ts'
 import { decode } from '../proto/codec.ts'
 import type { Decoded, MessageName } from '../proto/message-types.ts'
 
-// The parts of a request that may be logged. Each field is listed here by name, so that values, passwords and tokens
+// A summary has the parts of a request that may appear in the audit log, in warnings and in the load report. Each row
+// in rpcs.ts names one of the `of…` functions below. They list each field by name, so that values, passwords and tokens
 // cannot reach a log.
 
 export type Fields = Readonly<Record<string, unknown>>
@@ -82,17 +83,20 @@ export function ofLease({ id }: { id: bigint }): Summary {
 }
 
 export function ofMember({ id, peerUrls }: { id?: bigint; peerUrls?: readonly string[] }): Summary {
-  return {
-    fields: {
-      ...(id !== undefined && { targetMember: hexadecimal(id) }),
-      ...(peerUrls && { peerUrls: cut(peerUrls.join()) }),
-    },
-  }
+  const fields: Record<string, string> = {}
+  if (id !== undefined) fields['targetMember'] = hexadecimal(id)
+  if (peerUrls !== undefined) fields['peerUrls'] = cut(peerUrls.join())
+  return { fields }
 }
 
+// The names of etcd's enum values, by number.
+const alarmActions = ['GET', 'ACTIVATE', 'DEACTIVATE']
+const alarmNames = [undefined, 'NOSPACE', 'CORRUPT']
+const permissionNames = ['READ', 'WRITE', 'READWRITE']
+
 export function ofAlarm({ action, alarm }: Decoded<'AlarmRequest'>): Summary {
-  const fields = { action: ['GET', 'ACTIVATE', 'DEACTIVATE'][action], alarm: [undefined, 'NOSPACE', 'CORRUPT'][alarm] }
-  return { fields, isRead: action === 0 }
+  const fields = { action: alarmActions[action], alarm: alarmNames[alarm] }
+  return { fields, isRead: fields.action === 'GET' }
 }
 
 export function ofUser({ name, role }: { name: string; role?: string }): Summary {
@@ -104,7 +108,7 @@ export function ofRole({ role }: { role: string }): Summary {
 }
 
 export function ofGrantedPermission({ name, perm }: Decoded<'AuthRoleGrantPermissionRequest'>): Summary {
-  const granted = perm && { permission: ['READ', 'WRITE', 'READWRITE'][perm.type], ...keyFields(perm) }
+  const granted = perm && { permission: permissionNames[perm.type], ...keyFields(perm) }
   return { fields: { role: cut(name), ...granted } }
 }
 
@@ -128,7 +132,10 @@ export function isWrite({ type }: TxnOperation): boolean {
 const operationTypes = { range: 'get', put: 'put', deleteRange: 'delete' } as const
 
 function operationsOf({ compare, success, failure }: TxnRequest, succeeded?: boolean): TxnOperation[] {
-  const requests = [...(succeeded === false ? [] : success), ...(succeeded === true ? [] : failure)]
+  const successRequests = succeeded === false ? [] : success
+  const failureRequests = succeeded === true ? [] : failure
+  const requests = [...successRequests, ...failureRequests]
+
   return [
     ...compare.map((keys) => operationOn('compare', keys)),
     ...requests.flatMap((request) => {
@@ -144,14 +151,12 @@ function operationOn(type: TxnOperation['type'], { key = noBytes, rangeEnd = noB
 
 /** A summary as the fields of a log line. */
 export function fieldsOf({ keys, operations, fields }: Summary): Fields {
-  const listed = operations?.slice(0, operationsMax).map(operationFields)
-  const omitted = (operations?.length ?? 0) - operationsMax
-  return {
-    ...(keys && keyFields(keys)),
-    ...(listed && { operations: listed }),
-    ...(omitted > 0 && { operationsOmitted: omitted }),
-    ...fields,
+  const line: Record<string, unknown> = keys === undefined ? {} : { ...keyFields(keys) }
+  if (operations !== undefined) {
+    line['operations'] = operations.slice(0, operationsMax).map(operationFields)
+    if (operations.length > operationsMax) line['operationsOmitted'] = operations.length - operationsMax
   }
+  return { ...line, ...fields }
 }
 
 function operationFields(operation: TxnOperation): Fields {
@@ -159,9 +164,11 @@ function operationFields(operation: TxnOperation): Fields {
 }
 
 function keyFields({ key, rangeEnd }: Keys): Fields {
-  return { ...bytesField('key', key), ...(rangeEnd.length > 0 && bytesField('rangeEnd', rangeEnd)) }
+  const keyField = bytesField('key', key)
+  return rangeEnd.length > 0 ? { ...keyField, ...bytesField('rangeEnd', rangeEnd) } : keyField
 }
 
+/** Shows bytes as text if they are UTF-8, and otherwise in base64 under another name, such as `keyBase64`. */
 function bytesField(name: string, bytes: Uint8Array): Fields {
   const shown = Buffer.from(bytes.subarray(0, textMax))
   const field = isUtf8(shown) ? { [name]: shown.toString() } : { [`${name}Base64`]: shown.toString('base64') }

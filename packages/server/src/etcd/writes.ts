@@ -35,7 +35,10 @@ export function refuseSpace(
   return space.refuse(request, () => access.forbidden(call, request) === undefined)
 }
 
-/** A write that waits to be committed and applied. It does not keep its request. */
+/**
+ * A write that waits to be committed and applied. The member calls `applied` or `failed`, and this class responds to
+ * the client. It does not keep its request.
+ */
 export class WriteCall implements StoreContext {
   protected readonly responses: Responses
   readonly call: Unary
@@ -63,6 +66,7 @@ export class WriteCall implements StoreContext {
   protected respond(result: OperationResult): void {
     if (result === errors.appliedWithoutAnswer) return leaveOpen(this.call, result)
     if (result.type === 'error') return refuse(this.call, result)
+
     try {
       this.answer(result)
     } catch (error) {
@@ -96,6 +100,7 @@ export class WriteCall implements StoreContext {
       case 'nothing':
         break
     }
+
     this.call.respond(this.responses.finish(result.revision))
   }
 

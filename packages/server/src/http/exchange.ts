@@ -43,11 +43,12 @@ export interface AnswerInParts {
 
 /** Extracts the path and the query from a request target, which a proxy may send as an absolute URL. */
 export function targetOf(url: string): Pick<Exchange, 'path' | 'query'> {
-  const [path = '', ...query] = url.replace(/^https?:\/\/[^/?]*/i, '').split('?')
-  return { path, query: new URLSearchParams(query.join('?')) }
+  const withoutOrigin = url.replace(/^https?:\/\/[^/?]*/i, '')
+  const [path = '', ...queryParts] = withoutOrigin.split('?')
+  return { path, query: new URLSearchParams(queryParts.join('?')) }
 }
 
-const plain = 'text/plain; charset=utf-8'
+const plainText = 'text/plain; charset=utf-8'
 
 export function answer(
   exchange: Pick<Exchange, 'respond'>,
@@ -65,7 +66,7 @@ export function answerText(
   body: string,
   headers: Readonly<Record<string, string>> = {},
 ): void {
-  answer(exchange, status, plain, body, { 'x-content-type-options': 'nosniff', ...headers })
+  answer(exchange, status, plainText, body, { 'x-content-type-options': 'nosniff', ...headers })
 }
 
 export function answerJson(

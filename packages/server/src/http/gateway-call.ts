@@ -13,7 +13,10 @@ import { statusOf } from './status.ts'
 /** Headers with this prefix carry gRPC metadata. */
 const metadataPrefix = 'grpc-metadata-'
 
-/** The base of all gateway calls. It adapts them to the gRPC handlers' interface, and counts them. */
+/**
+ * The base of the JSON gateway's unary and streaming calls. It presents an HTTP request to a gRPC handler as if it were
+ * a gRPC call, and counts it in the method's metrics.
+ */
 export class GatewayExchange {
   readonly path: string
   readonly peer: string
@@ -23,7 +26,7 @@ export class GatewayExchange {
   protected readonly counts: MethodCounts
   protected readonly log: Logger
   protected readonly began: number = performance.now()
-  private isCounted = false
+  private hasEnded = false
 
   constructor(exchange: Exchange, route: Method, counts: MethodCounts, log: Logger) {
     this.log = log
@@ -32,9 +35,10 @@ export class GatewayExchange {
     this.exchange = exchange
     this.route = route
     this.counts = counts
+
     counts.started++
     exchange.onClose(() => {
-      if (this.ended(Code.cancelled)) this.abandoned()
+      if (this.markEnded(Code.cancelled)) this.abandoned()
     })
   }
 
@@ -53,13 +57,14 @@ export class GatewayExchange {
   }
 
   protected get isEnded(): boolean {
-    return this.isCounted
+    return this.hasEnded
   }
 
   /** Counts the call as ended. Returns false if it had already ended. */
-  protected ended(code: number): boolean {
-    if (this.isCounted) return false
-    this.isCounted = true
+  protected markEnded(code: number): boolean {
+    if (this.hasEnded) return false
+
+    this.hasEnded = true
     this.counts.ended(code, (performance.now() - this.began) / 1000)
     return true
   }
@@ -77,7 +82,9 @@ export class GatewayCall extends GatewayExchange implements Unary {
   /** A `Grpc-Timeout` header, as in etcd's gateway, keeps a write from being proposed too late. A malformed one is ignored. */
   get timeLeft(): number | undefined {
     const header = this.exchange.header('grpc-timeout')
-    const timeout = header === undefined ? undefined : decodeTimeout(header)
+    if (header === undefined) return undefined
+
+    const timeout = decodeTimeout(header)
     return timeout === undefined ? undefined : this.began + timeout - performance.now()
   }
 
@@ -108,20 +115,27 @@ export class GatewayCall extends GatewayExchange implements Unary {
     const { exchange, route } = this
     const length = tail.reduce((sum, part) => sum + part.length, message.length)
     if (exchange.isOver || !exchange.memory.holdResponse(length)) return
+
     this.counts.messagesSent++
-    this.ended(Code.ok)
-    if (length <= pieceBytes)
-      return exchange.guard(() =>
-        answerJson(exchange, 200, readAsJson(route.response, Buffer.concat([message, ...tail]))),
-      )
+    this.markEnded(Code.ok)
+
+    if (length <= pieceBytes) {
+      exchange.guard(() => {
+        const json = readAsJson(route.response, Buffer.concat([message, ...tail]))
+        answerJson(exchange, 200, json)
+      })
+      return
+    }
+
+    // A large response is converted in pieces, as fast as the client reads it.
     const writer = new JsonWriter(exchange)
     writer.write(joinedJson(route.response, message, tail), length)
     writer.end()
   }
 
-  fail(number: number, message: string, trailers?: Readonly<Record<string, string>>): void {
-    this.ended(number)
+  fail(code: number, message: string, trailers?: Readonly<Record<string, string>>): void {
+    this.markEnded(code)
     // The trailers, which say whether a write may have been applied, are sent as headers.
-    answerJson(this.exchange, statusOf(number), { code: number, message }, trailers)
+    answerJson(this.exchange, statusOf(code), { code, message }, trailers)
   }
 }

@@ -17,7 +17,10 @@ import { statusOf } from './status.ts'
 /** A body can hold millions of messages. Other requests are served in between. */
 const messagesPerTick = 1024
 
-/** A streaming call. The request body is a sequence of JSON values, and the response has one line per message. */
+/**
+ * A streaming call through the JSON gateway, such as a watch. The request body, which has already arrived, is a
+ * sequence of JSON values. The response has one line per message: `{"result":…}`, or `{"error":…}` at the end.
+ */
 export class GatewayStream extends GatewayExchange implements Streaming {
   private readonly text: JsonReader
   private readonly out = new ProtoWriter()
@@ -25,8 +28,9 @@ export class GatewayStream extends GatewayExchange implements Streaming {
   /** Created with the first response message. */
   private writer: JsonWriter | undefined
   private isPaused = false
+  /** Whether `readSome` is running, or is scheduled for the next tick. */
   private isReading = false
-  private isRead = false
+  private hasReadAll = false
 
   constructor(exchange: Exchange, route: Method, counts: MethodCounts, text: JsonReader, log: Logger) {
     super(exchange, route, counts, log)
@@ -54,17 +58,25 @@ export class GatewayStream extends GatewayExchange implements Streaming {
   }
 
   private readSome(): void {
-    for (let left = messagesPerTick; !this.isPaused && !this.isRead && !this.isOver; left--) {
-      if (left === 0) return void setImmediate(() => this.exchange.guard(() => this.readSome()))
+    let delivered = 0
+    while (!this.isPaused && !this.hasReadAll && !this.isOver) {
+      if (delivered === messagesPerTick) {
+        setImmediate(() => this.exchange.guard(() => this.readSome()))
+        return
+      }
+
       this.readOne()
+      delivered++
     }
+
     this.isReading = false
   }
 
   private readOne(): void {
     try {
-      this.isRead = !writeJson(this.out.reset(), this.route.request, this.text)
-      if (this.isRead) return this.handler.halfClosed?.()
+      this.hasReadAll = !writeJson(this.out.reset(), this.route.request, this.text)
+      if (this.hasReadAll) return this.handler.halfClosed?.()
+
       this.counts.messagesReceived++
       this.handler.message(this.out.finish())
     } catch (error) {
@@ -76,24 +88,27 @@ export class GatewayStream extends GatewayExchange implements Streaming {
 
   send(message: Uint8Array, tail: Uint8Array | readonly Uint8Array[] = []): boolean {
     if (this.isOver) return false
+
     const { exchange } = this
     const parts = isInstance(tail, Uint8Array) ? [tail] : tail
     const bytes = parts.reduce((sum, part) => sum + part.length, message.length)
     this.counts.messagesSent++
+
     this.writer ??= new JsonWriter(exchange, () => {
       exchange.memory.holdMessages(0)
-      this.tellWritable()
+      this.notifyWritable()
     })
-    const isWritable = this.writer.write(lineOf(joinedJson(this.route.response, message, parts)), bytes)
+    const line = lineOf(joinedJson(this.route.response, message, parts))
+    const isWritable = this.writer.write(line, bytes)
     exchange.memory.holdMessages(this.unsentBytes)
     return isWritable
   }
 
   maySend(): boolean {
-    return this.exchange.memory.admitsMessage(() => this.tellWritable())
+    return this.exchange.memory.admitsMessage(() => this.notifyWritable())
   }
 
-  private tellWritable(): void {
+  private notifyWritable(): void {
     try {
       if (!this.isOver) this.handler.writable?.()
     } catch (error) {
@@ -116,15 +131,18 @@ export class GatewayStream extends GatewayExchange implements Streaming {
   }
 
   end(trailers?: Readonly<Record<string, string>>): void {
-    if (!this.ended(Code.ok)) return
+    if (!this.markEnded(Code.ok)) return
     if (this.writer === undefined) answer(this.exchange, 200, 'application/json', '', trailers)
     else this.writer.end()
   }
 
   fail(code: number, message: string, trailers?: Readonly<Record<string, string>>): void {
-    if (!this.ended(code)) return
+    if (!this.markEnded(code)) return
+
     const error = { error: { code, message } }
     if (this.writer === undefined) return answerJson(this.exchange, statusOf(code), error, trailers)
+
+    // The HTTP status has already been sent.
     this.writer.write([`${JSON.stringify(error)}\n`], 0)
     this.writer.end()
   }

@@ -14,7 +14,7 @@ import { JsonError, JsonReader } from './json-text.ts'
 import { writeJson } from './json-to-proto.ts'
 import { statusOf } from './status.ts'
 
-/** The codes that the transport sets itself, and two more. */
+/** gRPC status codes: those that the transport defines, and two more. */
 const code = { ...Code, notFound: 5, permissionDenied: 7 }
 
 /** The path prefixes. Patroni uses the older one with an older etcd. */
@@ -43,6 +43,7 @@ export class Gateway {
 
   constructor(options: GatewayOptions) {
     this.options = options
+
     const served = [...gatewayRoutes.values()].map(({ method }) => method)
     const kindOf = (method: string): 'unary' | 'stream' =>
       options.routes.get(method)?.stream === undefined ? 'unary' : 'stream'
@@ -65,6 +66,7 @@ export class Gateway {
     const route = gatewayRoutes.get(path.replace(/^\/v3beta\//, '/v3/'))
     if (route === undefined) return refuse(exchange, code.notFound, 'Not Found')
     if (method !== 'POST') return refuse(exchange, code.unimplemented, 'Method Not Allowed')
+
     // Prevent cross-site request forgery: any web page in a browser on this machine could post here.
     if (exchange.header('origin') !== undefined && !isOriginAllowed) {
       return refuse(
@@ -73,6 +75,7 @@ export class Gateway {
         'requests from web pages (with an Origin header) are not allowed, unless --cors lists their origin',
       )
     }
+
     this.answer(exchange, route)
   }
 
@@ -84,35 +87,36 @@ export class Gateway {
   private call(exchange: Exchange, route: Method, body: Buffer): void {
     const { routes, log } = this.options
     const counts = this.methods.get(route.method) ?? new MethodCounts(route.method, 'unary')
-    const source = textOf(body)
+    const source = decodeUtf8(body)
     if (source === undefined) return refuse(exchange, code.invalidArgument, 'invalid UTF-8')
-    const text = new JsonReader(source, this.options.jsonLimits)
+
+    const json = new JsonReader(source, this.options.jsonLimits)
     const handler = routes.get(route.method)
-    if (handler?.stream === undefined) this.callOnce(new GatewayCall(exchange, route, counts, log), route, text)
-    else new GatewayStream(exchange, route, counts, text, log).open(handler)
+    if (handler?.stream === undefined) this.callUnary(new GatewayCall(exchange, route, counts, log), route, json)
+    else new GatewayStream(exchange, route, counts, json, log).open(handler)
   }
 
-  private callOnce(call: GatewayCall, route: Method, text: JsonReader): void {
+  private callUnary(call: GatewayCall, route: Method, json: JsonReader): void {
     const { routes, messageBytesMax, log } = this.options
     const handler = routes.get(route.method)
     if (handler?.unary === undefined) {
       const [service, method] = route.method.slice(1).split('/')
       return call.fail(code.unimplemented, `unknown method ${method} for service ${service}`)
     }
+
     const { out } = this
     try {
-      writeJson(out.reset(), route.request, text)
+      writeJson(out.reset(), route.request, json)
       const message = out.finish()
       if (message.length > messageBytesMax) {
         const sizes = `${message.length} vs. ${messageBytesMax}`
-        return call.fail(
-          code.resourceExhausted,
-          `grpc: received message larger than max (${sizes})`,
-          handler.trailers?.(false),
-        )
+        const text = `grpc: received message larger than max (${sizes})`
+        return call.fail(code.resourceExhausted, text, handler.trailers?.(false))
       }
+
       handler.unary(call, message)
     } catch (error) {
+      // The argument of `trailers` says whether the request has reached the handler, and so may have been applied.
       if (error instanceof TooMany) return refuseTooMany(call, error, rpcAt(route.method).tooManyError)
       if (error instanceof JsonError) return call.fail(code.invalidArgument, error.message, handler.trailers?.(false))
       log.error('a handler failed', { path: route.method, peer: call.peer, error })
@@ -122,7 +126,7 @@ export class Gateway {
 }
 
 /** Returns undefined if the body is not valid UTF-8. */
-function textOf(body: Buffer): string | undefined {
+function decodeUtf8(body: Buffer): string | undefined {
   try {
     return utf8.decode(body)
   } catch {
@@ -130,6 +134,6 @@ function textOf(body: Buffer): string | undefined {
   }
 }
 
-function refuse(exchange: Exchange, number: number, message: string): void {
-  answerJson(exchange, statusOf(number), { code: number, message })
+function refuse(exchange: Exchange, grpcCode: number, message: string): void {
+  answerJson(exchange, statusOf(grpcCode), { code: grpcCode, message })
 }

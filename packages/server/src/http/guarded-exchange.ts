@@ -4,7 +4,10 @@ import { Code } from 'synod/internal/grpc'
 import { outcomeOf } from '../etcd/failures.ts'
 import { answerJson } from './exchange.ts'
 
-/** Implements `Exchange.guard` for both versions of HTTP. */
+/**
+ * The base of `Http1Exchange` and `Http2Exchange`. Its `guard` catches an exception in a request's handler, so that the
+ * request fails with status 500 and the member keeps running.
+ */
 export abstract class GuardedExchange {
   abstract readonly path: string
   abstract readonly peer: string

@@ -57,27 +57,32 @@ export class Health {
 
   /** Serves the request and returns true if its path is a health endpoint. */
   serve(exchange: Exchange): boolean {
-    const [, page = '', check, ...more] = exchange.path.split('/')
-    if (page === 'health' && check === undefined) {
-      onlyGet(exchange, () => exchange.guard(async () => this.health(exchange)))
+    const [, page = '', checkName, ...more] = exchange.path.split('/')
+    const serveGet = (respond: () => Promise<void>): void => onlyGet(exchange, () => exchange.guard(respond))
+
+    if (page === 'health' && checkName === undefined) {
+      serveGet(async () => this.serveHealth(exchange))
       return true
     }
     if (page !== 'livez' && page !== 'readyz') return false
-    const named = checks[page].find((name) => name === check)
-    if (check === undefined) onlyGet(exchange, () => exchange.guard(async () => this.page(exchange, page)))
-    else if (named !== undefined && more.length === 0)
-      onlyGet(exchange, () => exchange.guard(async () => this.page(exchange, page, [named])))
+
+    // `/readyz` runs all its checks, and `/readyz/NAME` runs one.
+    const check = checks[page].find((name) => name === checkName)
+    if (checkName === undefined) serveGet(async () => this.serveChecks(exchange, page))
+    else if (check !== undefined && more.length === 0) serveGet(async () => this.serveChecks(exchange, page, [check]))
     else answerNotFound(exchange)
     return true
   }
 
-  private async health(exchange: Exchange): Promise<void> {
+  private async serveHealth(exchange: Exchange): Promise<void> {
     const { query } = exchange
     const serializable = query.get('serializable') === 'true'
     const reason = (await this.findProblem(serializable, query.getAll('exclude'))) ?? ''
+
     const healthy = reason === ''
     if (healthy) this.successes++
     else this.failures++
+
     const text = JSON.stringify({ health: String(healthy), reason })
     if (healthy) answer(exchange, 200, 'text/plain; charset=utf-8', text)
     else answerText(exchange, 503, `${text}\n`)
@@ -86,30 +91,37 @@ export class Health {
   private async findProblem(serializable: boolean, excluded: readonly string[]): Promise<Finding> {
     const alarm = this.etcd.member.alarms().find((name) => !excluded.includes(name))
     if (alarm !== undefined) return `ALARM ${alarm}`
+
     const { problem } = this.etcd.leader
     if (!serializable && problem !== undefined) return problem
     if (!serializable && !this.etcd.leader.isPresent) return 'RAFT NO LEADER'
+
     const failed = serializable ? this.stopped() : await this.linearizableRead()
     return failed === undefined ? undefined : `RANGE ERROR:${failed}`
   }
 
-  private async page(exchange: Exchange, kind: Kind, names: readonly CheckName[] = checks[kind]): Promise<void> {
+  private async serveChecks(exchange: Exchange, kind: Kind, names: readonly CheckName[] = checks[kind]): Promise<void> {
     const excluded = exchange.query.getAll('exclude')
-    const asked = names.filter((name) => !excluded.includes(name))
-    const findings = await Promise.all(asked.map(async (name) => this.run(kind, name)))
-    const lines = asked.map((name, i) =>
+    const selected = names.filter((name) => !excluded.includes(name))
+    const findings = await Promise.all(selected.map(async (name) => this.runCheck(kind, name)))
+
+    const lines = selected.map((name, i) =>
       findings[i] === undefined ? `[+]${name} ok\n` : `[-]${name} failed: ${findings[i]}\n`,
     )
-    if (findings.some((finding) => finding !== undefined)) return answerText(exchange, 503, `${lines.join('')}\n`)
-    answerText(exchange, 200, exchange.query.has('verbose') ? `${lines.join('')}ok\n` : 'ok\n')
+    const report = lines.join('')
+    const hasFailure = findings.some((finding) => finding !== undefined)
+    if (hasFailure) answerText(exchange, 503, `${report}\n`)
+    else answerText(exchange, 200, exchange.query.has('verbose') ? `${report}ok\n` : 'ok\n')
   }
 
-  private async run(kind: Kind, name: CheckName): Promise<Finding> {
+  private async runCheck(kind: Kind, name: CheckName): Promise<Finding> {
     const finding = await this.checks[name](kind)
-    const count = this.counts.find((one) => one.kind === kind && one.name === name)
+
+    const count = this.counts.find((candidate) => candidate.kind === kind && candidate.name === name)
     assert(count !== undefined, 'every check is counted')
     count.healthy = finding === undefined
-    count[finding === undefined ? 'success' : 'error']++
+    if (count.healthy) count.success++
+    else count.error++
     return finding
   }
 
@@ -145,6 +157,7 @@ export class Health {
   private async linearizableRead(): Promise<Finding> {
     const { member, leader } = this.etcd
     if (!leader.isServing) return leader.problem ?? timedOut.message
+
     return new Promise((resolve) =>
       member.read(
         () => resolve(undefined),

@@ -2,7 +2,7 @@ import { createServer } from 'node:http'
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Logger } from 'synod/internal/core'
-import { addressOf, certificateNameOf } from 'synod/internal/grpc'
+import { addressOf, certificateNameOf, Code } from 'synod/internal/grpc'
 import type { MemoryAccount, MemoryBudget, MemoryClaim } from 'synod/internal/grpc'
 import { startTimeout } from 'synod/internal/runtime'
 import { headerBytesMax } from '../config/client-limits.ts'
@@ -62,15 +62,18 @@ export interface HttpCounters {
   readonly limitHits: Record<HttpLimitName, number>
 }
 
+/** How often the timeouts are checked. */
 const tickMs = 250
+/** How long the rest of an oversized request is drained before it is rejected. */
 const lingerMs = 1000
 /** A body of up to this size is read without a reservation in the memory budget. */
 const smallBodyBytes = 64 * 1024
 
+/** The state of one connection. */
 interface Client extends ClientIdentity {
   readonly account: MemoryAccount
   /** The number of requests in flight. */
-  asked: number
+  inFlight: number
   /** When the client connected or last got a response. */
   since: number
   /** When the current request body started to arrive. */
@@ -83,6 +86,9 @@ interface Client extends ClientIdentity {
  * Serves HTTP/1.1 on sockets that another server has accepted: the client port hands over those that do not start with
  * the HTTP/2 preface. Node.js's HTTP server enforces header and body timeouts only when it listens itself, so this
  * class enforces them.
+ *
+ * Large request bodies and unread responses count against the member's memory budget. When memory is short, the budget
+ * delays a claim, or aborts one whose client makes no progress.
  */
 export class HttpPort implements ExchangeKeeper {
   readonly counters: HttpCounters = {
@@ -121,46 +127,51 @@ export class HttpPort implements ExchangeKeeper {
     this.budget = budget
     this.limits = { ...defaultHttpLimits, ...limits }
     this.log = log
+
     const { headerBytesMax: maxHeaderSize, keepAliveTimeoutMs: keepAliveTimeout } = this.limits
     this.server = createServer({ maxHeaderSize, keepAliveTimeout, noDelay: true })
     // Node.js would drop further headers silently. Their total size is limited instead.
     this.server.maxHeadersCount = 0
     this.server.timeout = this.limits.stallTimeoutMs
     this.server.on('timeout', (socket) => this.stalled(socket))
-    const take = (request: IncomingMessage, response: ServerResponse): void => {
+
+    const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
       const client = this.clients.get(request.socket)
       if (client === undefined) return
+
       const exchange = new Http1Exchange(request, response, client, this)
       this.begin(client, exchange, () => exchange.guard(() => handle(exchange)))
     }
-    this.server.on('request', take)
+    this.server.on('request', onRequest)
     // curl waits for "100 Continue" before it sends a large body. Send that only when the body is wanted.
-    this.server.on('checkContinue', take)
+    this.server.on('checkContinue', onRequest)
   }
 
   /** Takes ownership of a connection, with the bytes that were already read from it. */
   take(socket: Socket, firstBytes: Uint8Array): void {
     if (this.draining) return void socket.destroy()
+
     this.ticker ??= setInterval(() => this.tick(performance.now()), tickMs).unref()
     const account = this.budget.account()
     this.clients.set(socket, {
       peer: addressOf(socket),
       certificateName: certificateNameOf(socket),
       account,
-      asked: 0,
+      inFlight: 0,
       since: performance.now(),
       bodySince: undefined,
       waiting: [],
     })
     this.counters.connections++
     this.counters.connectionsTotal++
-    socket.on('close', () => this.gone(socket))
+
+    socket.on('close', () => this.forget(socket))
     this.server.emit('connection', socket)
     if (firstBytes.length > 0) socket.unshift(firstBytes)
     socket.resume()
   }
 
-  private gone(socket: Socket): void {
+  private forget(socket: Socket): void {
     if (!this.clients.delete(socket)) return
     this.counters.connections--
     if (this.clients.size === 0) this.whenEmpty?.()
@@ -169,32 +180,36 @@ export class HttpPort implements ExchangeKeeper {
   private begin(client: Client, exchange: Http1Exchange, handle: () => void): void {
     const { request, response } = exchange
     this.counters.requestsTotal++
-    client.asked++
+    client.inFlight++
+
     let ended = false
     response.on('close', () => {
       if (ended) return
       ended = true
-      client.asked--
+      client.inFlight--
       client.since = performance.now()
-      this.next(client, request.socket, handle)
-      if (this.draining && client.asked === 0) request.socket.destroySoon()
+      this.finishRequest(client, request.socket, handle)
+      if (this.draining && client.inFlight === 0) request.socket.destroySoon()
     })
+
     if (this.draining) response.setHeader('connection', 'close')
-    if (client.asked <= this.limits.pipelinedMax) {
+    if (client.inFlight <= this.limits.pipelinedMax) {
       client.waiting.push(handle)
       if (client.waiting.length === 1) handle()
       return
     }
+
     this.counters.limitHits.http_pipelined++
     this.refuse(exchange, 429, 'too many pipelined requests on this connection')
   }
 
   /** Removes a finished request, and handles the next one if the client is still connected. */
-  private next(client: Client, socket: Socket, handle: () => void): void {
-    const at = client.waiting.indexOf(handle)
-    if (at < 0) return
-    client.waiting.splice(at, 1)
-    if (at > 0) return
+  private finishRequest(client: Client, socket: Socket, handle: () => void): void {
+    const position = client.waiting.indexOf(handle)
+    if (position < 0) return
+
+    client.waiting.splice(position, 1)
+    if (position > 0) return
     if (!socket.destroyed) client.waiting[0]?.()
   }
 
@@ -219,17 +234,17 @@ export class HttpPort implements ExchangeKeeper {
 
   /** Called when no byte has been sent or received for a while. */
   private stalled(socket: Socket): void {
-    const isAsking = (this.clients.get(socket)?.asked ?? 0) > 0
+    const hasRequests = (this.clients.get(socket)?.inFlight ?? 0) > 0
     // The client is waiting for the server: a watch may have no events for days, and a lock may be held as long.
-    if (isAsking && socket.writableLength === 0) return
-    if (isAsking) this.counters.limitHits.http_stall_timeout++
+    if (hasRequests && socket.writableLength === 0) return
+    if (hasRequests) this.counters.limitHits.http_stall_timeout++
     socket.destroy()
   }
 
   /** Rejects a request without reading it, so the connection cannot be reused. */
   private refuse(exchange: Http1Exchange, status: number, message: string): void {
     exchange.response.shouldKeepAlive = false
-    answerJson(exchange, status, { code: 8, message })
+    answerJson(exchange, status, { code: Code.resourceExhausted, message })
   }
 
   /** Reads the body, and rejects one that is too large. `done` is not called then, or if the client disconnects. */
@@ -238,12 +253,15 @@ export class HttpPort implements ExchangeKeeper {
     const { bodyBytesMax } = this.limits
     const client = this.clients.get(request.socket)
     if (client === undefined) return
+
     const announced = Number(request.headers['content-length'] ?? 0)
-    if (announced > bodyBytesMax) return this.tooLarge(exchange, announced)
+    if (announced > bodyBytesMax) return this.refuseTooLarge(exchange, announced)
     if (request.headers.expect !== undefined) exchange.response.writeContinue()
+
     const chunks: Buffer[] = []
     let length = 0
     let isReserved = false
+
     const resume = (): void => {
       client.bodySince = performance.now()
       request.resume()
@@ -252,23 +270,29 @@ export class HttpPort implements ExchangeKeeper {
       client.bodySince = undefined
       request.off('data', onData).off('end', onEnd).off('close', stop)
     }
+
     const onData = (chunk: Buffer): void => {
       length += chunk.length
       chunks.push(chunk)
       if (length > bodyBytesMax) {
         stop()
-        this.tooLarge(exchange, length)
+        this.refuseTooLarge(exchange, length)
       } else if (length > smallBodyBytes && !isReserved && !request.complete) {
+        // The body is large, so reserve memory for it. If there is none, stop reading, and the timeout, until there is.
         isReserved = true
-        if (this.claimBody(client, exchange).reserveRequest(announced || bodyBytesMax, resume)) return
+        const isGranted = this.claimBody(client, exchange).reserveRequest(announced || bodyBytesMax, resume)
+        if (isGranted) return
+
         client.bodySince = undefined
         request.pause()
       }
     }
+
     const onEnd = (): void => {
       stop()
       done(Buffer.concat(chunks.splice(0), length))
     }
+
     request.on('data', onData).on('end', onEnd).on('close', stop)
     resume()
   }
@@ -293,18 +317,19 @@ export class HttpPort implements ExchangeKeeper {
     return claim
   }
 
-  private tooLarge(exchange: Http1Exchange, length: number): void {
+  private refuseTooLarge(exchange: Http1Exchange, length: number): void {
     const { request } = exchange
     this.counters.limitHits.http_body_bytes++
     const message = `the request is larger than max (${length} vs. ${this.limits.bodyBytesMax} bytes of JSON)`
     const refuse = (): void => this.refuse(exchange, 413, message)
+
     // A client that waits for "100 Continue" has not sent the body.
     if (request.headers.expect !== undefined && request.readableLength === 0) refuse()
-    else this.afterReading(request, refuse)
+    else this.afterDraining(request, refuse)
   }
 
   /** Drains the request briefly, because closing a connection with unread bytes resets it and loses the response. */
-  private afterReading(request: IncomingMessage, then: () => void): void {
+  private afterDraining(request: IncomingMessage, then: () => void): void {
     let answered = false
     const once = (): void => {
       if (answered) return
@@ -312,23 +337,26 @@ export class HttpPort implements ExchangeKeeper {
       clearTimeout(timer)
       then()
     }
+
     const timer = setTimeout(once, lingerMs)
     request.on('end', once)
     request.on('close', once)
     request.resume()
   }
 
+  /** Closes the connections whose request body or headers are overdue. */
   private tick(now: number): void {
     if (this.clients.size === 0) {
       clearInterval(this.ticker)
       this.ticker = undefined
     }
+
     const { headersTimeoutMs, keepAliveTimeoutMs, bodyTimeoutMs } = this.limits
-    for (const [socket, { asked, since, bodySince }] of this.clients) {
+    for (const [socket, { inFlight, since, bodySince }] of this.clients) {
       if (bodySince !== undefined && now - bodySince >= bodyTimeoutMs) {
         this.counters.limitHits.http_body_timeout++
         socket.destroy()
-      } else if (asked === 0 && now - since >= headersTimeoutMs + this.idle(socket, keepAliveTimeoutMs)) {
+      } else if (inFlight === 0 && now - since >= headersTimeoutMs + this.idleAllowanceMs(socket, keepAliveTimeoutMs)) {
         this.counters.limitHits.http_headers_timeout++
         socket.destroy()
       }
@@ -336,14 +364,15 @@ export class HttpPort implements ExchangeKeeper {
   }
 
   /** The allowed idle time. The keep-alive timeout applies only between requests, not before the first one. */
-  private idle(socket: Socket, keepAliveTimeoutMs: number): number {
+  private idleAllowanceMs(socket: Socket, keepAliveTimeoutMs: number): number {
     return socket.bytesWritten > 0 ? keepAliveTimeoutMs : 0
   }
 
   /** Lets requests in flight finish for at most `graceMs`, then closes all connections. */
   async drain(graceMs: number): Promise<void> {
     this.draining = true
-    for (const [socket, { asked }] of this.clients) if (asked === 0) socket.destroy()
+    for (const [socket, { inFlight }] of this.clients) if (inFlight === 0) socket.destroy()
+
     if (this.clients.size > 0) {
       await new Promise<void>((resolve) => {
         const timer = startTimeout(resolve, graceMs)
@@ -353,6 +382,7 @@ export class HttpPort implements ExchangeKeeper {
         }
       })
     }
+
     this.close()
   }
 

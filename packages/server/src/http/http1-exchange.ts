@@ -49,10 +49,12 @@ export class Http1Exchange extends GuardedExchange implements Exchange {
 
   get memory(): MemoryClaim {
     if (this.claim !== undefined) return this.claim
+
     const claim = this.port.claimResponse(this.request.socket)
     if (this.response.destroyed || this.request.socket.destroyed) claim.release()
     else this.onClose(() => claim.release())
-    return (this.claim = claim)
+    this.claim = claim
+    return claim
   }
 
   header(name: string): string | undefined {
@@ -67,6 +69,7 @@ export class Http1Exchange extends GuardedExchange implements Exchange {
   /** Sends the content length, so that the connection can be reused. */
   respond(status: number, headers: Readonly<Record<string, string>>, body: string): void {
     if (this.isOver) return
+
     const length = Buffer.byteLength(body)
     if (!this.memory.holdResponse(length)) return
     this.response.writeHead(status, { ...this.addedHeaders, ...headers, 'content-length': length })

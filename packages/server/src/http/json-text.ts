@@ -6,6 +6,7 @@ import { jsonLimits, type JsonLimits } from '../config/decoding-limits.ts'
 /** A JSON value, with its position in the text. */
 export type JsonValue = JsonObject | JsonArray | JsonString | JsonLiteral
 
+/** The offsets of a value's first character, and of the one after its last. */
 interface Placed {
   readonly at: number
   readonly end: number
@@ -37,24 +38,31 @@ export class JsonError extends Error {
   override readonly name = 'JsonError'
 }
 
-/** Ends with a no-break space, as in the responses recorded from etcd. */
+/** The start of the protobuf error messages. It ends with a no-break space, as in the responses recorded from etcd. */
 export const prefix = 'proto:\u00a0'
 
 /** No API message nests deeper. Each level of a transaction takes three levels of JSON. */
-const deepest = 1000
+const depthMax = 1000
 
 const literals = { true: 'boolean', false: 'boolean', null: 'null' } as const
 const numberPattern = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y
+// Character codes.
+const tab = 0x09
+const lineFeed = 0x0a
+const carriageReturn = 0x0d
+const space = 0x20
 
 /**
- * Reads a sequence of JSON values, and keeps their positions for error messages. `JSON.parse` would lose both the
- * positions and the precision of 64-bit numbers. The error messages match Go's, as in etcd. Throws `TooMany` as soon as
- * a value exceeds the limits.
+ * The JSON gateway's parser for request bodies. It reads a sequence of JSON values, and keeps their positions for error
+ * messages. `JSON.parse` would lose both the positions and the precision of 64-bit numbers. The error messages match
+ * Go's, as in etcd. Throws `TooMany` as soon as a value exceeds the limits.
  */
 export class JsonReader {
   readonly source: string
+  /** The offset of the next character to read. */
   private at = 0
   private depth = 0
+  /** The number of values that have been read within the current top-level one. */
   private values = 0
   private readonly limits: JsonLimits
 
@@ -66,14 +74,16 @@ export class JsonReader {
   /** Returns the next value, if any. As in Go, the text after a value is not read until the next call. */
   next(): JsonValue | undefined {
     this.values = 0
-    this.space()
+    this.skipWhitespace()
     return this.at < this.source.length ? this.value() : undefined
   }
 
   private value(): JsonValue {
-    if (++this.values > this.limits.valuesMax)
+    this.values++
+    if (this.values > this.limits.valuesMax)
       throw new TooMany(`the member's heap allows ${this.limits.valuesMax} JSON values in one request: split it`)
-    this.space()
+
+    this.skipWhitespace()
     const { at } = this
     switch (this.source[at]) {
       case '{':
@@ -95,55 +105,68 @@ export class JsonReader {
   }
 
   private nested<Value>(read: () => Value): Value {
-    if (++this.depth > deepest) throw new JsonError(`${prefix}exceeded max recursion depth`)
+    this.depth++
+    if (this.depth > depthMax) throw new JsonError(`${prefix}exceeded max recursion depth`)
+
     const value = read()
     this.depth--
     return value
   }
 
   private object(): JsonObject {
-    const at = this.at++
+    const { at } = this
+    this.at++
     const fields: { name: JsonString; value: JsonValue }[] = []
-    this.space()
+
+    this.skipWhitespace()
     if (!this.skip('}')) {
       do {
-        this.space()
+        this.skipWhitespace()
         if (this.source[this.at] !== '"') throw this.unexpected('looking for beginning of object key string')
         const name = this.string()
-        this.space()
+
+        this.skipWhitespace()
         if (!this.skip(':')) throw this.unexpected('after object key')
         fields.push({ name, value: this.value() })
-        this.space()
+        this.skipWhitespace()
       } while (this.skip(','))
       if (!this.skip('}')) throw this.unexpected('after object key:value pair')
     }
+
     return { kind: 'object', at, end: this.at, fields }
   }
 
   private array(): JsonArray {
-    const at = this.at++
+    const { at } = this
+    this.at++
     const elements: JsonValue[] = []
-    this.space()
+
+    this.skipWhitespace()
     if (!this.skip(']')) {
       do {
         if (elements.length === this.limits.arrayLengthMax)
           throw new TooMany(`the array at ${position(this.source, at)} has more than ${elements.length} elements`)
         elements.push(this.value())
-        this.space()
+        this.skipWhitespace()
       } while (this.skip(','))
       if (!this.skip(']')) throw this.unexpected('after array element')
     }
+
     return { kind: 'array', at, end: this.at, elements }
   }
 
   private string(): JsonString {
     const { source, at } = this
+
+    // Find the closing quote, and leave the escape sequences to `JSON.parse`.
     let end = at + 1
     for (; source[end] !== '"'; end++) {
       if (source[end] === '\\') end++
       if (end >= source.length) throw new JsonError('unexpected EOF')
     }
-    this.at = ++end
+    end++
+    this.at = end
+
     try {
       return { kind: 'string', at, end, text: String(JSON.parse(source.slice(at, end))) }
     } catch (error) {
@@ -164,17 +187,19 @@ export class JsonReader {
     numberPattern.lastIndex = at
     const digits = numberPattern.exec(this.source)?.[0]
     if (digits === undefined) throw this.unexpected('looking for beginning of value')
+
     this.at += digits.length
     return { kind: 'number', at, end: this.at }
   }
 
-  private space(): void {
+  private skipWhitespace(): void {
     for (; ; this.at++) {
       const code = this.source.charCodeAt(this.at)
-      if (code !== 0x20 && code !== 0x0a && code !== 0x0d && code !== 0x09) return
+      if (code !== space && code !== lineFeed && code !== carriageReturn && code !== tab) return
     }
   }
 
+  /** Consumes the next character and returns true if it is this one. */
   private skip(character: string): boolean {
     if (this.source[this.at] !== character) return false
     this.at++
@@ -188,11 +213,11 @@ export class JsonReader {
   }
 }
 
-const longest = 100
+const quotedLengthMax = 100
 
 /** Truncates text that is quoted in an error, since it may be megabytes long. */
 export function shortened(text: string): string {
-  return text.length <= longest ? text : `${text.slice(0, longest)}…`
+  return text.length <= quotedLengthMax ? text : `${text.slice(0, quotedLengthMax)}…`
 }
 
 /** Formats a position as `line 1:8`. Lines and columns start at 1, and a surrogate pair is one column. */
@@ -201,10 +226,13 @@ export function position(source: string, at: number): string {
   let column = 1
   for (let i = 0; i < at; i++) {
     const code = source.charCodeAt(i)
-    if (code === 0x0a) {
+    const isLowSurrogate = code >= 0xdc00 && code <= 0xdfff
+    if (code === lineFeed) {
       line++
       column = 1
-    } else if (code < 0xdc00 || code > 0xdfff) column++
+    } else if (!isLowSurrogate) {
+      column++
+    }
   }
   return `line ${line}:${column}`
 }

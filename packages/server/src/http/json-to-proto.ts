@@ -4,14 +4,16 @@ import { JsonError, position, prefix, shortened } from './json-text.ts'
 import type { JsonObject, JsonReader, JsonValue } from './json-text.ts'
 
 /**
- * Encodes the next JSON value as a protobuf message. Fields may have either of their names, 64-bit integers may be
- * strings or numbers, and bytes may use either base64 alphabet. Unknown fields are ignored, as in etcd. Returns false
- * at the end of the text. Throws `JsonError` or `TooMany`.
+ * Encodes the next JSON value of a gateway request as a protobuf message. Fields may have their .proto name or their
+ * lowerCamelCase name, 64-bit integers may be strings or numbers, and bytes may use either base64 alphabet. Unknown
+ * fields are ignored, as in etcd. Returns false at the end of the text. Throws `JsonError` or `TooMany`.
  */
 export function writeJson(out: ProtoWriter, type: Message, text: JsonReader): boolean {
   const value = text.next()
-  if (value !== undefined) new Writing(out, text.source).message(type, value)
-  return value !== undefined
+  if (value === undefined) return false
+
+  new Converter(out, text.source).writeMessage(type, value)
+  return true
 }
 
 /**
@@ -20,7 +22,8 @@ export function writeJson(out: ProtoWriter, type: Message, text: JsonReader): bo
  */
 const digitsMax = 64
 
-class Writing {
+/** Writes parsed JSON as protobuf. `source` is the JSON text, from which numbers and quotations in errors are taken. */
+class Converter {
   private readonly out: ProtoWriter
   private readonly source: string
 
@@ -29,53 +32,62 @@ class Writing {
     this.source = source
   }
 
-  message(type: Message, value: JsonValue): void {
+  writeMessage(type: Message, value: JsonValue): void {
     if (value.kind !== 'object') throw this.unexpected(value)
+
     // The writer goes backwards.
-    const given = this.given(type, value).toSorted((a, b) => b.field.number - a.field.number)
-    for (const { field, value: one } of given) this.field(field, one)
+    const lastToFirst = this.givenFields(type, value).toSorted((a, b) => b.field.number - a.field.number)
+    for (const given of lastToFirst) this.writeField(given.field, given.value)
   }
 
   /** The known fields that have a value. */
-  private given(type: Message, { fields }: JsonObject): { field: Field; value: JsonValue }[] {
+  private givenFields(type: Message, { fields }: JsonObject): { field: Field; value: JsonValue }[] {
     const seen = new Map<Field, JsonValue>()
-    const chosen = new Set<string>()
+    const chosenOneofs = new Set<string>()
+
     for (const { name, value } of fields) {
       const field = type.byName.get(name.text)
       if (field === undefined) continue
-      if (seen.has(field)) throw this.wrong(name, `duplicate field ${this.raw(name)}`)
+      if (seen.has(field)) throw this.errorAt(name, `duplicate field ${this.quote(name)}`)
       seen.set(field, value)
+
       if (field.oneof === undefined || value.kind === 'null') continue
-      if (chosen.has(field.oneof)) {
-        throw this.wrong(name, `error parsing ${this.raw(name)}, oneof ${type.name}.${field.oneof} is already set`)
+      if (chosenOneofs.has(field.oneof)) {
+        throw this.errorAt(name, `error parsing ${this.quote(name)}, oneof ${type.name}.${field.oneof} is already set`)
       }
-      chosen.add(field.oneof)
+      chosenOneofs.add(field.oneof)
     }
+
     return [...seen].filter(([, { kind }]) => kind !== 'null').map(([field, value]) => ({ field, value }))
   }
 
-  private field(field: Field, value: JsonValue): void {
-    if (!field.repeated) return this.single(field, value, field.oneof !== undefined)
+  private writeField(field: Field, value: JsonValue): void {
+    if (!field.repeated) return this.writeSingle(field, value, field.oneof !== undefined)
     if (value.kind !== 'array') throw this.unexpected(value)
+
     const elements = value.elements.toReversed()
     const { kind } = field.type
     if (kind === 'message' || kind === 'bytes' || kind === 'string') {
-      for (const element of elements) this.single(field, element, true)
+      for (const element of elements) this.writeSingle(field, element, true)
       return
     }
+
+    // Repeated numbers are packed into one field.
     const mark = this.out.begin()
-    for (const element of elements) this.out.packed(this.number(field, element) ?? 0n)
+    for (const element of elements) this.out.packed(this.parseNumber(field, element) ?? 0n)
     if (elements.length > 0) this.out.end(field.number, mark)
   }
 
-  /** If `present` is true, writes the field even if it is empty. */
-  private single(field: Field, value: JsonValue, present: boolean): void {
+  /**
+   * If `writesDefault` is true, writes the field even if it is empty or zero, as a list element or a oneof requires.
+   */
+  private writeSingle(field: Field, value: JsonValue, writesDefault: boolean): void {
     const { out } = this
     const { type, number } = field
     switch (type.kind) {
       case 'message': {
         const mark = out.begin()
-        this.message(type.message(), value)
+        this.writeMessage(type.message(), value)
         return out.end(number, mark)
       }
       case 'bool':
@@ -85,64 +97,74 @@ class Writing {
       case 'string': {
         const bytes = value.kind === 'string' ? bytesOf(type, value.text) : undefined
         if (bytes === undefined) throw this.invalid(field, value)
-        return present ? out.element(number, bytes) : out.bytes(number, bytes)
+        return writesDefault ? out.element(number, bytes) : out.bytes(number, bytes)
       }
       case 'enum':
       case 'int32':
       case 'int64':
       case 'uint32':
       case 'uint64':
-        return this.numberIn(field, value, present)
+        return this.writeNumber(field, value, writesDefault)
     }
   }
 
-  private numberIn(field: Field, value: JsonValue, present: boolean): void {
-    const number = this.number(field, value)
+  private writeNumber(field: Field, value: JsonValue, writesDefault: boolean): void {
+    const number = this.parseNumber(field, value)
     if (number === undefined) return
-    if (present) this.out.chosen(field.number, number)
+    if (writesDefault) this.out.chosen(field.number, number)
     else this.out.bigint(field.number, number)
   }
 
   /** Returns undefined for an unknown enum name, which is ignored like an unknown field. */
-  private number(field: Field, value: JsonValue): bigint | undefined {
+  private parseNumber(field: Field, value: JsonValue): bigint | undefined {
     const { type } = field
     if (type.kind === 'enum' && value.kind === 'string') return enumNamed(type, value.text)
+
     const literal = value.kind === 'number' ? this.source.slice(value.at, value.end) : ''
     const text = value.kind === 'string' ? value.text : literal
-    const number = type.kind === 'enum' && value.kind === 'string' ? undefined : whole(text)
+    const number = parseInteger(text)
     if (number === undefined || !isInRange(number, type.kind)) throw this.invalid(field, value)
     return number
   }
 
-  private raw({ at, end }: JsonValue): string {
+  private quote({ at, end }: JsonValue): string {
     return shortened(this.source.slice(at, end))
   }
 
   private invalid(field: Field, value: JsonValue): JsonError {
-    return this.wrong(value, `invalid value for ${field.type.kind} field ${field.jsonName}: ${this.raw(value)}`)
+    return this.errorAt(value, `invalid value for ${field.type.kind} field ${field.jsonName}: ${this.quote(value)}`)
   }
 
   private unexpected(value: JsonValue): JsonError {
-    const token = { object: '{', array: '[' }[value.kind as string] ?? this.raw(value)
+    let token = this.quote(value)
+    if (value.kind === 'object') token = '{'
+    else if (value.kind === 'array') token = '['
     return new JsonError(`${prefix}syntax error (${position(this.source, value.at)}): unexpected token ${token}`)
   }
 
-  private wrong({ at }: JsonValue, what: string): JsonError {
+  private errorAt({ at }: JsonValue, what: string): JsonError {
     return new JsonError(`${prefix}(${position(this.source, at)}): ${what}`)
   }
 }
 
+/** A string field is UTF-8, and a bytes field is base64. Returns undefined if the base64 is malformed. */
 function bytesOf({ kind }: Scalar, text: string): Uint8Array | undefined {
   if (kind === 'string') return Buffer.from(text, 'utf8')
+
   // Node.js's decoder takes both alphabets, but reports no errors. The text is checked in place, because replacing
   // millions of characters would fill the heap.
   if (/[^\w+/=\r\n-]/.test(text)) return undefined
+
   const end = text.includes('=') ? text.indexOf('=') : text.length
-  if (/[^=\r\n]/.test(text.slice(end))) return undefined
+  const hasDigitsAfterPadding = /[^=\r\n]/.test(text.slice(end))
+  if (hasDigitsAfterPadding) return undefined
+
   const padding = countOf('=', text)
   // The `base64` command wraps its output, and Go's decoder ignores line breaks.
   const digits = text.length - padding - countOf('\n', text) - countOf('\r', text)
-  if (digits % 4 === 1 || padding > 2 || (padding > 0 && (digits + padding) % 4 !== 0)) return undefined
+  const hasValidPadding = padding === 0 || (padding <= 2 && (digits + padding) % 4 === 0)
+  if (digits % 4 === 1 || !hasValidPadding) return undefined
+
   return Buffer.from(text.slice(0, end), 'base64')
 }
 
@@ -158,13 +180,15 @@ function enumNamed(type: EnumType, name: string): bigint | undefined {
 }
 
 /** Parses an integer exactly, also in the forms `12.0` and `1.2e1`. Returns undefined if it is not an integer. */
-function whole(text: string): bigint | undefined {
+function parseInteger(text: string): bigint | undefined {
   if (text.length > digitsMax) return undefined
   const parts = /^(-?)(0|[1-9]\d*)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/.exec(text)
   if (parts === null) return undefined
+
   const [, sign = '', units = '', decimals = '', exponent = '0'] = parts
   const digits = (units + decimals).replace(/0+$/, '')
   if (digits === '') return 0n
+
   // How many zeros follow the digits.
   const zeros = units.length + Number(exponent) - digits.length
   if (zeros < 0 || zeros > digitsMax) return undefined

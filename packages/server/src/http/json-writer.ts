@@ -10,8 +10,8 @@ interface Queued {
 }
 
 /**
- * Writes JSON texts in order, and produces them only as fast as the client reads. Only the binary messages are kept in
- * memory, outside V8's heap.
+ * Streams the body of a gateway response. It writes JSON texts in order, and produces them only as fast as the client
+ * reads. Only the binary messages are kept in memory, outside V8's heap.
  */
 export class JsonWriter {
   private readonly exchange: Pick<Exchange, 'guard'>
@@ -47,6 +47,7 @@ export class JsonWriter {
 
   private resume(): void {
     if (!this.isWaiting) return
+
     // Yield first. Otherwise a client that reads at full speed would monopolize the event loop.
     setImmediate(() => {
       if (!this.isWaiting) return
@@ -56,10 +57,13 @@ export class JsonWriter {
     })
   }
 
+  /** Writes one tick's worth of text. The next step follows in a later tick, or when the client has read this one. */
   private step(): void {
     if (this.queue.length === 0) return
+
     const text = this.nextText()
     const isWritable = text === '' || this.parts.write(text)
+
     if (this.queue.length === 0 && this.isEnding) return this.parts.end()
     this.isWaiting = !isWritable || this.queue.length > 0
     if (isWritable) this.resume()
@@ -67,13 +71,19 @@ export class JsonWriter {
 
   private nextText(): string {
     let text = ''
-    for (let first = this.queue[0]; first !== undefined && text.length < lengthPerTick; first = this.queue[0]) {
+    while (text.length < lengthPerTick) {
+      const first = this.queue[0]
+      if (first === undefined) break
+
       const piece = first.pieces.next()
       if (piece.done === true) {
         this.queue.shift()
         this.queuedBytes -= first.bytes
-      } else if (piece.value === undefined) break
-      else text += piece.value
+        continue
+      }
+
+      if (piece.value === undefined) break
+      text += piece.value
     }
     return text
   }

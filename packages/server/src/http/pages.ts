@@ -45,16 +45,23 @@ const metricsWelcome = `This is Synod ${versions.synod}.
 /version /metrics        versions, and Prometheus metrics
 `
 
+/** Routes every plain HTTP request: to the console, the JSON gateway, the health endpoints, or a page in this file. */
 export function servePage(pages: Pages, exchange: Exchange): void {
   const { gateway, console } = pages
   if (gateway !== undefined && console !== undefined && /^\/console(\/|$)/.test(exchange.path))
     return console.serve(exchange, gateway)
+
   const isOriginAllowed = allowOrigin(exchange, pages.origins)
   if (isOriginAllowed && exchange.method === 'OPTIONS') return answerPreflight(exchange)
+
   if (Gateway.owns(exchange.path)) {
     if (gateway === undefined) answerNotFound(exchange)
     else gateway.serve(exchange, isOriginAllowed)
-  } else if (!pages.health.serve(exchange)) servePlain(pages, exchange)
+    return
+  }
+
+  const isServed = pages.health.serve(exchange)
+  if (!isServed) servePlain(pages, exchange)
 }
 
 function servePlain(pages: Pages, exchange: Exchange): void {
@@ -98,11 +105,16 @@ function debugVariables(): string {
 /** Whether the request comes from a web page of one of these origins. If so, the page may read the response. */
 function allowOrigin(exchange: Exchange, origins: readonly string[]): boolean {
   if (origins.length === 0) return false
+
   const { addedHeaders } = exchange
   addedHeaders['vary'] = 'origin'
   const origin = exchange.header('origin')
-  if (origin === undefined || !(origins.includes(origin) || origins.includes('*'))) return false
-  addedHeaders['access-control-allow-origin'] = origins.includes(origin) ? origin : '*'
+  if (origin === undefined) return false
+
+  const isListed = origins.includes(origin)
+  if (!isListed && !origins.includes('*')) return false
+
+  addedHeaders['access-control-allow-origin'] = isListed ? origin : '*'
   return true
 }
 

@@ -1,12 +1,14 @@
 import { ProtoReader } from 'synod/internal/wire'
 import type { Field, Message } from '../proto/interface.ts'
 
+// Converts protobuf responses to the JSON of etcd's gateway: a small one at once, and a large one in pieces.
+
 /** A message as etcd's gateway writes it. */
 export type JsonMessage = { readonly [name: string]: unknown }
 
 /** Fields have their .proto names, 64-bit integers are strings, and bytes are base64. Default values are omitted. */
 export function readAsJson(type: Message, bytes: Uint8Array): JsonMessage {
-  return read(type, new ProtoReader(bytes))
+  return readMessage(type, new ProtoReader(bytes))
 }
 
 /** A message up to this size is converted in one piece. */
@@ -17,7 +19,11 @@ export const pieceBytes: number = 48 * 1024
  * be adjacent, as they are in every message that Synod writes.
  */
 export function* jsonPieces(type: Message, bytes: Uint8Array): Generator<string> {
-  if (bytes.length <= pieceBytes) return yield JSON.stringify(readAsJson(type, bytes))
+  if (bytes.length <= pieceBytes) {
+    yield JSON.stringify(readAsJson(type, bytes))
+    return
+  }
+
   const input = new ProtoReader(bytes)
   let previous: Field | undefined
   yield '{'
@@ -27,20 +33,26 @@ export function* jsonPieces(type: Message, bytes: Uint8Array): Generator<string>
       input.skip()
       continue
     }
+
     const value = valuePieces(field, input)
     if (value === undefined) continue
+
     yield separator(previous, field)
     yield* value
     previous = field
   }
+
   yield previous?.repeated === true ? ']}' : '}'
 }
 
 /** The text between the previous value and the next value of this field. */
 function separator(previous: Field | undefined, field: Field): string {
   if (previous === field) return ','
-  const end = previous === undefined ? '' : previous.repeated ? '],' : ','
-  return `${end}"${field.name}":${field.repeated ? '[' : ''}`
+
+  let closing = ''
+  if (previous !== undefined) closing = previous.repeated ? '],' : ','
+  const opening = field.repeated ? '[' : ''
+  return `${closing}"${field.name}":${opening}`
 }
 
 /** Returns undefined if the value is left out. */
@@ -51,6 +63,7 @@ function valuePieces(field: Field, input: ProtoReader): Iterable<string> | undef
     const bytes = input.bytes()
     return bytes.length === 0 && !showsDefault(field) ? undefined : base64Pieces(bytes)
   }
+
   const value = readField(field, input)
   return isDefault(field, value) && !showsDefault(field) ? undefined : [JSON.stringify(value)]
 }
@@ -70,7 +83,7 @@ function base64(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64')
 }
 
-function read(type: Message, input: ProtoReader): JsonMessage {
+function readMessage(type: Message, input: ProtoReader): JsonMessage {
   const json: Record<string, unknown> = {}
   for (let number = input.next(); number !== 0; number = input.next()) {
     const field = type.byNumber.get(number)
@@ -79,12 +92,15 @@ function read(type: Message, input: ProtoReader): JsonMessage {
       input.skip()
       continue
     }
+
     const value = readField(field, input)
-    const list = json[field.name]
-    if (!field.repeated) {
-      if (field.oneof !== undefined || !isDefault(field, value)) json[field.name] = value
-    } else if (Array.isArray(list)) list.push(value)
-    else json[field.name] = [value]
+    if (field.repeated) {
+      const list = json[field.name]
+      if (Array.isArray(list)) list.push(value)
+      else json[field.name] = [value]
+    } else if (showsDefault(field) || !isDefault(field, value)) {
+      json[field.name] = value
+    }
   }
   return json
 }
@@ -93,7 +109,7 @@ function readField({ type }: Field, input: ProtoReader): unknown {
   switch (type.kind) {
     case 'message': {
       const outer = input.enter()
-      const value = read(type.message(), input)
+      const value = readMessage(type.message(), input)
       input.leave(outer)
       return value
     }

@@ -1,7 +1,7 @@
 import { extname, sep } from 'node:path'
 import { packageFilesIn, packagePath, readPackageFile } from '../base/package-files.ts'
 
-/** A site's files, by URL path. */
+/** The static files of a web page that the command serves, such as the console, by URL path. */
 export type Site = ReadonlyMap<string, { readonly type: string; readonly bytes: Uint8Array }>
 
 const types: Readonly<Record<string, string>> = {
@@ -30,15 +30,17 @@ export const siteHeaders: Readonly<Record<string, string>> = {
 export function siteOf(folder: string): Site {
   return new Map(
     packageFilesIn(folder).map((file) => {
-      const path = file.slice(folder.length).split(sep).join('/').replace(/^\/*/, '/')
-      return [path, { type: types[extname(file)] ?? 'application/octet-stream', bytes: readPackageFile(file) }]
+      const relativePath = file.slice(folder.length).split(sep).join('/')
+      const urlPath = relativePath.replace(/^\/*/, '/')
+      const type = types[extname(file)] ?? 'application/octet-stream'
+      return [urlPath, { type, bytes: readPackageFile(file) }]
     }),
   )
 }
 
 const builtSites = new Map<string, Site>()
 
-/** Loads a page, once, from where `npm run build:pages` puts it. Returns undefined if it is not built. */
+/** Loads a site, once, from where `npm run build:pages` puts it. Returns undefined if it is not built. */
 export function builtSite(name: string): Site | undefined {
   const site = builtSites.get(name) ?? siteOf(packagePath(`dist/${name}/`))
   if (site.size > 0) builtSites.set(name, site)

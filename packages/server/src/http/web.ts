@@ -35,6 +35,9 @@ export interface WebOptions {
 
 /** The allowance for JSON syntax in a body, on top of the base64-encoded values. */
 const bodyAllowance = 64 * 1024
+/** Indexes into `Web.ports`. */
+const clientPort = 0
+const metricsPort = 1
 
 /** Everything that a member serves over plain HTTP: on its client ports and, without the gateway, on metrics ports. */
 export class Web {
@@ -53,33 +56,40 @@ export class Web {
     const { etcd, routes, log, messageBytesMax } = options
     const bodyBytesMax = Math.ceil((messageBytesMax * 4) / 3) + bodyAllowance
     const limits = { ...defaultHttpLimits, bodyBytesMax, ...options.limits }
+
     this.log = log
     this.metricsQuota = options.metricsQuota
     this.console = options.console
     this.health = new Health(etcd)
+
     const { health } = this
-    const clients: HttpPort = new HttpPort((exchange) => servePage(pages, exchange), log, options.budget, limits)
+    const clients: HttpPort = new HttpPort((exchange) => servePage(clientPages, exchange), log, options.budget, limits)
     this.gateway = new Gateway({ routes, log, messageBytesMax, jsonLimits: jsonLimits(etcd.config) })
     const origins = etcd.config.corsOrigins
-    const pages: Pages = { gateway: this.gateway, console: this.console, origins, health, metrics, log }
-    const plain: Pages = { ...pages, gateway: undefined, console: undefined, origins: [] }
-    const overHttp2 = (served: Pages, i: 0 | 1): Http2Pages => ({
+    const clientPages: Pages = { gateway: this.gateway, console: this.console, origins, health, metrics, log }
+    const metricsPages: Pages = { ...clientPages, gateway: undefined, console: undefined, origins: [] }
+
+    const overHttp2 = (served: Pages, port: typeof clientPort | typeof metricsPort): Http2Pages => ({
       bodyBytesMax: limits.bodyBytesMax,
       answer: (request) => {
-        this.ports[i].counters.requestsTotal++
+        this.ports[port].counters.requestsTotal++
         const exchange = new Http2Exchange(request, log)
         exchange.guard(() => servePage(served, exchange))
       },
     })
-    this.http2 = overHttp2(pages, 0)
-    this.http2Metrics = overHttp2(plain, 1)
+    this.http2 = overHttp2(clientPages, clientPort)
+    this.http2Metrics = overHttp2(metricsPages, metricsPort)
+
     // Metrics have their own budget, so that they are served while clients exhaust theirs.
-    this.ports = [clients, new HttpPort((exchange) => servePage(plain, exchange), log, new MemoryBudget(), limits)]
+    this.ports = [
+      clients,
+      new HttpPort((exchange) => servePage(metricsPages, exchange), log, new MemoryBudget(), limits),
+    ]
   }
 
   /** Takes a connection at the client port that does not speak HTTP/2. */
   take(socket: Socket, firstBytes: Uint8Array): void {
-    this.ports[0].take(socket, firstBytes)
+    this.ports[clientPort].take(socket, firstBytes)
   }
 
   /**
@@ -87,7 +97,8 @@ export class Web {
    * handling and the same limits for unidentified clients. Rejects if the address cannot be used.
    */
   async listen(host: string, port: number, tls?: ServerTls): Promise<{ port: number }> {
-    const other = (...one: Parameters<HttpPort['take']>): void => this.ports[1].take(...one)
+    // The listener hands over the connections that do not speak HTTP/2.
+    const other = (socket: Socket, firstBytes: Uint8Array): void => this.ports[metricsPort].take(socket, firstBytes)
     const listener = serve({
       routes: new Map(),
       log: this.log,

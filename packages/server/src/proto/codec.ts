@@ -4,12 +4,15 @@ import { message, method } from './interface.ts'
 import type { Field, Message, Scalar } from './interface.ts'
 import type { Decoded, Encodable, MessageName, RequestOf, ResponseOf, UnaryPath } from './message-types.ts'
 
-// Reads and writes any message of the schema. Keys, watches and keep-alives have faster codecs in the client package.
+// Encodes and decodes any protobuf message of etcd's API, by interpreting the tables in schema.ts. Keys, watches and
+// keep-alives have faster, handwritten codecs in `synod/internal/wire`.
 
 /** Byte fields of the result are views into `bytes`: copy them to keep them. Throws `WireError`. */
 export function decode<Name extends MessageName>(name: Name, bytes: Uint8Array): Decoded<Name> {
+  // `RequestReader` enforces the limits on a client's request.
   const isLimited = name.endsWith('Request') && name !== 'TxnRequest'
-  return readMessage(isLimited ? new RequestReader(bytes) : new ProtoReader(bytes), message(name), 0) as Decoded<Name>
+  const input = isLimited ? new RequestReader(bytes) : new ProtoReader(bytes)
+  return readMessage(input, message(name), 0) as Decoded<Name>
 }
 
 export function encode<Name extends MessageName>(name: Name, value: Encodable<Name>): Uint8Array {
@@ -52,19 +55,27 @@ const depthMax = 100
 
 function readMessage(input: ProtoReader, { fields }: Message, depth: number): Properties {
   if (depth > depthMax) throw new WireError('proto: exceeded max recursion depth')
+
   const result: Properties = {}
   for (const field of fields) result[field.property] = defaultOf(field)
+
   for (let number = input.next(); number !== 0; number = input.next()) {
-    const field = fields.find((one) => one.number === number)
-    if (field === undefined) input.skip()
-    else if (field.repeated) readElements(input, field, result[field.property] as unknown[], depth)
-    else {
-      if (field.oneof !== undefined)
-        for (const one of fields) if (one.oneof === field.oneof) result[one.property] = undefined
+    const field = fields.find((candidate) => candidate.number === number)
+    if (field === undefined) {
+      input.skip()
+    } else if (field.repeated) {
+      readElements(input, field, result[field.property] as unknown[], depth)
+    } else {
+      if (field.oneof !== undefined) clearOneof(result, fields, field.oneof)
       result[field.property] = readValue(input, field, depth)
     }
   }
   return result
+}
+
+/** Of several fields of a oneof, the last on the wire wins. */
+function clearOneof(result: Properties, fields: readonly Field[], oneof: string): void {
+  for (const field of fields) if (field.oneof === oneof) result[field.property] = undefined
 }
 
 function readElements(input: ProtoReader, field: Field, list: unknown[], depth: number): void {
@@ -76,6 +87,7 @@ function readElements(input: ProtoReader, field: Field, list: unknown[], depth: 
 function readValue(input: ProtoReader, { type }: Field, depth: number): unknown {
   if (type.kind === 'enum') return input.enumeration()
   if (type.kind !== 'message') return scalarCodecs[type.name].read(input)
+
   const outer = input.enter()
   const value = readMessage(input, type.message(), depth + 1)
   input.leave(outer)
@@ -94,7 +106,9 @@ function writeMessage(out: ProtoWriter, { fields }: Message, properties: Propert
   for (const field of fields.toReversed()) {
     const value = properties[field.property]
     if (value === undefined) continue
-    for (const one of field.repeated ? (value as unknown[]).toReversed() : [value]) writeValue(out, field, one)
+
+    const elements = field.repeated ? (value as unknown[]).toReversed() : [value]
+    for (const element of elements) writeValue(out, field, element)
   }
 }
 
@@ -104,9 +118,11 @@ function writeValue(out: ProtoWriter, { type, number, repeated, oneof }: Field, 
     writeMessage(out, type.message(), value as Properties)
     return out.end(number, mark)
   }
+
   const { zero, write: writeScalar } = scalarCodecs[type.kind === 'enum' ? 'int32' : type.name]
   const isDefault = value === zero || (isInstance(value, Uint8Array) && value.length === 0)
   if (!isDefault) return writeScalar(out, number, value as never)
+
   // A default is sent only as an element of a list, or as the chosen field of a oneof.
   if (!repeated && oneof === undefined) return
   if (type.kind === 'bytes' || type.kind === 'string') out.element(number, noBytes)

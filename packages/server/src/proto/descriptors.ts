@@ -10,53 +10,59 @@ export class Descriptors {
   private readonly methods: readonly Method[] = apiMethods()
   /** The full names of all services, methods, messages and enums. */
   private readonly symbols: ReadonlySet<string>
-  private readonly files: ReadonlyMap<string, { readonly bytes: Uint8Array; readonly imports: readonly string[] }>
+  /** The encoded descriptors by file name. */
+  private readonly files = new Map<string, { readonly bytes: Uint8Array; readonly imports: readonly string[] }>()
 
   constructor() {
     const { methods } = this
-    this.services = [...new Set(methods.map(serviceOf))].toSorted()
+    this.services = unique(methods.map(serviceOf)).toSorted()
     const types = [...this.messages, ...apiEnums].map(({ name }) => name)
     this.symbols = new Set([...this.services, ...methods.map(symbolOf), ...types])
-    const files = [...new Set([...this.symbols].map(packageOf))].map((space) => this.describe(space))
-    this.files = new Map(
-      files.map((file) => [
-        file.name ?? '',
-        { bytes: encode('descriptor.File', file), imports: file.dependency ?? [] },
-      ]),
-    )
+
+    for (const packageName of unique([...this.symbols].map(packageOf))) {
+      const file = this.describePackage(packageName)
+      this.files.set(`${packageName}.proto`, { bytes: encode('descriptor.File', file), imports: file.dependency ?? [] })
+    }
   }
 
   /** Returns the file with this name, followed by the files that it depends on. Empty if there is no such file. */
   file(name: string): Uint8Array[] {
     const file = this.files.get(name)
-    return file === undefined ? [] : [...new Set([file.bytes, ...file.imports.flatMap((one) => this.file(one))])]
+    if (file === undefined) return []
+
+    const imported = file.imports.flatMap((importedName) => this.file(importedName))
+    return unique([file.bytes, ...imported])
   }
 
-  /** The same for the file that defines a service, method, message or enum. */
+  /** Like `file`, for the file that defines a service, method, message or enum. */
   fileWith(symbol: string): Uint8Array[] {
     return this.symbols.has(symbol) ? this.file(`${packageOf(symbol)}.proto`) : []
   }
 
   hasMessage(name: string): boolean {
-    return this.messages.some((one) => one.name === name)
+    return this.messages.some((message) => message.name === name)
   }
 
-  private describe(space: string): Encodable<'descriptor.File'> {
-    const messages = this.messages.filter(({ name }) => scopeOf(name) === space)
-    const methods = this.methods.filter((one) => packageOf(serviceOf(one)) === space)
-    const used = [
-      ...messages.flatMap(({ byNumber }) => [...byNumber.values()].flatMap((field) => typeNameOf(field) ?? [])),
-      ...methods.flatMap(({ request, response }) => [request.name, response.name]),
-    ]
+  private describePackage(packageName: string): Encodable<'descriptor.File'> {
+    const messages = this.messages.filter(({ name }) => scopeOf(name) === packageName)
+    const methods = this.methods.filter((method) => packageOf(serviceOf(method)) === packageName)
+
+    // The file imports every other package whose types it uses.
+    const fields = messages.flatMap(({ byNumber }) => [...byNumber.values()])
+    const fieldTypes = fields.flatMap((field) => typeNameOf(field) ?? [])
+    const methodTypes = methods.flatMap(({ request, response }) => [request.name, response.name])
+    const usedPackages = unique([...fieldTypes, ...methodTypes].map(packageOf))
+    const otherPackages = usedPackages.filter((other) => other !== packageName)
+
     return {
-      name: `${space}.proto`,
-      package: space,
-      dependency: [...new Set(used.map(packageOf))].filter((one) => one !== space).map((one) => `${one}.proto`),
+      name: `${packageName}.proto`,
+      package: packageName,
+      dependency: otherPackages.map((other) => `${other}.proto`),
       messageType: messages.map(describeMessage),
-      enumType: enumsIn(space).map(describeEnum),
-      service: [...new Set(methods.map(serviceOf))].map((service) => ({
+      enumType: enumsIn(packageName).map(describeEnum),
+      service: unique(methods.map(serviceOf)).map((service) => ({
         name: localName(service),
-        method: methods.filter((one) => serviceOf(one) === service).map(describeMethod),
+        method: methods.filter((method) => serviceOf(method) === service).map(describeMethod),
       })),
       syntax: 'proto3',
     }
@@ -69,7 +75,7 @@ const labels = { optional: 1, repeated: 3 }
 
 function describeMessage({ name, byNumber }: Message): Encodable<'descriptor.Message'> {
   const fields = [...byNumber.values()]
-  const oneofs = [...new Set(fields.flatMap(({ oneof }) => oneof ?? []))]
+  const oneofs = unique(fields.flatMap(({ oneof }) => oneof ?? []))
   return {
     name: localName(name),
     field: fields.map((field) => ({
@@ -77,6 +83,7 @@ function describeMessage({ name, byNumber }: Message): Encodable<'descriptor.Mes
       number: field.number,
       label: field.repeated ? labels.repeated : labels.optional,
       type: typeNumbers[field.type.kind],
+      // A leading dot marks a fully qualified name.
       typeName: typeNameOf(field)?.replace(/^/, '.'),
       oneofIndex: field.oneof === undefined ? undefined : oneofs.indexOf(field.oneof),
       jsonName: field.jsonName,
@@ -98,6 +105,10 @@ function describeMethod(method: Method): Encodable<'descriptor.Method'> {
     clientStreaming: method.isClientStreaming,
     serverStreaming: method.isServerStreaming,
   }
+}
+
+function unique<Item>(items: readonly Item[]): Item[] {
+  return [...new Set(items)]
 }
 
 function enumsIn(scope: string): EnumType[] {

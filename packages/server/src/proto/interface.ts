@@ -1,7 +1,8 @@
 import type { MethodPath } from './message-types.ts'
 import { enums, firstOwnField, messages, methods, renamedFields, scalars, unlistedMessages } from './schema.ts'
 
-// The schema with its names resolved, for the codec, the JSON gateway and reflection.
+// Turns the tables in schema.ts into objects that refer to each other, for the codec, the JSON gateway and reflection.
+// A message is resolved when it is first used.
 
 export interface Message {
   /** The fully qualified name. */
@@ -80,7 +81,8 @@ export const apiEnums: readonly EnumType[] = Object.entries(enums).map(([name, v
 /** The messages that reflection describes. */
 export function apiMessages(): Message[] {
   const names = Object.keys(messages)
-  return [...new Set([...names, ...names.map((name) => name.replace(v1, v1alpha))])].map(message)
+  const v1alphaNames = names.map((name) => name.replace(v1, v1alpha))
+  return [...new Set([...names, ...v1alphaNames])].map(message)
 }
 
 export function apiMethods(): Method[] {
@@ -98,7 +100,7 @@ export function method(path: MethodPath): Method {
   }
 }
 
-/** The default package is `etcdserverpb`. */
+/** The message with this name. The default package is `etcdserverpb`. */
 export function message(name: string): Message {
   const found = resolved.get(name) ?? resolve(name)
   resolved.set(name, found)
@@ -112,31 +114,35 @@ function fullName(name: string): string {
 function resolve(name: string): Message {
   const definition = definitions[name.replace(v1alpha, v1)]
   if (definition === undefined) throw new Error(`the schema has no message ${name}`)
+
   const fields = Object.entries(definition).map(([field, [number, type, oneof]]): Field => {
     const jsonName = field.replaceAll(/_(\w)/g, (_, letter: string) => letter.toUpperCase())
-    const element = type.replace('[]', '')
+    const elementType = type.replace('[]', '')
     return {
       name: field,
       jsonName,
       property: properties[field] ?? jsonName,
       number,
-      type: typeOf(name.startsWith(v1alpha) ? element.replace(v1, v1alpha) : element),
-      repeated: element !== type,
+      type: typeOf(name.startsWith(v1alpha) ? elementType.replace(v1, v1alpha) : elementType),
+      repeated: elementType !== type,
       oneof,
     }
   })
-  const shared = fields.filter(({ number }) => number < firstOwnField)
+
+  const etcdFields = fields.filter(({ number }) => number < firstOwnField)
   return {
     name: fullName(name),
     fields,
-    byName: new Map(shared.flatMap((field) => [[field.name, field] as const, [field.jsonName, field] as const])),
-    byNumber: new Map(shared.map((field) => [field.number, field])),
+    byName: new Map(etcdFields.flatMap((field) => [[field.name, field] as const, [field.jsonName, field] as const])),
+    byNumber: new Map(etcdFields.map((field) => [field.number, field])),
   }
 }
 
 function typeOf(name: string): Field['type'] {
   if (isScalar(name)) return { kind: scalars[name], name }
-  return apiEnums.find((one) => one.name === fullName(name)) ?? { kind: 'message', message: () => message(name) }
+
+  const enumType = apiEnums.find((candidate) => candidate.name === fullName(name))
+  return enumType ?? { kind: 'message', message: () => message(name) }
 }
 
 function isScalar(name: string): name is Scalar['name'] {

@@ -1,6 +1,8 @@
 import type { messages, methods, renamedFields, unlistedMessages } from './schema.ts'
 
-// The TypeScript types of the messages, derived from the schema.
+// The TypeScript types of the protobuf messages, derived from the tables in schema.ts. There, a field is
+// `name: [number, type, oneof?]`. For example, `{ TTL: [1, 'int64'], keys: [2, 'bytes[]'] }` is decoded as
+// `{ ttl: number; keys: readonly Uint8Array[] }`.
 
 type Schema = typeof messages & typeof unlistedMessages
 
@@ -34,23 +36,26 @@ type WithoutStream<Type> = Extract<Type extends `stream ${infer Name}` ? Name : 
 export type Member = Decoded<'Member'>
 export type StatusResponse = Decoded<'StatusResponse'>
 
+/** A field's name in TypeScript. */
 type Property<Key> = Key extends keyof typeof renamedFields ? (typeof renamedFields)[Key] : CamelCase<Key>
 
 type CamelCase<Key> = Key extends `${infer Head}_${infer Tail}` ? `${Head}${Capitalize<CamelCase<Tail>>}` : Key & string
 
-/** A missing header is read as an empty one. */
+/** Adds `undefined` for a message or a field of a oneof. A missing header is read as an empty one. */
 type Absent<Field> = Field extends
   | readonly [number, Exclude<MessageName, 'ResponseHeader'>]
   | readonly [number, string, string]
   ? undefined
   : never
 
+/** A field's type in TypeScript. `Form` is 'decoded' or 'encodable'. */
 type Value<Field, Form> = Field extends readonly [number, infer Type, string?]
   ? Type extends `${infer Element}[]`
     ? readonly Single<Element, Form>[]
     : Single<Type, Form>
   : never
 
+/** The type of a field that is not repeated, or of one element. */
 type Single<Type, Form> = Type extends MessageName
   ? Form extends 'decoded'
     ? Decoded<Type>

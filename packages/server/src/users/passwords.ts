@@ -27,8 +27,12 @@ const callBytes = 2048
 /** One core is left to the member's event loop. */
 const threadsMax = Math.max(1, Math.min(availableParallelism() - 1, 8))
 
-/** The highest bcrypt cost of a client-supplied hash. Checking one takes a few seconds. */
+/** The range of bcrypt costs that a client-supplied hash may have. Checking one at the maximum takes a few seconds. */
+const costMin = 4
 const costMax = 15
+
+/** `$2b$COST$`, followed by the salt and the digest. */
+const bcryptHash = /^\$2[abxy]?\$(\d\d)\$[./A-Za-z0-9]{53}$/
 
 /** The call that waits for the result. */
 interface Requester {
@@ -44,6 +48,7 @@ interface Waiter {
 
 /** A task, with all calls that wait for its result. */
 interface Job {
+  /** Calls with the same key share the job. */
   readonly key: string
   readonly task: PasswordTask
   readonly waiters: Set<Waiter>
@@ -64,6 +69,7 @@ export class Passwords {
   private readonly jobs = new Map<string, Job>()
   private readonly queue = new Set<Job>()
   private waitingBytes = 0
+  /** Counts the hashing jobs, to give each its own key. */
   private hashes = 0
   private isClosed = false
 
@@ -73,13 +79,19 @@ export class Passwords {
 
   /** Whether too many calls wait already. Cancelled calls do not count. */
   get isBusy(): boolean {
-    if (this.waitingBytes >= waitingBytesMax) for (const job of this.jobs.values()) this.dropCancelled(job)
+    if (this.waitingBytes < waitingBytesMax) return false
+
+    for (const job of this.jobs.values()) this.dropCancelled(job)
     return this.waitingBytes >= waitingBytesMax
   }
 
   async hash(password: string, requester: Requester): Promise<Uint8Array> {
     const task = { password, hash: undefined, cost: this.cost }
-    return Buffer.from(String(await this.ask(`hash ${this.hashes++}`, task, requester, password.length)))
+    const key = `hash ${this.hashes}`
+    this.hashes++
+
+    const hash = await this.run(key, task, requester, password.length)
+    return Buffer.from(String(hash))
   }
 
   /**
@@ -93,23 +105,24 @@ export class Passwords {
     requester: Requester,
   ): Promise<boolean> {
     const known = stored !== undefined && isPasswordHash(stored)
-    const hash = known
-      ? Buffer.from(stored).toString('latin1')
-      : `$2b$${String(this.cost).padStart(2, '0')}$${'.'.repeat(53)}`
+    const hash = known ? Buffer.from(stored).toString('latin1') : dummyHash(this.cost)
+
     const key = createHash('sha256')
       .update(JSON.stringify([name, password, hash]))
       .digest('base64')
-    const answer = await this.ask(key, { password, hash, cost: this.cost }, requester, name.length + password.length)
+    const answer = await this.run(key, { password, hash, cost: this.cost }, requester, name.length + password.length)
     return answer === true && known
   }
 
-  private async ask(
+  /** Waits for the job with this key, and queues it if it is new. `characters` is the length of the call's strings. */
+  private async run(
     key: string,
     task: PasswordTask,
     requester: Requester,
     characters: number,
   ): Promise<PasswordAnswer> {
     if (this.isClosed) throw new PasswordsClosed()
+
     return new Promise((resolve, reject) => {
       let job = this.jobs.get(key)
       if (job === undefined) {
@@ -117,6 +130,7 @@ export class Passwords {
         this.jobs.set(key, job)
         this.queue.add(job)
       }
+
       const bytes = callBytes + 2 * characters
       job.waiters.add({ requester, bytes, resolve, reject })
       this.waitingBytes += bytes
@@ -131,6 +145,7 @@ export class Passwords {
       this.waitingBytes -= waiter.bytes
       waiter.reject(new Error('the call was cancelled'))
     }
+
     if (job.waiters.size === 0 && this.queue.delete(job)) this.jobs.delete(job.key)
   }
 
@@ -139,8 +154,10 @@ export class Passwords {
     for (const job of this.queue) {
       const idle = [...this.threads.keys()].find((thread) => this.threads.get(thread) === undefined)
       if (idle === undefined && this.threads.size >= threadsMax) return
+
       this.dropCancelled(job)
       if (!this.queue.delete(job)) continue
+
       try {
         const thread = idle ?? this.startThread()
         this.threads.set(thread, job)
@@ -163,16 +180,17 @@ export class Passwords {
 
   private startThread(): Worker {
     const thread = new Worker(threadProgram(passwordProgram()))
-    const done = (result: PasswordAnswer | Error): void => {
+    const onResult = (result: PasswordAnswer | Error): void => {
       if (!this.threads.has(thread)) return
       this.finish(this.threads.get(thread), result)
       if (isError(result)) this.threads.delete(thread)
       else this.threads.set(thread, undefined)
       this.dispatch()
     }
-    thread.on('message', done)
-    thread.on('error', (error) => done(asError(error)))
-    thread.on('exit', () => done(new Error('the password hashing thread has exited')))
+
+    thread.on('message', onResult)
+    thread.on('error', (error) => onResult(asError(error)))
+    thread.on('exit', () => onResult(new Error('the password hashing thread has exited')))
     // This must come last: adding a message listener makes the thread keep the process alive again.
     thread.unref()
     return thread
@@ -193,12 +211,20 @@ export function passwordProgram(): URL {
   return new URL(`./password-worker${extname(import.meta.filename)}`, import.meta.url)
 }
 
+/** A well-formed bcrypt hash, which takes as long to check as a real one. */
+function dummyHash(cost: number): string {
+  return `$2b$${String(cost).padStart(2, '0')}$${'.'.repeat(53)}`
+}
+
 function asError(error: unknown): Error {
   return isError(error) ? error : new Error(String(error))
 }
 
 /** Whether the bytes are a bcrypt hash that can be checked in reasonable time. */
 export function isPasswordHash(bytes: Uint8Array): boolean {
-  const [, cost] = /^\$2[abxy]?\$(\d\d)\$[./A-Za-z0-9]{53}$/.exec(Buffer.from(bytes).toString('latin1')) ?? []
-  return cost !== undefined && Number(cost) >= 4 && Number(cost) <= costMax
+  const match = bcryptHash.exec(Buffer.from(bytes).toString('latin1'))
+  if (match === null) return false
+
+  const cost = Number(match[1])
+  return cost >= costMin && cost <= costMax
 }

@@ -1,4 +1,4 @@
-import type { Streaming, Unary } from 'synod/internal/grpc'
+import { Code, type Streaming, type Unary } from 'synod/internal/grpc'
 import { errors, refuseCaller, refuseRequest, refuseRoot } from 'synod/internal/store'
 import type {
   BareOperation,
@@ -22,7 +22,7 @@ import { acceptsStale, tryToCatchUp } from '../reads.ts'
 
 type Member = Pick<LocalMember, 'store' | 'submit' | 'read' | 'replica' | 'knowsPermissions'>
 
-/** Returns why the caller is refused in this state. */
+/** A permission check. Returns why the caller is refused in this state of the store, or undefined if it is allowed. */
 export type Rule = (store: Store, caller: Caller | undefined) => StoreError | undefined
 
 /** The parts of a call that identify its user. */
@@ -38,7 +38,7 @@ export type Asking = Pick<Unary, 'metadata' | 'certificateName'>
  */
 export type Right = 'anybody' | 'user' | 'keys' | 'root'
 
-/** The properties of a unary RPC that decide whether its handler is called. */
+/** The properties of a unary RPC that decide whether its handler is called. rpc-row.ts explains them. */
 interface Admission {
   readonly right: Right
   readonly kind: 'read' | 'write'
@@ -48,7 +48,13 @@ interface Admission {
 
 type Handler = (call: Unary, message: Uint8Array) => void
 
-/** Authenticates callers and authorizes their calls. */
+/**
+ * Authenticates callers and authorizes their calls. The routes pass every unary call through `admit` before its handler
+ * runs. Handlers then propose writes with `submitFor`, and check reads with `forbidden` or `refusal`.
+ *
+ * A caller is identified by a token or by the name in its TLS certificate. A login returns a JWT if those are
+ * configured, and otherwise a simple token (`SessionTokens`). A login without a quorum returns a read-only local token.
+ */
 export class Access {
   private readonly member: Member
   private readonly jwt: Jwt | undefined
@@ -71,26 +77,35 @@ export class Access {
     this.byCertificate = usersByCertificate
   }
 
-  /** Returns undefined if the call has no credentials, or authentication is disabled. */
+  /**
+   * Returns the caller, or an error if its token is invalid. Only the error has a `type`. Returns undefined if the call
+   * has no credentials, or authentication is disabled.
+   */
   callerOf(call: Asking): Caller | StoreError | undefined {
     const { users } = this.member.store
     if (!users.enabled) return undefined
+
     const token = tokenOf(call)
-    if (token !== undefined) return this.ofToken(token) ?? errors.invalidToken
+    if (token !== undefined) return this.callerOfToken(token) ?? errors.invalidToken
+
     const { certificateName: user } = call
     return this.byCertificate && user !== undefined ? { user, revision: users.revision } : undefined
   }
 
-  private ofToken(token: string): Caller | undefined {
+  private callerOfToken(token: string): Caller | undefined {
     if (isLocalToken(token)) return this.localTokens.callerOf(token)
     if (this.jwt === undefined) return this.sessions.callerOf(token)
+
     const claims = this.jwt.read(token, this.now())
     return claims === undefined ? undefined : { user: claims.username, revision: claims.revision }
   }
 
   /** Keeps a token from expiring while a stream that uses it is open, even if the stream is idle. */
   keepTokenAlive(call: Asking & Pick<Streaming, 'isOver'>): void {
-    const token = this.jwt === undefined && this.member.store.users.enabled ? tokenOf(call) : undefined
+    const usesSimpleTokens = this.jwt === undefined && this.member.store.users.enabled
+    if (!usesSimpleTokens) return
+
+    const token = tokenOf(call)
     if (token !== undefined) this.sessions.keepAlive(token, call)
   }
 
@@ -101,6 +116,7 @@ export class Access {
   /** Proposes a validated operation with the caller's name, so that the members check the permissions when they apply it. */
   submitFor(call: Asking, operation: BareOperation, context: StoreContext): void {
     const caller = this.callerOf(call)
+
     if (caller === undefined) this.member.submit(operation, context)
     else if ('type' in caller) setImmediate(() => context.applied(caller))
     else this.member.submit({ type: 'caller', ...caller, operation }, context)
@@ -114,20 +130,26 @@ export class Access {
   /** Checks the caller against a rule, in the store's current state. */
   refusal(call: Asking, rule: Rule): StoreError | undefined {
     if (!this.member.knowsPermissions) return this.unknownPermissions()
+
     const caller = this.callerOf(call)
-    return caller !== undefined && 'type' in caller ? caller : rule(this.member.store, caller)
+    if (caller !== undefined && 'type' in caller) return caller
+    return rule(this.member.store, caller)
   }
 
   /** Returns the reason if this member would refuse the call, based on its possibly stale state. */
   refusalOf(call: Asking, right: Right): StoreError | undefined {
     const { users } = this.member.store
     if (right === 'anybody' || (!users.enabled && this.member.knowsPermissions)) return undefined
+
     return this.refusal(call, (store, caller) => {
       if (right === 'root') return refuseRoot(store, caller)
+
       const refused = refuseCaller(store, caller)
       if (refused !== undefined || caller === undefined) return refused
+
       // etcd's rule for JWTs. Clients log in again when they get this error.
-      return right === 'keys' && caller.revision < users.revision ? errors.oldUsers : undefined
+      const hasOutdatedToken = right === 'keys' && caller.revision < users.revision
+      return hasOutdatedToken ? errors.oldUsers : undefined
     })
   }
 
@@ -153,41 +175,54 @@ export class Access {
   admit(call: Unary, message: Uint8Array, { right, kind, check, reportsRepair }: Admission, handle: Handler): void {
     const { member } = this
     if (right === 'anybody' || (reportsRepair === true && this.showsRepairToAnybody)) return handle(call, message)
-    if (kind === 'write' && member.store.users.enabled && isLocalToken(tokenOf(call)))
-      return refuse(call, errors.invalidToken, readOnlyToken)
+
+    const isWriteWithLocalToken = kind === 'write' && member.store.users.enabled && isLocalToken(tokenOf(call))
+    if (isWriteWithLocalToken) return refuse(call, errors.invalidToken, readOnlyToken)
+
+    // The fast path: the local state is enough to admit the call.
     const isCertain = member.store.users.enabled
       ? right !== 'root' && this.refusalOf(call, right) === undefined
       : check === 'local'
     if (isCertain && member.knowsPermissions) return handle(call, message)
+
+    // The message is only valid until this function returns.
     const kept = message.slice()
     const judge = (): void => {
       if (call.cancelled) return
+
       const refused = this.refusalOf(call, right)
       if (refused === undefined) handle(call, kept)
       else refuse(call, refused, refused === errors.noUser ? needsUser : undefined)
     }
+
     if (kind === 'read' && acceptsStale(call)) return tryToCatchUp(member, judge)
+
     // Without a leader, reads are checked against local state, so that the member can still report its status.
     member.read(judge, (failure) => (kind === 'read' ? judge() : failCall(call, failure, 'write')))
   }
 
   /**
-   * Issues a token to a user whose password was verified, or refuses the call. `told` receives the token once it is
+   * Issues a token to a user whose password was verified, or refuses the call. `onToken` receives the token once it is
    * valid on all members.
    */
-  logIn(call: Unary, user: User, told: (token: string) => void): void {
+  logIn(call: Unary, user: User, onToken: (token: string) => void): void {
     const { member } = this
     if (this.jwt !== undefined) {
       // The password may have changed during the comparison. For a simple token, the store makes this check.
       const { users } = member.store
       if (!users.enabled) return refuse(call, errors.authOff)
+
       if (users.users.get(user.name)?.since !== user.since) return refuse(call, errors.wrongPassword)
+
       const token = this.jwt.make(user.name, users.revision, this.now())
-      return token === undefined ? refuse(call, noSigningKey) : told(token)
+      if (token === undefined) refuse(call, noSigningKey)
+      else onToken(token)
+      return
     }
+
     const { token, operation } = this.sessions.make(user)
     member.submit(operation, {
-      applied: (result) => (result.type === 'error' ? refuse(call, result) : told(token)),
+      applied: (result) => (result.type === 'error' ? refuse(call, result) : onToken(token)),
       readable: () => {},
       failed: (failure) => failCall(call, failure, 'read'),
     })
@@ -204,4 +239,4 @@ function tokenOf(call: Asking): string | undefined {
 
 const readOnlyToken = 'a token from a login without a quorum is only valid for reads'
 const needsUser = 'authentication is enabled: log in, for example with --user NAME:PASSWORD'
-const noSigningKey = { code: 2, message: 'auth: token signing attempted with verify-only key' }
+const noSigningKey = { code: Code.unknown, message: 'auth: token signing attempted with verify-only key' }

@@ -1,5 +1,5 @@
 import { isError } from 'synod/internal/core'
-import type { Unary } from 'synod/internal/grpc'
+import { Code, type Unary } from 'synod/internal/grpc'
 import { errors, permissionTypes, refuseRoot, rootName } from 'synod/internal/store'
 import type { OperationResult, Permission, Store, StoreContext, UsersChange } from 'synod/internal/store'
 import { noBytes } from 'synod/internal/wire'
@@ -12,50 +12,66 @@ import { acceptsStale, readLinearizable, tryToCatchUp } from '../reads.ts'
 import { WriteCall } from '../writes.ts'
 import type { Rule } from './access.ts'
 
+// The handlers of etcdserverpb.Auth: logins, users, roles and permissions. rpcs.ts lists the permission that each call
+// requires. Changes go through the log (`proposeChange`), and queries are linearizable reads (`readUsers`).
+
 type Parts = Needs<'member' | 'responses' | 'access' | 'passwords'>
 
-const passwordTooLong: Status = { code: 3, message: `bcrypt: password length exceeds ${passwordBytesMax} bytes` }
+const passwordTooLong: Status = {
+  code: Code.invalidArgument,
+  message: `bcrypt: password length exceeds ${passwordBytesMax} bytes`,
+}
 const notAHash: Status = {
-  code: 3,
+  code: Code.invalidArgument,
   message: 'synod: hashedPassword must be a base64-encoded bcrypt hash with a cost of 4 to 15',
 }
 const hashingFailed = (cause: Error): Status => ({
-  code: 13,
+  code: Code.internal,
   message: 'internal error',
   reason: `the password could not be hashed: ${cause.message}`,
 })
-
-// etcdserverpb.Auth: users, roles, permissions and tokens.
 
 // Logging in
 
 /** A wrong password and an unknown user get the same response. */
 export function authenticate(etcd: Parts, call: Unary, message: Uint8Array): void {
   const { name, password } = decode('AuthenticateRequest', message)
-  const check = (): void => {
+
+  const checkPassword = (): void => {
     if (call.cancelled) return
     if (!etcd.member.knowsPermissions) return refuse(call, etcd.access.unknownPermissions())
+
     const { users } = etcd.member.store
     if (!users.enabled) return refuse(call, errors.authOff)
+
     const user = users.users.get(name)
     if (user?.noPassword === true) return refuse(call, errors.noPasswordUser)
     if (etcd.passwords.isBusy) return refuse(call, tooManyRequests)
-    void work(call, etcd.passwords.isRight(name, password, user?.password, call), (isRight) => {
+
+    const comparison = etcd.passwords.isRight(name, password, user?.password, call)
+    void awaitHashing(call, comparison, (isRight) => {
       if (!isRight || user === undefined) return refuse(call, errors.wrongPassword)
+
       const respond = (token: string): void => call.respond(etcd.responses.encode('AuthenticateResponse', { token }))
       if (acceptsStale(call)) respond(etcd.access.localTokens.make(user))
       else etcd.access.logIn(call, user, respond)
     })
   }
-  if (acceptsStale(call)) tryToCatchUp(etcd.member, check)
+
+  if (acceptsStale(call)) tryToCatchUp(etcd.member, checkPassword)
   else if (etcd.member.isLearner) refuse(call, notForLearners)
-  else readLinearizable(etcd.member, call, check)
+  else readLinearizable(etcd.member, call, checkPassword)
 }
 
-/** Waits for the password hashing thread. */
-async function work<Result>(call: Unary, result: Promise<Result>, then: (result: Result) => void): Promise<void> {
+/** Waits for the password hashing thread, and calls `then` with its result. Refuses the call if the thread fails. */
+async function awaitHashing<Result>(
+  call: Unary,
+  result: Promise<Result>,
+  then: (result: Result) => void,
+): Promise<void> {
   const value = await result.catch((cause: Error) => cause)
   if (call.cancelled) return
+
   if (value instanceof PasswordsClosed) refuse(call, serverStopped)
   else if (isError(value)) refuse(call, hashingFailed(value))
   else then(value)
@@ -64,14 +80,11 @@ async function work<Result>(call: Unary, result: Promise<Result>, then: (result:
 /** As in etcd 3.7, it needs no token, but an invalid one is refused. */
 export function status(etcd: Parts, call: Unary, message: Uint8Array): void {
   decode('AuthStatusRequest', message)
-  read(
-    etcd,
-    call,
-    () => undefined,
-    ({ enabled, revision }) => {
-      call.respond(etcd.responses.encode('AuthStatusResponse', { enabled, authRevision: revision }))
-    },
-  )
+
+  const allowAnybody: Rule = () => undefined
+  readUsers(etcd, call, allowAnybody, ({ enabled, revision }) => {
+    call.respond(etcd.responses.encode('AuthStatusResponse', { enabled, authRevision: revision }))
+  })
 }
 
 export function enable(etcd: Parts, call: Unary, message: Uint8Array): void {
@@ -90,40 +103,47 @@ export function userAdd(etcd: Parts, call: Unary, message: Uint8Array): void {
   const { name, password, options, hashedPassword } = decode('AuthUserAddRequest', message)
   const noPassword = options?.noPassword ?? false
   if (name === '') return refuse(call, errors.noUser)
+
   const add = (hash: Uint8Array): void =>
     proposeChange(etcd, call, { type: 'userAdd', name, password: hash, noPassword })
+
   if (noPassword) add(noBytes)
   // As in etcd, a new user's password may be empty. Changing a password to an empty one disables logins instead.
-  else if (hashedPassword === '') hashText(etcd, call, password, add)
-  else hashed(etcd, call, password, hashedPassword, add)
+  else if (hashedPassword === '') hashPassword(etcd, call, password, add)
+  else resolveHash(etcd, call, password, hashedPassword, add)
 }
 
 export function userChangePassword(etcd: Parts, call: Unary, message: Uint8Array): void {
   const { name, password, hashedPassword } = decode('AuthUserChangePasswordRequest', message)
-  hashed(etcd, call, password, hashedPassword, (hash) => {
+  resolveHash(etcd, call, password, hashedPassword, (hash) => {
     proposeChange(etcd, call, { type: 'userPassword', name, password: hash })
   })
 }
 
-/** Hashes the password before the change is proposed. Hashing during apply would block every member. */
-function hashed(
+/**
+ * Calls `then` with the hash to store: that of `password`, or else the one that the client has computed. This happens
+ * before the change is proposed, because hashing during apply would block every member.
+ */
+function resolveHash(
   etcd: Parts,
   call: Unary,
   password: string,
   hashedPassword: string,
   then: (hash: Uint8Array) => void,
 ): void {
-  if (password !== '') return hashText(etcd, call, password, then)
+  if (password !== '') return hashPassword(etcd, call, password, then)
+
   const given = Buffer.from(hashedPassword, 'base64')
   if (given.length === 0 || isPasswordHash(given)) then(given)
   else refuse(call, notAHash)
 }
 
-function hashText(etcd: Parts, call: Unary, password: string, then: (hash: Uint8Array) => void): void {
+function hashPassword(etcd: Parts, call: Unary, password: string, then: (hash: Uint8Array) => void): void {
   if (Buffer.byteLength(password) > passwordBytesMax) return refuse(call, passwordTooLong)
+
   const { passwords } = etcd
   if (passwords.isBusy) return refuse(call, tooManyRequests)
-  void work(call, passwords.hash(password, call), then)
+  void awaitHashing(call, passwords.hash(password, call), then)
 }
 
 export function userDelete(etcd: Parts, call: Unary, message: Uint8Array): void {
@@ -145,7 +165,8 @@ export function userRevokeRole(etcd: Parts, call: Unary, message: Uint8Array): v
 export function userGet(etcd: Parts, call: Unary, message: Uint8Array): void {
   const { name } = decode('AuthUserGetRequest', message)
   const rule: Rule = (store, caller) => (caller?.user === name ? undefined : refuseRoot(store, caller))
-  read(etcd, call, rule, ({ users }) => {
+
+  readUsers(etcd, call, rule, ({ users }) => {
     const user = users.get(name)
     if (user === undefined) refuse(call, errors.userNotFound)
     else call.respond(etcd.responses.encode('AuthUserGetResponse', { roles: user.roles }))
@@ -154,7 +175,7 @@ export function userGet(etcd: Parts, call: Unary, message: Uint8Array): void {
 
 export function userList(etcd: Parts, call: Unary, message: Uint8Array): void {
   decode('AuthUserListRequest', message)
-  read(etcd, call, refuseRoot, ({ users }) => {
+  readUsers(etcd, call, refuseRoot, ({ users }) => {
     call.respond(etcd.responses.encode('AuthUserListResponse', { users: [...users.keys()].toSorted() }))
   })
 }
@@ -176,12 +197,16 @@ export function roleGrantPermission(etcd: Parts, call: Unary, message: Uint8Arra
   const { name: role, perm: permission } = decode('AuthRoleGrantPermissionRequest', message.slice())
   if (permission === undefined) return refuse(call, errors.noPermission)
   const { type, key, rangeEnd } = permission
-  if (type < 0 || type > 2 || !isRange(key, rangeEnd)) return refuse(call, errors.invalidManagement)
+
+  const isKnownType = type >= 0 && type <= permissionTypes.readWrite
+  if (!isKnownType || !isRange(key, rangeEnd)) return refuse(call, errors.invalidManagement)
+
   proposeChange(etcd, call, { type: 'permissionAdd', role, permission: type, key, rangeEnd })
 }
 
 export function roleRevokePermission(etcd: Parts, call: Unary, message: Uint8Array): void {
-  proposeChange(etcd, call, { type: 'permissionRemove', ...decode('AuthRoleRevokePermissionRequest', message) })
+  const request = decode('AuthRoleRevokePermissionRequest', message)
+  proposeChange(etcd, call, { type: 'permissionRemove', ...request })
 }
 
 /** The permission that etcd reports for the role `root`, whatever it was granted. */
@@ -192,11 +217,14 @@ export function roleGet(etcd: Parts, call: Unary, message: Uint8Array): void {
   const { role: name } = decode('AuthRoleGetRequest', message)
   const rule: Rule = (store, caller) => {
     const user = caller === undefined ? undefined : store.users.users.get(caller.user)
-    return user?.roles.includes(name) === true ? undefined : refuseRoot(store, caller)
+    const hasRole = user?.roles.includes(name) === true
+    return hasRole ? undefined : refuseRoot(store, caller)
   }
-  read(etcd, call, rule, ({ roles }) => {
+
+  readUsers(etcd, call, rule, ({ roles }) => {
     const role = roles.get(name)
     if (role === undefined) return refuse(call, errors.roleNotFound)
+
     const perm = name === rootName ? [everything] : role.permissions
     call.respond(etcd.responses.encode('AuthRoleGetResponse', { perm }))
   })
@@ -204,7 +232,7 @@ export function roleGet(etcd: Parts, call: Unary, message: Uint8Array): void {
 
 export function roleList(etcd: Parts, call: Unary, message: Uint8Array): void {
   decode('AuthRoleListRequest', message)
-  read(etcd, call, refuseRoot, ({ roles }) => {
+  readUsers(etcd, call, refuseRoot, ({ roles }) => {
     call.respond(etcd.responses.encode('AuthRoleListResponse', { roles: [...roles.keys()].toSorted() }))
   })
 }
@@ -231,7 +259,7 @@ function proposeChange(etcd: Parts, call: Unary, change: UsersChange): void {
 }
 
 /** Reads linearizably, and calls `respond` if the rule allows the caller in that state. */
-function read(etcd: Parts, call: Unary, rule: Rule, respond: (users: Store['users']) => void): void {
+function readUsers(etcd: Parts, call: Unary, rule: Rule, respond: (users: Store['users']) => void): void {
   readLinearizable(etcd.member, call, () => {
     const refused = etcd.access.refusal(call, rule)
     if (refused === undefined) respond(etcd.member.store.users)
@@ -242,6 +270,7 @@ function read(etcd: Parts, call: Unary, rule: Rule, respond: (users: Store['user
 /** Accepts a single key, all keys from a key onward, or a non-empty range. */
 function isRange(key: Uint8Array, rangeEnd: Uint8Array): boolean {
   if (key.length === 0) return false
+
   const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0
   return rangeEnd.length === 0 || isOpen || Buffer.compare(key, rangeEnd) < 0
 }

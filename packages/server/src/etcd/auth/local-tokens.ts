@@ -10,6 +10,9 @@ const prefix = 'local.'
  *
  * The password was checked against this member's state, which may be stale. That is safe because the token gives access
  * to the same state, and stops working as soon as the member applies a change to the user.
+ *
+ * A token is `local.NAME.SINCE.EXPIRY.SIGNATURE`: the user's name in base64url, the user's `since` at the login, the
+ * expiry in Unix milliseconds, and an HMAC of those three.
  */
 export class LocalTokens {
   private readonly member: Pick<LocalMember, 'store'>
@@ -24,23 +27,29 @@ export class LocalTokens {
   }
 
   make({ name, since }: Pick<User, 'name' | 'since'>): string {
-    return this.signed(`${Buffer.from(name).toString('base64url')}.${since}.${Math.floor(this.now() + this.ttlMs)}`)
+    const encodedName = Buffer.from(name).toString('base64url')
+    const expiry = Math.floor(this.now() + this.ttlMs)
+    return this.sign(`${encodedName}.${since}.${expiry}`)
   }
 
   /** Returns undefined if the token is forged or expired, or if its user has changed. */
   callerOf(token: string): Caller | undefined {
     const [, name = '', since, expiry] = token.split('.', 4)
+
     const given = Buffer.from(token)
-    const expected = Buffer.from(this.signed(`${name}.${since}.${expiry}`))
+    const expected = Buffer.from(this.sign(`${name}.${since}.${expiry}`))
     if (given.length !== expected.length || !timingSafeEqual(given, expected)) return undefined
+
     const { users } = this.member.store
     const user = users.users.get(Buffer.from(name, 'base64url').toString())
     if (user?.since !== Number(since) || this.now() >= Number(expiry)) return undefined
+
     return { user: user.name, revision: users.revision }
   }
 
-  private signed(claims: string): string {
-    return `${prefix}${claims}.${createHmac('sha256', this.secret).update(claims).digest('base64url')}`
+  private sign(claims: string): string {
+    const signature = createHmac('sha256', this.secret).update(claims).digest('base64url')
+    return `${prefix}${claims}.${signature}`
   }
 }
 

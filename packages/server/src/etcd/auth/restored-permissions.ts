@@ -7,6 +7,8 @@ import { Operations, withoutCaller } from 'synod/internal/store'
  *
  * A member acknowledges such a change only once it is sure to replay it. That leaves two cases: the disk has lost
  * records since, or an earlier release acknowledged the change without recording that it was committed.
+ *
+ * `undecided` has the commands in the member's log that are not known to be committed.
  */
 export function mayLackUsersChange(isRepairing: boolean, undecided: readonly Command[]): boolean {
   return isRepairing || undecided.some((command) => changesUsers(command))
@@ -18,5 +20,6 @@ function changesUsers({ bytes }: Command): boolean {
     const operation = operations.take()
     if (!(operation instanceof Malformed) && withoutCaller(operation).type === 'users') return true
   }
+
   return false
 }

@@ -21,6 +21,7 @@ interface OpenCall {
  * Simple tokens, which are random strings. Logins and renewals go through the log, so a token is valid on every member
  * and across restarts. The log and the snapshots hold only token hashes, which cannot be used to log in.
  *
+ * The store keeps a session for each token, under the token's hash. `until` is its expiry, in Unix milliseconds.
  * A token stays valid for at least the TTL after its last use on any member.
  */
 export class SessionTokens {
@@ -49,13 +50,14 @@ export class SessionTokens {
   /** Returns a new token, and the operation that registers it. */
   make({ name, since }: Pick<User, 'name' | 'since'>): {
     readonly token: string
-    readonly operation: ReturnType<SessionTokens['session']>
+    readonly operation: ReturnType<SessionTokens['sessionOperation']>
   } {
     const token = randomBytes(24).toString('base64url')
-    return { token, operation: this.session(idOf(token), name, since) }
+    return { token, operation: this.sessionOperation(idOf(token), name, since) }
   }
 
-  private session(id: string, user: string, since: number) {
+  /** The operation that creates or renews a session. */
+  private sessionOperation(id: string, user: string, since: number) {
     const now = this.now()
     return { type: 'session', id, user, since, until: now + this.ttlMs + this.slackMs, now } as const
   }
@@ -69,7 +71,10 @@ export class SessionTokens {
   /** Counts the token as used until the call is over. */
   keepAlive(token: string, call: OpenCall): void {
     const id = idOf(token)
-    this.streams.set(id, (this.streams.get(id) ?? new Set<OpenCall>()).add(call))
+    const calls = this.streams.get(id) ?? new Set<OpenCall>()
+    calls.add(call)
+    this.streams.set(id, calls)
+
     this.startTimer()
   }
 
@@ -78,45 +83,58 @@ export class SessionTokens {
     clearInterval(this.timer)
   }
 
-  /** Returns undefined if the session is unknown or has expired. */
+  /** Records a use of the session, and returns its user. Returns undefined if the session is unknown or has expired. */
   private use(id: string): User | undefined {
     const { users, sessions } = this.member.store.users
     const session = sessions.get(id)
     if (session === undefined) return undefined
+
     const now = this.now()
-    if (session.until < now + this.ttlMs) {
-      if (Math.max(session.until, this.extended.get(id) ?? 0) <= now) return undefined
+    const needsRenewal = session.until < now + this.ttlMs
+    if (needsRenewal) {
+      const expiry = Math.max(session.until, this.extended.get(id) ?? 0)
+      if (expiry <= now) return undefined
+
       this.extended.set(id, now + this.ttlMs)
       this.startTimer()
       this.renew(session)
     }
+
     return users.get(session.user)
   }
 
   private renew({ id, user: name }: Session): void {
     const user = this.member.store.users.users.get(name)
     if (user === undefined || this.renewing.has(id)) return
+
     this.renewing.add(id)
     const done = (): void => void this.renewing.delete(id)
-    this.member.submit(this.session(id, name, user.since), { applied: done, readable: ignore, failed: done })
+    const renewal = this.sessionOperation(id, name, user.since)
+    this.member.submit(renewal, { applied: done, readable: ignore, failed: done })
   }
 
   private startTimer(): void {
-    if (!this.isStopped) this.timer ??= setInterval(() => this.tick(), Math.min(this.slackMs, tickMaxMs)).unref()
+    if (this.isStopped) return
+    this.timer ??= setInterval(() => this.tick(), Math.min(this.slackMs, tickMaxMs)).unref()
   }
 
   private tick(): void {
+    // An open stream counts as a use of its token.
     for (const [id, calls] of this.streams) {
       this.use(id)
       for (const call of calls) if (call.isOver) calls.delete(call)
       if (calls.size === 0) this.streams.delete(id)
     }
+
+    // Retry the renewals that have not reached the log.
     for (const [id, until] of this.extended) {
       const session = this.member.store.users.sessions.get(id)
       if (session === undefined || session.until >= until || until <= this.now()) this.extended.delete(id)
       else this.renew(session)
     }
-    if (this.streams.size + this.extended.size > 0) return
+
+    const hasWorkLeft = this.streams.size + this.extended.size > 0
+    if (hasWorkLeft) return
     clearInterval(this.timer)
     this.timer = undefined
   }

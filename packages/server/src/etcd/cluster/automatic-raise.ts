@@ -7,8 +7,11 @@ import { membersLacking, nextAutomaticLevel } from './raise-conditions.ts'
 const tickMs = 100
 
 /**
- * Raises the cluster to each automatic level, once every member supports it. Only the leader may do so: from level 2 on
- * it must record its lease renewals, and it knows the level only from its own store.
+ * The cluster level says which operations the members may put in the log (see the store's README). Some levels are
+ * raised when a request needs them, and the automatic ones are raised by this timer.
+ *
+ * It raises the cluster to each automatic level once every member supports it. Only the leader may do so: from level 2
+ * on it must record its lease renewals, and it knows the level only from its own store.
  */
 export class AutomaticRaise {
   private readonly member: LocalMember

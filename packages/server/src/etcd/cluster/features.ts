@@ -23,14 +23,15 @@ const releasePrefix = 'release:'
 /** The list that this member publishes. Its last entry names the release, which is used only for display. */
 export function publishedFeatures(): string[] {
   const forEarlierReleases = levels.flatMap(({ feature }) => feature ?? [])
-  return [...forEarlierReleases, ...Object.values(features), levelSupport.feature, `${releasePrefix}${synodVersion()}`]
+  const release = `${releasePrefix}${synodVersion()}`
+  return [...forEarlierReleases, ...Object.values(features), levelSupport.feature, release]
 }
 
 /** The Synod version in a member's metadata. Earlier builds publish none. */
 export function releaseIn(contact: string | undefined): string | undefined {
-  return readContact(contact)
-    .features.find((one) => one.startsWith(releasePrefix))
-    ?.slice(releasePrefix.length)
+  const published = readContact(contact).features
+  const release = published.find((feature) => feature.startsWith(releasePrefix))
+  return release?.slice(releasePrefix.length)
 }
 
 /** The last leader's metadata, which is parsed once rather than for each request. */
@@ -41,6 +42,7 @@ export function leaderHas({ replica }: Pick<OpenedMember, 'replica'>, feature: F
   const { leader, membership } = replica.status
   const text = leader === undefined ? undefined : membership.contacts[leader]
   if (text !== leaderMetadata.text) leaderMetadata = { text, features: readContact(text).features }
+
   return leaderMetadata.features.includes(feature)
 }
 
@@ -53,5 +55,6 @@ export function membersWithout(
   const all = new Set([...membersOf(committedMembership), ...membersOf(membership)])
   const hasFeature = (id: string): boolean =>
     readContact(membership.contacts[id] ?? committedMembership.contacts[id]).features.includes(feature)
+
   return [...all].filter((id) => id !== identity.self && !hasFeature(id))
 }

@@ -5,13 +5,14 @@ import { refuse, serverStopped } from '../failures.ts'
 import type { Needs } from '../parts.ts'
 import type { PresenceWatcher } from './leader-presence.ts'
 
-// grpc.health.v1. The only service is the whole server, whose name is empty. Unlike etcd, a member without a leader
-// reports that it is not serving.
+// The handlers of grpc.health.v1, gRPC's standard health check. The only service is the whole server, whose name is
+// empty. Unlike etcd, a member without a leader reports that it is not serving.
 
 type Parts = Needs<'leader'>
 
 const { SERVING, NOT_SERVING, SERVICE_UNKNOWN } = enums['grpc.health.v1.HealthCheckResponse.ServingStatus']
-const unknownService = { code: 5, message: 'unknown service' }
+const notFound = 5
+const unknownService = { code: notFound, message: 'unknown service' }
 
 function statusOf({ leader }: Parts): number {
   return leader.isServing ? SERVING : NOT_SERVING
@@ -20,6 +21,7 @@ function statusOf({ leader }: Parts): number {
 export function check(etcd: Parts, call: Unary, message: Uint8Array): void {
   const { service } = decode('grpc.health.v1.HealthCheckRequest', message)
   if (service !== '') return refuse(call, unknownService)
+
   call.respond(encode('grpc.health.v1.HealthCheckResponse', { status: statusOf(etcd) }))
 }
 
@@ -29,12 +31,13 @@ export function list(etcd: Parts, call: Unary, message: Uint8Array): void {
   call.respond(encode('grpc.health.v1.HealthListResponse', { statuses }))
 }
 
-/** Sends the status at once, and again whenever it changes. */
+/** One Health/Watch call. Sends the status at once, and again whenever it changes. */
 export class HealthWatch implements StreamHandler, PresenceWatcher {
   private readonly etcd: Parts
   private readonly call: Streaming
+  /** Undefined until the request has arrived. */
   private service: string | undefined
-  private sent: number | undefined
+  private lastSentStatus: number | undefined
   private mayWrite = true
 
   constructor(etcd: Parts, call: Streaming) {
@@ -45,17 +48,18 @@ export class HealthWatch implements StreamHandler, PresenceWatcher {
   message(message: Uint8Array): void {
     this.service = decode('grpc.health.v1.HealthCheckRequest', message).service
     this.etcd.leader.watchers.add(this)
-    this.look()
+    this.poll()
   }
 
   halfClosed(): void {
     if (this.service === undefined) this.call.end()
   }
 
-  look(): void {
+  poll(): void {
     const status = this.service === '' ? statusOf(this.etcd) : SERVICE_UNKNOWN
-    if (status === this.sent || !this.mayWrite) return
-    this.sent = status
+    if (status === this.lastSentStatus || !this.mayWrite) return
+
+    this.lastSentStatus = status
     this.mayWrite = this.call.send(encode('grpc.health.v1.HealthCheckResponse', { status }))
   }
 

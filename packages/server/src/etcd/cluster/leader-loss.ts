@@ -29,7 +29,10 @@ export function waitingStream(call: Streaming, handler: StreamHandler): WaitingC
   }
 }
 
-/** Ends waiting calls when this member has had no leader, or could not apply entries, for a while. */
+/**
+ * Ends waiting calls, such as watches and locks, when this member has had no leader, or could not apply entries, for a
+ * while. Their clients can then move to another member. The timer runs only while there are such calls.
+ */
 export class LeaderLoss {
   /** While this set is not empty, the member syncs off the main thread, so that the checks run even if its disk hangs. */
   readonly needResponsiveness: Set<object>
@@ -54,13 +57,20 @@ export class LeaderLoss {
   private check(): void {
     const { isServing, problem } = this.leader
     this.failedChecks = isServing ? 0 : this.failedChecks + 1
+
     for (const call of this.calls) {
-      if (call.isOver) this.calls.delete(call)
-      else if (this.failedChecks >= checksMax && (call.requiresLeader || problem !== undefined)) {
+      if (call.isOver) {
+        this.calls.delete(call)
+        continue
+      }
+
+      const mustAbort = this.failedChecks >= checksMax && (call.requiresLeader || problem !== undefined)
+      if (mustAbort) {
         this.calls.delete(call)
         call.abort(problem)
       }
     }
+
     if (this.calls.size === 0) this.stop()
   }
 

@@ -6,9 +6,10 @@ import { cannotApplyError } from '../../proto/status-errors.ts'
 /** How many ticks a committed probe stays valid. */
 const ticksTrusted = 3
 
+/** A call that reports changes of `isServing` to its client. */
 export interface PresenceWatcher {
   /** Called at every tick. */
-  look(): void
+  poll(): void
   stop(): void
 }
 
@@ -26,6 +27,7 @@ export class LeaderPresence {
   private readonly intervalMs: number
   private readonly probe: Probe
   private timer: NodeJS.Timeout | undefined
+  /** The ticks since a probe last committed. */
   private ticksSinceProbe = Infinity
 
   constructor(member: LocalMember, intervalMs: number) {
@@ -52,7 +54,7 @@ export class LeaderPresence {
   start(): void {
     this.timer = startInterval(() => {
       if (this.member.faultModel.isByzantine) this.tick()
-      for (const watcher of this.watchers) watcher.look()
+      for (const watcher of this.watchers) watcher.poll()
     }, this.intervalMs)
   }
 
@@ -61,10 +63,15 @@ export class LeaderPresence {
     for (const watcher of this.watchers) watcher.stop()
   }
 
+  /** Sends a probe if this PBFT replica has no primary. */
   tick(): void {
     this.ticksSinceProbe++
+
     const { leader, repairing } = this.member.replica.status
     // A repair ends with a request for the next view.
-    if (leader === undefined || repairing) this.probe.send(() => (this.ticksSinceProbe = 0))
+    if (leader !== undefined && !repairing) return
+    this.probe.send(() => {
+      this.ticksSinceProbe = 0
+    })
   }
 }

@@ -25,6 +25,9 @@ import {
 } from '../failures.ts'
 import { readLinearizable } from '../reads.ts'
 
+// The handlers of etcdserverpb.Cluster, and of MoveLeader. The API has member IDs as 64-bit integers, and the engine as
+// hexadecimal strings. A `contact` is a member's encoded metadata, such as its name and URLs.
+
 type Parts = Needs<'config' | 'member' | 'responses'>
 
 /** How often a waiting call checks whether its change has taken effect. */
@@ -33,39 +36,41 @@ const pollMs = 20
  * MemberAdd metadata. With the value `decided`, the response is sent when the change commits, even with `--strict-add`.
  * The command that prints how to start the new member cannot wait for that member to vote.
  */
-const answerWhen = 'synod-answer'
+const answerWhenHeader = 'synod-answer'
 /** MemberAdd metadata with the new member's public key, for engines that sign messages. */
-const signerOf = 'synod-signer'
+const signerHeader = 'synod-signer'
 const noKey = 'members of this cluster sign their messages: add one with `synod member add … --signers-file …`'
 const urlsMax = 8
 const urlLengthMax = 256
-
-// etcdserverpb.Cluster, and MoveLeader.
 
 /**
  * Returns the committed membership for a linearizable request, and otherwise the newest one in the local log. A
  * restarted member does not know which part of its log is committed, and cannot find out without a quorum.
  */
 export function list(etcd: Parts, call: Unary, message: Uint8Array): void {
-  if (decode('MemberListRequest', message).linearizable) readLinearizable(etcd.member, call, () => respond(etcd, call))
+  const { linearizable } = decode('MemberListRequest', message)
+  if (linearizable) readLinearizable(etcd.member, call, () => respond(etcd, call))
   else respond(etcd, call, etcd.member.replica.status.membership)
 }
 
 /** The member gets a new ID, so that no earlier vote or acknowledgement can count as its own. */
 export function add(etcd: Parts, call: Unary, message: Uint8Array): void {
-  const asked = decode('MemberAddRequest', message)
-  const peerUrls = readUrls(asked.peerUrls)
+  const request = decode('MemberAddRequest', message)
+  const peerUrls = readUrls(request.peerUrls)
   if (peerUrls === undefined) return refuse(call, invalidUrls)
-  const joiningMember = identify(etcd, call, peerUrls)
+
+  const joiningMember = identifyNewMember(etcd, call, peerUrls)
   if (joiningMember === undefined) return
+
   const { id, contact } = joiningMember
-  const type = asked.isLearner ? 'addLearner' : 'addVoter'
+  const type = request.isLearner ? 'addLearner' : 'addVoter'
   reconfigure(etcd, call, { type, id, contact }, (membership) => {
-    const added = { id: BigInt(`0x${id}`), name: '', peerUrls, clientUrls: [], isLearner: asked.isLearner }
+    const added = { id: BigInt(`0x${id}`), name: '', peerUrls, clientUrls: [], isLearner: request.isLearner }
     const answer = (members: readonly Member[]): void =>
       call.respond(etcd.responses.encode('MemberAddResponse', { member: added, members }, 0))
-    const strict = etcd.config.strictAdd && call.metadata(answerWhen) !== 'decided'
-    if (strict && type === 'addVoter') onceItVotes(etcd, call, id, () => answer(etcd.member.members()))
+
+    const strict = etcd.config.strictAdd && call.metadata(answerWhenHeader) !== 'decided'
+    if (strict && type === 'addVoter') waitUntilVoter(etcd, call, id, () => answer(etcd.member.members()))
     else answer(etcd.member.members(membership))
   })
 }
@@ -74,30 +79,38 @@ export function add(etcd: Parts, call: Unary, message: Uint8Array): void {
  * Chooses the new member's ID and metadata, or refuses the call. If members sign messages, the ID is derived from the
  * key, so that all members consent to the same ID.
  */
-function identify(
+function identifyNewMember(
   etcd: Parts,
   call: Unary,
   peerUrls: readonly string[],
 ): { readonly id: NodeId; readonly contact: string } | undefined {
-  if (!etcd.member.faultModel.isByzantine)
-    return { id: hexadecimal(randomBytes(8).readBigUInt64BE() || 1n), contact: writeContact({ peerUrls }) }
-  const key = call.metadata(signerOf)
+  if (!etcd.member.faultModel.isByzantine) {
+    // 0 is not a valid ID.
+    const id = hexadecimal(randomBytes(8).readBigUInt64BE() || 1n)
+    return { id, contact: writeContact({ peerUrls }) }
+  }
+
+  const key = call.metadata(signerHeader)
   const { replica } = etcd.member
-  const known = Object.values(etcd.config.signing?.publicKeys ?? {})
-  const problem = key === undefined ? noKey : addedKeyProblem(key, replica.status.membership.contacts, known)
+  const configuredKeys = Object.values(etcd.config.signing?.publicKeys ?? {})
+  const problem = key === undefined ? noKey : addedKeyProblem(key, replica.status.membership.contacts, configuredKeys)
+
   if (key !== undefined && problem === undefined)
     return { id: memberWithKey(key), contact: writeContactWithKey(peerUrls, key) }
+
   refuse(call, badKey, problem)
   return undefined
 }
 
 /** Polls until the member is a voter, is removed, or the call is cancelled. */
-function onceItVotes(etcd: Parts, call: Unary, id: NodeId, answer: () => void): void {
+function waitUntilVoter(etcd: Parts, call: Unary, id: NodeId, answer: () => void): void {
   if (call.cancelled) return
+
   const { voters, learners } = etcd.member.replica.status.committedMembership
   if (voters.includes(id)) return answer()
   if (!learners.includes(id)) return refuse(call, memberNotFound)
-  setTimeout(() => onceItVotes(etcd, call, id, answer), pollMs).unref()
+
+  setTimeout(() => waitUntilVoter(etcd, call, id, answer), pollMs).unref()
 }
 
 export function remove(etcd: Parts, call: Unary, message: Uint8Array): void {
@@ -112,13 +125,15 @@ export function promote(etcd: Parts, call: Unary, message: Uint8Array): void {
 
 /** Changes the peer URLs, and keeps the rest of the member's metadata. */
 export function update(etcd: Parts, call: Unary, message: Uint8Array): void {
-  const asked = decode('MemberUpdateRequest', message)
-  const peerUrls = readUrls(asked.peerUrls)
+  const request = decode('MemberUpdateRequest', message)
+  const peerUrls = readUrls(request.peerUrls)
   if (peerUrls === undefined) return refuse(call, invalidUrls)
+
   const contact = writeContact({ peerUrls })
-  reconfigure(etcd, call, { type: 'update', id: hexadecimal(asked.id), contact })
+  reconfigure(etcd, call, { type: 'update', id: hexadecimal(request.id), contact })
 }
 
+/** Proposes a membership change, and calls `done` when it has committed. By default, that responds with the members. */
 function reconfigure(
   etcd: Parts,
   call: Unary,
@@ -142,20 +157,24 @@ export function moveLeader(etcd: Parts, call: Unary, message: Uint8Array): void 
   const target = hexadecimal(decode('MoveLeaderRequest', message).target)
   const { replica, identity } = etcd.member
   if (!replica.status.leading) return refuse(call, notLeader)
+
   const { voters } = replica.status.committedMembership
   if (!voters.includes(target)) return refuse(call, badTransferee)
+
   if (target !== identity.self && !replica.transfer(target))
-    return refuse(call, badTransferee, whyNotLeader(etcd, target))
-  const until = performance.now() + 3 * etcd.config.electionTimeout
-  const look = (): void => {
+    return refuse(call, badTransferee, explainFailedTransfer(etcd, target))
+
+  const deadline = performance.now() + 3 * etcd.config.electionTimeout
+  const poll = (): void => {
     if (call.cancelled) return
     // etcd's response has no header either.
     if (replica.status.leader === target) return call.respond(noBytes)
     // The target may still take over: the request cannot be withdrawn.
-    if (performance.now() > until) return call.fail(slowTransfer.code, slowTransfer.message)
-    setTimeout(look, pollMs).unref()
+    if (performance.now() > deadline) return call.fail(slowTransfer.code, slowTransfer.message)
+
+    setTimeout(poll, pollMs).unref()
   }
-  look()
+  poll()
 }
 
 /** The same code also reports a duplicate ID. kubeadm treats a taken URL as success when it retries an add. */
@@ -165,26 +184,29 @@ function isUrlTaken(failure: Failure): boolean {
   )
 }
 
-function whyNotLeader({ member: { replica, faultModel } }: Parts, target: string): string | undefined {
+function explainFailedTransfer({ member: { replica, faultModel } }: Parts, target: string): string | undefined {
   const condition = replica.health.view().members.find(({ id }) => id === target)?.condition
   if (condition !== undefined && !isHealthy(condition)) {
     const { name } = readContact(replica.status.membership.contacts[target])
     return `member ${name || target} ${conditions[condition].text}: fix it first, or choose a healthy voter`
   }
-  return faultModel.isByzantine ? nextInTurn(replica.status) : undefined
+
+  return faultModel.isByzantine ? describeNextPrimary(replica.status) : undefined
 }
 
-function nextInTurn({ term, membership }: EngineStatus): string {
+function describeNextPrimary({ term, membership }: EngineStatus): string {
   const next = primaryOf({ replicas: isJoint(membership) ? membership.outgoing : membership.voters }, term + 1)
   const { name } = readContact(membership.contacts[next])
-  return `with PBFT, leadership rotates, and the next one is ${next}${name === '' ? '' : ` (${name})`}`
+  const nameSuffix = name === '' ? '' : ` (${name})`
+  return `with PBFT, leadership rotates, and the next one is ${next}${nameSuffix}`
 }
 
 /** Parses one or more `http://host:port` URLs and removes duplicates. Returns undefined if they are invalid. */
 function readUrls(texts: readonly string[]): readonly string[] | undefined {
+  if (texts.length === 0 || texts.length > urlsMax) return undefined
+  if (texts.some((text) => text.length > urlLengthMax)) return undefined
+
   try {
-    if (texts.length === 0 || texts.length > urlsMax || texts.some(({ length }) => length > urlLengthMax))
-      return undefined
     const addresses = texts.map((text) => parseAddress(text, 'peerURLs'))
     if (addresses.some(({ explicit, port }) => !explicit || port === 0)) return undefined
     return [...new Set(addresses.map(({ url }) => url))]

@@ -9,16 +9,21 @@ import {
 import { membersOf, type EngineStatus, type Membership, type NodeId } from 'synod/internal/core'
 
 interface PeerArrivals {
+  /** The failure detector's history of intervals. */
   arrivals: Arrivals
   /** When an interval was last recorded. */
   sampled: number
+  /** When the last frame arrived. */
   last: number
 }
 
 /** An interval longer than this many heartbeats was an outage, and says nothing about the usual intervals. */
 const outageHeartbeats = 10
 
-/** Computes each peer's φ suspicion level, assuming a normal distribution. It is only reported, never acted on. */
+/**
+ * Computes each peer's φ suspicion level from the arrival times of its frames, assuming a normal distribution. The
+ * longer a peer is silent compared with its usual intervals, the higher its φ. It is only reported, never acted on.
+ */
 export class PeerWatch {
   private readonly options: ArrivalOptions
   private readonly clock: () => number
@@ -38,18 +43,24 @@ export class PeerWatch {
    */
   heard(from: NodeId): void {
     const now = this.clock()
-    const heard = this.peers.get(from)
-    if (heard === undefined) {
+    const peer = this.peers.get(from)
+    if (peer === undefined) {
       this.peers.set(from, { arrivals: noArrivals(now, this.options), sampled: now, last: now })
       return
     }
-    heard.last = now
+
+    peer.last = now
+
     const { expected } = this.options
-    const interval = now - heard.sampled
+    const interval = now - peer.sampled
     if (interval < expected / 2) return
-    const since = later(heard.arrivals, now - Math.min(interval, outageHeartbeats * expected) - heard.arrivals.last)
-    heard.arrivals = arrived(since, now, false, this.options)
-    heard.sampled = now
+
+    // Shift the history in time, so that the detector sees an interval of at most `outageHeartbeats`.
+    const cappedInterval = Math.min(interval, outageHeartbeats * expected)
+    const shifted = later(peer.arrivals, now - cappedInterval - peer.arrivals.last)
+    peer.arrivals = arrived(shifted, now, false, this.options)
+
+    peer.sampled = now
   }
 
   /** Forgets the peers that are not in this membership. */
@@ -69,15 +80,18 @@ export class PeerWatch {
     self: NodeId,
   ): { readonly id: NodeId; readonly phi: number }[] {
     const { leading, leader, membership } = status
-    const senders = leading ? membersOf(membership) : leader === undefined ? [] : [leader]
+    let senders: readonly NodeId[] = []
+    if (leading) senders = membersOf(membership)
+    else if (leader !== undefined) senders = [leader]
+
     const now = this.clock()
-    return senders
-      .filter((id) => id !== self)
-      .map((id) => {
-        const heard = this.peers.get(id)
-        if (heard === undefined) return { id, phi: phi(noArrivals(this.began, this.options), now, 'normal') }
-        const { arrivals, last } = heard
-        return { id, phi: phi(later(arrivals, last - arrivals.last), now, 'normal') }
-      })
+    return senders.filter((id) => id !== self).map((id) => ({ id, phi: phi(this.arrivalsOf(id), now, 'normal') }))
+  }
+
+  /** The peer's history, shifted to end at its last frame, whose interval may not have been recorded. */
+  private arrivalsOf(id: NodeId): Arrivals {
+    const peer = this.peers.get(id)
+    if (peer === undefined) return noArrivals(this.began, this.options)
+    return later(peer.arrivals, peer.last - peer.arrivals.last)
   }
 }

@@ -3,6 +3,9 @@ import { levels } from 'synod/internal/store'
 import { levelSupport } from '../../base/level-support.ts'
 import type { OpenedMember } from '../opened-member.ts'
 
+// When the cluster level may be raised. The level says which operations the members may put in the log, and each member
+// publishes the highest level that it supports.
+
 /** The other members that have not published support for a level: they run an earlier release, or have never started. */
 export function membersLacking(
   { identity, replica }: Pick<OpenedMember, 'identity' | 'replica'>,

@@ -1,7 +1,12 @@
 import type { Index, Membership } from 'synod/internal/core'
 import { admitsRaise } from '../../base/level-support.ts'
 
-/** Keeps the membership of each decided entry until it is applied, because the engine may discard the entry earlier. */
+/**
+ * Tells the store whether an entry that raises the cluster level may take effect. That depends on the levels that the
+ * members support in the membership at the entry's index.
+ *
+ * It keeps the membership of each decided entry until it is applied, because the engine may discard the entry earlier.
+ */
 export class RaiseFilter {
   private readonly memberships = new Map<Index, Membership | undefined>()
 

@@ -19,24 +19,30 @@ export class Readiness {
   }
 
   start(): void {
-    this.timer = startInterval(() => this.look(), pollMs)
+    this.timer = startInterval(() => this.poll(), pollMs)
   }
 
   stop(): void {
     clearInterval(this.timer)
   }
 
-  private look(): void {
+  private poll(): void {
     const { member, leader } = this.etcd
-    const self = BigInt(`0x${member.identity.self}`)
-    if (!leader.isServing || !member.members().some(({ id, clientUrls }) => id === self && clientUrls.length > 0))
-      return
+    if (!leader.isServing || !this.hasPublishedClientUrls()) return
     this.resolvers.resolve()
+
     if (member.machine.hasCaughtUp) return this.stop()
     if (this.isReading) return
+
     this.isReading = true
     // A failed read is repeated at the next poll.
     const ended = (): void => void (this.isReading = false)
     member.read(ended, ended)
+  }
+
+  private hasPublishedClientUrls(): boolean {
+    const { member } = this.etcd
+    const self = BigInt(`0x${member.identity.self}`)
+    return member.members().some(({ id, clientUrls }) => id === self && clientUrls.length > 0)
   }
 }

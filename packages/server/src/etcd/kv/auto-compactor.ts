@@ -4,47 +4,49 @@ import type { AutoCompaction } from '../../config/auto-compaction.ts'
 import type { LocalMember } from '../local-member.ts'
 
 const minute = 60_000
-/**
- * The leader compacts once per period, and at least hourly. Ten times per round, each member records the newest
- * revision, and the leader retries a failed compaction.
- */
+/** A round is the time between two periodic compactions. It equals the retention period, but is at most this long. */
 const longestRound = 60 * minute
-const looksPerRound = 10
+/** At each check, every member records the newest revision, and the leader retries a failed compaction. */
+const checksPerRound = 10
+/** The time between two checks in revision mode. */
 const revisionModeMs = 5 * minute
 
 /**
  * Compacts the store at the same times as etcd (`--auto-compaction-retention`). Only the leader compacts. The other
  * members record revisions too, so that a new leader goes on at once instead of waiting for a whole period.
+ *
+ * In periodic mode, it keeps the history of a period of time. In revision mode, it keeps a number of revisions.
  */
 export class AutoCompactor {
   private readonly member: LocalMember
-  private readonly kept: AutoCompaction | undefined
+  private readonly retention: AutoCompaction | undefined
   /** The time between two checks. */
   private readonly intervalMs: number = revisionModeMs
   /** The number of checks that span at least one period. */
-  private readonly looksPerPeriod: number = 0
+  private readonly checksPerPeriod: number = 0
   private timer: NodeJS.Timeout | undefined
   private log: Logger | undefined
   /** The newest revision at each check in the last period, oldest first. */
-  private readonly seen: number[] = []
-  /** The number of checks since the last compaction. */
-  private looks = 0
+  private readonly revisions: number[] = []
+  private checksSinceCompaction = 0
   private proposing = false
 
-  constructor(member: LocalMember, kept: AutoCompaction | undefined) {
+  constructor(member: LocalMember, retention: AutoCompaction | undefined) {
     this.member = member
-    this.kept = kept
-    if (this.kept?.mode !== 'periodic') return
-    const { periodMs } = this.kept
+    this.retention = retention
+
+    if (this.retention?.mode !== 'periodic') return
+    const { periodMs } = this.retention
     const round = Math.min(periodMs, longestRound)
-    this.intervalMs = round / looksPerRound
-    this.looksPerPeriod = Math.ceil((periodMs * looksPerRound) / round)
+    this.intervalMs = round / checksPerRound
+    this.checksPerPeriod = Math.ceil((periodMs * checksPerRound) / round)
   }
 
   start(log: Logger): void {
-    if (this.kept === undefined) return
+    if (this.retention === undefined) return
+
     this.log = log
-    this.seen.push(this.member.store.revision)
+    this.revisions.push(this.member.store.revision)
     this.timer = setInterval(() => this.tick(), this.intervalMs)
     this.timer.unref()
   }
@@ -54,33 +56,40 @@ export class AutoCompactor {
   }
 
   tick(): void {
-    this.looks++
-    const revision = this.due()
+    this.checksSinceCompaction++
+
+    const revision = this.dueRevision()
     if (revision !== undefined && this.member.replica.status.leading && !this.proposing) this.compact(revision)
-    this.seen.push(this.member.store.revision)
-    if (this.seen.length > this.looksPerPeriod) this.seen.shift()
+
+    this.revisions.push(this.member.store.revision)
+    if (this.revisions.length > this.checksPerPeriod) this.revisions.shift()
   }
 
   /** The revision to compact up to now, or undefined if no compaction is due. */
-  private due(): number | undefined {
-    const { kept, seen, looks, looksPerPeriod } = this
-    if (kept?.mode === 'revision') return this.member.store.revision - kept.revisions
-    return looks < looksPerRound || seen.length < looksPerPeriod ? undefined : seen[0]
+  private dueRevision(): number | undefined {
+    const { retention, revisions, checksPerPeriod } = this
+    if (retention?.mode === 'revision') return this.member.store.revision - retention.revisions
+
+    const isTooEarly = this.checksSinceCompaction < checksPerRound || revisions.length < checksPerPeriod
+    return isTooEarly ? undefined : revisions[0]
   }
 
   private compact(revision: number): void {
     // An empty store has revision 1, and nothing to compact.
     if (revision <= Math.max(1, this.member.store.compacted)) {
-      this.looks = 0
+      this.checksSinceCompaction = 0
       return
     }
+
     this.proposing = true
     const done = (failure?: string): void => {
       this.proposing = false
       if (failure !== undefined) return this.log?.warn(`could not compact up to revision ${revision}: ${failure}`)
-      this.looks = 0
+
+      this.checksSinceCompaction = 0
       this.log?.info(`compacted up to revision ${revision} (--auto-compaction-retention)`)
     }
+
     const context: StoreContext = {
       // A client may have compacted further meanwhile.
       applied: (result: OperationResult) =>

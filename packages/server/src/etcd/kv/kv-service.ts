@@ -36,13 +36,17 @@ import { encodedBytes, expectedResponseBytes } from './response-size.ts'
 
 type Parts = Needs<'config' | 'member' | 'responses' | 'access' | 'space' | 'deletions'>
 
-// etcdserverpb.KV. Requests are validated here, before they are proposed, because every member must be able to apply
-// whatever is committed.
+// The handlers of etcdserverpb.KV. Requests are validated here, before they are proposed, because every member must be
+// able to apply whatever is committed.
+//
+// Before a response with key-value pairs is built, the handler reserves memory for it from the transport. If too many
+// responses are unread, the request waits and is then handled again from the start.
 
 export function put(etcd: Parts, call: Unary, message: Uint8Array): void {
   const request = readPut(new RequestReader(message))
   const refused = checkPut(request) ?? tooLarge(etcd, message) ?? refuseSpace(etcd, call, request)
   if (refused !== undefined) return refuse(call, refused)
+
   if (request.prevKv && !reserveForWrite(etcd, call, message, request, put)) return
   propose(etcd, call, request)
 }
@@ -51,22 +55,31 @@ export function deleteRange(etcd: Parts, call: Unary, message: Uint8Array): void
   const request = readDeleteRange(new RequestReader(message))
   const refused = checkDeleteRange(request) ?? tooLarge(etcd, message)
   if (refused !== undefined) return refuse(call, refused)
+
   if (!reserveForWrite(etcd, call, message, request, deleteRange)) return
-  etcd.access.submitFor(call, request, new ReadingWrite(etcd, call, etcd.deletions.watch(call, request, message)))
+
+  const onResult = etcd.deletions.watch(call, request, message)
+  etcd.access.submitFor(call, request, new ReadingWrite(etcd, call, onResult))
 }
 
 export function txn(etcd: Parts, call: Unary, message: Uint8Array): void {
   const request = decodeTxn(etcd.config, message)
   const refused = checkTxn(request, etcd.member.store.compacted, etcd.config.maxTxnOps)
   if (refused !== undefined) return refuse(call, refused)
-  const tooMany = checkComparisons(request, etcd.member.store.tree)
+
+  const tooManyComparisons = checkComparisons(request, etcd.member.store.tree)
   // Do not reveal the number of keys to a client that may not read them.
-  if (tooMany !== undefined) return refuse(call, etcd.access.forbidden(call, request) ?? tooMany)
+  if (tooManyComparisons !== undefined) return refuse(call, etcd.access.forbidden(call, request) ?? tooManyComparisons)
+
   if (isReadOnly(request)) return readOnlyTxn(etcd, call, message, request)
-  const tooMuch = tooLarge(etcd, message) ?? refuseSpace(etcd, call, request)
-  if (tooMuch !== undefined) return refuse(call, tooMuch)
+
+  const refusedWrite = tooLarge(etcd, message) ?? refuseSpace(etcd, call, request)
+  if (refusedWrite !== undefined) return refuse(call, refusedWrite)
+
   if (!reserveForWrite(etcd, call, message, request, txn)) return
-  etcd.access.submitFor(call, request, new ReadingWrite(etcd, call, etcd.deletions.watch(call, request, message)))
+
+  const onResult = etcd.deletions.watch(call, request, message)
+  etcd.access.submitFor(call, request, new ReadingWrite(etcd, call, onResult))
 }
 
 export function compact(etcd: Parts, call: Unary, message: Uint8Array): void {
@@ -78,6 +91,7 @@ export function range(etcd: Parts, call: Unary, message: Uint8Array): void {
   const request = readRange(new RequestReader(message))
   const refused = checkRange(request)
   if (refused !== undefined) return refuse(call, refused)
+
   // The message is only valid during the call, and the request may have to wait.
   const kept = { ...request, key: request.key.slice(), rangeEnd: request.rangeEnd.slice() }
   readForRange(etcd.member, call, request, () => answerRange(etcd, call, kept))
@@ -86,12 +100,19 @@ export function range(etcd: Parts, call: Unary, message: Uint8Array): void {
 function answerRange(etcd: Parts, call: Unary, request: RangeRequest): void {
   const forbidden = etcd.access.forbidden(call, request)
   if (forbidden !== undefined) return refuse(call, forbidden)
+
   const retry = (): void => answerRange(etcd, call, request)
-  if (request.rangeEnd.length > 0)
-    return new LongResponse(etcd, call, (bytes) => reserve(etcd, call, bytes, retry)).read(request)
+  const isSingleKey = request.rangeEnd.length === 0
+  if (!isSingleKey) {
+    const response = new LongResponse(etcd, call, (bytes) => reserve(etcd, call, bytes, retry))
+    return response.read(request)
+  }
+
   const result = etcd.member.store.range(request)
   if (result.type === 'error') return refuse(call, result)
+
   if (!reserve(etcd, call, encodedBytes(result.kvs), retry)) return
+
   if (isLarge(result)) return new LongResponse(etcd, call).send(result, 'read')
   writeRangeResult(etcd.responses.begin(), result)
   call.respond(etcd.responses.finish(result.revision))
@@ -99,30 +120,35 @@ function answerRange(etcd: Parts, call: Unary, request: RangeRequest): void {
 
 /** A read-only transaction needs no log entry: a linearizable read is enough. */
 function readOnlyTxn(etcd: Parts, call: Unary, message: Uint8Array, request: TxnRequest): void {
-  const asks = request.success.length + request.failure.length
+  const hasOperations = request.success.length + request.failure.length > 0
   const kept = decodeTxn(etcd.config, message.slice())
   const run = (): void => answerTxn(etcd, call, kept)
+
   // A transaction with only comparisons has no `serializable` field, so it is always linearizable.
-  if (asks > 0 && isSerializable(request)) readSerializable(etcd.member, call, askedRevisionOf(request), run)
+  if (hasOperations && isSerializable(request)) readSerializable(etcd.member, call, requestedRevisionOf(request), run)
   else readLinearizable(etcd.member, call, run)
 }
 
 function answerTxn(etcd: Parts, call: Unary, request: TxnRequest): void {
   const forbidden = etcd.access.forbidden(call, request)
   if (forbidden !== undefined) return refuse(call, forbidden)
+
   const { store } = etcd.member
-  if (!reserve(etcd, call, expectedResponseBytes(store, request), () => answerTxn(etcd, call, request))) return
+  const retry = (): void => answerTxn(etcd, call, request)
+  if (!reserve(etcd, call, expectedResponseBytes(store, request), retry)) return
+
   new LongResponse(etcd, call).read(request)
 }
 
 /**
- * Returns false if the response has to wait until clients have read earlier ones; `retry` is called then. A read that is
- * evaluated later is still linearizable.
+ * Reserves memory for a response. Returns false if the response has to wait until clients have read earlier ones;
+ * `retry` is called then. A read that is evaluated later is still linearizable.
  */
 function reserve(etcd: Parts, call: Unary, bytes: number, retry: () => void): boolean {
   const granted = (): void => {
     if (!call.cancelled) answerNow(call, retry)
   }
+
   return call.reserve?.(Math.min(bytes, etcd.responses.out.bytesMax), granted) ?? true
 }
 
@@ -132,10 +158,12 @@ function reserveForWrite(
   call: Unary,
   message: Uint8Array,
   request: RequestOp,
-  again: typeof put,
+  handler: typeof put,
 ): boolean {
   const bytes = expectedResponseBytes(etcd.member.store, request)
-  if (reserve(etcd, call, bytes, () => again(etcd, call, kept))) return true
+  if (reserve(etcd, call, bytes, () => handler(etcd, call, kept))) return true
+
+  // The retry above runs later, with this copy. Copying only now keeps it off the common path.
   const kept = message.slice()
   return false
 }
@@ -145,16 +173,19 @@ function tooLarge(etcd: Parts, message: Uint8Array): Status | undefined {
 }
 
 /** The newest revision that the reads of a transaction ask for by number, or 0 if they all read the current state. */
-function askedRevisionOf(request: TxnRequest): number {
-  return [...request.success, ...request.failure].reduce((newest, op) => {
-    if (op?.type === 'range') return Math.max(newest, op.revision)
-    return op?.type === 'txn' ? Math.max(newest, askedRevisionOf(op)) : newest
-  }, 0)
+function requestedRevisionOf(request: TxnRequest): number {
+  let newest = 0
+  for (const operation of [...request.success, ...request.failure]) {
+    if (operation?.type === 'range') newest = Math.max(newest, operation.revision)
+    else if (operation?.type === 'txn') newest = Math.max(newest, requestedRevisionOf(operation))
+  }
+  return newest
 }
 
 /** A transaction or deletion that may return many pairs. They are read after it has been applied, in steps. */
 export class ReadingWrite extends WriteCall implements LateReader {
   private readonly etcd: Needs<'member' | 'responses'>
+  /** Created only if the response needs it. */
   private long: LongResponse | undefined = undefined
 
   constructor(etcd: Needs<'member' | 'responses'>, call: Unary, onResult?: (result: OperationResult) => void) {
@@ -177,6 +208,7 @@ export class ReadingWrite extends WriteCall implements LateReader {
   }
 
   private get response(): LongResponse {
-    return (this.long ??= new LongResponse(this.etcd, this.call))
+    this.long ??= new LongResponse(this.etcd, this.call)
+    return this.long
   }
 }

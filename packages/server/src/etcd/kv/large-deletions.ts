@@ -1,6 +1,7 @@
 import type { Unary } from 'synod/internal/grpc'
 import type { OperationResult, RequestOp, ResponseOp } from 'synod/internal/store'
 
+/** A deletion of at least this many keys is reported. */
 const manyKeys = 100
 
 export interface LargeDeletion {
@@ -20,18 +21,21 @@ export class LargeDeletions {
   /** Returns a function to call with the request's result, or undefined if the request cannot delete many keys. */
   watch(call: Unary, operation: RequestOp, message: Uint8Array): ((result: OperationResult) => void) | undefined {
     if (deletedAtMost(operation) < manyKeys) return undefined
+
     const request = Buffer.from(message)
     return (result) => {
       if (result.type !== 'deleteRange' && result.type !== 'txn') return
+
       const deleted = deletedBy(result)
       const succeeded = result.type !== 'txn' || result.succeeded
       if (deleted >= manyKeys) this.listener?.({ call, request, succeeded, deleted, revision: result.revision })
     }
   }
 
-  /** The same for a revocation. Its result has no count, so `deleted` is the lease's number of keys now. */
+  /** Like `watch`, for a lease revocation. Its result has no count, so `deleted` is the lease's number of keys now. */
   watchRevocation(call: Unary, deleted: number, message: Uint8Array): ((result: OperationResult) => void) | undefined {
     if (deleted < manyKeys) return undefined
+
     const request = Buffer.from(message)
     return (result) => {
       if (result.type !== 'leaseRevoke') return
@@ -43,6 +47,7 @@ export class LargeDeletions {
 function deletedAtMost(operation: RequestOp | undefined): number {
   if (operation?.type === 'deleteRange') return operation.rangeEnd.length > 0 ? Infinity : 1
   if (operation?.type !== 'txn') return 0
+
   let count = 0
   for (const inner of operation.success) count += deletedAtMost(inner)
   for (const inner of operation.failure) count += deletedAtMost(inner)

@@ -11,13 +11,19 @@ import { encodedBytes, measuredPairsMax } from './response-size.ts'
 
 type Parts = Needs<'member' | 'responses'>
 
-/** The field of etcd's `ResponseOp` for each kind of result, and the field of the result that has its pairs. */
+/** The protobuf field number of each kind of result in etcd's `ResponseOp`. */
 const opFields = { range: 1, put: 2, deleteRange: 3, txn: 4 } as const
+/** The field number of the key-value pairs in each kind of result. */
 const pairFields = { range: 2, put: 2, deleteRange: 3 } as const
+/** The field numbers of `TxnResponse`. */
+const txnFields = { succeeded: 2, responses: 3 } as const
 
 /**
- * A response that may have many pairs or large values. It is read and encoded in steps, and shows the store as it was
- * when the request ran. The first step runs at once, and completes most responses.
+ * A KV response that may have many key-value pairs or large values. It is read and encoded in steps, and shows the
+ * store as it was when the request ran. The first step runs at once, and completes most responses.
+ *
+ * The generators below yield between steps, when `pace` says that a step has done enough work. The store may return a
+ * result without its pairs, and hand them to `readLater` instead. They are read when their turn comes to be encoded.
  */
 export class LongResponse implements LateReader {
   private readonly etcd: Parts
@@ -26,7 +32,7 @@ export class LongResponse implements LateReader {
   private readonly unread = new Map<ResponseOp, UnreadPairs>()
   private readonly pace = new Pace()
   private readonly parts: ResponseParts
-  private asked: 'read' | 'write' = 'read'
+  private kind: 'read' | 'write' = 'read'
 
   /** `reserve` is called before pairs are encoded. If it returns false, the response is dropped. */
   constructor(etcd: Parts, call: Unary, reserve: (bytes: number) => boolean = () => true) {
@@ -42,60 +48,73 @@ export class LongResponse implements LateReader {
 
   /** Evaluates a request that changes nothing, and responds. */
   read(request: RangeRequest | TxnRequest): void {
-    answerInSteps(this.etcd, this.call, this.reading(request))
+    answerInSteps(this.etcd, this.call, this.readSteps(request))
   }
 
   /** Responds with the result of an operation that has just run. */
-  send(result: ResponseOp, asked: 'read' | 'write'): void {
-    this.asked = asked
-    answerInSteps(this.etcd, this.call, this.sending(result), asked)
+  send(result: ResponseOp, kind: 'read' | 'write'): void {
+    this.kind = kind
+    answerInSteps(this.etcd, this.call, this.sendSteps(result), kind)
   }
 
-  private *reading(request: RangeRequest | TxnRequest): Steps<void> {
+  private *readSteps(request: RangeRequest | TxnRequest): Steps<void> {
     const { member, responses } = this.etcd
     const result = yield* member.store.readInSteps(request, responses.pairsMax, this, this.pace)
     if (result.type === 'error') refuse(this.call, result)
-    else yield* this.sending(result)
+    else yield* this.sendSteps(result)
   }
 
-  private *sending(result: ResponseOp): Steps<void> {
+  private *sendSteps(result: ResponseOp): Steps<void> {
     const { parts, call } = this
     parts.add(() => this.etcd.responses.writeHeader(result.revision))
-    if (yield* this.addFields(result)) parts.respond(call)
+    const isComplete = yield* this.addFields(result)
+    if (isComplete) parts.respond(call)
   }
 
   /** Adds all fields of a result except its header. Like the methods below, returns false to drop the response. */
   private *addFields(result: ResponseOp): Steps<boolean> {
     const { parts } = this
     if (result.type === 'txn') return yield* this.addTxn(result)
+
     if (result.type === 'deleteRange')
       parts.add((out) => writeDeleteRangeResult(out, { deleted: result.deleted, prevKvs: [] }))
+
     const unread = this.unread.get(result)
     const field = pairFields[result.type]
     if (unread === undefined) yield* parts.addPairs(field, pairsIn(result), this.pace)
     const totals = unread === undefined ? result : yield* this.addUnread(field, unread)
     if (totals === undefined) return false
+
+    // A range ends with `more` and `count`.
     if (result.type === 'range' && 'more' in totals) parts.add((out) => writeRangeResult(out, { ...totals, kvs: [] }))
     return true
   }
 
+  /**
+   * Reads and adds the pairs that the store left for later. Returns their totals, or undefined to drop the response.
+   */
   private *addUnread(field: number, unread: UnreadPairs): Steps<Pick<RangeResult, 'count' | 'more'> | undefined> {
     const kvs: KeyValue[] = []
     const steps = unread.read(kvs, this.pace)
     for (;;) {
       const step = steps.next()
       const totals = step.done === true ? step.value : undefined
-      if (totals !== undefined && 'type' in totals) {
-        if (this.asked === 'read') refuse(this.call, totals)
+
+      const hasFailed = totals !== undefined && 'type' in totals
+      if (hasFailed) {
+        if (this.kind === 'read') refuse(this.call, totals)
         else leaveOpen(this.call, errors.appliedWithoutAnswer)
         return undefined
       }
-      // Few pairs are kept until the last is found, so that no more than their size has to be reserved.
+
+      // A few pairs are held back until the last is found, so that no more than their size has to be reserved.
       const isMany = unread.found > measuredPairsMax
       if (isMany || totals !== undefined) {
-        if (!this.reserve(isMany ? Infinity : encodedBytes(kvs))) return undefined
+        const bytes = isMany ? Infinity : encodedBytes(kvs)
+        if (!this.reserve(bytes)) return undefined
         yield* this.parts.addPairs(field, kvs.splice(0), this.pace)
       }
+
       if (totals !== undefined) return totals
       yield
     }
@@ -104,13 +123,19 @@ export class LongResponse implements LateReader {
   /** Produces the same bytes as `writeTxnResult`. */
   private *addTxn({ succeeded, responses }: TxnResult): Steps<boolean> {
     const { parts } = this
-    parts.add((out) => out.flag(2, succeeded))
+    parts.add((out) => out.flag(txnFields.succeeded, succeeded))
+
     for (const response of responses) {
-      const [op, fields] = [parts.begin(), parts.begin()]
+      // Each response is nested twice: a `ResponseOp` wraps the result.
+      const opStart = parts.begin()
+      const resultStart = parts.begin()
+
       parts.add((out) => writeRevisionHeader(out, response.type === 'txn' ? 0 : response.revision))
-      if (!(yield* this.addFields(response))) return false
-      parts.end(opFields[response.type], fields)
-      parts.end(3, op)
+      const isComplete = yield* this.addFields(response)
+      if (!isComplete) return false
+
+      parts.end(opFields[response.type], resultStart)
+      parts.end(txnFields.responses, opStart)
     }
     return true
   }

@@ -10,13 +10,22 @@ export const sharedValueBytes: number = 16 * 1024
 /** A part ends with the pair that brings it to this size. */
 const bytesPerPart = 256 * 1024
 
+/** The protobuf field numbers in a `KeyValue`. */
+const valueField = 5
+const leaseField = 6
+
 /** Where a nested message begins. */
 interface Mark {
   readonly index: number
   readonly bytes: number
 }
 
-/** A protobuf message as a list of byte arrays, written from its first field to its last. Throws `TooLong`. */
+/**
+ * A protobuf message as a list of byte arrays, written from its first field to its last. Long responses are built this
+ * way, over several ticks, and can include the store's values without copying them. Throws `TooLong`.
+ *
+ * Within one part, `ProtoWriter` writes backwards: a `write` callback must write its last field first.
+ */
 export class ResponseParts {
   private readonly list: Uint8Array[] = []
   private bytes = 0
@@ -28,7 +37,7 @@ export class ResponseParts {
   }
 
   add(write: (out: ProtoWriter) => void): void {
-    const part = this.encoded(write)
+    const part = this.encode(write)
     if (part.length > 0) this.list.push(part)
   }
 
@@ -41,24 +50,32 @@ export class ResponseParts {
 
   /** Starts a nested message. Add its fields, then pass the result to `end`. */
   begin(): Mark {
-    return { index: this.list.push(noBytes) - 1, bytes: this.bytes }
+    // An empty part holds the place of the tag and length.
+    this.list.push(noBytes)
+    return { index: this.list.length - 1, bytes: this.bytes }
   }
 
   end(field: number, mark: Mark): void {
     const length = this.bytes - mark.bytes
     // The writer takes the message to have begun `length` bytes ago, and writes only its tag and length.
-    this.list[mark.index] = this.encoded((out) => out.end(field, -length))
+    this.list[mark.index] = this.encode((out) => out.end(field, -length))
   }
 
+  /**
+   * Adds pairs as a repeated field. Small ones are copied into a common part, and a large value becomes its own part.
+   */
   *addPairs(field: number, kvs: readonly KeyValue[], pace: Pace): Steps<void> {
     let copied: KeyValue[] = []
     let bytes = 0
     const flush = (): void => {
-      this.add((out) => copied.toReversed().forEach((kv) => writeKeyValue(out, field, kv)))
+      this.add((out) => {
+        for (const kv of copied.toReversed()) writeKeyValue(out, field, kv)
+      })
       pace.spend(bytes * costs.byteCopied)
       copied = []
       bytes = 0
     }
+
     for (const kv of kvs) {
       if (kv.value.length >= sharedValueBytes) {
         flush()
@@ -70,28 +87,33 @@ export class ResponseParts {
         if (bytes < bytesPerPart) continue
         flush()
       }
+
       if (pace.endsStep()) yield
     }
+
     flush()
   }
 
+  /**
+   * Adds a pair in three parts: the fields before the value with the value's tag and length, the value, and the lease.
+   */
   private addShared(field: number, kv: KeyValue): void {
     const pair = this.begin()
     this.add((out) => {
-      out.end(5, -kv.value.length)
+      out.end(valueField, -kv.value.length)
       writeKeyValueFields(out, { ...kv, value: noBytes, lease: 0n })
     })
-    this.list.push(this.counted(kv.value))
-    this.add((out) => out.bigint(6, kv.lease))
+    this.list.push(this.countBytes(kv.value))
+    this.add((out) => out.bigint(leaseField, kv.lease))
     this.end(field, pair)
   }
 
-  private encoded(write: (out: ProtoWriter) => void): Uint8Array {
+  private encode(write: (out: ProtoWriter) => void): Uint8Array {
     write(this.out.reset())
-    return this.counted(this.out.finish()).slice()
+    return this.countBytes(this.out.finish()).slice()
   }
 
-  private counted(part: Uint8Array): Uint8Array {
+  private countBytes(part: Uint8Array): Uint8Array {
     this.bytes += part.length
     if (this.bytes > this.out.bytesMax) throw new TooLong(this.bytes, this.out.bytesMax)
     return part

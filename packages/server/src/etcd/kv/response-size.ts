@@ -1,6 +1,8 @@
 import { rangeOf } from 'synod/internal/store'
 import type { KeyValue, RangeRequest, RequestOp, Store } from 'synod/internal/store'
 
+// Estimates the size of KV responses, so that a handler can reserve memory before it builds one.
+
 /** The size of a response with more pairs than this is not measured before it is built. */
 export const measuredPairsMax = 1000
 
@@ -26,8 +28,9 @@ export function expectedResponseBytes(store: Store, request: RequestOp): number 
   let pairs = 0
   let bytes = 0
   for (const range of returnedRanges(request)) {
-    pairs += pairsOf(store, range)
+    pairs += pairsAtMost(store, range)
     if (pairs > measuredPairsMax) return Infinity
+
     const { key, rangeEnd, limit, revision, keysOnly } = range
     const found = store.range(rangeOf(key, { rangeEnd, limit, revision, keysOnly }))
     if (found.type === 'range') bytes += encodedBytes(found.kvs)
@@ -36,12 +39,15 @@ export function expectedResponseBytes(store: Store, request: RequestOp): number 
 }
 
 /** An upper bound on the number of pairs that a range returns. */
-function pairsOf(store: Store, { key, rangeEnd, limit, revision, countOnly }: RangeRequest): number {
+function pairsAtMost(store: Store, { key, rangeEnd, limit, revision, countOnly }: RangeRequest): number {
   if (countOnly) return 0
   if (rangeEnd.length === 0) return 1
+
   // Counting at an old revision reads all changes since.
-  if (revision > 0 && store.log.end - store.log.endOf(revision) > 16 * measuredPairsMax) return Infinity
+  const isFarBack = revision > 0 && store.log.end - store.log.endOf(revision) > 16 * measuredPairsMax
+  if (isFarBack) return Infinity
   if (limit > 0 && limit <= measuredPairsMax) return limit
+
   const counted = store.range(rangeOf(key, { rangeEnd, revision, countOnly: true }))
   return counted.type === 'range' ? counted.count : 0
 }
@@ -51,6 +57,8 @@ function returnedRanges(request: RequestOp): RangeRequest[] {
   if (request === undefined) return []
   if (request.type === 'txn') return [...request.success, ...request.failure].flatMap(returnedRanges)
   if (request.type === 'range') return request.countOnly ? [] : [request]
+
+  // A put or a deletion returns the previous pairs, if the request asks for them.
   if (!request.prevKv) return []
   return [request.type === 'put' ? rangeOf(request.key) : rangeOf(request.key, { rangeEnd: request.rangeEnd })]
 }

@@ -17,17 +17,20 @@ const waitingMax = 1000
  * One Lease/LeaseKeepAlive stream. Each request names a lease, and gets a response, in order, with the lease's TTL, or
  * 0 if the lease is gone.
  *
- * Requests that arrive during a round share the next one: one linearizable read, after which the leader renews them
- * all. Without that read, a deposed leader could promise time that its successor does not honor. A follower that forms a
- * quorum with the leader needs no read, because its query confirms the leader.
+ * Requests are handled in rounds, and those that arrive during a round share the next one. A round is one linearizable
+ * read, after which the leader renews all its leases. Without that read, a deposed leader could promise time that its
+ * successor does not honor. A follower that forms a quorum with the leader needs no read, because its query confirms
+ * the leader.
  */
 export class KeepAlive implements StreamHandler, StoreContext {
   private readonly etcd: Parts
   private readonly call: Streaming
+  /** The lease IDs for the next round. */
   private waiting: bigint[] = []
   /** The leases of the round in flight. */
   private round: readonly bigint[] = []
-  private questions: readonly (() => void)[] = []
+  /** The functions that cancel this round's queries to the leader. */
+  private queryCancelers: readonly (() => void)[] = []
   /** The client has closed its side of the stream. */
   private isEnding = false
   /** The client is not reading its responses. */
@@ -41,59 +44,68 @@ export class KeepAlive implements StreamHandler, StoreContext {
   message(message: Uint8Array): void {
     this.waiting.push(readLeaseId(new RequestReader(message)))
     if (this.waiting.length >= waitingMax) this.call.pause()
+
     // Let the other requests from this socket read join the round, so that their responses go out in one write.
-    if (this.waiting.length === 1) queueMicrotask(() => this.next())
+    if (this.waiting.length === 1) queueMicrotask(() => this.startRound())
   }
 
   halfClosed(): void {
     this.isEnding = true
-    this.next()
+    this.startRound()
   }
 
   writable(): void {
     this.isCongested = false
-    this.next()
+    this.startRound()
   }
 
   cancelled(): void {
-    for (const giveUp of this.questions) giveUp()
+    for (const cancel of this.queryCancelers) cancel()
   }
 
-  private next(): void {
+  private startRound(): void {
     if (this.round.length > 0 || this.isCongested) return
+
     this.round = this.waiting
     this.waiting = []
     this.call.resume()
+
     if (this.round.length > 0) this.renew()
     else if (this.isEnding) this.call.end()
   }
 
   private renew(): void {
     const { member, lessor } = this.etcd
-    const done = (answers: readonly number[] | undefined): void => {
+    const done = (ttls: readonly number[] | undefined): void => {
       if (this.call.isOver) return
-      if (answers === undefined) member.replica.read(this)
-      else this.answer(answers)
+      if (ttls === undefined) member.replica.read(this)
+      else this.finishRound(ttls)
     }
+
     const isSent = leaderHas(member, features.leaseQueries) && lessor.renewWithoutRead(this.round, done)
+    // After the read, the replica calls `readable` or `failed`.
     if (!isSent) this.etcd.member.replica.read(this)
   }
 
   /** Called when the store is up to date and the leader is confirmed. */
   readable(): void {
     if (this.call.isOver) return
+
     const refused = this.etcd.member.store.users.enabled ? this.cutAtRefusal() : undefined
     if (refused !== undefined) return refuse(this.call, refused)
+
     const { etcd, round } = this
-    const answers = round.map((id) => etcd.lessor.renewHere(id))
-    let missing = answers.filter((seconds) => seconds === undefined).length
-    if (missing === 0) return this.answer(answers)
+    const ttls = round.map((id) => etcd.lessor.renewHere(id))
+    let missing = ttls.filter((seconds) => seconds === undefined).length
+    if (missing === 0) return this.finishRound(ttls)
+
     // Another member tracks the lease's time, or the lease is gone.
-    this.questions = round.flatMap((id, place) => {
-      if (answers[place] !== undefined) return []
+    this.queryCancelers = round.flatMap((id, index) => {
+      if (ttls[index] !== undefined) return []
       return askForTime(etcd, 'leaseRenew', id, (seconds) => {
-        answers[place] = seconds
-        if (--missing === 0) this.answer(answers)
+        ttls[index] = seconds
+        missing--
+        if (missing === 0) this.finishRound(ttls)
       })
     })
   }
@@ -107,26 +119,32 @@ export class KeepAlive implements StreamHandler, StoreContext {
     for (const id of new Set(round)) {
       const refused = etcd.access.refusal(call, (store, caller) => refuseLeaseChange(store, caller, id))
       if (refused === undefined) continue
-      const place = round.indexOf(id)
-      if (place === 0) return refused
-      this.round = round.slice(0, place)
-      this.waiting = [...round.slice(place), ...this.waiting]
+
+      const index = round.indexOf(id)
+      if (index === 0) return refused
+
+      this.round = round.slice(0, index)
+      this.waiting = [...round.slice(index), ...this.waiting]
       break
     }
     return undefined
   }
 
-  private answer(answers: readonly (number | undefined)[]): void {
+  /** Sends a response for each lease of the round. A TTL is undefined if the leader did not respond in time. */
+  private finishRound(ttls: readonly (number | undefined)[]): void {
     const { etcd, call, round } = this
     this.round = []
-    for (const [place, id] of round.entries()) {
-      const seconds = answers[place]
+
+    for (const [index, id] of round.entries()) {
+      const seconds = ttls[index]
       // The leader may still receive the request and renew the lease.
       if (seconds === undefined) return leaveOpen(call, timedOut)
+
       writeKeepAlive(etcd.responses.begin(), id, seconds === lostLease ? 0 : seconds)
       this.isCongested = !call.send(etcd.responses.finish())
     }
-    this.next()
+
+    this.startRound()
   }
 
   applied(): void {

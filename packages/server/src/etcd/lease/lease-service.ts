@@ -18,15 +18,18 @@ type Parts = Needs<'config' | 'member' | 'responses' | 'access' | 'space' | 'les
 /** How many keys or leases one step encodes. */
 const itemsPerStep = 2048
 
-// etcdserverpb.Lease: keys that are deleted when their owner no longer renews them.
+// The handlers of etcdserverpb.Lease, except for the stream in keep-alive.ts. A lease has keys, which are deleted when
+// its owner no longer renews it.
 
 export function grant(etcd: Parts, call: Unary, message: Uint8Array): void {
-  const asked = decode('LeaseGrantRequest', message)
-  const id = asked.id === 0n ? chooseLeaseId() : asked.id
+  const request = decode('LeaseGrantRequest', message)
+  const id = request.id === 0n ? chooseLeaseId() : request.id
+
   // A shorter lease could expire during the election of the leader that would renew it.
   const shortestTtl = Math.ceil((1.5 * etcd.config.electionTimeout) / 1000)
-  const operation = { type: 'leaseGrant', id, ttlSeconds: Math.max(asked.ttl, shortestTtl) } as const
-  const refused = checkLeaseGrant(asked.ttl) ?? etcd.space.refuse(operation)
+  const operation = { type: 'leaseGrant', id, ttlSeconds: Math.max(request.ttl, shortestTtl) } as const
+
+  const refused = checkLeaseGrant(request.ttl) ?? etcd.space.refuse(operation)
   if (refused !== undefined) return refuse(call, refused)
   propose(etcd, call, operation)
 }
@@ -41,7 +44,7 @@ export function revoke(etcd: Parts, call: Unary, message: Uint8Array): void {
 /** Lists the active leases linearizably. */
 export function leases(etcd: Parts, call: Unary, message: Uint8Array): void {
   decode('LeaseLeasesRequest', message)
-  readLinearizable(etcd.member, call, () => answerInSteps(etcd, call, listing(etcd, call)))
+  readLinearizable(etcd.member, call, () => answerInSteps(etcd, call, respondWithLeases(etcd, call)))
 }
 
 /** Returns a lease's remaining time. Only the leader knows it, so other members ask the leader. */
@@ -52,6 +55,7 @@ export function timeToLive(etcd: Parts, call: Unary, message: Uint8Array): void 
     if (seconds === undefined) refuse(call, timedOut)
     else answerInSteps(etcd, call, respondWithTimeToLive(etcd, call, request, seconds))
   }
+
   readLinearizable(etcd.member, call, () => void askForTime(etcd, 'leaseAsk', request.id, answer))
 }
 
@@ -63,34 +67,41 @@ function* respondWithTimeToLive(
 ): Steps<void> {
   const refused = etcd.access.refusal(call, (store, caller) => (keys ? refuseLeaseKeys(store, caller, id) : undefined))
   if (refused !== undefined) return refuse(call, refused)
+
   const { leases: active, table } = etcd.member.store
   const lease = active.get(id)
-  const parts = withHeader(etcd)
+  const parts = beginResponse(etcd)
   parts.add((out) => writeTimeToLive(out, id, seconds, lease?.ttlSeconds ?? 0, []))
+
   const attached = keys && lease !== undefined ? yield* lease.keysInOrder() : new Uint32Array(0)
-  for (let at = 0; at < attached.length; at += itemsPerStep) {
-    if (at > 0) yield
-    const names = Array.from(attached.subarray(at, at + itemsPerStep), (key) => table.view(key))
+  for (let start = 0; start < attached.length; start += itemsPerStep) {
+    if (start > 0) yield
+    const names = Array.from(attached.subarray(start, start + itemsPerStep), (key) => table.view(key))
+    // With the other fields zero, only the keys are written.
     parts.add((out) => writeTimeToLive(out, 0n, 0, 0, names))
   }
+
   parts.respond(call)
 }
 
 /** As in etcd, listing requires permission to read the keys of all leases. */
-function* listing(etcd: Parts, call: Unary): Steps<void> {
-  const parts = withHeader(etcd)
-  const all = yield* etcd.lessor.leasesInSteps()
-  for (let at = 0; at === 0 || at < all.length; at += itemsPerStep) {
-    if (at > 0) yield
-    const ids = all.slice(at, at + itemsPerStep).map(({ id }) => id)
+function* respondWithLeases(etcd: Parts, call: Unary): Steps<void> {
+  const parts = beginResponse(etcd)
+  const active = yield* etcd.lessor.leasesInSteps()
+
+  // Runs at least once, so that the caller is checked even if there are no leases.
+  for (let start = 0; start === 0 || start < active.length; start += itemsPerStep) {
+    if (start > 0) yield
+    const ids = active.slice(start, start + itemsPerStep).map(({ id }) => id)
     const refused = etcd.access.refusal(call, (store, caller) => refuseList(store, caller, ids))
     if (refused !== undefined) return refuse(call, refused)
     parts.add((out) => writeLeases(out, ids))
   }
+
   parts.respond(call)
 }
 
-function withHeader({ responses, member }: Parts): ResponseParts {
+function beginResponse({ responses, member }: Parts): ResponseParts {
   const parts = new ResponseParts(responses.out)
   parts.add(() => responses.writeHeader(member.store.revision))
   return parts
@@ -104,5 +115,6 @@ function refuseList(store: Store, caller: Caller | undefined, ids: readonly bigi
 
 /** Positive, as in etcd, because some clients cannot represent greater IDs. Random, so that members do not collide. */
 export function chooseLeaseId(): bigint {
-  return randomBytes(8).readBigUInt64BE() & 0x7fff_ffff_ffff_ffffn || 1n
+  const id = randomBytes(8).readBigUInt64BE() & 0x7fff_ffff_ffff_ffffn
+  return id === 0n ? 1n : id
 }

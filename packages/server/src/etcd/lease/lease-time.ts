@@ -6,6 +6,7 @@ type Parts = Needs<'config' | 'member' | 'lessor'>
 
 /** The retry interval, since a request may be lost when the leader changes. */
 const askAgainMs = 500
+const timeoutInElections = 7
 
 /**
  * Asks the leader for a lease's remaining time (`leaseAsk`), or to renew it (`leaseRenew`). Calls `answered` once: with
@@ -21,27 +22,34 @@ export function askForTime(
   id: bigint,
   answered: (seconds: number | undefined) => void,
 ): () => void {
-  const until = performance.now() + 7 * etcd.config.electionTimeout
+  const deadline = performance.now() + timeoutInElections * etcd.config.electionTimeout
   let timer: NodeJS.Timeout | undefined
-  const attempts: (() => void)[] = []
+  const cancelers: (() => void)[] = []
+
   const giveUp = (): void => {
     clearTimeout(timer)
-    for (const cancel of attempts) cancel()
+    for (const cancel of cancelers) cancel()
   }
+
   const isLost = (): boolean => etcd.member.store.leases.get(id) === undefined
   const settle = (seconds: number | undefined): void => {
     giveUp()
     answered(isLost() ? lostLease : seconds)
   }
+
   const ask = (): void => {
     const { lessor } = etcd
+    // The local lessor knows the time if this member is the leader.
     const seconds = type === 'leaseRenew' ? lessor.renewHere(id) : lessor.remaining(id)
-    if (isLost() || seconds !== undefined || performance.now() > until) return settle(seconds)
+    if (isLost() || seconds !== undefined || performance.now() > deadline) return settle(seconds)
+
     timer = setTimeout(ask, askAgainMs)
     timer.unref()
+
     const isDirect = leaderHas(etcd.member, features.leaseQueries)
-    attempts.push(isDirect ? lessor.askAfterRead(type, id, settle) : lessor.ask(type, id, settle))
+    cancelers.push(isDirect ? lessor.askAfterRead(type, id, settle) : lessor.ask(type, id, settle))
   }
+
   ask()
   return giveUp
 }

@@ -1,7 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import type { LessorPorts } from 'synod/internal/store'
 
-/** The Node.js implementation of a lessor's ports. Tests may pass their own clock. */
+/**
+ * The clock, timers and random numbers of the lessor, which tracks when leases expire. The lessor is deterministic, and
+ * gets them from here. Tests may pass their own clock.
+ */
 export function lessorPorts(now: () => number = () => performance.now()): LessorPorts {
   return {
     now,

@@ -24,14 +24,18 @@ export class Census<Result> {
   refresh(): void {
     if (this.isCounting || performance.now() < this.restsUntil) return
     this.isCounting = true
+
     const steps = this.countOrFail()
     let spent = 0
+
     this.queue.add(() => {
       if (!this.isCounting) return false
+
       const began = performance.now()
       const step = steps.next()
       spent += performance.now() - began
       if (step.done !== true) return true
+
       this.isCounting = false
       this.restsUntil = performance.now() + restFactor * spent
       return false

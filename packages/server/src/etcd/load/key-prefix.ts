@@ -1,5 +1,8 @@
 import type { Interval } from 'synod/internal/store'
 
+// The load report groups keys by prefix. For example, `/registry/pods/default/web` counts under `/registry/pods/`,
+// `users/42/name` under `users/`, and `job17` under `job`.
+
 /** A prefix depends only on this many bytes of its key. */
 export const prefixBytesMax = 64
 
@@ -7,22 +10,26 @@ export const prefixBytesMax = 64
 const segments = /^.[^/]*\/(?:[^/\d]+(?:\d[^/\d]*)?\/)?/s
 /** A key without a path counts up to its first digit. */
 const word = /^.\D*/s
+const lastSegment = /[^/]*\/?$/
 
 /** The prefix under which a key is reported. Keys and prefixes have one character per byte. */
 export function prefixOfKey(key: string): string {
   const start = key.slice(0, prefixBytesMax)
-  return (segments.exec(start) ?? word.exec(start))?.[0] ?? ''
+  const match = segments.exec(start) ?? word.exec(start)
+  return match?.[0] ?? ''
 }
 
 /** The prefix of the first key, shortened until it covers the whole range. It is empty if no prefix does. */
 export function prefixOfRange({ start, end }: Interval): string {
   if (end === undefined) return ''
+
   let prefix = prefixOfKey(start)
-  while (!end.startsWith(prefix) && end !== after(prefix)) prefix = prefix.replace(/[^/]*\/?$/, '')
+  while (!end.startsWith(prefix) && end !== rangeEndOf(prefix)) prefix = prefix.replace(lastSegment, '')
   return prefix
 }
 
 /** The range end with which clients select a prefix. */
-function after(prefix: string): string {
-  return prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1)
+function rangeEndOf(prefix: string): string {
+  const lastByte = prefix.charCodeAt(prefix.length - 1)
+  return prefix.slice(0, -1) + String.fromCharCode(lastByte + 1)
 }

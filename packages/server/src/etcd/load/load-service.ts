@@ -14,12 +14,16 @@ const defaultSeconds = 10
 /** After this time, the response has the previous count of the stored keys, and the new count goes on. */
 const storedWaitMs = 2000
 
-const tooLong = { code: 3, message: `etcdserver: a load report covers at most ${keptSeconds} seconds` }
+const tooLong = {
+  code: Code.invalidArgument,
+  message: `etcdserver: a load report covers at most ${keptSeconds} seconds`,
+}
 
 /** Maintenance/Load: the recent load on this member. */
 export function loadReport(etcd: Parts, call: Unary, message: Uint8Array): void {
   const request = decode('LoadRequest', message)
   if (request.seconds > keptSeconds) return refuse(call, tooLong)
+
   const steps = respond(etcd, call, request)
   etcd.responses.steps.add(() => {
     try {
@@ -31,19 +35,26 @@ export function loadReport(etcd: Parts, call: Unary, message: Uint8Array): void 
   })
 }
 
+/** Each `yield` waits for a later tick. With `stored`, the client also asks for the stored keys by prefix. */
 function* respond({ load, responses }: Parts, call: Unary, { seconds, stored }: Decoded<'LoadRequest'>): Steps<void> {
+  // Count the open watches, and the stored keys if asked.
   const waitsUntil = performance.now() + storedWaitMs
   load.watches.refresh()
   if (stored) load.stored.refresh()
   while (load.watches.isCounting) yield
   if (stored) while (load.stored.isCounting && performance.now() < waitsUntil) yield
+
   const failure = load.watches.failure ?? (stored ? load.stored.failure : undefined)
   if (failure !== undefined) throw failure.error
+
+  // Add up the recent requests and the watches.
   const { milliseconds, slices } = load.requests.last(seconds || defaultSeconds, performance.now())
   const sum = new LoadTables()
   for (const tables of [...slices, load.watches.latest]) {
     if (tables !== undefined) sum.addAll(tables)
     yield
   }
-  call.respond(responses.encode('LoadResponse', { milliseconds, ...sum.report(), ...(stored && load.stored.latest) }))
+
+  const storedKeys = stored ? load.stored.latest : undefined
+  call.respond(responses.encode('LoadResponse', { milliseconds, ...sum.report(), ...storedKeys }))
 }

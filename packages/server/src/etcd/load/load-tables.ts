@@ -2,7 +2,7 @@ import { keyBytes } from 'synod/internal/store'
 import type { Encodable } from '../../proto/message-types.ts'
 import { TopTable } from './top-table.ts'
 
-/** Who asked for what. */
+/** The origin of some load: who sent which kind of request, for which keys. */
 export interface Source {
   /** The client's address and port. */
   readonly peer: string
@@ -31,7 +31,7 @@ const userLengthMax = 128
 
 const newTable = (): TopTable<Measure, Label> => new TopTable(measures)
 
-/** Load by client, user, method and prefix, and by their combination. */
+/** The sums behind the load report: by client, user, method and key prefix, and by their combination (`sources`). */
 export class LoadTables {
   private readonly tables: Readonly<Record<List, TopTable<Measure, Label>>> = {
     total: newTable(),
@@ -45,14 +45,18 @@ export class LoadTables {
   add(source: Source, amounts: Amounts): void {
     const { tables } = this
     const { peer, method, prefix } = source
+
     // Without the port, a script that connects for each request is still one client.
     const client = peer.slice(0, peer.lastIndexOf(':'))
     const user = source.user?.slice(0, userLengthMax)
+
     tables.total.add('', {}, amounts)
     tables.clients.add(client, { client }, amounts)
     if (user !== undefined) tables.users.add(user, { user }, amounts)
     tables.methods.add(method, { method }, amounts)
     if (prefix !== undefined) tables.prefixes.add(prefix, { prefix }, amounts)
+
+    // The prefix's length marks where the user's name begins.
     const id = `${client} ${method} ${prefix?.length} ${prefix}${user ?? ''}`
     tables.sources.add(id, { client, user, method, prefix }, amounts)
   }
@@ -62,12 +66,14 @@ export class LoadTables {
   }
 
   report(): Encodable<'LoadResponse'> {
-    const rows = (list: List): Encodable<'LoadRow'>[] => this.tables[list].heaviest().map(reported)
-    return { ...Object.fromEntries(lists.map((list) => [list, rows(list)])), total: rows('total')[0] ?? {} }
+    const rows = (list: List): Encodable<'LoadRow'>[] => this.tables[list].heaviest().map(toLoadRow)
+    const byList = Object.fromEntries(lists.map((list) => [list, rows(list)]))
+    // In the response, `total` is a single row.
+    return { ...byList, total: rows('total')[0] ?? {} }
   }
 }
 
-function reported({ label, sums }: { label: Label; sums: Amounts }): Encodable<'LoadRow'> {
+function toLoadRow({ label, sums }: { label: Label; sums: Amounts }): Encodable<'LoadRow'> {
   const rounded = Object.fromEntries(measures.map((measure) => [measure, Math.round(sums[measure])]))
   return { ...label, ...rounded, prefix: label.prefix === undefined ? undefined : keyBytes(label.prefix) }
 }

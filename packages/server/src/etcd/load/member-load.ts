@@ -35,33 +35,50 @@ export class MemberLoad {
 
 function* countWatches({ streams }: MemberWatches): Steps<LoadTables> {
   const tables = new LoadTables()
-  const one = { ...noAmounts, watches: 1 }
+  const oneWatch = { ...noAmounts, watches: 1 }
   let counted = 0
+
   for (const stream of streams) {
     for (const { peer, user, method, keys } of stream.openWatches()) {
-      tables.add({ peer, user, method, prefix: prefixOfRange(keys) }, one)
-      if (++counted % watchesPerStep === 0) yield
+      tables.add({ peer, user, method, prefix: prefixOfRange(keys) }, oneWatch)
+      counted++
+      if (counted % watchesPerStep === 0) yield
     }
   }
   return tables
 }
 
-/** Writes go on between the steps, so the result is not a snapshot. A snapshot may even replace the store. */
+/**
+ * Counts the stored keys and their bytes by prefix. Writes go on between the steps, so the result is not from one point
+ * in time. An installed snapshot may even replace the store.
+ */
 export function* countStored(member: Pick<LocalMember, 'store'>): Steps<Stored> {
   const storedRevision = member.store.revision
   const sums = new TopTable<'keys' | 'bytes', undefined>(['keys', 'bytes'])
-  for (let from = ''; ; yield) {
+
+  // Each step scans from the key at which the previous one stopped.
+  let from = ''
+  for (;;) {
     const { tree, table, log } = member.store
-    let left = keysPerStep
+    let visited = 0
     tree.scanExisting(from, undefined, (key) => {
       from = table.text(key)
-      if (left-- === 0) return false
+      visited++
+      if (visited > keysPerStep) return false
+
       const place = table.current(key)
-      sums.add(prefixOfKey(from), undefined, { keys: 1, bytes: from.length + log.pageOf(place).valueLength(place) })
+      const bytes = from.length + log.pageOf(place).valueLength(place)
+      sums.add(prefixOfKey(from), undefined, { keys: 1, bytes })
       return true
     })
-    if (left >= 0) break
+
+    const hasReachedEnd = visited <= keysPerStep
+    if (hasReachedEnd) break
+    yield
   }
-  const stored = sums.heaviest().map(({ id, sums: { keys, bytes } }) => ({ prefix: keyBytes(id), keys, bytes }))
+
+  const stored = sums
+    .heaviest()
+    .map((row) => ({ prefix: keyBytes(row.id), keys: row.sums.keys, bytes: row.sums.bytes }))
   return { storedRevision, stored }
 }

@@ -23,8 +23,11 @@ export class RecentLoad {
     let slice = this.slices.at(-1)
     if (slice?.began !== began) {
       slice = { began, tables: new LoadTables() }
-      this.slices = [...this.slices.filter((one) => one.began >= began - 1000 * keptSeconds), slice]
+      const oldestKept = began - 1000 * keptSeconds
+      const keptSlices = this.slices.filter((earlier) => earlier.began >= oldestKept)
+      this.slices = [...keptSlices, slice]
     }
+
     slice.tables.add(source, amounts)
   }
 

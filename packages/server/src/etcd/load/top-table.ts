@@ -22,7 +22,11 @@ export class TopTable<Measure extends string, Label> {
       for (const measure of this.measures) sums[measure] += amounts[measure]
       return
     }
-    if (this.rows.size >= rowsMax) this.rows = new Map(this.heaviest(keptRows).map((row) => [row.id, row]))
+
+    if (this.rows.size >= rowsMax) {
+      const kept = this.heaviest(keptRows)
+      this.rows = new Map(kept.map((row) => [row.id, row]))
+    }
     this.rows.set(id, { id, label, sums: { ...amounts } })
   }
 

@@ -1,4 +1,4 @@
-import type { Unary } from 'synod/internal/grpc'
+import { Code, type Unary } from 'synod/internal/grpc'
 import { checkDeleteRange, checkTxn, refuseReading } from 'synod/internal/store'
 import type {
   DeleteRangeRequest,
@@ -18,28 +18,27 @@ export type LockParts = Needs<
   'config' | 'member' | 'responses' | 'access' | 'space' | 'watches' | 'queues' | 'leaderLoss'
 >
 
-const unknownCode = 2
-
-/** In seconds. */
+/** The TTL, in seconds, of the lease that the member creates for a client that has given none. */
 const ownLeaseTtl = 60
 
 type Applied = Exclude<OperationResult, StoreError>
 
 /**
- * A call that consists of several requests. etcd serves such calls through an internal client, so the caller gets an
- * error's original message, but always with code 2.
+ * A lock or election call, for which the member makes several requests in the client's name. etcd serves such calls
+ * through an internal client, so the caller gets an error's original message, but always with the code UNKNOWN.
  */
 export class DelegatedCall {
   readonly etcd: LockParts
   readonly call: Unary
-  private readonly status: Pick<Unary, 'fail'>
+  /** Fails the call, replacing the code with UNKNOWN. */
+  private readonly unknownCodeCall: Pick<Unary, 'fail'>
   /** Whether the member created this call's lease. The client learns its ID only from the response. */
   hasOwnLease = false
 
   constructor(etcd: LockParts, call: Unary) {
     this.etcd = etcd
     this.call = call
-    this.status = { fail: (_, message, trailers) => call.fail(unknownCode, message, trailers) }
+    this.unknownCodeCall = { fail: (_, message, trailers) => call.fail(Code.unknown, message, trailers) }
   }
 
   /** Proposes a request, and calls `applied` with its result. On an error, fails the call and calls `failed`. */
@@ -50,6 +49,7 @@ export class DelegatedCall {
   ): void {
     const refused = this.check(request)
     if (refused !== undefined) return this.refuse(refused)
+
     this.etcd.access.submitFor(this.call, request, {
       caller: this.call,
       applied: (result) => {
@@ -59,7 +59,7 @@ export class DelegatedCall {
       },
       readable: () => {},
       failed: (failure) => {
-        failCall(this.status, failure, 'write')
+        failCall(this.unknownCodeCall, failure, 'write')
         failed()
       },
     })
@@ -69,7 +69,8 @@ export class DelegatedCall {
     const { space, config, member } = this.etcd
     if (request.type === 'deleteRange') return checkDeleteRange(request)
     if (request.type === 'leaseGrant') return space.refuse(request)
-    const puts = request.success.filter((one) => one?.type === 'put')
+
+    const puts = request.success.filter((operation) => operation?.type === 'put')
     if (puts.some(({ key, value }) => key.length + value.length > config.maxRequestBytes)) return requestTooLarge
     return checkTxn(request, member.store.compacted) ?? refuseSpace(this.etcd, this.call, request)
   }
@@ -77,7 +78,7 @@ export class DelegatedCall {
   /** Calls `readable` when this member's store is recent enough for a linearizable read. */
   read(readable: () => void, failed: () => void = () => {}): void {
     this.etcd.member.read(readable, (failure) => {
-      failCall(this.status, failure, 'read')
+      failCall(this.unknownCodeCall, failure, 'read')
       failed()
     })
   }
@@ -85,6 +86,7 @@ export class DelegatedCall {
   /** Calls `then` with the given lease, or with a new one if `lease` is 0. */
   withLease(lease: bigint, then: (id: bigint) => void): void {
     if (lease !== 0n) return then(lease)
+
     const id = chooseLeaseId()
     this.hasOwnLease = true
     this.submit({ type: 'leaseGrant', id, ttlSeconds: ownLeaseTtl }, () => then(id))
@@ -98,7 +100,7 @@ export class DelegatedCall {
   }
 
   refuse(status: Status): void {
-    refuse(this.status, status)
+    refuse(this.unknownCodeCall, status)
   }
 
   respond(revision: number, write: (out: ProtoWriter) => void = () => {}): void {

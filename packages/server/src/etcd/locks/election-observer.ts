@@ -1,4 +1,4 @@
-import type { Streaming, StreamHandler } from 'synod/internal/grpc'
+import { Code, type Streaming, type StreamHandler } from 'synod/internal/grpc'
 import { refuseReading } from 'synod/internal/store'
 import type { KeyValue } from 'synod/internal/store'
 import type { Watch, WatchEvent, WatchReader } from 'synod/internal/store'
@@ -13,6 +13,8 @@ type Parts = Needs<'member' | 'responses' | 'access' | 'watches'>
 /**
  * One Election/Observe call. Reports the current leader and each value that it proclaims, then the next leader. May
  * skip leaders that lasted only an instant, or only while the client was not reading.
+ *
+ * It has one watch at a time: on the leader's key, or on all keys of the election while there is no leader.
  */
 export class ElectionObserver implements StreamHandler, WatchReader {
   private readonly etcd: Parts
@@ -31,11 +33,13 @@ export class ElectionObserver implements StreamHandler, WatchReader {
     const name = decode('v3electionpb.LeaderRequest', message).name.slice()
     if (this.name !== undefined) return
     this.name = name
+
     const { watches, member } = this.etcd
     if (watches.isStopped) return refuse(this.call, serverStopped)
+
     watches.waiting.add(this)
     member.read(
-      () => this.look(),
+      () => this.findLeader(),
       (failure) => {
         this.cancelled()
         failCall(this.call, failure, 'read')
@@ -44,31 +48,35 @@ export class ElectionObserver implements StreamHandler, WatchReader {
   }
 
   /** Reports the leader and watches its key. Without a leader, waits for any key in the election. */
-  private look(): void {
+  private findLeader(): void {
     const { etcd, call, name } = this
-    if (call.isOver || name === undefined || !this.mayGoOn()) return
+    if (call.isOver || name === undefined || !this.checkPermission()) return
+
     const leader = firstUnder(etcd.member.store, name)
     if (leader === undefined) return this.follow(keysOf(name), false)
+
     this.follow({ key: leader.key, rangeEnd: noBytes }, true)
-    this.tell(leader, etcd.member.store.revision)
+    this.sendLeader(leader, etcd.member.store.revision)
   }
 
   usersChanged(): void {
-    this.mayGoOn()
+    this.checkPermission()
   }
 
-  /** Ends the call if the user may no longer read the election's keys. */
-  private mayGoOn(): boolean {
+  /** Ends the call and returns false if the user may no longer read the election's keys. */
+  private checkPermission(): boolean {
     const { etcd, call, name } = this
     if (name === undefined) return true
+
     const refused = etcd.access.refusal(call, (store, caller) => refuseReading(store, caller, keysOf(name)))
     if (refused === undefined) return true
+
     this.cancelled()
-    refuse(call, { code: 2, message: refused.message })
+    refuse(call, { code: Code.unknown, message: refused.message })
     return false
   }
 
-  /** If `from` is 0, the watch starts with the next change. */
+  /** Watches the keys for puts, and for deletions if asked. If `from` is 0, the watch starts with the next change. */
   private follow(
     keys: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array },
     deletions: boolean,
@@ -78,29 +86,32 @@ export class ElectionObserver implements StreamHandler, WatchReader {
   }
 
   take(events: readonly WatchEvent[]): void {
-    const isLed = this.watch?.deletions === true
+    // Only the watch on a leader's key includes deletions.
+    const isWatchingLeader = this.watch?.deletions === true
     for (const { kv, isDeletion } of events) {
-      if (isDeletion) return this.later(() => this.look())
-      this.tell(kv, kv.modRevision)
-      if (isLed) continue
+      if (isDeletion) return this.unwatchThen(() => this.findLeader())
+      this.sendLeader(kv, kv.modRevision)
+      if (isWatchingLeader) continue
+
+      // The first key in an empty election is the leader's, so watch only that from now on.
       const key = kv.key.slice()
-      return this.later(() => this.follow({ key, rangeEnd: noBytes }, true, kv.modRevision + 1))
+      return this.unwatchThen(() => this.follow({ key, rangeEnd: noBytes }, true, kv.modRevision + 1))
     }
   }
 
   compacted(): void {
-    this.later(() => this.look())
+    this.unwatchThen(() => this.findLeader())
   }
 
-  /** Defers to a later tick, because watches must not be added while events are being delivered. */
-  private later(then: () => void): void {
+  /** Ends the watch, and calls `then` in a later tick, because watches must not be added while events are delivered. */
+  private unwatchThen(then: () => void): void {
     this.unwatch()
     setImmediate(() => {
       if (!this.call.isOver) then()
     })
   }
 
-  private tell(kv: KeyValue, revision: number): void {
+  private sendLeader(kv: KeyValue, revision: number): void {
     const { etcd, call } = this
     this.isWritable = call.send(etcd.responses.encode('v3electionpb.LeaderResponse', { kv }, revision))
   }

@@ -1,4 +1,4 @@
-import type { Unary } from 'synod/internal/grpc'
+import { Code, type Unary } from 'synod/internal/grpc'
 import { putOf } from 'synod/internal/store'
 import { decode, writer } from '../../proto/codec.ts'
 import type { Decoded } from '../../proto/message-types.ts'
@@ -9,25 +9,30 @@ import { deletionOf, firstUnder, ifCreatedAt, keysOf, QueuePlace } from './queue
 /** Proof of leadership. `rev` is the key's create revision, which is greater for each later leader. */
 type LeaderKey = Decoded<'v3electionpb.LeaderKey'>
 
-const notLeader = { code: 2, message: 'election: not leader' }
-const noLeader = { code: 2, message: 'election: no leader' }
-const noLeaderKey = { code: 2, message: '"leader" field must be provided' }
+const notLeader = { code: Code.unknown, message: 'election: not leader' }
+const noLeader = { code: Code.unknown, message: 'election: no leader' }
+const noLeaderKey = { code: Code.unknown, message: '"leader" field must be provided' }
 
-// v3electionpb.Election. The leader of an election is the client whose key was created first under its name; the value
-// of the key is what the leader proclaims.
+// The handlers of v3electionpb.Election. The leader of an election is the client whose key was created first under its
+// name; the value of the key is what the leader proclaims.
 
+/** Joins the election's queue, and responds when the client has become the leader. */
 export function campaign(etcd: LockParts, unary: Unary, message: Uint8Array): void {
   const request = decode('v3electionpb.CampaignRequest', message.slice())
   const { name, value } = request
   const call = new DelegatedCall(etcd, unary)
+
   call.withLease(request.lease, (lease) => {
     const place = new QueuePlace(call, name, lease)
-    place.enter(value, (revision, found) => {
+    place.enter(value, (revision, existing) => {
       const leader = { name, key: place.key, rev: place.createdAt, lease }
+      const respond = (): void => call.respond(revision, writer('v3electionpb.CampaignResponse', { leader }))
       // etcd grants leadership even if the lease expired while the client waited. Synod returns an error.
-      const wait = (): void =>
-        place.whenFirst(notLeader, () => call.respond(revision, writer('v3electionpb.CampaignResponse', { leader })))
-      if (found === undefined || Buffer.compare(found.value, value) === 0) wait()
+      const wait = (): void => place.whenFirst(notLeader, respond)
+
+      // An earlier campaign with this lease may have left another value.
+      const hasValue = existing === undefined || Buffer.compare(existing.value, value) === 0
+      if (hasValue) wait()
       else replaceValue(call, leader, value, wait)
     })
   })
@@ -37,6 +42,7 @@ export function proclaim(etcd: LockParts, unary: Unary, message: Uint8Array): vo
   const { leader, value } = decode('v3electionpb.ProclaimRequest', message.slice())
   const call = new DelegatedCall(etcd, unary)
   if (leader === undefined) return call.refuse(noLeaderKey)
+
   call.withLease(leader.lease, (lease) => {
     replaceValue(call, { ...leader, lease }, value, (revision) => call.respond(revision))
   })
@@ -60,6 +66,7 @@ export function resign(etcd: LockParts, unary: Unary, message: Uint8Array): void
   const { leader } = decode('v3electionpb.ResignRequest', message)
   const call = new DelegatedCall(etcd, unary)
   if (leader === undefined) return call.refuse(noLeaderKey)
+
   const { key, rev } = leader
   call.submit(ifCreatedAt(key, rev, deletionOf(key)), ({ revision }) => call.respond(revision))
 }
@@ -69,6 +76,7 @@ export function currentLeader(etcd: LockParts, unary: Unary, message: Uint8Array
   const call = new DelegatedCall(etcd, unary)
   call.read(() => {
     if (!call.mayRead(keysOf(name))) return
+
     const first = firstUnder(etcd.member.store, name)
     if (first === undefined) call.refuse(noLeader)
     else call.respond(etcd.member.store.revision, writer('v3electionpb.LeaderResponse', { kv: first }))

@@ -5,7 +5,11 @@ interface Place {
   readonly key: Uint8Array
 }
 
-/** The queue positions of this member's lock and election calls. */
+/**
+ * What this member's lock and election calls share. Each call has a place (`QueuePlace`) in a queue of keys, and two
+ * calls with the same name and lease have the same key. This class tracks which of them is responsible for the key, and
+ * spreads the scans of long queues over several ticks.
+ */
 export class KeyQueues {
   /** The newest call for each key. It inherits the key from any older call. */
   private readonly newest = new Map<string, Place>()
@@ -29,7 +33,8 @@ export class KeyQueues {
    * it for all of them at once would block the member for seconds.
    */
   scanLater(keys: number, run: () => void): void {
-    if (this.scans.push({ keys, run }) === 1) setImmediate(() => this.runScans())
+    this.scans.push({ keys, run })
+    if (this.scans.length === 1) setImmediate(() => this.runScans())
   }
 
   private runScans(): void {
@@ -41,6 +46,7 @@ export class KeyQueues {
       scanned += keys
       if (scanned >= scannedKeysPerTick) break
     }
+
     this.scans.splice(0, count)
     if (this.scans.length > 0) setImmediate(() => this.runScans())
   }

@@ -1,19 +1,21 @@
-import type { Unary } from 'synod/internal/grpc'
+import { Code, type Unary } from 'synod/internal/grpc'
 import { decode, writer } from '../../proto/codec.ts'
 import { noBytes } from 'synod/internal/wire'
 import { DelegatedCall } from './delegated-call.ts'
 import type { LockParts } from './delegated-call.ts'
 import { deletionOf, QueuePlace } from './queue-place.ts'
 
-const sessionExpired = { code: 2, message: 'mutex: session is expired' }
+const sessionExpired = { code: Code.unknown, message: 'mutex: session is expired' }
 
-// v3lockpb.Lock. The lock belongs to the oldest key under its name. The key's create revision is a fencing token: if
-// holders make every write conditional on it, no write by an earlier holder takes effect.
+// The handlers of v3lockpb.Lock. The lock belongs to the oldest key under its name. The key's create revision is a
+// fencing token: if holders make every write conditional on it, no write by an earlier holder takes effect.
 
+/** Adds a key to the lock's queue, and responds when that key is the first. */
 export function lock(etcd: LockParts, unary: Unary, message: Uint8Array): void {
   const request = decode('v3lockpb.LockRequest', message)
   const name = request.name.slice()
   const call = new DelegatedCall(etcd, unary)
+
   call.withLease(request.lease, (lease) => {
     const place = new QueuePlace(call, name, lease)
     place.enter(noBytes, () => {

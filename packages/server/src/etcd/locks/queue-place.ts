@@ -26,6 +26,9 @@ import { leaveOpen, noLeader, serverStopped } from '../failures.ts'
 import type { Status } from '../failures.ts'
 import type { WaitingCall } from '../cluster/leader-loss.ts'
 
+// Locks and elections are queues of keys. A call puts the key NAME/LEASE, waits until the keys that were created before
+// it are deleted, and then holds the lock or the leadership until its own key is deleted.
+
 /** The retry interval for a failed withdrawal. */
 const repeatMs = 1000
 /** A new waiter in a longer queue looks for its predecessor in a later tick. */
@@ -36,6 +39,7 @@ const shortQueueKeys = 100
  * key holds the lock or the leadership.
  */
 export function keysOf(name: Uint8Array): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
+  // '0' is the byte after '/'.
   return { key: Buffer.concat([name, Buffer.from('/')]), rangeEnd: Buffer.concat([name, Buffer.from('0')]) }
 }
 
@@ -76,10 +80,16 @@ function withdrawalOf(name: Uint8Array, key: Uint8Array, createdAt: number): Txn
     ...keysOf(name),
     operand: { field: 'createRevision', number: createdAt - 1 },
   }
+
   return { type: 'txn', compare: [noneIsOlder], success: [], failure: [ifCreatedAt(key, createdAt, deletionOf(key))] }
 }
 
-/** One call's position in a queue. It is a key attached to the call's lease, and is deleted when the lease expires. */
+/**
+ * One call's position in a queue. It is a key attached to the call's lease, and is deleted when the lease expires.
+ *
+ * The handler calls `enter` and then `whenFirst`. While the key is not first, the place watches its predecessor's key
+ * and its own, and checks again when either is deleted. If the client cancels, the place withdraws its key.
+ */
 export class QueuePlace implements WaitingCall {
   private readonly etcd: LockParts
   private readonly call: DelegatedCall
@@ -88,7 +98,7 @@ export class QueuePlace implements WaitingCall {
   readonly key: Uint8Array
   /** The key's create revision, or 0 until it is known. */
   createdAt = 0
-  private deletions: readonly KeyDeletion[] = []
+  private deletionWatches: readonly KeyDeletion[] = []
   isOver = false
   /** The user is recorded at the start, because the token may expire while the client waits. */
   private readonly caller: Caller | undefined
@@ -98,6 +108,7 @@ export class QueuePlace implements WaitingCall {
     this.call = call
     this.name = name
     this.lease = lease
+
     const caller = call.etcd.access.callerOf(call.call)
     this.caller = caller !== undefined && 'type' in caller ? undefined : caller
     this.key = Buffer.concat([keysOf(name).key, Buffer.from(lease.toString(16))])
@@ -110,6 +121,7 @@ export class QueuePlace implements WaitingCall {
   enter(value: Uint8Array, then: (revision: number, found: KeyValue | undefined) => void): void {
     const { key, lease, etcd, call } = this
     etcd.queues.claim(this)
+
     const put = putOf(key, value, { lease })
     // The store checks permissions for both branches. This range rejects a user who may not read the queue, and so
     // could not withdraw the key later.
@@ -118,8 +130,9 @@ export class QueuePlace implements WaitingCall {
     call.submit(
       ifCreatedAt(key, 0, put, rangeOf(key), queue),
       (result) => {
-        const [answer] = result.type === 'txn' ? result.responses : []
-        const found = answer?.type === 'range' ? answer.kvs[0] : undefined
+        // If the key existed, the first response is the range that read it.
+        const [response] = result.type === 'txn' ? result.responses : []
+        const found = response?.type === 'range' ? response.kvs[0] : undefined
         this.createdAt = found?.createRevision ?? result.revision
         then(result.revision, found)
       },
@@ -131,14 +144,17 @@ export class QueuePlace implements WaitingCall {
   whenFirst(lost: Status, then: () => void): void {
     const length = this.queueLength()
     const isShort = length <= shortQueueKeys
-    if (isShort && this.before() === undefined) return this.grant(lost, then)
+    if (isShort && this.predecessor() === undefined) return this.grant(lost, then)
+
     const { call } = this.call
     if (call.cancelled) return this.withdraw()
     call.onCancel?.(() => this.withdraw())
+
     const { watches } = this.etcd
     if (watches.isStopped) return this.stop()
     watches.waiting.add(this)
     this.etcd.leaderLoss.watch(this)
+
     if (isShort) this.wait(lost, then)
     else this.etcd.queues.scanLater(length, () => this.wait(lost, then))
   }
@@ -150,14 +166,16 @@ export class QueuePlace implements WaitingCall {
   }
 
   private wait(lost: Status, then: () => void): void {
-    this.stopDeletions()
+    this.stopWatching()
     if (this.isOver) return
-    if (!this.exists()) return this.lose(lost)
-    const before = this.before()
-    if (before === undefined) return this.confirm(lost, then)
+    if (!this.exists()) return this.fail(lost)
+
+    const predecessor = this.predecessor()
+    if (predecessor === undefined) return this.confirm(lost, then)
+
     const { watches } = this.etcd.watches
     const again = (): void => this.wait(lost, then)
-    this.deletions = [before.key, this.key].map((key) => new KeyDeletion(watches, key, again))
+    this.deletionWatches = [predecessor.key, this.key].map((key) => new KeyDeletion(watches, key, again))
   }
 
   /** Reads linearizably first, because the lease may have expired without this member knowing yet. */
@@ -170,10 +188,11 @@ export class QueuePlace implements WaitingCall {
 
   /** Called when the key is first in an up-to-date state. */
   private grant(lost: Status, then: () => void): void {
-    if (!this.exists()) return this.lose(lost)
+    if (!this.exists()) return this.fail(lost)
     const refused = this.refusal()
-    if (refused !== undefined) return this.lose(refused)
+    if (refused !== undefined) return this.fail(refused)
     if (this.call.call.cancelled) return this.giveUpFirst()
+
     this.end()
     then()
   }
@@ -191,7 +210,7 @@ export class QueuePlace implements WaitingCall {
     return refuseReading(store, caller, keysOf(name)) ?? refuseRequest(store, caller, deletionOf(key))
   }
 
-  private lose(lost: Status): void {
+  private fail(lost: Status): void {
     this.end()
     this.call.refuse(lost)
   }
@@ -202,7 +221,7 @@ export class QueuePlace implements WaitingCall {
   }
 
   /** The key right before this one in the queue. */
-  private before(): KeyValue | undefined {
+  private predecessor(): KeyValue | undefined {
     const { key, rangeEnd } = keysOf(this.name)
     const order = { sortTarget: sortTargets.createRevision, sortOrder: sortOrders.descend, limit: 1, keysOnly: true }
     const found = this.etcd.member.store.range(
@@ -223,11 +242,13 @@ export class QueuePlace implements WaitingCall {
     const { etcd, key, createdAt } = this
     const { queues } = etcd
     if (!queues.isNewest(this) || etcd.watches.isStopped) return queues.release(this)
+
     const done = (): void => queues.release(this)
     const operation = this.call.hasOwnLease
       ? ifCreatedAt(key, createdAt, deletionOf(key))
       : withdrawalOf(this.name, key, createdAt)
-    etcd.member.submit(this.caller === undefined ? operation : { type: 'caller', ...this.caller, operation }, {
+    const asCaller = this.caller === undefined ? operation : ({ type: 'caller', ...this.caller, operation } as const)
+    etcd.member.submit(asCaller, {
       applied: done,
       readable: done,
       failed: () => void setTimeout(() => this.withdraw(), repeatMs).unref(),
@@ -250,20 +271,22 @@ export class QueuePlace implements WaitingCall {
     leaveOpen(this.call.call, noLeader)
   }
 
+  /** Stops waiting, and gives up the claim on the key. */
   private end(): void {
     this.leave()
     this.etcd.queues.release(this)
   }
 
+  /** Stops waiting, but keeps the claim, which a withdrawal still needs. */
   private leave(): void {
     this.isOver = true
-    this.stopDeletions()
+    this.stopWatching()
     this.etcd.watches.waiting.delete(this)
   }
 
-  private stopDeletions(): void {
-    for (const one of this.deletions) one.stop()
-    this.deletions = []
+  private stopWatching(): void {
+    for (const watch of this.deletionWatches) watch.stop()
+    this.deletionWatches = []
   }
 }
 

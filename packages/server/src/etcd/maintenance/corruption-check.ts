@@ -45,16 +45,18 @@ export class CorruptionCheck implements StoreObserver {
   private running: Running | undefined
   private comparison: HashComparison | undefined
   /** The members that the log has already named for this comparison. */
-  private readonly named = new Set<NodeId>()
+  private readonly loggedMembers = new Set<NodeId>()
   /** This member's result, until its report is in the log or on its way. */
   private unreported: HashResult | undefined
+  /** When this member last finished hashing, or else when it started. */
   private hashedAt = 0
   private isRequesting = false
+  /** Whether to start a check without waiting for the interval. */
   private wantsCheck = false
   /** Whether the comparison is newer than this process. Until then, it may be an old one that is being replayed. */
   private isRecent = false
   /** Set while this member must not serve clients. */
-  private release: (() => void) | undefined
+  private allowServing: (() => void) | undefined
 
   constructor(member: LocalMember, config: Pick<ServerConfig, 'corruptionChecks' | 'directory'>) {
     this.member = member
@@ -65,16 +67,21 @@ export class CorruptionCheck implements StoreObserver {
   /** Resolves when the member may serve clients: at once, unless it has failed its last check. */
   async start(log: Logger, halt: Running['halt']): Promise<void> {
     if (this.member.faultModel.isByzantine) return
+
     this.running = { log, halt, timer: startInterval(() => this.tick(), tickMs) }
     this.hashedAt = performance.now()
+
     const hasPeers = this.voters.some((voter) => voter !== this.member.identity.self)
     this.wantsCheck = this.settings.atStartup && hasPeers && this.member.store.revision > 1
+
     if (!existsSync(join(this.directory, markerFile))) return
     log.warn(`this member failed its last corruption check, and serves no clients until it passes one: ${advice}`)
+
     const { promise, resolve } = withResolvers<void>()
-    this.release = resolve
+    this.allowServing = resolve
     this.wantsCheck = true
     await promise
+
     rmSync(join(this.directory, markerFile), { force: true })
     log.info("this member's data matches that of the majority again")
   }
@@ -85,9 +92,11 @@ export class CorruptionCheck implements StoreObserver {
     this.comparison?.close()
   }
 
+  /** Called by the store when it applies one of the check's operations. */
   checked(operation: HashRequestOperation | HashReportOperation): void {
     if (this.running === undefined) return
-    if (operation.type === 'hashRequest') return this.begin(operation.check)
+
+    if (operation.type === 'hashRequest') return this.beginComparison(operation.check)
     if (operation.check === this.comparison?.id) this.comparison.add(hexadecimal(operation.member), operation)
   }
 
@@ -95,11 +104,12 @@ export class CorruptionCheck implements StoreObserver {
     return this.member.replica.status.committedMembership.voters
   }
 
-  private begin(id: bigint): void {
+  private beginComparison(id: bigint): void {
     const { store, identity } = this.member
     this.comparison?.close()
-    this.named.clear()
+    this.loggedMembers.clear()
     this.unreported = undefined
+
     this.comparison = new HashComparison(id, identity.self, new StateHash(store, store.revision), (own) => {
       this.hashedAt = performance.now()
       this.unreported = own
@@ -110,22 +120,30 @@ export class CorruptionCheck implements StoreObserver {
     const { comparison, running } = this
     if (running !== undefined && comparison?.own !== undefined) {
       this.report(comparison)
-      this.judge(running, comparison, comparison.own)
+      this.evaluate(running, comparison, comparison.own)
     }
-    if (this.running !== undefined && !this.isRequesting && (this.wantsCheck || this.isDue)) this.request()
+
+    // The evaluation may have stopped the checks.
+    if (this.running === undefined || this.isRequesting) return
+    if (this.wantsCheck || this.isDue) this.requestCheck()
   }
 
   /** The interval counts from the end of the last hash, so that checks cannot follow each other without a pause. */
   private get isDue(): boolean {
-    if (this.comparison !== undefined && this.comparison.own === undefined) return false
+    const isHashing = this.comparison !== undefined && this.comparison.own === undefined
+    if (isHashing) return false
+
     const elapsed = performance.now() - this.hashedAt
-    if (this.release !== undefined) return elapsed >= retryMs
+    if (this.allowServing !== undefined) return elapsed >= retryMs
+
     const { leading } = this.member.replica.status
-    return this.voters.length > 1 && elapsed >= this.settings.intervalMs * (leading ? 1 : followerDelay)
+    const intervalMs = this.settings.intervalMs * (leading ? 1 : followerDelay)
+    return this.voters.length > 1 && elapsed >= intervalMs
   }
 
-  private request(): void {
+  private requestCheck(): void {
     if (this.member.replica.status.leader === undefined) return
+
     this.isRequesting = true
     // If it fails, the next tick tries again.
     const done = (): void => void (this.isRequesting = false)
@@ -134,17 +152,21 @@ export class CorruptionCheck implements StoreObserver {
       this.isRecent = true
       done()
     }
+
     const check = randomBytes(8).readBigInt64BE()
     this.member.submit({ type: 'hashRequest', check }, { applied, readable: done, failed: done })
   }
 
+  /** Proposes this member's result, once. If the proposal fails, the next tick tries again. */
   private report(comparison: HashComparison): void {
     const own = this.unreported
     if (own === undefined) return
     this.unreported = undefined
+
     const failed = (): void => {
       if (this.comparison === comparison) this.unreported = own
     }
+
     const member = BigInt(`0x${this.member.identity.self}`)
     this.member.submit(
       { type: 'hashReport', check: comparison.id, member, ...own },
@@ -152,25 +174,31 @@ export class CorruptionCheck implements StoreObserver {
     )
   }
 
-  private judge(running: Running, comparison: HashComparison, own: HashResult): void {
+  /** Halts the member if the majority has another result. Otherwise logs who differs, and records a pass. */
+  private evaluate(running: Running, comparison: HashComparison, own: HashResult): void {
     const majority = comparison.majorityOf(this.voters)
     if (majority !== undefined && !isSame(own, majority)) return this.fail(running, own, majority)
+
     const differing = comparison.differingFrom(own)
     this.differing = differing.length
+
     const { contacts } = this.member.replica.status.committedMembership
-    for (const [id, result] of differing.filter(([one]) => !this.named.has(one))) {
-      this.named.add(id)
+    const notYetLogged = differing.filter(([id]) => !this.loggedMembers.has(id))
+    for (const [id, result] of notYetLogged) {
+      this.loggedMembers.add(id)
       const verdict = majority === undefined ? 'no majority agrees yet' : 'the majority agrees with this member'
       running.log.error(
         `corruption check: member ${readContact(contacts[id]).name || id} has ${describe(result)}, but this member ` +
           `has ${describe(own)}, and ${verdict}: ${advice}`,
       )
     }
+
     if (majority === undefined) return
     this.passedAt = comparison.beganAt
+
     if (!this.isRecent) return
-    this.release?.()
-    this.release = undefined
+    this.allowServing?.()
+    this.allowServing = undefined
   }
 
   private fail({ log, halt }: Running, own: HashResult, majority: HashResult): void {
@@ -182,6 +210,7 @@ export class CorruptionCheck implements StoreObserver {
     } catch (error) {
       log.error(`cannot record the failed corruption check, so do not restart this member: ${messageOf(error)}`)
     }
+
     halt({ code: 'diverged', message: `its data is corrupt: ${finding}. Replace this member: ${advice}` })
   }
 }

@@ -26,13 +26,19 @@ export class HashComparison {
     this.id = id
     this.self = self
     this.hash = hash
+
     const step = (): void => {
       const sum = hash.step(stepBytes)
-      if (sum === undefined) return void (this.nextStep = setImmediate(step))
+      if (sum === undefined) {
+        this.nextStep = setImmediate(step)
+        return
+      }
+
       this.own = { revision: hash.revision, hash: sum }
       this.results.set(self, this.own)
       hashed(this.own)
     }
+
     this.nextStep = setImmediate(step)
   }
 
@@ -49,7 +55,8 @@ export class HashComparison {
   /** The result that more than half of the voters have, if there is one yet. */
   majorityOf(voters: readonly NodeId[]): HashResult | undefined {
     const votes = voters.flatMap((voter) => this.results.get(voter) ?? [])
-    return votes.find((vote) => 2 * votes.filter((other) => isSame(vote, other)).length > voters.length)
+    const countOf = (result: HashResult): number => votes.filter((vote) => isSame(result, vote)).length
+    return votes.find((vote) => 2 * countOf(vote) > voters.length)
   }
 
   /** The members that have reported another result. */

@@ -22,7 +22,8 @@ const { GET, ACTIVATE, DEACTIVATE } = enums['AlarmRequest.AlarmAction']
 const hashStepBytes = 1024 * 1024
 const ownVersion = synodVersion()
 
-// etcdserverpb.Maintenance.
+// The handlers of etcdserverpb.Maintenance: status, alarms and hashes. Snapshot, Load and MoveLeader are in other
+// files.
 
 /** The status of this member, leader or not. */
 export function status(etcd: Parts, call: Unary, message: Uint8Array): void {
@@ -31,18 +32,15 @@ export function status(etcd: Parts, call: Unary, message: Uint8Array): void {
 }
 
 function sendStatus(etcd: Parts, call: Unary): void {
-  const { status: standing } = etcd.member.replica
-  const { leader, term, decided, membership } = standing
+  const { status: engineStatus, slowSyncTime = 0 } = etcd.member.replica
+  const { leader, term, decided, membership } = engineStatus
   // A member that broadcasts its requests hears from all peers, as a leader does.
-  const leading = standing.leading || etcd.member.faultModel.isByzantine
+  const leading = engineStatus.leading || etcd.member.faultModel.isByzantine
   const phis = etcd.peers?.phis({ leading, leader, membership }, etcd.member.identity.self) ?? []
   const { sizeBytes, sizeInUseBytes } = etcd.member.store
-  const shortage = etcd.space.memoryShortage()
-  const memory = shortage === undefined ? [] : [`memory: ${shortage}`]
-  const repair = standing.repairing ? [repairingError] : []
-  const { repairWaitsFor, slowSyncTime = 0 } = etcd.member.replica
-  if (repairWaitsFor !== undefined) repair.push(repairWaitError + repairWaitsFor)
+  const problems = problemsOf(etcd)
   const { members, tolerance } = etcd.member.replica.health.view()
+
   const response = etcd.responses.encode('StatusResponse', {
     version: etcdVersion,
     // JSON omits a zero. etcd's sizes are never zero, so scripts expect both fields and divide by them.
@@ -51,13 +49,7 @@ function sendStatus(etcd: Parts, call: Unary): void {
     raftIndex: decided,
     raftTerm: term,
     raftAppliedIndex: etcd.member.applied(),
-    errors: [
-      ...(etcd.leader.isPresent ? [] : [noLeader.message]),
-      ...(etcd.leader.problem === undefined ? [] : [etcd.leader.problem]),
-      ...etcd.member.store.alarms.list.map(alarmText),
-      ...memory,
-      ...repair,
-    ],
+    errors: problems,
     dbSizeInUse: Math.max(1, sizeInUseBytes),
     isLearner: etcd.member.isLearner,
     storageVersion: etcdClusterVersion,
@@ -66,8 +58,8 @@ function sendStatus(etcd: Parts, call: Unary): void {
     phis: phis.map(({ id, phi }) => ({ id: BigInt(`0x${id}`), phi })),
     engine: etcd.config.engine,
     synodVersion: ownVersion,
-    windowLow: standing.window?.low ?? 0,
-    windowHigh: standing.window?.high ?? 0,
+    windowLow: engineStatus.window?.low ?? 0,
+    windowHigh: engineStatus.window?.high ?? 0,
     conditions: members.map(({ id, condition }) => ({ id: BigInt(`0x${id}`), condition })),
     tolerance,
     backups: etcd.backupState?.() ?? '',
@@ -81,16 +73,39 @@ function sendStatus(etcd: Parts, call: Unary): void {
   call.respond(response)
 }
 
-/** Lists, raises or clears alarms. */
+/** The `errors` of the status: everything that an operator should know is wrong with this member. */
+function problemsOf({ member, leader, space }: Parts): string[] {
+  const problems: string[] = []
+  if (!leader.isPresent) problems.push(noLeader.message)
+  if (leader.problem !== undefined) problems.push(leader.problem)
+  for (const alarm of member.store.alarms.list) problems.push(alarmText(alarm))
+
+  const shortage = space.memoryShortage()
+  if (shortage !== undefined) problems.push(`memory: ${shortage}`)
+
+  const { replica } = member
+  if (replica.status.repairing) problems.push(repairingError)
+  const { repairWaitsFor } = replica
+  if (repairWaitsFor !== undefined) problems.push(repairWaitError + repairWaitsFor)
+  return problems
+}
+
+/** Lists, raises or clears alarms. An `alarm` of 0 names no particular type. */
 export function alarms(etcd: Parts, call: Unary, message: Uint8Array): void {
   const { action, member, alarm } = decode('AlarmRequest', message)
   const on = action === ACTIVATE
   const isChange = on || action === DEACTIVATE
-  if ((alarm !== 0 && !isAlarmType(alarm)) || (!isChange && action !== GET)) return refuse(call, errors.invalidAlarm)
+  const isValidType = alarm === 0 || isAlarmType(alarm)
+  const isValidAction = isChange || action === GET
+  if (!isValidType || !isValidAction) return refuse(call, errors.invalidAlarm)
+
   if (isChange && alarm !== 0) return propose(etcd, call, { type: 'alarm', on, alarm, member, quotaBytes: 0 })
+
   readLinearizable(etcd.member, call, () => {
     // As in etcd, raising or clearing no alarm is accepted and has no effect.
-    const listed = isChange ? [] : etcd.member.store.alarms.list.filter((one) => alarm === 0 || one.alarm === alarm)
+    const listed = isChange
+      ? []
+      : etcd.member.store.alarms.list.filter((active) => alarm === 0 || active.alarm === alarm)
     call.respond(etcd.responses.encode('AlarmResponse', { alarms: listed }))
   })
 }
@@ -112,6 +127,7 @@ function beginHash(etcd: Parts, call: Unary, revision: number, response: 'HashRe
     // A member that has just started may only now have learned that authentication is enabled.
     const hash = etcd.access.refusalOf(call, 'root') ?? etcd.member.store.hashKv(revision)
     if ('type' in hash) return refuse(call, hash)
+
     stepHash(etcd, call, hash, response)
   })
 }
@@ -127,6 +143,7 @@ export function downgrade(_: unknown, call: Unary, message: Uint8Array): void {
   const { action, version } = decode('DowngradeRequest', message)
   if (action === CANCEL) return refuse(call, noDowngrade)
   if (action !== VALIDATE && action !== ENABLE) return refuse(call, invalidAction)
+
   const wellFormed = /^\d+\.\d+(\.\d+([-+].*)?)?$/.test(version)
   refuse(
     call,
@@ -138,8 +155,10 @@ export function downgrade(_: unknown, call: Unary, message: Uint8Array): void {
 /** Hashing a database takes seconds, so it runs in steps, and other calls are served in between. */
 function stepHash(etcd: Parts, call: Unary, hash: StateHash, response: 'HashResponse' | 'HashKVResponse'): void {
   if (call.cancelled) return hash.close()
+
   const sum = hash.step(hashStepBytes)
   if (sum === undefined) return void setImmediate(() => stepHash(etcd, call, hash, response))
+
   // Before the first compaction, etcd reports -1.
   const fields = { hash: sum, compactRevision: hash.compactRevision || -1, hashRevision: hash.revision }
   call.respond(etcd.responses.encode(response, fields))

@@ -24,7 +24,10 @@ export class MemoryRelease {
     const isShrinking = storeBytes < this.lastBytes
     this.lastBytes = storeBytes
     this.peakBytes = Math.max(this.peakBytes, storeBytes)
-    if (isShrinking || this.peakBytes - storeBytes < Math.max(freedBytesMin, storeBytes / 2)) return
+
+    const freedBytes = this.peakBytes - storeBytes
+    if (isShrinking || freedBytes < Math.max(freedBytesMin, storeBytes / 2)) return
+
     this.peakBytes = storeBytes
     this.collect()
   }

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { StreamHandler, Streaming } from 'synod/internal/grpc'
+import { Code, type StreamHandler, type Streaming } from 'synod/internal/grpc'
 import { startTimeout } from 'synod/internal/runtime'
 import { decode, write } from '../../proto/codec.ts'
 import { StoreDatabase } from '../../snapshots/store-database.ts'
@@ -11,11 +11,12 @@ import { etcdClusterVersion } from '../../base/version.ts'
 
 type Parts = Needs<'member' | 'responses' | 'access'>
 
+/** The protobuf field number of `SnapshotResponse.blob`. */
 const blobField = 3
-/** As in etcd. */
+/** The size of one response's blob, as in etcd. */
 const pieceBytes = 32 * 1024
 /** Pieces to send per tick. Other calls are served in between. */
-const piecesPerTurn = 8
+const piecesPerTick = 8
 /** The limit on concurrent snapshots. While one is being read, compactions free no memory. */
 const openMax = 4
 const stallTimeoutMs = 60_000
@@ -27,13 +28,19 @@ const noQuorum = {
     'synod: this member cannot reach a quorum, so its snapshot may lack acknowledged writes. ' +
     'Use another member, or accept that with `synod snapshot save --serializable`',
 }
-const tooSlow = { code: 4, message: 'etcdserver: the client has not read from its snapshot stream for a minute' }
+const tooSlow = {
+  code: Code.deadlineExceeded,
+  message: 'etcdserver: the client has not read from its snapshot stream for a minute',
+}
 
 /** The calls of each member in order of arrival. The first `openMax` are being served, and the others wait. */
 const queues = new WeakMap<Parts['member'], SnapshotStream[]>()
 
 /**
  * One Maintenance/Snapshot call. Sends a point-in-time state as an etcd database, then its SHA-256. Writes continue.
+ *
+ * The call catches up with the leader, waits for its turn in the member's queue, and opens the database. It then works
+ * in steps, one per tick: first to learn the database's size, then to send its pieces while the client keeps reading.
  */
 export class SnapshotStream implements StreamHandler {
   private readonly etcd: Parts
@@ -44,13 +51,13 @@ export class SnapshotStream implements StreamHandler {
   /** Bytes that were read from the database but not sent yet. */
   private rest: Uint8Array = new Uint8Array(0)
   private sentBytes = 0
-  private isAsked = false
+  private hasRequest = false
   private isScheduled = false
   /** The size of the database is known. */
   private isPrepared = false
   /** The client is not reading its responses. */
   private isCongested = false
-  private timer: NodeJS.Timeout | undefined
+  private stallTimer: NodeJS.Timeout | undefined
 
   constructor(etcd: Parts, call: Streaming) {
     this.etcd = etcd
@@ -61,8 +68,9 @@ export class SnapshotStream implements StreamHandler {
 
   message(message: Uint8Array): void {
     decode('SnapshotRequest', message)
-    if (this.isAsked) return
-    this.isAsked = true
+    if (this.hasRequest) return
+    this.hasRequest = true
+
     const { etcd, call } = this
     const begin = (): void => this.begin()
     if (acceptsStale(call)) tryToCatchUp(etcd.member, begin)
@@ -70,15 +78,20 @@ export class SnapshotStream implements StreamHandler {
   }
 
   private begin(): void {
-    if (!this.call.isOver && this.queue.push(this) <= openMax) this.open()
+    if (this.call.isOver) return
+
+    this.queue.push(this)
+    if (this.queue.length <= openMax) this.open()
   }
 
   private open(): void {
     const { etcd, call } = this
     if (call.isOver) return this.close()
+
     // The user may have lost the permission while the call waited.
     const refused = etcd.access.refusalOf(call, 'root')
     if (refused !== undefined) return this.refuse(refused)
+
     this.database = new StoreDatabase(etcd.member.store)
     this.schedule()
   }
@@ -95,19 +108,25 @@ export class SnapshotStream implements StreamHandler {
   private step(): void {
     const { database } = this
     if (database === undefined) return
+
     if (this.isPrepared) {
-      for (let i = 0; i < piecesPerTurn && !this.isCongested; i++) {
-        const piece = this.take(database)
+      for (let i = 0; i < piecesPerTick && !this.isCongested; i++) {
+        const piece = this.takePiece(database)
         if (piece.length === 0) return this.finish()
+
         this.hash.update(piece)
         this.sentBytes += piece.length
         this.send(piece, database.size - this.sentBytes)
       }
-    } else this.isPrepared = database.prepare()
+    } else {
+      this.isPrepared = database.prepare()
+    }
+
     if (!this.isCongested) this.schedule()
   }
 
-  private take(database: StoreDatabase): Uint8Array {
+  /** Returns no bytes at the end of the database. */
+  private takePiece(database: StoreDatabase): Uint8Array {
     const bytes = this.rest.length > 0 ? this.rest : (database.next() ?? this.rest)
     this.rest = bytes.subarray(pieceBytes)
     return bytes.subarray(0, pieceBytes)
@@ -116,7 +135,7 @@ export class SnapshotStream implements StreamHandler {
   private finish(): void {
     this.close()
     this.send(this.hash.digest(), 0)
-    clearTimeout(this.timer)
+    clearTimeout(this.stallTimer)
     this.call.end()
   }
 
@@ -126,9 +145,10 @@ export class SnapshotStream implements StreamHandler {
     out.end(blobField, -blob.length)
     write(out, 'SnapshotResponse', { remainingBytes, version: etcdClusterVersion })
     if (this.call.send(out.finish(), blob)) return
+
     this.isCongested = true
-    clearTimeout(this.timer)
-    this.timer = startTimeout(() => this.refuse(tooSlow), stallTimeoutMs)
+    clearTimeout(this.stallTimer)
+    this.stallTimer = startTimeout(() => this.refuse(tooSlow), stallTimeoutMs)
   }
 
   private refuse(status: Status, reason?: string): void {
@@ -137,23 +157,26 @@ export class SnapshotStream implements StreamHandler {
   }
 
   writable(): void {
-    clearTimeout(this.timer)
+    clearTimeout(this.stallTimer)
     this.isCongested = false
     this.schedule()
   }
 
   cancelled(): void {
-    clearTimeout(this.timer)
+    clearTimeout(this.stallTimer)
     this.close()
   }
 
   private close(): void {
     this.database?.close()
     this.database = undefined
+
     const { queue } = this
     const place = queue.indexOf(this)
     if (place < 0) return
     queue.splice(place, 1)
+
+    // If this call was being served, the first waiting one takes its place.
     const next = place < openMax ? queue[openMax - 1] : undefined
     if (next !== undefined) setImmediate(() => next.open())
   }

@@ -44,12 +44,12 @@ export class SpaceKeeper {
   private readonly usage: QuotaUsage
   private timer: NodeJS.Timeout | undefined
   /** The scheduled tick in which reclaiming continues. */
-  private nextTurn: NodeJS.Immediate | undefined
+  private nextReclaim: NodeJS.Immediate | undefined
   private log: Logger | undefined
   /** An alarm is being raised or cleared. */
   private proposing = false
   /** The quota usage when this member last raised the alarm. The alarm clears only if it has fallen since. */
-  private full = Infinity
+  private bytesAtAlarm = Infinity
   /** The bytes copied by `ignore_value` puts since the last tick. */
   private copiedBytes = 0
 
@@ -68,8 +68,8 @@ export class SpaceKeeper {
 
   stop(): void {
     clearInterval(this.timer)
-    clearImmediate(this.nextTurn)
-    this.nextTurn = undefined
+    clearImmediate(this.nextReclaim)
+    this.nextReclaim = undefined
   }
 
   /**
@@ -83,11 +83,14 @@ export class SpaceKeeper {
     const { store } = this.member
     const forbidden = store.checkAlarms(request)
     if (forbidden !== undefined) return forbidden === errors.noSpace ? this.noSpace() : forbidden
+
+    // A put with `ignore_value` stores a copy of the current value.
     const copied = request.type === 'leaseGrant' ? 0 : copiedBy(store, request)
     const overQuota = this.exceedsQuota(request, copied)
     if (!overQuota && (this.memoryShortage() === undefined || !takesSpace(request))) {
       return copied > 0 && isPermitted() ? this.refuseCopies(copied) : undefined
     }
+
     // A request that would not even fit in an empty store does not mean that the store is full, so raise no alarm.
     if (checkQuota(request, copied, this.limits.quotaBytes) === undefined && isPermitted()) this.raise()
     return this.noSpace()
@@ -96,6 +99,7 @@ export class SpaceKeeper {
   private exceedsQuota(request: Write, copied: number): boolean {
     const { quotaBytes } = this.limits
     if (checkQuota(request, this.usage.bytes + copied, quotaBytes) === undefined) return false
+
     // There may have been a compaction since the last tick.
     this.usage.measure()
     return checkQuota(request, this.usage.bytes + copied, quotaBytes) !== undefined
@@ -120,9 +124,10 @@ export class SpaceKeeper {
         'delete keys and compact, revoke leases, or give the members a larger heap, as in NODE_OPTIONS=--max-old-space-size=8192'
       )
     }
-    for (const [what, count, most] of countsOf(store)) {
-      if (count >= share * most)
-        return `the store has ${count} ${what}, and its limit is ${most}: delete keys and compact, or revoke leases`
+
+    for (const [noun, count, limit] of countsOf(store)) {
+      if (count >= share * limit)
+        return `the store has ${count} ${noun}, and its limit is ${limit}: delete keys and compact, or revoke leases`
     }
     return undefined
   }
@@ -134,9 +139,10 @@ export class SpaceKeeper {
 
   private quotaText(): string {
     const { store } = this.member
-    const raisers = store.alarms.list.filter(({ alarm }) => alarm === alarmTypes.noSpace)
-    const others = raisers.filter(({ member }) => member !== this.self).map(({ member }) => member.toString(16))
+    const noSpaceAlarms = store.alarms.list.filter(({ alarm }) => alarm === alarmTypes.noSpace)
+    const others = noSpaceAlarms.filter(({ member }) => member !== this.self).map(({ member }) => member.toString(16))
     if (others.length > 0) return `member ${others.join(', ')} raised the alarm: its log says which limit was reached`
+
     const { compactedBytes } = this.usage
     const advice =
       compactedBytes > 0
@@ -147,49 +153,59 @@ export class SpaceKeeper {
 
   private raise(): void {
     if (this.proposing) return
+
     const { store } = this.member
     const shortage = this.memoryShortage()
     this.log?.warn(`NOSPACE: all members reject writes: ${shortage ?? this.quotaText()}`)
+
     // The leader may have to decide when to clear the alarm, and does not know this member's memory limit.
     const quotaBytes =
       shortage === undefined ? this.limits.quotaBytes : Math.max(1, Math.min(this.limits.quotaBytes, store.sizeBytes))
-    this.full = shortage === undefined ? this.usage.bytes : store.sizeBytes
+    this.bytesAtAlarm = shortage === undefined ? this.usage.bytes : store.sizeBytes
+
     this.propose({ alarm: alarmTypes.noSpace, member: this.self, quotaBytes }, true)
   }
 
   tick(): void {
     const { store } = this.member
     this.copiedBytes = 0
-    if (this.nextTurn === undefined) this.reclaim()
+    if (this.nextReclaim === undefined) this.reclaim()
     this.release.check(store.sizeBytes)
+
     if (this.member.isRolledBack) return
     if (this.memoryShortage() !== undefined && store.alarms.find(alarmTypes.noSpace, this.self) === undefined)
       this.raise()
-    const over = store.alarms.list.find((one) => one.alarm === alarmTypes.noSpace && this.hasRoom(one))
-    if (over !== undefined) this.propose(over, false)
+
+    const clearable = store.alarms.list.find((active) => active.alarm === alarmTypes.noSpace && this.mayClear(active))
+    if (clearable !== undefined) this.propose(clearable, false)
   }
 
   /** Nothing can be reclaimed while the revision log has readers. A later tick continues then. */
   private reclaim(): void {
     const { store } = this.member
-    const goesOn = this.usage.measure() || (store.reclaim(pagesPerTick) && !store.log.pinned)
-    this.nextTurn = goesOn ? setImmediate(() => this.reclaim()) : undefined
+    const hasMore = this.usage.measure() || (store.reclaim(pagesPerTick) && !store.log.pinned)
+    this.nextReclaim = hasMore ? setImmediate(() => this.reclaim()) : undefined
   }
 
-  /** This member's own alarm is checked against its current quota, which may have been raised at a restart. */
-  private hasRoom({ member, quotaBytes }: Alarm): boolean {
+  /**
+   * Whether there is enough space again to clear the alarm. This member's own alarm is checked against its current
+   * quota, which may have been raised at a restart.
+   */
+  private mayClear({ member, quotaBytes }: Alarm): boolean {
     const { replica } = this.member
-    const byHand = quotaBytes === 0
-    const mine = member === this.self
-    if (byHand || (!mine && !replica.status.leading)) return false
+    const wasRaisedManually = quotaBytes === 0
+    const isOwn = member === this.self
+    if (wasRaisedManually || (!isOwn && !replica.status.leading)) return false
+
     if (this.memoryShortage(1 - freeShare) !== undefined) return false
-    const quota = mine ? this.limits.quotaBytes : quotaBytes
-    return this.usage.bytes < this.full && this.usage.bytes <= quota * (1 - freeShare)
+    const quota = isOwn ? this.limits.quotaBytes : quotaBytes
+    return this.usage.bytes < this.bytesAtAlarm && this.usage.bytes <= quota * (1 - freeShare)
   }
 
   private propose(alarm: Alarm, on: boolean): void {
     if (this.proposing) return
     this.proposing = true
+
     const done = (): void => {
       this.proposing = false
     }

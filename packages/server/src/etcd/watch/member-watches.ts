@@ -12,7 +12,7 @@ export interface OpenWatch {
 /** A stream of watches. */
 interface OpenStream {
   /** Responds to a pending progress request, if that is possible now. */
-  tellProgress(): void
+  answerProgressRequest(): void
   /** Called when permissions change or authentication is enabled. Cancels watches that are no longer allowed. */
   usersChanged(): void
   openWatches(): Iterable<OpenWatch>
@@ -52,13 +52,15 @@ export class MemberWatches implements StoreObserver {
   /** Does one step, then yields to requests and committed writes. */
   private work(): void {
     this.isScheduled = false
+
     if (this.haveUsersChanged) {
       this.haveUsersChanged = false
       for (const call of [...this.streams, ...this.waiting]) call.usersChanged?.()
     }
-    const isMore = this.watches.work()
-    for (const stream of this.streams) stream.tellProgress()
-    if (isMore) this.schedule()
+
+    const hasMore = this.watches.work()
+    for (const stream of this.streams) stream.answerProgressRequest()
+    if (hasMore) this.schedule()
   }
 
   /** Ends all streams, which would otherwise keep this member from stopping. Clients resume on another member. */

@@ -2,21 +2,24 @@ import type { KeyValue } from 'synod/internal/store'
 import type { WatchEvent } from 'synod/internal/store'
 import { noBytes, ProtoWriter, TooLong, writeWatchEvent } from 'synod/internal/wire'
 
-const events = new ProtoWriter()
+// Encodes watch events for `WatchStream`. Many watches may receive the same events, so the encodings are cached. With
+// `prevKv`, an event includes the key's previous value.
+
+const writer = new ProtoWriter()
 
 /**
  * Encodes the events in parts that are smaller than `most` bytes, or hold a single event. Throws `TooLong` if they
- * exceed `bytesMax` together with `before`.
+ * exceed `bytesMax` together with `earlierParts`.
  */
 export function encodedInParts(
-  newEvents: readonly WatchEvent[],
+  events: readonly WatchEvent[],
   prevKv: boolean,
-  before: readonly Uint8Array[],
+  earlierParts: readonly Uint8Array[],
   { most, bytesMax }: { readonly most: number; readonly bytesMax: number },
 ): Uint8Array[] {
-  let bytes = before.reduce((sum, part) => sum + part.length, 0)
-  const groups = grouped(newEvents, most, (event) => {
-    const { length } = encoded(event, prevKv)
+  let bytes = earlierParts.reduce((sum, part) => sum + part.length, 0)
+  const groups = groupBySize(events, most, (event) => {
+    const { length } = encodeOnce(event, prevKv)
     bytes += length
     if (bytes > bytesMax) throw new TooLong(bytes, bytesMax)
     return length
@@ -26,12 +29,13 @@ export function encodedInParts(
 
 /** Divides the parts among responses that stay below `most` bytes. */
 export function fragmentsOf(parts: readonly Uint8Array[], most: number): Uint8Array[][] {
-  return grouped(parts, most, ({ length }) => length)
+  return groupBySize(parts, most, ({ length }) => length)
 }
 
 /** Each group has at least one item, and as many as stay below `most` bytes. */
-function grouped<Item>(items: readonly Item[], most: number, bytesOf: (item: Item) => number): Item[][] {
+function groupBySize<Item>(items: readonly Item[], most: number, bytesOf: (item: Item) => number): Item[][] {
   const groups: Item[][] = []
+  // The size of the last group. Infinity makes the first item start a group.
   let bytes = Infinity
   for (const item of items) {
     const length = bytesOf(item)
@@ -46,34 +50,43 @@ function grouped<Item>(items: readonly Item[], most: number, bytesOf: (item: Ite
 }
 
 /** Caches the last batch, because all watches on a key receive the same events. */
-let lastTold: { readonly of: readonly WatchEvent[]; readonly prevKv: boolean; readonly bytes: Uint8Array } = {
-  of: [],
+let lastBatch: { readonly events: readonly WatchEvent[]; readonly prevKv: boolean; readonly bytes: Uint8Array } = {
+  events: [],
   prevKv: false,
   bytes: noBytes,
 }
 
 /** Encodes the events into one buffer, which all streams share. */
-export function encodedTogether(newEvents: readonly WatchEvent[], prevKv: boolean): Uint8Array {
-  const [first] = newEvents
-  if (first !== undefined && newEvents.length === 1) return encoded(first, prevKv)
-  const { of } = lastTold
+export function encodedTogether(events: readonly WatchEvent[], prevKv: boolean): Uint8Array {
+  const [first] = events
+  if (first !== undefined && events.length === 1) return encodeOnce(first, prevKv)
+
+  const cached = lastBatch.events
   const isSame =
-    lastTold.prevKv === prevKv && of.length === newEvents.length && of.every((event, i) => event === newEvents[i])
-  if (isSame) return lastTold.bytes
-  const each = newEvents.map((event) => encoded(event, prevKv))
-  events.reset()
-  for (const bytes of each.toReversed()) events.raw(bytes)
-  lastTold = { of: newEvents, prevKv, bytes: events.finish().slice() }
-  return lastTold.bytes
+    lastBatch.prevKv === prevKv && cached.length === events.length && cached.every((event, i) => event === events[i])
+  if (isSame) return lastBatch.bytes
+
+  // The writer goes backwards.
+  const encodings = events.map((event) => encodeOnce(event, prevKv))
+  writer.reset()
+  for (const bytes of encodings.toReversed()) writer.raw(bytes)
+
+  lastBatch = { events, prevKv, bytes: writer.finish().slice() }
+  return lastBatch.bytes
 }
 
 /** Encodes an event only once, however many watches receive it. */
-function encoded(event: WatchEvent, withPrevious: boolean): Uint8Array {
-  if (!withPrevious) return (event.encoded ??= written(event.kv, undefined))
-  return (event.encodedWithPrevious ??= written(event.kv, event.previous))
+function encodeOnce(event: WatchEvent, withPrevious: boolean): Uint8Array {
+  if (withPrevious) {
+    event.encodedWithPrevious ??= encodeEvent(event.kv, event.previous)
+    return event.encodedWithPrevious
+  }
+
+  event.encoded ??= encodeEvent(event.kv, undefined)
+  return event.encoded
 }
 
-function written(kv: KeyValue, previous: KeyValue | undefined): Uint8Array {
-  writeWatchEvent(events.reset(), kv, previous)
-  return events.finish().slice()
+function encodeEvent(kv: KeyValue, previous: KeyValue | undefined): Uint8Array {
+  writeWatchEvent(writer.reset(), kv, previous)
+  return writer.finish().slice()
 }

@@ -22,7 +22,7 @@ const fragmentAllowance = 512 * 1024
 const noId = -1n
 const firstKey = Uint8Array.of(0)
 
-/** A watch that a client asked for. */
+/** A watch that a client asked for. The store delivers its events here, and it passes them on to its stream. */
 class ClientWatch implements WatchReader {
   /** `noId` until the watch is created, so that a refused watch uses up no ID. */
   id: bigint = noId
@@ -32,7 +32,7 @@ class ClientWatch implements WatchReader {
   private readonly stream: WatchStream
   watch: Watch | undefined = undefined
   /** Whether it has received events since the last progress tick. */
-  isBusy = false
+  hadEvents = false
   /** The user who created it, or undefined if authentication was disabled. */
   readonly caller: Caller | undefined
 
@@ -48,13 +48,13 @@ class ClientWatch implements WatchReader {
     return this.stream.maySend()
   }
 
-  take(newEvents: readonly WatchEvent[], through: number, packed: readonly Uint8Array[]): void {
-    this.isBusy = true
-    this.stream.sendEvents(this, newEvents, through, packed)
+  take(events: readonly WatchEvent[], through: number, packed: readonly Uint8Array[]): void {
+    this.hadEvents = true
+    this.stream.sendEvents(this, events, through, packed)
   }
 
-  pack(newEvents: readonly WatchEvent[], packed: readonly Uint8Array[]): readonly Uint8Array[] {
-    return this.stream.pack(this, newEvents, packed)
+  pack(events: readonly WatchEvent[], packed: readonly Uint8Array[]): readonly Uint8Array[] {
+    return this.stream.pack(this, events, packed)
   }
 
   compacted(oldest: number): void {
@@ -62,11 +62,16 @@ class ClientWatch implements WatchReader {
   }
 }
 
-/** One stream of Watch/Watch. */
+/**
+ * One stream of Watch/Watch. On it, the client creates and cancels any number of watches, and asks for progress.
+ *
+ * Events are not queued. While the client is not reading, its watches fall behind, and later read what they have missed
+ * from the store's history. A progress response says that the client has received all events up to its revision.
+ */
 export class WatchStream implements StreamHandler {
   private readonly etcd: Parts
   private readonly call: Streaming
-  private readonly own = new Map<bigint, ClientWatch>()
+  private readonly clientWatches = new Map<bigint, ClientWatch>()
   private nextId = 0n
   /** Whether a progress request is waiting for the stream's watches to catch up. */
   private owesProgress = false
@@ -81,6 +86,7 @@ export class WatchStream implements StreamHandler {
       refuse(call, serverStopped)
       return
     }
+
     etcd.watches.streams.add(this)
     if (!etcd.member.machine.hasCaughtUp) this.catchUp()
   }
@@ -103,7 +109,7 @@ export class WatchStream implements StreamHandler {
     else if (request?.type === 'cancel') this.cancel(request.watchId)
     else if (request?.type === 'progress') {
       this.owesProgress = true
-      this.tellProgress()
+      this.answerProgressRequest()
     }
   }
 
@@ -115,7 +121,8 @@ export class WatchStream implements StreamHandler {
 
   writable(): void {
     this.isCongested = false
-    for (const { watch } of this.own.values()) if (watch !== undefined) this.etcd.watches.watches.resume(watch)
+    for (const { watch } of this.clientWatches.values())
+      if (watch !== undefined) this.etcd.watches.watches.resume(watch)
     this.call.resume()
   }
 
@@ -126,7 +133,7 @@ export class WatchStream implements StreamHandler {
   private close(): void {
     clearInterval(this.ticker)
     this.etcd.watches.streams.delete(this)
-    for (const one of this.own.values()) this.remove(one)
+    for (const clientWatch of this.clientWatches.values()) this.remove(clientWatch)
   }
 
   stop(): void {
@@ -137,34 +144,40 @@ export class WatchStream implements StreamHandler {
   // Watches
 
   *openWatches(): Iterable<OpenWatch> {
-    for (const { watch, caller } of this.own.values())
-      if (watch !== undefined)
-        yield { peer: this.call.peer, user: caller?.user, method: methodOf(this.call), keys: watch.interval }
+    for (const { watch, caller } of this.clientWatches.values()) {
+      if (watch === undefined) continue
+      yield { peer: this.call.peer, user: caller?.user, method: methodOf(this.call), keys: watch.interval }
+    }
   }
 
   private create(request: WatchCreate): void {
     const { watches } = this.etcd.watches
     const keys = { key: request.key.length === 0 ? firstKey : request.key, rangeEnd: request.rangeEnd }
+
     const caller = this.callerFor(keys)
     if (caller !== undefined && 'type' in caller) return this.refuseWatch(reasonOf(caller))
-    if (request.watchId !== 0n && this.own.has(request.watchId))
+
+    if (request.watchId !== 0n && this.clientWatches.has(request.watchId))
       return this.refuseWatch('mvcc: duplicate watch ID provided on the WatchStream')
     if (watches.count >= watchesMax) return this.refuseWatch('etcdserver: too many watches')
     if (request.startRevision < 0) return this.refuseWatch('etcdserver: mvcc: required revision has been compacted')
-    const one = new ClientWatch(request, caller, this)
+
+    const clientWatch = new ClientWatch(request, caller, this)
     const { filters } = request
-    const interval = {
+    const options = {
       ...keys,
       from: request.startRevision,
       puts: !filters.includes(watchFilters.noPut),
       deletions: !filters.includes(watchFilters.noDelete),
     }
-    one.watch = watches.add(interval, one)
-    if (one.watch === undefined) return this.refuseWatch('mvcc: watcher range is empty')
-    one.id = request.watchId === 0n ? this.chooseId() : request.watchId
-    this.own.set(one.id, one)
+    clientWatch.watch = watches.add(options, clientWatch)
+    if (clientWatch.watch === undefined) return this.refuseWatch('mvcc: watcher range is empty')
+
+    // A `watchId` of 0 leaves the choice to the member.
+    clientWatch.id = request.watchId === 0n ? this.chooseId() : request.watchId
+    this.clientWatches.set(clientWatch.id, clientWatch)
     if (request.progressNotify) this.ticker ??= this.startTicking()
-    this.answer({ watchId: one.id, created: true })
+    this.answer({ watchId: clientWatch.id, created: true })
   }
 
   /** Returns the caller if it may watch these keys, and otherwise the error. */
@@ -177,11 +190,13 @@ export class WatchStream implements StreamHandler {
 
   /** Cancels watches on keys that their users may no longer read. */
   usersChanged(): void {
-    for (const one of this.own.values()) {
-      const refused = one.watch && refuseReading(this.etcd.member.store, one.caller, keysOf(one.watch))
+    for (const clientWatch of this.clientWatches.values()) {
+      const refused =
+        clientWatch.watch && refuseReading(this.etcd.member.store, clientWatch.caller, keysOf(clientWatch.watch))
       if (refused === undefined) continue
-      this.remove(one)
-      this.answer({ watchId: one.id, canceled: true, cancelReason: reasonOf(refused) })
+
+      this.remove(clientWatch)
+      this.answer({ watchId: clientWatch.id, canceled: true, cancelReason: reasonOf(refused) })
     }
   }
 
@@ -190,34 +205,35 @@ export class WatchStream implements StreamHandler {
   }
 
   private chooseId(): bigint {
-    while (this.own.has(this.nextId)) this.nextId++
+    while (this.clientWatches.has(this.nextId)) this.nextId++
     return this.nextId++
   }
 
   /** As in etcd, cancelling an unknown watch gets no response. */
   private cancel(id: bigint): void {
-    const one = this.own.get(id)
-    if (one === undefined) return
-    this.remove(one)
+    const clientWatch = this.clientWatches.get(id)
+    if (clientWatch === undefined) return
+    this.remove(clientWatch)
     this.answer({ watchId: id, canceled: true })
   }
 
-  private remove(one: ClientWatch): void {
-    this.own.delete(one.id)
-    if (one.watch !== undefined) this.etcd.watches.watches.remove(one.watch)
+  private remove(clientWatch: ClientWatch): void {
+    this.clientWatches.delete(clientWatch.id)
+    if (clientWatch.watch !== undefined) this.etcd.watches.watches.remove(clientWatch.watch)
   }
 
   cancelCompacted({ id }: ClientWatch, compactRevision: number): void {
-    this.own.delete(id)
+    this.clientWatches.delete(id)
     this.send({ watchId: id, canceled: true, compactRevision }, 0)
   }
 
   // Progress
 
   /** Responds to a progress request as soon as every watch on the stream has caught up. */
-  tellProgress(): void {
-    if (!this.owesProgress || this.isCongested || this.own.size === 0) return
-    for (const one of this.own.values()) if (!this.isCurrent(one)) return
+  answerProgressRequest(): void {
+    if (!this.owesProgress || this.isCongested || this.clientWatches.size === 0) return
+
+    for (const clientWatch of this.clientWatches.values()) if (!this.isCurrent(clientWatch)) return
     this.owesProgress = false
     this.answer({ watchId: noId })
   }
@@ -232,11 +248,13 @@ export class WatchStream implements StreamHandler {
     return startInterval(() => this.tick(), interval)
   }
 
+  /** Sends a progress notification for each watch that asked for them, and has had no events since the last tick. */
   private tick(): void {
-    for (const one of this.own.values()) {
-      if (!one.progressNotify) continue
-      if (!one.isBusy && !this.isCongested && this.isCurrent(one)) this.answer({ watchId: one.id })
-      one.isBusy = false
+    for (const clientWatch of this.clientWatches.values()) {
+      if (!clientWatch.progressNotify) continue
+      if (!clientWatch.hadEvents && !this.isCongested && this.isCurrent(clientWatch))
+        this.answer({ watchId: clientWatch.id })
+      clientWatch.hadEvents = false
     }
   }
 
@@ -246,25 +264,37 @@ export class WatchStream implements StreamHandler {
     this.send(answer, this.etcd.member.store.revision)
   }
 
-  sendEvents(one: ClientWatch, newEvents: readonly WatchEvent[], through: number, packed: readonly Uint8Array[]): void {
-    const { id, prevKv, fragment } = one
+  /**
+   * Sends the events up to revision `through`. `packed` has the earlier ones of this response, which `pack` encoded.
+   */
+  sendEvents(
+    clientWatch: ClientWatch,
+    events: readonly WatchEvent[],
+    through: number,
+    packed: readonly Uint8Array[],
+  ): void {
+    const { id, prevKv, fragment } = clientWatch
     try {
-      if (!fragment && packed.length === 0)
-        return this.send({ watchId: id }, through, encodedTogether(newEvents, prevKv))
+      if (!fragment && packed.length === 0) return this.send({ watchId: id }, through, encodedTogether(events, prevKv))
+
       const { limits } = this
-      const parts = [...packed, ...encodedInParts(newEvents, prevKv, packed, limits)]
+      const parts = [...packed, ...encodedInParts(events, prevKv, packed, limits)]
       const fragments = fragmentsOf(parts, fragment ? limits.most : Infinity)
-      for (const events of fragments) this.send({ watchId: id, fragment: events !== fragments.at(-1) }, through, events)
+      for (const part of fragments) {
+        const isLast = part === fragments.at(-1)
+        this.send({ watchId: id, fragment: !isLast }, through, part)
+      }
     } catch (error) {
-      this.cancelTooLong(one, error)
+      this.cancelTooLong(clientWatch, error)
     }
   }
 
-  pack(one: ClientWatch, newEvents: readonly WatchEvent[], packed: readonly Uint8Array[]): readonly Uint8Array[] {
+  /** Encodes events ahead of `sendEvents`, for a response that is built in several steps. */
+  pack(clientWatch: ClientWatch, events: readonly WatchEvent[], packed: readonly Uint8Array[]): readonly Uint8Array[] {
     try {
-      return encodedInParts(newEvents, one.prevKv, packed, this.limits)
+      return encodedInParts(events, clientWatch.prevKv, packed, this.limits)
     } catch (error) {
-      this.cancelTooLong(one, error)
+      this.cancelTooLong(clientWatch, error)
       return []
     }
   }
@@ -274,16 +304,17 @@ export class WatchStream implements StreamHandler {
     return { most: this.etcd.config.maxRequestBytes + fragmentAllowance, bytesMax: this.etcd.responses.out.bytesMax }
   }
 
-  private cancelTooLong(one: ClientWatch, error: unknown): void {
+  private cancelTooLong(clientWatch: ClientWatch, error: unknown): void {
     if (!(error instanceof TooLong)) throw error
-    this.remove(one)
-    this.answer({ watchId: one.id, canceled: true, cancelReason: error.message })
+    this.remove(clientWatch)
+    this.answer({ watchId: clientWatch.id, canceled: true, cancelReason: error.message })
   }
 
   private send(answer: WatchAnswer, revision: number, encodedEvents?: Uint8Array | readonly Uint8Array[]): void {
     const { etcd, call } = this
     writeWatchAnswer(etcd.responses.begin(), answer)
     if (call.send(etcd.responses.finish(revision), encodedEvents)) return
+
     this.isCongested = true
     call.pause()
   }
