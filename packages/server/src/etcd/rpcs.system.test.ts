@@ -9,39 +9,50 @@ import type { MethodPath } from '../proto/message-types.ts'
 import { gatewayRoutes, rpcs } from './rpcs.ts'
 import { methodOf, methodOnly } from './summaries.ts'
 
-// Goal: the properties of the table that the compiler cannot check. auth/access.system.test.ts checks the permissions.
+// Goal: the properties of the table in rpcs.ts that the compiler cannot check. auth/access.system.test.ts checks the
+// permissions.
 
 test('no two rows have the same JSON path', () => {
-  expect([...gatewayRoutes.keys()]).toEqual([...rpcs.values()].flatMap((rpc) => rpc.json.map((path) => `/v3/${path}`)))
+  const pathsInTable = [...rpcs.values()].flatMap((rpc) => rpc.json.map((path) => `/v3/${path}`))
+
+  // A duplicate would appear only once among the map's keys.
+  expect([...gatewayRoutes.keys()]).toEqual(pathsInTable)
 })
 
 /** The string literals that name an RPC or a service, by gRPC path, by its name in logs, or by JSON path. */
 function rpcNamesIn(source: string): string[] {
   const names = new Set([...rpcs].flatMap(([path, { json }]) => json.concat(methodOf({ path }))))
-  const code = source.replaceAll(/^\s*(?:\/\/|\/?\*).*$/gm, '')
-  return Array.from(code.matchAll(/['`]([\w./]+)['`$]/g), ([, text = '']) => text).filter(
-    (text) => /^\/(?:grpc|\w+pb)\./.test(text) || names.has(text.replace(/^\/v3\//, '')),
-  )
+  const withoutComments = source.replaceAll(/^\s*(?:\/\/|\/?\*).*$/gm, '')
+  const literals = Array.from(withoutComments.matchAll(/['`]([\w./]+)['`$]/g), ([, text = '']) => text)
+
+  const grpcPath = /^\/(?:grpc|\w+pb)\./
+  return literals.filter((text) => grpcPath.test(text) || names.has(text.replace(/^\/v3\//, '')))
 }
 
 test('no code that serves calls names an RPC: it reads a column of the table instead', () => {
   const clients = /^(?:cli|study|simulation)\/|\.test\.ts$/
   const root = join(import.meta.dirname, '..')
-  const naming = globSync('**/*.ts', { cwd: root }).filter(
+
+  const filesThatNameRpcs = globSync('**/*.ts', { cwd: root }).filter(
     (path) => !clients.test(path) && rpcNamesIn(readFileSync(join(root, path), 'utf8')).length > 0,
   )
-  expect(naming.toSorted()).toEqual(['etcd/rpcs.ts', 'proto/schema.ts'])
+
+  expect(filesThatNameRpcs.toSorted()).toEqual(['etcd/rpcs.ts', 'proto/schema.ts'])
 })
 
-test.each(['/v3lockpb.Lock/Lock', '/grpc.', 'KV/Put', 'kv/range', '/v3/kv/txn'])('a list with %s is found', (name) => {
-  expect(rpcNamesIn(`const special = new Set(['${name}'])`)).toEqual([name])
-})
+test.each(['/v3lockpb.Lock/Lock', '/grpc.', 'KV/Put', 'kv/range', '/v3/kv/txn'])(
+  'the search for RPC names finds %s',
+  (name) => {
+    expect(rpcNamesIn(`const special = new Set(['${name}'])`)).toEqual([name])
+  },
+)
 
 test('every write whose request has fields is summarized', () => {
   const unsummarized = [...rpcs]
     .filter(([, { kind, summary }]) => kind === 'write' && summary === methodOnly)
     .map(([path]) => path as MethodPath)
     .filter((path) => method(path).request.byNumber.size > 0)
+
   // Downgrade is always refused.
   expect(unsummarized).toEqual(['/etcdserverpb.Maintenance/Downgrade'])
 })
@@ -58,5 +69,6 @@ test.each([
   const client = new EtcdClient(port)
   onTestFinished(() => client.close())
   vi.spyOn(replica, 'read').mockImplementation((context) => context.failed(noLeader))
+
   expect(await client.call(method, request)).toMatchObject({ error: { message: 'etcdserver: no leader' } })
 })

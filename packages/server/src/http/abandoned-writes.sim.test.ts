@@ -2,8 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { simulateCluster } from '../simulation/simulate-cluster.ts'
 
-// Goal: a write whose client has given up while it was queued is never applied. Method: writes to a member whose peers
-// are paused, behind as many as it has in flight at most.
+// Goal: a write whose client has given up while it was queued is never applied. Method: a leader's peers are paused,
+// and its proposals in flight are at their limit, so that further writes wait in its queue.
 
 test('the gateway drops queued writes whose timeout has passed or whose connection has closed', async () => {
   await simulateCluster({ seeds: 1, faults: [] }, async (world) => {
@@ -19,14 +19,18 @@ test('the gateway drops queued writes whose timeout has passed or whose connecti
       served.push(put('patient'))
       await sleep(5)
     }
+
+    // One client's timeout passes, and another client disconnects.
     const expired = put('expired', { headers: { 'grpc-timeout': '100m' } })
     await expect(put('closed', { signal: AbortSignal.timeout(100) })).rejects.toThrow('abort')
+
     await Promise.all(served)
 
     await using client = world.connect()
     expect((await expired).headers.get('synod-outcome')).toBe('rejected')
     expect([await client.get('expired'), await client.get('closed')]).toEqual([undefined, undefined])
     expect(await client.get('patient')).toBeDefined()
+
     const metrics = await fetch(`${url}/metrics`)
     expect(await metrics.text()).toContain('synod_proposals_dropped_total{reason="abandoned"} 2')
   })

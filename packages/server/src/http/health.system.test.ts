@@ -14,37 +14,41 @@ beforeEach(async () => {
 })
 afterEach(async () => node.stop())
 
+/** Returns the status and the body, separated by a space. */
 async function get(path: string): Promise<string> {
   const { status, text } = await askHttp(node.port, 'GET', path)
   return `${status} ${text}`
 }
 
-function findProblem(reason: string): string {
+function unhealthy(reason: string): string {
   return `503 {"health":"false","reason":"${reason}"}\n`
 }
 
-const well = '200 {"health":"true","reason":""}'
+const healthy = '200 {"health":"true","reason":""}'
 
 describe('/health', () => {
   test('pitfall W5: it is false without a leader, unless the check is serializable', async () => {
     node.replica.leader = undefined
-    expect(await get('/health')).toBe(findProblem('RAFT NO LEADER'))
-    expect(await get('/health?serializable=true')).toBe(well)
+
+    expect(await get('/health')).toBe(unhealthy('RAFT NO LEADER'))
+    expect(await get('/health?serializable=true')).toBe(healthy)
   })
 
   test('it is false when a read finds no majority', async () => {
     node.replica.failure = new Unknown('no answer in time', { code: 'timeout' })
-    expect(await get('/health')).toBe(findProblem('RANGE ERROR:etcdserver: request timed out'))
+
+    expect(await get('/health')).toBe(unhealthy('RANGE ERROR:etcdserver: request timed out'))
   })
 
   test('it is false with an alarm, unless that alarm is excluded', async () => {
     alarms = ['NOSPACE']
-    expect(await get('/health')).toBe(findProblem('ALARM NOSPACE'))
-    expect(await get('/health?exclude=CORRUPT')).toBe(findProblem('ALARM NOSPACE'))
-    expect(await get('/health?exclude=NOSPACE')).toBe(well)
+    expect(await get('/health')).toBe(unhealthy('ALARM NOSPACE'))
+    expect(await get('/health?exclude=CORRUPT')).toBe(unhealthy('ALARM NOSPACE'))
+    expect(await get('/health?exclude=NOSPACE')).toBe(healthy)
+
     alarms = ['NOSPACE', 'CORRUPT']
-    expect(await get('/health?exclude=NOSPACE')).toBe(findProblem('ALARM CORRUPT'))
-    expect(await get('/health?exclude=NOSPACE&exclude=CORRUPT')).toBe(well)
+    expect(await get('/health?exclude=NOSPACE')).toBe(unhealthy('ALARM CORRUPT'))
+    expect(await get('/health?exclude=NOSPACE&exclude=CORRUPT')).toBe(healthy)
   })
 
   test('its results are counted', async () => {
@@ -52,6 +56,7 @@ describe('/health', () => {
     node.replica.leader = undefined
     await get('/health')
     await get('/health')
+
     expect(node.web.health).toMatchObject({ successes: 1, failures: 2 })
   })
 })
@@ -59,6 +64,7 @@ describe('/health', () => {
 describe('/livez and /readyz', () => {
   test('a member without a leader is live, but not ready', async () => {
     node.replica.leader = undefined
+
     expect(await get('/livez')).toBe('200 ok\n')
     expect(await get('/readyz')).toBe(
       '503 [+]non_learner ok\n[+]data_corruption ok\n[+]serializable_read ok\n[-]linearizable_read failed: etcdserver: request timed out\n\n',
@@ -72,12 +78,14 @@ describe('/livez and /readyz', () => {
 
   test('pitfall W6: a full member stays live, and still serves reads', async () => {
     alarms = ['NOSPACE']
+
     expect(await get('/livez')).toBe('200 ok\n')
     expect(await get('/readyz')).toBe('200 ok\n')
   })
 
   test('a member with corrupt data is not ready', async () => {
     alarms = ['CORRUPT']
+
     expect(await get('/readyz/data_corruption')).toBe('503 [-]data_corruption failed: alarm activated: CORRUPT\n\n')
     expect(await get('/livez')).toBe('200 ok\n')
   })
@@ -93,7 +101,7 @@ describe('/livez and /readyz', () => {
 
     expect(await get('/readyz/serializable_read')).toContain(`503 [-]serializable_read failed: ${reason}`)
     expect(await get('/livez?verbose')).toBe('200 [+]serializable_read ok\nok\n')
-    expect(await get('/health?serializable=true')).toBe(well)
+    expect(await get('/health?serializable=true')).toBe(healthy)
   })
 
   test('a restarted member that can catch up passes the check of serializable reads', async () => {
@@ -105,11 +113,13 @@ describe('/livez and /readyz', () => {
 
   test('a learner is not ready', async () => {
     node.replica.membership = { ...node.replica.membership, voters: [], learners: [node.replica.self] }
+
     expect(await get('/readyz/non_learner')).toBe('503 [-]non_learner failed: not supported for learner\n\n')
   })
 
   test('a removed member is not live', async () => {
     node.replica.isRemoved = true
+
     expect(await get('/livez?verbose')).toBe(
       '503 [-]serializable_read failed: this member was removed from the cluster\n\n',
     )
@@ -126,6 +136,7 @@ describe('/livez and /readyz', () => {
     await get('/readyz')
     node.replica.leader = undefined
     await get('/readyz')
+
     expect(node.web.health.counts.find(({ name }) => name === 'linearizable_read')).toEqual({
       kind: 'readyz',
       name: 'linearizable_read',
@@ -140,9 +151,11 @@ describe('a separate metrics port', () => {
   test('serves the health endpoints and metrics, but no stored data', async () => {
     const { port } = await node.web.listen('127.0.0.1', 0)
     const status = async (method: string, path: string): Promise<number> => (await askHttp(port, method, path)).status
+
     for (const path of ['/health', '/livez', '/readyz', '/version', '/metrics'])
       expect(await status('GET', path)).toBe(200)
     for (const path of ['/v3/kv/range', '/v3/kv/put', '/v3beta/kv/range']) expect(await status('POST', path)).toBe(404)
+
     await node.web.drain(100)
     // While a test in another thread starts a process, that has a copy of the socket until its program is loaded.
     await expect.poll(async () => status('GET', '/livez').then(String, String)).toContain('ECONNREFUSED')
@@ -151,6 +164,7 @@ describe('a separate metrics port', () => {
   test('a browser gets a welcome page, and other clients get the same response as from etcd', async () => {
     const { port } = await node.web.listen('127.0.0.1', 0)
     const browser = { accept: 'text/html,application/xhtml+xml' }
+
     expect((await askHttp(port, 'GET', '/', '', browser)).text).not.toContain('/v3/')
     const toConsole = { status: 302, headers: { location: '/console/' } }
     expect(await askHttp(node.port, 'GET', '/', '', browser)).toMatchObject(toConsole)

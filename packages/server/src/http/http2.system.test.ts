@@ -32,21 +32,25 @@ async function askHttp2(
 ): Promise<Answer> {
   return new Promise((resolve, reject) => {
     const stream = client.request({ ':method': method, ':path': path, ...headers }, { endStream: body === '' })
-    let [text, status, contentType] = ['', 0, '']
-    stream.on('response', (said) => {
-      status = said[':status'] ?? 0
-      contentType = said['content-type'] ?? ''
+    let text = ''
+    let status = 0
+    let contentType = ''
+
+    stream.on('response', (responseHeaders) => {
+      status = responseHeaders[':status'] ?? 0
+      contentType = responseHeaders['content-type'] ?? ''
     })
     stream.setEncoding('utf8')
     stream.on('data', (chunk: string) => (text += chunk))
     stream.on('error', reject)
     stream.on('end', () => resolve({ status, contentType, text }))
+
     if (body !== '') stream.end(body)
   })
 }
 
 const put = '{"key":"Zm9v","value":"YmFy"}'
-const questions: readonly (readonly [
+const requests: readonly (readonly [
   method: string,
   path: string,
   body?: string,
@@ -71,7 +75,8 @@ test('responses over HTTP/2 match those over HTTP/1.1', async () => {
   const node = await startedNode()
   const client = session(node.port)
   expect(await askHttp2(client, 'POST', '/v3/kv/put', put)).toMatchObject({ status: 200 })
-  for (const [method, path, body, headers] of questions) {
+
+  for (const [method, path, body, headers] of requests) {
     const { status, contentType, text } = await askHttp(node.port, method, path, body, headers)
     expect(await askHttp2(client, method, path, body, headers), `${method} ${path}`).toEqual({
       status,
@@ -79,6 +84,7 @@ test('responses over HTTP/2 match those over HTTP/1.1', async () => {
       text,
     })
   }
+
   expect((await askHttp2(client, 'GET', '/metrics')).text).toContain('process_cpu_seconds_total')
   expect((await askHttp2(client, 'POST', '/v3/kv/put', 'x'.repeat(4_000_000))).status).toBe(413)
   expect(node.complaints).toEqual([])
@@ -88,6 +94,7 @@ test('a metrics port serves its endpoints over HTTP/2 too, but no RPCs', async (
   const node = await startedNode()
   const { port } = await node.web.listen('127.0.0.1', 0)
   const client = session(port)
+
   expect(await askHttp2(client, 'GET', '/livez')).toMatchObject({ status: 200, text: 'ok\n' })
   expect(await askHttp2(client, 'POST', '/v3/kv/put', put)).toMatchObject({ status: 404 })
   expect(node.etcd.member.store.revision).toBe(1)
@@ -97,21 +104,27 @@ test('a watch sends each event at once on its own line, and ends when its client
   const node = await startedNode()
   const client = session(node.port)
   const body = '{"create_request":{"key":"Zm9v"}}'
+
+  // One watch over each version of HTTP.
   const http1 = request({ port: node.port, method: 'POST', path: '/v3/watch', agent: false })
   http1.end(body)
   const [response] = (await once(http1, 'response')) as [IncomingMessage]
   const http2 = client.request({ ':method': 'POST', ':path': '/v3/watch' }).end(body)
+
   for (const stream of [response, http2]) {
     const lines = createInterface(stream)[Symbol.asyncIterator]()
     const next = async (): Promise<unknown> => JSON.parse((await lines.next()).value ?? '') as unknown
     expect(await next()).toMatchObject({ result: { created: true } })
+
     for (const value of ['YQ==', 'Yg==']) {
       await askHttp(node.port, 'POST', '/v3/kv/put', `{"key":"Zm9v","value":"${value}"}`)
       expect(await next()).toMatchObject({ result: { events: [{ kv: { key: 'Zm9v', value } }] } })
     }
+
     expect(node.etcd.watches.watches.count).toBeGreaterThan(0)
     stream.destroy()
   }
+
   await expect.poll(() => node.etcd.watches.watches.count).toBe(0)
   expect(node.complaints).toEqual([])
 })

@@ -13,12 +13,14 @@ import { readAsJson } from './proto-to-json.ts'
 // Goal: JSON and protobuf are converted as etcd's gateway converts them. Method: every field of every message is
 // compared with a second implementation, and common mistakes are tried.
 
+/** Converts JSON to protobuf with the code under test. */
 function bytesOf(type: Message, source: string): Uint8Array {
   const out = new ProtoWriter().reset()
   writeJson(out, type, new JsonReader(source))
   return out.finish().slice()
 }
 
+/** The error message for this JSON, with ordinary spaces, or 'accepted'. */
 function refusal(type: string, source: string): string {
   try {
     bytesOf(message(type), source)
@@ -32,31 +34,34 @@ function refusal(type: string, source: string): string {
 const responses = new Set([...gatewayRoutes.values()].map(({ response }) => response))
 const everyMessage = [...new Set([...gatewayRoutes.values()].flatMap(({ request, response }) => [request, response]))]
 
-/** A value of every field that nests no deeper. */
+/** A random message as JSON, with a value for every field, at most one field of each oneof, and bounded nesting. */
 function sample(type: protobuf.Type, random: () => number, depth = 0): Record<string, unknown> {
-  const fields = type.fieldsArray.filter(
-    (field) =>
-      field.partOf === null || field.partOf.oneof[Math.floor(random() * field.partOf.oneof.length)] === field.name,
-  )
-  const chosen = new Set<protobuf.OneOf>()
-  return Object.fromEntries(
-    fields.flatMap((field) => {
-      field.resolve()
-      if (field.partOf !== null) {
-        if (chosen.has(field.partOf)) return []
-        chosen.add(field.partOf)
-      }
-      if (depth > 3 && field.resolvedType !== null && 'fields' in field.resolvedType) return []
-      const one = (): unknown => value(field, random, depth)
-      return [[field.name, field.repeated ? [one(), one()] : one()]]
-    }),
-  )
+  const isCandidate = ({ partOf, name }: protobuf.Field): boolean =>
+    partOf === null || partOf.oneof[Math.floor(random() * partOf.oneof.length)] === name
+
+  const json: Record<string, unknown> = {}
+  const chosenOneofs = new Set<protobuf.OneOf>()
+  for (const field of type.fieldsArray.filter(isCandidate)) {
+    field.resolve()
+    if (field.partOf !== null) {
+      if (chosenOneofs.has(field.partOf)) continue
+      chosenOneofs.add(field.partOf)
+    }
+
+    const isMessage = field.resolvedType !== null && 'fields' in field.resolvedType
+    if (isMessage && depth > 3) continue
+
+    const next = (): unknown => sampleValue(field, random, depth)
+    json[field.name] = field.repeated ? [next(), next()] : next()
+  }
+  return json
 }
 
-function value(field: protobuf.Field, random: () => number, depth: number): unknown {
+function sampleValue(field: protobuf.Field, random: () => number, depth: number): unknown {
   const { resolvedType, type } = field
   if (resolvedType !== null && 'fields' in resolvedType) return sample(resolvedType, random, depth + 1)
   if (resolvedType !== null) return Object.keys(resolvedType.values).at(Math.floor(random() * 2))
+
   switch (type) {
     case 'bool':
       return random() < 0.7
@@ -73,23 +78,24 @@ function value(field: protobuf.Field, random: () => number, depth: number): unkn
   }
 }
 
-/** Includes every field, even those with default values. */
-function reference(type: protobuf.Type, bytes: Uint8Array): unknown {
+/** Decodes with protobufjs, the reference implementation. Includes every field, even those with default values. */
+function referenceDecode(type: protobuf.Type, bytes: Uint8Array): unknown {
   return type.toObject(type.decode(bytes), { longs: String, enums: String, bytes: String, defaults: true })
 }
 
-function encoded(type: protobuf.Type, json: unknown): Uint8Array {
+function referenceEncode(type: protobuf.Type, json: unknown): Uint8Array {
   return type.encode(type.fromObject(Object(json))).finish()
 }
 
 /** protobufjs knows fields only by their lowerCamelCase names. */
-function camel(json: unknown): unknown {
-  if (Array.isArray(json)) return json.map(camel)
+function toCamelCase(json: unknown): unknown {
+  if (Array.isArray(json)) return json.map(toCamelCase)
   if (typeof json !== 'object' || json === null) return json
+
   return Object.fromEntries(
-    Object.entries(json).map(([name, one]) => [
+    Object.entries(json).map(([name, inner]) => [
       name.replaceAll(/_(\w)/g, (_, letter: string) => letter.toUpperCase()),
-      camel(one),
+      toCamelCase(inner),
     ]),
   )
 }
@@ -97,14 +103,20 @@ function camel(json: unknown): unknown {
 describe('every message of the gateway', () => {
   for (const type of everyMessage) {
     test(`${type.name}: both conversions agree with the reference implementation`, () => {
-      const other = messageType(type.name)
+      const referenceType = messageType(type.name)
       fc.assert(
         fc.property(fc.infiniteStream(fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true })), (numbers) => {
-          const given = sample(other, () => numbers.next().value ?? 0)
+          const given = sample(referenceType, () => numbers.next().value ?? 0)
+
           const bytes = bytesOf(type, JSON.stringify(given))
-          expect(reference(other, bytes)).toEqual(reference(other, encoded(other, given)))
-          if (responses.has(type))
-            expect(reference(other, encoded(other, camel(readAsJson(type, bytes))))).toEqual(reference(other, bytes))
+          expect(referenceDecode(referenceType, bytes)).toEqual(
+            referenceDecode(referenceType, referenceEncode(referenceType, given)),
+          )
+
+          if (!responses.has(type)) return
+          const json = toCamelCase(readAsJson(type, bytes))
+          const roundTripped = referenceEncode(referenceType, json)
+          expect(referenceDecode(referenceType, roundTripped)).toEqual(referenceDecode(referenceType, bytes))
         }),
         { numRuns: 20 },
       )
@@ -115,38 +127,56 @@ describe('every message of the gateway', () => {
 describe('accepted input', () => {
   const put = message('PutRequest')
   const range = message('RangeRequest')
+  /** Checks that all the JSON texts are converted to the same bytes. */
   const expectSame = (type: Message, ...sources: readonly string[]): void => {
     const [first, ...others] = sources.map((source) => Buffer.from(bytesOf(type, source)).toString('hex'))
     for (const other of others) expect(other).toBe(first)
   }
 
-  test('both names of a field', () => expectSame(range, '{"range_end":"eg=="}', '{"rangeEnd":"eg=="}'))
-  test('numbers and numeric strings, with a decimal point or an exponent', () =>
-    expectSame(
-      range,
-      '{"limit":"120"}',
-      '{"limit":120}',
-      '{"limit":120.0}',
-      '{"limit":1.2e2}',
-      ' {\n"limit" :\t120 } ',
-    ))
-  test('64 bits', () => expectSame(put, '{"lease":"9223372036854775807"}', '{"lease":9223372036854775807}'))
-  test('names of enums, and their numbers', () => expectSame(range, '{"sort_order":"DESCEND"}', '{"sort_order":2}'))
-  test('both base64 alphabets, with and without padding', () =>
-    expectSame(put, '{"key":"+/8="}', '{"key":"-_8="}', '{"key":"-_8"}', '{"key":"+/8"}'))
-  test('base64 in lines, as `base64` writes it', () =>
-    expectSame(put, '{"key":"+/8="}', '{"key":"+/\\n8=\\n"}', '{"key":"+/8=\\r\\n"}'))
-  test('text after the message is ignored', () =>
-    expectSame(put, '{"key":"eg=="}', '{"key":"eg=="}\n{"key":"YQ=="}', '{"key":"eg=="} and so on'))
-  test('null and unknown fields count as absent', () =>
-    expectSame(put, '{"key":"eg=="}', '{"key":"eg==","value":null,"nosuch":{"a":[1,{"b":null}]}}'))
-  test('an unknown enum name is ignored', () => expectSame(range, '{}', '{"sort_order":"SIDEWAYS"}', ''))
-  test('an empty value in a comparison is a value', () =>
-    expect(Buffer.from(bytesOf(message('Compare'), '{"value":""}')).toString('hex')).toBe('3a00'))
+  test('a field has two names', () => {
+    expectSame(range, '{"range_end":"eg=="}', '{"rangeEnd":"eg=="}')
+  })
+
+  test('a number may be a string, and may have a decimal point or an exponent', () => {
+    expectSame(range, '{"limit":"120"}', '{"limit":120}', '{"limit":120.0}', '{"limit":1.2e2}', ' {\n"limit" :\t120 } ')
+  })
+
+  test('a number keeps all 64 bits', () => {
+    expectSame(put, '{"lease":"9223372036854775807"}', '{"lease":9223372036854775807}')
+  })
+
+  test('an enum value may be a name or a number', () => {
+    expectSame(range, '{"sort_order":"DESCEND"}', '{"sort_order":2}')
+  })
+
+  test('bytes may use either base64 alphabet, with or without padding', () => {
+    expectSame(put, '{"key":"+/8="}', '{"key":"-_8="}', '{"key":"-_8"}', '{"key":"+/8"}')
+  })
+
+  test('base64 may have line breaks, as the `base64` command writes them', () => {
+    expectSame(put, '{"key":"+/8="}', '{"key":"+/\\n8=\\n"}', '{"key":"+/8=\\r\\n"}')
+  })
+
+  test('text after the message is ignored', () => {
+    expectSame(put, '{"key":"eg=="}', '{"key":"eg=="}\n{"key":"YQ=="}', '{"key":"eg=="} and so on')
+  })
+
+  test('null and unknown fields count as absent', () => {
+    expectSame(put, '{"key":"eg=="}', '{"key":"eg==","value":null,"nosuch":{"a":[1,{"b":null}]}}')
+  })
+
+  test('an unknown enum name is ignored', () => {
+    expectSame(range, '{}', '{"sort_order":"SIDEWAYS"}', '')
+  })
+
+  test('an empty value in a comparison is a value', () => {
+    const bytes = bytesOf(message('Compare'), '{"value":""}')
+    expect(Buffer.from(bytes).toString('hex')).toBe('3a00')
+  })
 })
 
 describe('rejected input and its error messages', () => {
-  const cases: [source: string, told: string][] = [
+  const cases: [source: string, expectedError: string][] = [
     ['{', 'unexpected EOF'],
     ['{"key":"eg=="', 'unexpected EOF'],
     ['{"key', 'unexpected EOF'],
@@ -170,18 +200,22 @@ describe('rejected input and its error messages', () => {
     ['{"keys_only":1}', 'proto: (line 1:14): invalid value for bool field keysOnly: 1'],
     ['{"key":"eg==","key":null}', 'proto: (line 1:15): duplicate field "key"'],
   ]
-  for (const [source, told] of cases) {
-    test(source, () => expect(refusal('RangeRequest', source)).toBe(told))
+
+  for (const [source, expectedError] of cases) {
+    test(source, () => expect(refusal('RangeRequest', source)).toBe(expectedError))
   }
 
   test('two fields of one oneof', () =>
     expect(refusal('Compare', '{"version":1,"lease":2}')).toBe(
       'proto: (line 1:14): error parsing "lease", oneof etcdserverpb.Compare.target_union is already set',
     ))
+
   test('a repeated field that is not a list', () =>
     expect(refusal('TxnRequest', '{"compare":{}}')).toBe('proto: syntax error (line 1:12): unexpected token {'))
+
   test('errors truncate the input that they quote', () =>
     expect(refusal('RangeRequest', `{"key":"${'?'.repeat(1e6)}"}`).length).toBeLessThan(200))
+
   test('a number is read exactly or rejected', () => {
     const limit = (text: string): string => {
       try {
@@ -191,6 +225,7 @@ describe('rejected input and its error messages', () => {
         throw error
       }
     }
+
     const largest = limit('"9223372036854775807"')
     for (const text of [
       '9223372036854775807',
@@ -199,6 +234,7 @@ describe('rejected input and its error messages', () => {
       '92233720368547758070e-1',
     ])
       expect(limit(text), text).toBe(largest)
+
     for (const text of [
       '1.5',
       '9007199254740990.6',
@@ -208,6 +244,7 @@ describe('rejected input and its error messages', () => {
       '1e400',
     ])
       expect(limit(text), text).toBe('refused')
+
     for (const text of ['0e400', '-0', '0.000', '0e-9']) expect(limit(text), text).toBe(limit('0'))
     expect(limit('-12e2')).toBe(limit('-1200'))
   })
@@ -220,6 +257,7 @@ describe('rejected input and its error messages', () => {
       }
     }
   })
+
   test('pitfall W2: excessive nesting is refused without a stack overflow', () => {
     for (const open of ['[', '{"a":', '{"success":[{"request_txn":']) {
       expect(refusal('TxnRequest', open.repeat(100_000))).toBe('proto: exceeded max recursion depth')

@@ -24,19 +24,22 @@ test('a large message is converted in short pieces to the same text', () => {
   const deletion = { type: 'deleteRange', revision: 4, deleted: 900, prevKvs: kvs } as const
   const nested = { type: 'txn', revision: 4, succeeded: false, responses: [deletion] } as const
   const put = { type: 'put', revision: 4, prevKv: undefined } as const
+
   const out = new ProtoWriter()
   writeTxnResult(out, { succeeded: true, responses: [range, put, nested] })
   const { response } = present(gatewayRoutes.get('/v3/kv/txn'), 'the gateway has transactions')
+
   const pieces = [...jsonPieces(response, out.finish())]
+
   expect(pieces.join('') === JSON.stringify(readAsJson(response, out.finish()))).toBe(true)
   expect(Math.max(...pieces.map(({ length }) => length))).toBeLessThanOrEqual(65_536)
 })
 
 async function postHttp1(port: number, path: string, body: object): Promise<Readable> {
   return new Promise((resolve, reject) => {
-    const asking = request({ host: '127.0.0.1', port, method: 'POST', path }, resolve).on('error', reject)
-    onTestFinished(() => void asking.destroy())
-    asking.end(JSON.stringify(body))
+    const posted = request({ host: '127.0.0.1', port, method: 'POST', path }, resolve).on('error', reject)
+    onTestFinished(() => void posted.destroy())
+    posted.end(JSON.stringify(body))
   })
 }
 
@@ -53,6 +56,7 @@ test.each([
   const node = await startedNode({}, {}, { totalBytesMax: 100_000 })
   const total = 1200
   for (let i = 0; i < total; i++) node.etcd.member.store.apply(putOf(Buffer.from(`k${i}`), Buffer.alloc(300, i)))
+
   const linesOf = async (path: string, body: object): Promise<AsyncIterator<string>> => {
     const lines = createInterface({ input: await post(node.port, path, body) })
     // The watch is still open when the test closes its connection.
@@ -74,6 +78,7 @@ test.each([
   expect(await next(watch)).toHaveProperty('result.created', true)
   expect(await ask('/v3/kv/deleterange', { ...keys, prev_kv: true })).toHaveProperty('prev_kvs.length', total)
   expect(await next(watch)).toHaveProperty('result.events.length', total)
+
   await ask('/v3/kv/put', { key: btoa('k') })
   expect(await next(watch)).toHaveProperty('result.events.length', 1)
   await expect.poll(() => node.budget.usedBytes).toBe(0)
@@ -81,6 +86,7 @@ test.each([
 
 test('a large tail is joined over several ticks, and the message may be reused at once', async () => {
   const { response } = present(gatewayRoutes.get('/v3/kv/range'), 'the gateway has ranges')
+
   const kv = {
     key: Buffer.from('k'),
     value: Buffer.alloc(2 ** 20, 7),
@@ -92,17 +98,21 @@ test('a large tail is joined over several ticks, and the message may be reused a
   const out = new ProtoWriter()
   writeRangeResult(out, { kvs: [kv], more: false, count: 0 })
   const tail = Array.from({ length: 5 }, () => out.finish())
+  // Field 4 of a `RangeResponse`, its count, with the value 5.
   const count = Uint8Array.of(0x20, 5)
   const expected = JSON.stringify(readAsJson(response, Buffer.concat([count, ...tail])))
+
   const written: string[] = []
   const ended = Promise.withResolvers<void>()
   const writer = new JsonWriter({
     begin: () => ({ write: (text) => written.push(text) > 0, end: () => ended.resolve() }),
     guard: (work) => void work(),
   })
+
   writer.write(joinedJson(response, count, tail), 0)
   count.fill(0)
   writer.end()
+
   expect(written).toEqual([])
   await ended.promise
   expect(written.join('') === expected).toBe(true)

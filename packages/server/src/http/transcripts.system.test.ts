@@ -17,9 +17,10 @@ for (const { what, Node } of [
       const home = new NodeHome(await new Node(settingsOf(scenario)).start())
       try {
         const verdicts = await new Replay(scenario, home).run()
+
         expect(verdicts).toHaveLength(scenario.lines.length)
         expect(verdicts.filter(({ outcome }) => outcome !== 'passed')).toEqual([])
-        const differing = verdicts.filter((one) => one.outcome === 'passed' && one.unlike !== undefined)
+        const differing = verdicts.filter((verdict) => verdict.outcome === 'passed' && verdict.unlike !== undefined)
         expect(differing).toEqual([])
         expect(home.complaints).toEqual([])
       } finally {

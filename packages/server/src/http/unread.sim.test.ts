@@ -12,11 +12,12 @@ import { until } from '../../test/fixtures/until.ts'
 // request megabytes and read nothing, and small limits.
 
 /** Asks for three megabytes on each connection, `times` times, and reads nothing. */
-async function unreadAnswers(node: OneNode, connections: number, times: number): Promise<Socket[]> {
+async function requestWithoutReading(node: OneNode, connections: number, times: number): Promise<Socket[]> {
   const value = Buffer.alloc(1_000_000, 'v').toString('base64')
   for (const key of ['YQ==', 'Yg==', 'Yw==']) {
     await askHttp(node.port, 'POST', '/v3/kv/put', JSON.stringify({ key, value }))
   }
+
   const body = '{"key":"YQ==","range_end":"ZA=="}'
   const head = `POST /v3/kv/range HTTP/1.1\r\nhost: x\r\ncontent-length: ${body.length}\r\n\r\n`
   return Array.from({ length: connections }, () => {
@@ -30,11 +31,14 @@ async function unreadAnswers(node: OneNode, connections: number, times: number):
 test('pitfall W10: unread responses take bounded memory, and are dropped when a reading client needs it', () =>
   inSimulatedTime(async () => {
     const node = await new OneNode({}, {}, { totalBytesMax: 5_000_000, stallTimeoutMs: 1200 }).start()
-    const sockets = await unreadAnswers(node, 3, 50)
+
+    const sockets = await requestWithoutReading(node, 3, 50)
     await until(() => 'http_answers_bytes' in httpLimitHits(node))
     expect(node.budget.usedBytes).toBeLessThan(8_100_000)
+
     const answer = await askHttp(node.port, 'POST', '/v3/kv/range', '{"key":"YQ==","range_end":"ZA=="}')
     expect(JSON.parse(answer.text).kvs).toHaveLength(3)
+
     for (const socket of sockets) socket.destroy()
     await until(() => node.budget.usedBytes === 0)
   }))
@@ -42,9 +46,12 @@ test('pitfall W10: unread responses take bounded memory, and are dropped when a 
 test('pitfall W10: pipelined requests are answered one at a time', () =>
   inSimulatedTime(async () => {
     const node = await new OneNode().start()
-    const [socket] = await unreadAnswers(node, 1, 50)
-    const answered = (): number => node.web.gateway.called.find(({ path }) => path.endsWith('Range'))?.handled[0] ?? 0
+    const [socket] = await requestWithoutReading(node, 1, 50)
+    const ok = 0
+    const answered = (): number => node.web.gateway.called.find(({ path }) => path.endsWith('Range'))?.handled[ok] ?? 0
+
     await sleep(1000)
+
     expect(answered()).toBeGreaterThan(0)
     // Each response has four megabytes, which is more than a socket buffers.
     expect(answered()).toBeLessThan(10)
@@ -55,8 +62,10 @@ test('pitfall W10: pipelined requests are answered one at a time', () =>
 test('pitfall W10: a client that reads none of its response times out', () =>
   inSimulatedTime(async () => {
     const node = await new OneNode({}, { stallTimeoutMs: 300 }).start()
-    const [socket] = await unreadAnswers(node, 1, 10)
+    const [socket] = await requestWithoutReading(node, 1, 10)
+
     await sleep(1000)
+
     expect(httpLimitHits(node)).toEqual({ http_stall_timeout: 1 })
     socket?.destroy()
   }))

@@ -9,6 +9,9 @@ import type { Field, Message } from './interface.ts'
 import type { MessageName } from './message-types.ts'
 import { messages } from './schema.ts'
 
+// Goal: the schema-driven codec reads and writes standard protobuf. Method: random messages through protobufjs, the
+// reference implementation, and handwritten bytes for the special cases.
+
 const names = Object.keys(messages) as MessageName[]
 const hex = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text.replaceAll(' ', ''), 'hex'))
 
@@ -35,9 +38,10 @@ function anyMessage({ byNumber }: Message): fc.Arbitrary<Record<string, unknown>
 }
 
 function anyValue({ type, repeated }: Field): fc.Arbitrary<unknown> {
-  const one: fc.Arbitrary<unknown> =
-    type.kind === 'message' ? anyMessage(type.message()) : values[type.kind === 'enum' ? 'int32' : type.name]
-  return repeated ? fc.array(one, { maxLength: 2 }) : one
+  let element: fc.Arbitrary<unknown>
+  if (type.kind === 'message') element = anyMessage(type.message())
+  else element = values[type.kind === 'enum' ? 'int32' : type.name]
+  return repeated ? fc.array(element, { maxLength: 2 }) : element
 }
 
 test('every message survives a round trip through protobufjs', () => {
@@ -45,7 +49,8 @@ test('every message survives a round trip through protobufjs', () => {
     const type = reference.messageType(name)
     fc.assert(
       fc.property(anyMessage(message(name)), (value) => {
-        const theirs = Uint8Array.from(type.encode(type.decode(encode(name, value))).finish())
+        const ours = encode(name, value)
+        const theirs = Uint8Array.from(type.encode(type.decode(ours)).finish())
         expect(decode(name, theirs), name).toMatchObject(value)
       }),
       { numRuns: 10 },
@@ -57,6 +62,7 @@ test('fields have their TypeScript names, and ids keep all 64 bits', () => {
   const id = 2n ** 64n - 1n
   const bytes = encode('MemberUpdateRequest', { id, peerUrls: ['http://a:1', ''] })
   expect(reference.decode('MemberUpdateRequest', bytes)).toEqual({ ID: String(id), peerURLs: ['http://a:1', ''] })
+
   expect(decode('LeaseGrantRequest', reference.encode('LeaseGrantRequest', { TTL: 60, ID: '-5' }))).toEqual({
     ttl: 60,
     id: -5n,
@@ -70,15 +76,18 @@ test('defaults are not written, and absent fields are read as their defaults', (
 
 test('a field of a oneof is written even with its default, and the last one counts', () => {
   const name = 'grpc.reflection.v1.ServerReflectionRequest'
+
   expect(encode(name, { listServices: '' })).toEqual(hex('3a00'))
+  // `listServices` and then `fileByFilename`, which belong to the same oneof.
   expect(decode(name, hex('3a00 1a0178'))).toEqual({ host: '', fileByFilename: 'x' })
 })
 
 test("Synod's own fields of a status keep their numbers, and etcd's clients skip them", () => {
-  const own = { engine: 'r', phis: [{ id: 1n, phi: 0.005 }], synodVersion: 'v', windowLow: 2, windowHigh: 3 }
-  const bytes = encode('StatusResponse', own)
+  const ownFields = { engine: 'r', phis: [{ id: 1n, phi: 0.005 }], synodVersion: 'v', windowLow: 2, windowHigh: 3 }
+  const bytes = encode('StatusResponse', ownFields)
+
   expect(bytes).toEqual(hex('c23e0172 ca3e0408011005 d23e0176 d83e02 e03e03'))
-  expect(decode('StatusResponse', bytes)).toMatchObject(own)
+  expect(decode('StatusResponse', bytes)).toMatchObject(ownFields)
   expect(reference.decode('StatusResponse', bytes)).toEqual(reference.decode('StatusResponse', hex('')))
 })
 
@@ -96,6 +105,7 @@ test.each([
 test('nesting is limited', () => {
   let txn = {}
   for (let level = 0; level < 60; level++) txn = { success: [{ requestTxn: txn }] }
+
   expect(() => decode('TxnRequest', encode('TxnRequest', txn))).toThrow('exceeded max recursion depth')
 })
 

@@ -34,51 +34,69 @@ interface HttpRule {
   readonly additional_bindings?: HttpRule
 }
 
+/** The methods in the published files. */
 const published = ['etcdserverpb', 'v3lockpb', 'v3electionpb']
   .flatMap((name) => root.define(name).nestedArray)
-  .flatMap((one) => (one instanceof protobuf.Service ? one.methodsArray : []))
+  .flatMap((item) => (item instanceof protobuf.Service ? item.methodsArray : []))
 
 /**
  * The files that are published with etcd's do not include reflection or the load report, and the schema writes
  * HealthList's map as a list.
  */
 const isPublished = (name: string): boolean => !/grpc\.reflection\.|HealthList|[./]Load|StoredPrefix/.test(name)
-const nameOf = (one: protobuf.ReflectionObject | null): string | undefined => one?.fullName.slice(1)
+const nameOf = (item: protobuf.ReflectionObject | null): string | undefined => item?.fullName.slice(1)
 const pathOf = (method: protobuf.Method): string => `/${nameOf(method.parent)}/${method.name}`
 
-test('methods and their messages', () => {
-  const ours = apiMethods().filter(({ method }) => !method.startsWith('/grpc.') && isPublished(method))
-  expect(
-    ours.map((one) => [one.method, one.isClientStreaming, one.request.name, one.isServerStreaming, one.response.name]),
-  ).toEqual(
-    published.map((one) => [
-      pathOf(one),
-      one.requestStream === true,
-      nameOf(one.resolvedRequestType),
-      one.responseStream === true,
-      nameOf(one.resolvedResponseType),
-    ]),
-  )
+test('the methods and their messages match the published ones', () => {
+  const ours = apiMethods()
+    .filter(({ method }) => !method.startsWith('/grpc.') && isPublished(method))
+    .map(({ method, isClientStreaming, request, isServerStreaming, response }) => [
+      method,
+      isClientStreaming,
+      request.name,
+      isServerStreaming,
+      response.name,
+    ])
+  const theirs = published.map((method) => [
+    pathOf(method),
+    method.requestStream === true,
+    nameOf(method.resolvedRequestType),
+    method.responseStream === true,
+    nameOf(method.resolvedResponseType),
+  ])
+
+  expect(ours).toEqual(theirs)
 })
 
-test('paths of the JSON gateway', () => {
+test('the paths of the JSON gateway match the published ones', () => {
   const paths = published.flatMap((method) => {
     const options = (method.parsedOptions ?? []) as readonly Readonly<Record<string, HttpRule>>[]
-    const rule = options.map((one) => one['(google.api.http)']).find((one) => one !== undefined)
-    return [rule, rule?.additional_bindings].flatMap((one) => (one === undefined ? [] : [[one.post, pathOf(method)]]))
+    const rule = options.map((option) => option['(google.api.http)']).find((found) => found !== undefined)
+    const bindings = [rule, rule?.additional_bindings].filter((binding) => binding !== undefined)
+    return bindings.map(({ post }) => [post, pathOf(method)])
   })
   const ours = [...gatewayRoutes].filter(([, { method }]) => isPublished(method))
+
   expect(Object.fromEntries(ours.map(([path, { method }]) => [path, method]))).toEqual(Object.fromEntries(paths))
 })
 
 test.each(apiMessages().filter(({ name }) => isPublished(name)))('message $name', ({ name, byNumber }) => {
   const ours = [...byNumber.values()].map(({ name: field, number, repeated, oneof, type }) => {
-    const typeName = type.kind === 'message' ? type.message().name : type.kind === 'enum' ? type.name : type.kind
+    let typeName: string = type.kind
+    if (type.kind === 'message') typeName = type.message().name
+    else if (type.kind === 'enum') typeName = type.name
     return [field, number, repeated, oneof, typeName]
   })
   const { fieldsArray } = root.lookupType(name)
+
   expect(ours).toEqual(
-    fieldsArray.map((one) => [one.name, one.id, one.repeated, one.partOf?.name, nameOf(one.resolvedType) ?? one.type]),
+    fieldsArray.map((field) => [
+      field.name,
+      field.id,
+      field.repeated,
+      field.partOf?.name,
+      nameOf(field.resolvedType) ?? field.type,
+    ]),
   )
 })
 

@@ -10,7 +10,8 @@ import {
   ProtoWriter,
 } from 'synod/internal/wire'
 
-// As in messages.test.ts, the reference reads what these codecs write, and vice versa.
+// Goal: the handwritten codecs for leases match the .proto files. Method: protobufjs, the reference implementation,
+// reads what they write, and vice versa.
 
 function written(write: (out: ProtoWriter) => void): Uint8Array {
   const out = new ProtoWriter()
@@ -18,26 +19,27 @@ function written(write: (out: ProtoWriter) => void): Uint8Array {
   return out.finish().slice()
 }
 
-const anId = fc.oneof(fc.constant(0n), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }))
-const keys = fc.array(fc.uint8Array({ maxLength: 30 }), { maxLength: 3 })
+const anyId = fc.oneof(fc.constant(0n), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }))
+const anyKeys = fc.array(fc.uint8Array({ maxLength: 30 }), { maxLength: 3 })
 
 test('LeaseTimeToLive matches the reference', () => {
   fc.assert(
     fc.property(
-      anId,
+      anyId,
       fc.boolean(),
       fc.integer({ min: -1 }),
       fc.maxSafeNat(),
-      keys,
-      (id, wanted, ttl, granted, held) => {
-        const request = encode('LeaseTimeToLiveRequest', { ID: String(id), keys: wanted })
-        expect(readTimeToLive(new ProtoReader(request))).toEqual({ id, keys: wanted })
-        const answer = written((out) => writeTimeToLive(out, id, ttl, granted, held))
-        expect(decode('LeaseTimeToLiveResponse', answer)).toMatchObject({
+      anyKeys,
+      (id, wantsKeys, ttl, granted, attached) => {
+        const request = encode('LeaseTimeToLiveRequest', { ID: String(id), keys: wantsKeys })
+        expect(readTimeToLive(new ProtoReader(request))).toEqual({ id, keys: wantsKeys })
+
+        const response = written((out) => writeTimeToLive(out, id, ttl, granted, attached))
+        expect(decode('LeaseTimeToLiveResponse', response)).toMatchObject({
           ID: String(id),
           TTL: String(ttl),
           grantedTTL: String(granted),
-          keys: held.map((key) => Buffer.from(key).toString('base64')),
+          keys: attached.map((key) => Buffer.from(key).toString('base64')),
         })
       },
     ),
@@ -46,7 +48,7 @@ test('LeaseTimeToLive matches the reference', () => {
 
 test('LeaseLeases keeps the order of its IDs', () => {
   fc.assert(
-    fc.property(fc.array(anId, { maxLength: 4 }), (ids) => {
+    fc.property(fc.array(anyId, { maxLength: 4 }), (ids) => {
       const list = written((out) => writeLeases(out, ids))
       expect(decode('LeaseLeasesResponse', list)).toMatchObject({ leases: ids.map((id) => ({ ID: String(id) })) })
     }),
@@ -55,9 +57,9 @@ test('LeaseLeases keeps the order of its IDs', () => {
 
 test('LeaseKeepAlive matches the reference', () => {
   fc.assert(
-    fc.property(anId, fc.maxSafeNat(), (id, ttl) => {
-      const answer = written((out) => writeKeepAlive(out, id, ttl))
-      expect(decode('LeaseKeepAliveResponse', answer)).toMatchObject({ ID: String(id), TTL: String(ttl) })
+    fc.property(anyId, fc.maxSafeNat(), (id, ttl) => {
+      const response = written((out) => writeKeepAlive(out, id, ttl))
+      expect(decode('LeaseKeepAliveResponse', response)).toMatchObject({ ID: String(id), TTL: String(ttl) })
     }),
   )
 })

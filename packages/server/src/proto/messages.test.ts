@@ -42,7 +42,7 @@ function written(write: (out: ProtoWriter) => void): Uint8Array {
 }
 
 const someBytes = fc.uint8Array({ maxLength: 300 })
-const safe = fc.oneof(fc.constant(0), fc.integer({ min: -200, max: 200 }), fc.maxSafeInteger())
+const safeInteger = fc.oneof(fc.constant(0), fc.integer({ min: -200, max: 200 }), fc.maxSafeInteger())
 const anyId = fc.oneof(fc.constant(0n), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }))
 const unsignedId = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n })
 const anyEnum = fc.oneof(fc.integer({ min: 0, max: 4 }), fc.constantFrom(-1, 9, 2 ** 31 - 1, -(2 ** 31)))
@@ -51,17 +51,17 @@ const rangeRequest: fc.Arbitrary<Requests.RangeRequest> = fc.record({
   type: fc.constant('range'),
   key: someBytes,
   rangeEnd: someBytes,
-  limit: safe,
-  revision: safe,
+  limit: safeInteger,
+  revision: safeInteger,
   sortOrder: anyEnum,
   sortTarget: anyEnum,
   serializable: fc.boolean(),
   keysOnly: fc.boolean(),
   countOnly: fc.boolean(),
-  minModRevision: safe,
-  maxModRevision: safe,
-  minCreateRevision: safe,
-  maxCreateRevision: safe,
+  minModRevision: safeInteger,
+  maxModRevision: safeInteger,
+  minCreateRevision: safeInteger,
+  maxCreateRevision: safeInteger,
 })
 const putRequest: fc.Arbitrary<Requests.PutRequest> = fc.record({
   type: fc.constant('put'),
@@ -109,27 +109,27 @@ const { txnRequest } = fc.letrec<{ txnRequest: Requests.TxnRequest; op: Requests
 const header: fc.Arbitrary<ResponseHeader> = fc.record({
   clusterId: unsignedId,
   memberId: unsignedId,
-  revision: safe,
+  revision: safeInteger,
   raftTerm: fc.maxSafeNat(),
 })
 const keyValue: fc.Arbitrary<KeyValue> = fc.record({
   key: someBytes,
-  createRevision: safe,
-  modRevision: safe,
-  version: safe,
+  createRevision: safeInteger,
+  modRevision: safeInteger,
+  version: safeInteger,
   value: someBytes,
   lease: anyId,
 })
 
 /** Converts our message to the reference's form: 64-bit numbers as strings, no type tag, and oneof fields by name. */
-function inReferenceWords(value: unknown): unknown {
+function toReference(value: unknown): unknown {
   if (typeof value === 'bigint') return String(value)
-  if (Array.isArray(value)) return value.map(inReferenceWords)
+  if (Array.isArray(value)) return value.map(toReference)
   if (value instanceof Uint8Array || typeof value !== 'object' || value === null) return value
   return Object.fromEntries(
     Object.entries(value)
       .filter(([name]) => name !== 'type')
-      .map(([name, inner]) => [name, inReferenceWords(inner)]),
+      .map(([name, inner]) => [name, toReference(inner)]),
   )
 }
 
@@ -140,18 +140,23 @@ const opNames = {
   txn: 'requestTxn',
 } as const
 
-function txnInReferenceWords(txn: Requests.TxnRequest): Plain {
+function operandValue(operand: Requests.CompareOperand): unknown {
+  if (operand.field === 'value') return operand.bytes
+  return operand.field === 'lease' ? String(operand.id) : operand.number
+}
+
+function txnToReference(txn: Requests.TxnRequest): Plain {
   const ops = (list: readonly Requests.RequestOp[]): Plain[] =>
     list.map((op) => {
       if (op === undefined) return {}
-      return { [opNames[op.type]]: op.type === 'txn' ? txnInReferenceWords(op) : inReferenceWords(op) }
+      return { [opNames[op.type]]: op.type === 'txn' ? txnToReference(op) : toReference(op) }
     })
+
   const compares = txn.compare.map(({ operand, ...rest }) => {
-    if (operand === undefined) return inReferenceWords(rest)
-    const value =
-      operand.field === 'value' ? operand.bytes : operand.field === 'lease' ? String(operand.id) : operand.number
-    return { ...(inReferenceWords(rest) as Plain), [operand.field]: value }
+    if (operand === undefined) return toReference(rest)
+    return { ...(toReference(rest) as Plain), [operand.field]: operandValue(operand) }
   })
+
   return { compare: compares, success: ops(txn.success), failure: ops(txn.failure) }
 }
 
@@ -164,7 +169,7 @@ describe('requests match the reference in both directions', () => {
     { name: 'DeleteRangeRequest', values: deleteRequest, read: readDeleteRange, write: writeDeleteRange },
     {
       name: 'CompactionRequest',
-      values: fc.record({ revision: safe, physical: fc.boolean() }),
+      values: fc.record({ revision: safeInteger, physical: fc.boolean() }),
       read: readCompaction,
       write: writeCompaction,
     },
@@ -178,11 +183,12 @@ describe('requests match the reference in both directions', () => {
     test(name, () => {
       fc.assert(
         fc.property(values, (value) => {
-          const words = inReferenceWords(value) as Plain
-          expect(read(new ProtoReader(encode(name, words)))).toEqual(value)
+          const referenceForm = toReference(value) as Plain
+          expect(read(new ProtoReader(encode(name, referenceForm)))).toEqual(value)
+
           const ours = written((out) => write(out, value))
           expect(read(new ProtoReader(ours))).toEqual(value)
-          expect(decode(name, ours)).toEqual(decode(name, encode(name, words)))
+          expect(decode(name, ours)).toEqual(decode(name, encode(name, referenceForm)))
         }),
         runs,
       )
@@ -192,8 +198,9 @@ describe('requests match the reference in both directions', () => {
   test('TxnRequest, nested', () => {
     fc.assert(
       fc.property(txnRequest, (txn) => {
-        const theirs = encode('TxnRequest', txnInReferenceWords(txn))
+        const theirs = encode('TxnRequest', txnToReference(txn))
         expect(readTxn(new ProtoReader(theirs))).toEqual(txn)
+
         const ours = written((out) => writeTxn(out, txn))
         expect(readTxn(new ProtoReader(ours))).toEqual(txn)
         expect(decode('TxnRequest', ours)).toEqual(decode('TxnRequest', theirs))
@@ -215,13 +222,14 @@ describe('requests match the reference in both directions', () => {
 describe('responses match the reference in both directions', () => {
   test('RangeResponse, PutResponse, DeleteRangeResponse', () => {
     fc.assert(
-      fc.property(header, fc.array(keyValue, { maxLength: 4 }), fc.boolean(), safe, (head, kvs, more, count) => {
-        const words = { header: inReferenceWords(head), kvs: inReferenceWords(kvs), more, count }
+      fc.property(header, fc.array(keyValue, { maxLength: 4 }), fc.boolean(), safeInteger, (head, kvs, more, count) => {
+        const referenceForm = { header: toReference(head), kvs: toReference(kvs), more, count }
+
         const range = written((out) => {
           writeRangeResult(out, { kvs, more, count })
           writeHeader(out, head)
         })
-        expect(decode('RangeResponse', range)).toEqual(decode('RangeResponse', encode('RangeResponse', words)))
+        expect(decode('RangeResponse', range)).toEqual(decode('RangeResponse', encode('RangeResponse', referenceForm)))
         expect(readRangeResponse(new ProtoReader(range))).toEqual({ type: 'range', header: head, kvs, more, count })
 
         const put = written((out) => {
@@ -229,13 +237,14 @@ describe('responses match the reference in both directions', () => {
           writeHeader(out, head)
         })
         expect(readPutResponse(new ProtoReader(put))).toEqual({ type: 'put', header: head, prevKv: kvs[0] })
+
         const deleted = written((out) => {
           writeDeleteRangeResult(out, { deleted: count, prevKvs: kvs })
           writeHeader(out, head)
         })
-        const deletedWords = { header: words.header, deleted: count, prevKvs: words.kvs }
+        const referenceDeletion = { header: referenceForm.header, deleted: count, prevKvs: referenceForm.kvs }
         expect(decode('DeleteRangeResponse', deleted)).toEqual(
-          decode('DeleteRangeResponse', encode('DeleteRangeResponse', deletedWords)),
+          decode('DeleteRangeResponse', encode('DeleteRangeResponse', referenceDeletion)),
         )
         expect(readDeleteRangeResponse(new ProtoReader(deleted))).toMatchObject({ deleted: count, prevKvs: kvs })
       }),
@@ -263,6 +272,7 @@ describe('responses match the reference in both directions', () => {
         { responseTxn: { responses: [{ responseDeleteRange: { deleted: 2 } }] } },
       ],
     })
+
     expect(readTxnResponse(new ProtoReader(bytes))).toMatchObject({
       succeeded: true,
       header: { revision: 9 },
@@ -277,9 +287,11 @@ describe('responses match the reference in both directions', () => {
 
 describe('malformed and unusual input', () => {
   test('unknown fields of every wire type are skipped', () => {
+    // Field 100 four times: as a varint, as 64 bits, with a length, and as 32 bits.
     const unknown = Uint8Array.of(0xa0, 6, 1, 0xa1, 6, 1, 2, 3, 4, 5, 6, 7, 8, 0xa2, 6, 2, 9, 9, 0xa5, 6, 1, 2, 3, 4)
     const put = { key: Uint8Array.of(1), value: Uint8Array.of(2) }
     const bytes = new Uint8Array([...unknown, ...encode('PutRequest', put), ...unknown])
+
     expect(readPut(new ProtoReader(bytes))).toMatchObject(put)
   })
 
@@ -291,6 +303,7 @@ describe('malformed and unusual input', () => {
         { requestTxn: { success: [{ requestRange: { key: Uint8Array.of(1) } }] } },
       ],
     })
+
     for (let length = 0; length < whole.length; length++) {
       try {
         readTxn(new ProtoReader(whole.subarray(0, length)))
@@ -324,6 +337,7 @@ describe('malformed and unusual input', () => {
         return error instanceof WireError ? error.message : 'broken'
       }
     }
+
     expect(refused(0x0a, 5, 1)).toBe('unexpected EOF')
     expect(refused(0x0a, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f)).toBe('unexpected EOF')
     expect(refused(0x18, ...Array.from({ length: 10 }, () => 0xff), 1)).toBe('proto: integer overflow')
@@ -336,17 +350,21 @@ describe('malformed and unusual input', () => {
     const out = new ProtoWriter()
     out.reset()
     for (let level = 0; level < 20_000; level++) {
+      // The writer goes backwards: wrap all bytes so far in `RequestOp.request_txn`, and that in `TxnRequest.success`.
       out.end(4, 0)
       out.end(2, 0)
     }
+
     expect(() => readTxn(new ProtoReader(out.finish()))).toThrow(TooDeep)
   })
 
   test('the writer grows, and releases a buffer of many megabytes', () => {
     const out = new ProtoWriter()
     const large = new Uint8Array(9_000_000).fill(7)
+
     out.reset().bytes(1, large)
     expect(out.finish().length).toBe(large.length + 5)
+
     out.reset().number(3, 5)
     expect(out.finish()).toEqual(Uint8Array.of(0x18, 5))
     expect(out.finish().buffer.byteLength).toBeLessThan(10_000)
@@ -356,11 +374,14 @@ describe('malformed and unusual input', () => {
 test('a response may be exactly as long as the limit, and no longer', () => {
   const out = new ProtoWriter(5000).reset()
   out.raw(new Uint8Array(4999))
+  // A default takes no bytes.
   out.flag(1, false)
   out.raw(Uint8Array.of(1))
+
   expect(out.finish()).toHaveLength(5000)
   expect(() => out.raw(Uint8Array.of(1))).toThrow(TooLong)
   expect(() => out.reset().raw(new Uint8Array(5001))).toThrow('larger than max (5001 vs. 5000)')
+
   out.reset().raw(Uint8Array.of(1, 2))
   expect(out.finish()).toEqual(Uint8Array.of(1, 2))
 })

@@ -11,16 +11,18 @@ function started(): Passwords {
   return passwords
 }
 
-const waits = { cancelled: false }
+const activeCall = { cancelled: false }
 
 test('cancelled calls free space in a full queue', async () => {
   const passwords = started()
   const call = { cancelled: false }
   const long = 'a'.repeat(1024 * 1024)
+
   const answers = Promise.allSettled(
     Array.from({ length: 32 }, async () => passwords.isRight('u', long, undefined, call)),
   )
   expect(passwords.isBusy).toBe(true)
+
   call.cancelled = true
   expect(passwords.isBusy).toBe(false)
   await answers
@@ -28,23 +30,27 @@ test('cancelled calls free space in a full queue', async () => {
 
 test("the threads skip cancelled calls, and no call gets another's result", async () => {
   const passwords = started()
-  const hash = await passwords.hash('right', waits)
+  const hash = await passwords.hash('right', activeCall)
+
   const answers = await Promise.allSettled([
     passwords.isRight('u', 'right', hash, { cancelled: true }),
-    passwords.isRight('u', 'right', hash, waits),
-    passwords.isRight('u', 'wrong', hash, waits),
-    passwords.isRight('u', 'right', undefined, waits),
-    passwords.isRight('u', 'right', hash, waits),
+    passwords.isRight('u', 'right', hash, activeCall),
+    passwords.isRight('u', 'wrong', hash, activeCall),
+    passwords.isRight('u', 'right', undefined, activeCall),
+    passwords.isRight('u', 'right', hash, activeCall),
   ])
+
   expect(answers).toMatchObject([{ status: 'rejected' }, ...[true, false, false, true].map((value) => ({ value }))])
 })
 
 test('thousands of logins may wait, and those with the same name and password share one check', async () => {
   const passwords = started()
-  const hash = await passwords.hash('right', waits)
+  const hash = await passwords.hash('right', activeCall)
   const checks = vi.spyOn(Worker.prototype, 'postMessage')
   onTestFinished(() => checks.mockRestore())
-  const logins = Array.from({ length: 3000 }, async (_, i) => passwords.isRight(`u${i % 3}`, 'right', hash, waits))
+
+  const logins = Array.from({ length: 3000 }, async (_, i) => passwords.isRight(`u${i % 3}`, 'right', hash, activeCall))
+
   expect(passwords.isBusy).toBe(false)
   expect(new Set(await Promise.all(logins))).toEqual(new Set([true]))
   expect(checks).toHaveBeenCalledTimes(3)
@@ -52,8 +58,10 @@ test('thousands of logins may wait, and those with the same name and password sh
 
 test('after it is closed, no login waits and no thread starts', async () => {
   const passwords = started()
-  const before = passwords.hash('a', waits).catch((error: unknown) => error)
+  const before = passwords.hash('a', activeCall).catch((error: unknown) => error)
+
   await passwords.close()
+
   expect(await before).toBeInstanceOf(PasswordsClosed)
-  await expect(passwords.isRight('u', 'a', undefined, waits)).rejects.toBeInstanceOf(PasswordsClosed)
+  await expect(passwords.isRight('u', 'a', undefined, activeCall)).rejects.toBeInstanceOf(PasswordsClosed)
 })

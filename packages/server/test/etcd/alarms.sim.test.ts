@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
+import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import { simulateMembers } from '../fixtures/simulated-cluster.ts'
 
 // Goal: an alarm restricts every member until it is cleared. Method: simulated members.
@@ -12,15 +13,23 @@ test('one full member raises the alarm for all, and a compaction clears it autom
     const alarms = async (member: number): Promise<unknown> =>
       (await cluster.ask(member, 'Maintenance/Alarm'))['alarms']
 
+    // Fill the store through member 2.
     let written = 0
-    while (await put(2)) expect(++written).toBeLessThan(25)
+    while (await put(2)) {
+      written++
+      expect(written).toBeLessThan(25)
+    }
+
     const alarm = { memberID: String(cluster.member(2).id), alarm: 'NOSPACE' }
     for (const member of [1, 2, 3]) {
       // Each member lists the alarms that it has applied.
       await cluster.until(async () => (await alarms(member)) !== undefined)
       expect(await alarms(member)).toEqual([alarm])
-      expect(await cluster.ask(member, 'KV/Put', { key: 'Yg==' })).toMatchObject({ error: { code: 8 } })
+      expect(await cluster.ask(member, 'KV/Put', { key: 'Yg==' })).toMatchObject({
+        error: { code: grpcCodes.resourceExhausted },
+      })
     }
+
     const { header } = await cluster.ask(3, 'KV/Range', { key: 'YQ==' })
     await cluster.ask(3, 'KV/Compact', { revision: Object(header).revision as string })
     await cluster.until(async () => (await alarms(1)) === undefined)
@@ -30,11 +39,16 @@ test('one full member raises the alarm for all, and a compaction clears it autom
 test('an alarm that one member raises is activated and cleared on all', () =>
   simulateMembers(3, {}, async (cluster) => {
     const alarm = { memberID: String(cluster.member(2).id), alarm: 'NOSPACE' }
+
     await cluster.ask(2, 'Maintenance/Alarm', { ...alarm, action: 'ACTIVATE' })
+
     for (const member of [1, 2, 3]) {
       expect(await cluster.ask(member, 'Maintenance/Alarm')).toMatchObject({ alarms: [alarm] })
-      expect(await cluster.ask(member, 'KV/Put', { key: 'YQ==' })).toMatchObject({ error: { code: 8 } })
+      expect(await cluster.ask(member, 'KV/Put', { key: 'YQ==' })).toMatchObject({
+        error: { code: grpcCodes.resourceExhausted },
+      })
     }
+
     await cluster.ask(3, 'Maintenance/Alarm', { ...alarm, action: 'DEACTIVATE' })
     // A write is accepted as soon as its member has learned that the alarm is cleared.
     await cluster.until(async () => 'header' in (await cluster.ask(1, 'KV/Put', { key: 'YQ==' })))
@@ -46,7 +60,8 @@ test('while CORRUPT is active, writes fail, reads work, and no lease expires', (
     await client.call('Lease/LeaseGrant', { ID: '1', TTL: '2' })
     await client.call('KV/Put', { key: btoa('k'), value: btoa('v'), lease: '1' })
     await client.call('Maintenance/Alarm', { action: 'ACTIVATE', memberID: '5', alarm: 'CORRUPT' })
-    const corrupt = { error: { code: 15, message: 'etcdserver: corrupt cluster' } }
+
+    const corrupt = { error: { code: grpcCodes.dataLoss, message: 'etcdserver: corrupt cluster' } }
     const key = btoa('k')
     expect(await client.call('KV/Put', { key })).toEqual(corrupt)
     expect(await client.call('KV/DeleteRange', { key })).toEqual(corrupt)

@@ -2,7 +2,7 @@ import { setImmediate as nextTick } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { connect } from 'synod/internal/grpc'
 import type { GrpcChannel } from 'synod/internal/grpc'
-import { putOf, rangeOf } from 'synod/internal/store'
+import { putOf, rangeOf, sortOrders } from 'synod/internal/store'
 import { ProtoWriter, writeRange, writeTxn, writeWatchCreate } from 'synod/internal/wire'
 import type { OneNode } from '../fixtures/one-node.ts'
 import { startedNode } from '../fixtures/started-node.ts'
@@ -25,16 +25,19 @@ function channelTo(node: OneNode): GrpcChannel {
   return channel
 }
 
+/** The highest value that `sample` returns in any tick until the work is done. */
 async function peakDuring(sample: () => number, work: Promise<unknown>): Promise<number> {
-  let peak = 0
   const settled = work.then(() => true)
-  do peak = Math.max(peak, sample())
-  while (!(await Promise.race([settled, nextTick(false)])))
-  return peak
+  let peak = 0
+  for (;;) {
+    peak = Math.max(peak, sample())
+    const isDone = await Promise.race([settled, nextTick(false)])
+    if (isDone) return peak
+  }
 }
 
 const range = encoded((out) => writeRange(out, everything))
-const sorted = encoded((out) => writeRange(out, { ...everything, sortOrder: 2 }))
+const sorted = encoded((out) => writeRange(out, { ...everything, sortOrder: sortOrders.descend }))
 const readTxn = encoded((out) => writeTxn(out, { type: 'txn', compare: [], success: [everything], failure: [] }))
 const writingTxn = encoded((out) => {
   writeTxn(out, { type: 'txn', compare: [], success: [putOf(Buffer.from('a'), Buffer.of()), everything], failure: [] })
@@ -51,17 +54,23 @@ test.each([
   const value = Buffer.alloc(Math.ceil(1_500_000 / keys))
   for (let i = 0; i < keys; i++) node.etcd.member.store.apply(putOf(Buffer.from(`k${i}`), value))
   const channel = channelTo(node)
+
   let received = 0
   const all = Array.from({ length: 8 }, async () => {
     const response = await channel.unary(`/etcdserverpb.KV/${method}`, request)
     expect(response.length).toBeGreaterThan(1_500_000)
     received++
   })
-  const put = channel.unary('/etcdserverpb.KV/Put', Uint8Array.of(0x0a, 1, 0x61)).then(() => received)
+  const putOfKeyA = Uint8Array.of(0x0a, 1, 0x61)
+  const receivedBeforePut = channel.unary('/etcdserverpb.KV/Put', putOfKeyA).then(() => received)
+
+  // Count the responses that the member has built, but whose calls have not ended yet.
   const counts = node.grpc.counters.methods.find(({ path }) => path.endsWith(`KV/${method}`))
-  const unread = await peakDuring(() => (counts?.messagesSent ?? 0) - (counts?.handled[0] ?? 0), Promise.all(all))
-  expect(unread).toBe(1)
-  expect(await put).toBeLessThan(4)
+  const unread = (): number => (counts?.messagesSent ?? 0) - (counts?.handled[0] ?? 0)
+  const peakUnread = await peakDuring(unread, Promise.all(all))
+
+  expect(peakUnread).toBe(1)
+  expect(await receivedBeforePut).toBeLessThan(4)
   expect([node.budget.usedBytes, node.etcd.member.store.log.pinned, node.complaints]).toEqual([0, false, []])
 })
 
@@ -73,6 +82,7 @@ test('a large event reaches every watch stream of a connection, a few at a time'
     const flags = { progressNotify: false, prevKv: false, fragment: false }
     writeWatchCreate(out, { key, rangeEnd: Buffer.of(), startRevision: 0, watchId: 0n, filters: [], ...flags })
   })
+
   const events = Array.from({ length: 10 }, async () => {
     return new Promise((resolve, ended) => {
       const message = ({ length }: Uint8Array): void => (length > 1_400_000 ? resolve(length) : undefined)
@@ -80,18 +90,23 @@ test('a large event reaches every watch stream of a connection, a few at a time'
     })
   })
   await expect.poll(() => node.etcd.watches.watches.count).toBe(10)
+
   node.etcd.member.store.apply(putOf(key, Buffer.alloc(1_400_000)))
+
   expect(await peakDuring(() => node.budget.usedBytes, Promise.all(events))).toBeLessThan(1_700_000)
 })
 
 test('snapshot downloads beyond the limit wait for their turn', async () => {
   const node = await startedNode()
   const channel = channelTo(node)
+
   const all = Array.from({ length: 10 }, async () => {
     return new Promise((ended) => {
       channel.stream('/etcdserverpb.Maintenance/Snapshot', { message: () => {}, ended }).send(Buffer.of())
     })
   })
+
+  // Each call ends without an error.
   expect(await Promise.all(all)).toEqual(Array.from({ length: 10 }))
   expect(node.etcd.member.store.log.pinned).toBe(false)
 })
@@ -99,6 +114,7 @@ test('snapshot downloads beyond the limit wait for their turn', async () => {
 test('--max-concurrent-streams makes the client queue further calls', async () => {
   const node = await startedNode({ maxConcurrentStreams: 2 })
   const channel = channelTo(node)
+
   const all = Promise.all(Array.from({ length: 10 }, () => channel.unary('/etcdserverpb.KV/Range', range)))
   expect(await peakDuring(() => node.grpc.counters.streamsOpen, all)).toBeLessThanOrEqual(2)
 })

@@ -6,27 +6,31 @@ import { RealCluster } from '../fixtures/real-cluster.ts'
 // cluster with real disks, sockets and signatures. Changes through one must be visible on the other.
 
 /** A busy machine must not cause a view change, which could make a backup the primary. */
-const patient = { electionTimeout: 10_000, heartbeatInterval: 100 }
+const timeouts = { electionTimeout: 10_000, heartbeatInterval: 100 }
 
 test("npm's etcd3 uses a transaction, a watch, a lease and a lock on a backup", async () => {
-  const cluster = new RealCluster({ engine: 'pbft', ...patient })
+  const cluster = new RealCluster({ engine: 'pbft', ...timeouts })
   onTestFinished(() => cluster.stop())
   await cluster.start(4)
   const primary = await cluster.leader()
   expect(primary).not.toBe(0)
+
   const connect = (number: number): Etcd3 => {
     const connected = new Etcd3({ hosts: cluster.member(number).url })
     onTestFinished(() => connected.close())
     return connected
   }
+
+  // The two members after the primary.
   const client = connect((primary % 4) + 1)
   const other = connect(((primary + 1) % 4) + 1)
 
-  const heard: string[] = []
+  const events: string[] = []
   const watcher = await client.watch().prefix('watched/').create()
-  watcher.on('put', ({ key, value }) => void heard.push(`${key.toString()} ${value.toString()}`))
-  watcher.on('delete', ({ key }) => void heard.push(`${key.toString()} deleted`))
+  watcher.on('put', ({ key, value }) => void events.push(`${key.toString()} ${value.toString()}`))
+  watcher.on('delete', ({ key }) => void events.push(`${key.toString()} deleted`))
 
+  // A compare-and-swap succeeds once.
   await other.put('watched/a').value('1')
   const swap = async (value: string): ReturnType<ReturnType<Etcd3['if']>['commit']> =>
     client
@@ -34,6 +38,7 @@ test("npm's etcd3 uses a transaction, a watch, a lease and a lock on a backup", 
       .then(client.put('watched/a').value(value))
       .else(client.get('watched/a'))
       .commit()
+
   expect((await swap('2')).succeeded).toBe(true)
   expect(await swap('3')).toMatchObject({
     succeeded: false,
@@ -48,8 +53,8 @@ test("npm's etcd3 uses a transaction, a watch, a lease and a lock on a backup", 
   await lease.revoke()
   expect(await other.get('watched/leased').string()).toBeNull()
 
-  await cluster.until(async () => heard.length >= 4)
-  expect(heard).toEqual(['watched/a 1', 'watched/a 2', 'watched/leased x', 'watched/leased deleted'])
+  await cluster.until(async () => events.length >= 4)
+  expect(events).toEqual(['watched/a 1', 'watched/a 2', 'watched/leased x', 'watched/leased deleted'])
   await watcher.cancel()
 
   const lock = await client.lock('lock').ttl(600).acquire()

@@ -16,17 +16,21 @@ describe("npm's etcd3", () => {
     const node = await startNode()
     const client = new Etcd3({ hosts: node.url })
     onTestFinished(() => client.close())
+
     await client.put('a').value('1')
     await client.put('b').value('2')
     expect(await client.get('a').string()).toBe('1')
     expect(await client.getAll().strings()).toEqual({ a: '1', b: '2' })
+
     const outcome = await client
       .if('a', 'Value', '==', '1')
       .then(client.put('a').value('3'))
       .else(client.get('a'))
       .commit()
     expect(outcome.succeeded).toBe(true)
+
     expect((await client.delete().key('a')).deleted).toBe('1')
+
     const { ID } = await client.leaseClient.leaseGrant({ TTL: 60, ID: 0 })
     await client.kv.put({ key: Buffer.from('leased'), value: Buffer.from('x'), lease: ID })
     await client.leaseClient.leaseRevoke({ ID })
@@ -40,19 +44,23 @@ describe("npm's etcd3", () => {
     const node = await startNode()
     const client = new Etcd3({ hosts: node.url })
     onTestFinished(() => client.close())
+
     const lock = await client.lock('lock').acquire()
     await expect(client.lock('lock').acquire()).rejects.toThrow(EtcdLockFailedError)
     await lock.release()
     expect(await client.lock('lock').do(() => 'done')).toBe('done')
+
     const campaign = client.election('election').campaign('a')
     await campaign.wait()
     expect(await client.election('election').leader()).toBe('a')
     await campaign.resign()
+
     const watcher = await client.watch().prefix('watched/').create()
-    const heard: string[] = []
-    watcher.on('put', ({ value }) => void heard.push(value.toString()))
+    const values: string[] = []
+    watcher.on('put', ({ value }) => void values.push(value.toString()))
     await client.put('watched/1').value('1')
-    await until(() => heard.length === 1)
+    await until(() => values.length === 1)
+
     await node.restart()
     // The client may find out only now that its connection is gone.
     const written = await client
@@ -60,7 +68,7 @@ describe("npm's etcd3", () => {
       .value('2')
       .catch(() => client.put('watched/2').value('2'))
     expect(written.header.revision).toBeDefined()
-    await until(() => heard.includes('2'))
-    expect([...new Set(heard)]).toEqual(['1', '2'])
+    await until(() => values.includes('2'))
+    expect([...new Set(values)]).toEqual(['1', '2'])
   })
 })

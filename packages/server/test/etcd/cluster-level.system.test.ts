@@ -7,13 +7,14 @@ import type { LocalMember } from '../../src/etcd/local-member.ts'
 import { MemberHalted } from '../../src/member/open-member.ts'
 import * as thisRelease from '../../src/member/server.ts'
 import * as thisSalvage from '../../src/snapshots/salvage-directory.ts'
+import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import { importNextRelease } from '../fixtures/next-release.ts'
 import { configFor, silent } from '../fixtures/one-node.ts'
 import { despiteSpawns } from '../fixtures/ports.ts'
 import { RealCluster } from '../fixtures/real-cluster.ts'
 
-// Goal: this release is ready for a further cluster level. Method: real members run this release, or a copy of it that
-// has level 3 with the operation `touch`.
+// Goal: this release is ready for a further cluster level, which says which operations the members may put in the log.
+// Method: real members run this release, or a copy of it that has level 3 with the operation `touch`.
 
 type Release = typeof thisRelease
 
@@ -91,8 +92,9 @@ async function startCluster(releases: readonly Release[], options: Partial<Start
   const initialCluster = planned.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
   const keysOf = options.engine === 'pbft' ? cluster.signingKeys() : () => ({})
   const members = planned.map(
-    (one) => new Member({ ...options, ...keysOf(one), name: one.name, dataDir: one.directory, initialCluster }),
+    (plan) => new Member({ ...options, ...keysOf(plan), name: plan.name, dataDir: plan.directory, initialCluster }),
   )
+
   onTestFinished(async () => {
     await Promise.all(members.map(async (member) => member.stop()))
     await cluster.stop()
@@ -104,17 +106,20 @@ async function startCluster(releases: readonly Release[], options: Partial<Start
   return members
 }
 
-function at(members: readonly Member[], index: number): Member {
+function memberAt(members: readonly Member[], index: number): Member {
   return present(members[index], 'the cluster has that member')
 }
 
 test('a level is raised only when it is used and all members support it, and they can go back until then', async () => {
   const members = await startCluster([nextRelease, thisRelease])
-  const first = at(members, 0)
-  const second = at(members, 1)
+  const first = memberAt(members, 0)
+  const second = memberAt(members, 1)
 
   const reason = `Touch needs the support of all members: ${second.local.identity.self} was not started yet, or runs`
-  expect(await first.submit(touch)).toMatchObject({ code: 9, message: expect.stringContaining(reason) })
+  expect(await first.submit(touch)).toMatchObject({
+    code: grpcCodes.failedPrecondition,
+    message: expect.stringContaining(reason),
+  })
 
   // An upgrade alone raises nothing.
   await second.start(nextRelease)
@@ -123,6 +128,7 @@ test('a level is raised only when it is used and all members support it, and the
   await expect.poll(() => first.published()).toBe('2 3')
   expect(await second.submit(put)).toMatchObject({ type: 'put' })
 
+  // The first use raises the level.
   await second.start(nextRelease)
   await expect.poll(() => first.published()).toBe('3 3')
   expect(first.local.store.level).toBe(2)
@@ -131,7 +137,7 @@ test('a level is raised only when it is used and all members support it, and the
 })
 
 test('a request without permission does not raise the level', async () => {
-  const member = at(await startCluster([nextRelease]), 0)
+  const member = memberAt(await startCluster([nextRelease]), 0)
   const password = new Uint8Array(0)
   await member.submit({ type: 'users', change: { type: 'userAdd', name: 'root', password, noPassword: true } })
   await member.submit({ type: 'users', change: { type: 'userRoleAdd', name: 'root', role: 'root' } })
@@ -147,13 +153,15 @@ test.each([
   { place: 'its log', snapshotCount: 100_000, puts: 0 },
   { place: 'its snapshot', snapshotCount: 5, puts: 20 },
 ])('a member halts at an unknown level in $place, and keeps its data', async ({ snapshotCount, puts }) => {
-  const member = at(await startCluster([nextRelease], { snapshotCount }), 0)
+  const member = memberAt(await startCluster([nextRelease], { snapshotCount }), 0)
   const directory = member.options.dataDir
   const snapshots = (): string[] => readdirSync(directory).filter((name) => /^(snapshot|increment)-\d/.test(name))
+
   await member.submit(touch)
   const raisedAt = member.local.applied()
   for (let i = 0; i < puts; i++) await member.submit(put)
   if (puts > 0) await expect.poll(() => member.local.replica.status.snapshot?.index ?? 0).toBeGreaterThan(raisedAt)
+
   const { revision } = member.local.store
   await member.stop()
   const files = snapshots()
@@ -171,14 +179,14 @@ test.each([
 
 test('under PBFT, a faulty member can neither halt a member of this release nor split the releases', async () => {
   const members = await startCluster([nextRelease, nextRelease, nextRelease, thisRelease], { engine: 'pbft' })
-  const faulty = at(members, 0)
-  const behind = at(members, 3)
+  const faulty = memberAt(members, 0)
+  const behind = memberAt(members, 3)
   await expect.poll(() => faulty.published()).toBe('2 3 3 3')
   const { revision } = faulty.local.store
 
   // The faulty member skips the proposer's checks.
-  expect(await faulty.submit({ type: 'raiseLevel', level: 3 })).toMatchObject({ code: 9 })
-  expect(await faulty.submit({ type: 'raiseLevel', level: 99 })).toMatchObject({ code: 9 })
+  expect(await faulty.submit({ type: 'raiseLevel', level: 3 })).toMatchObject({ code: grpcCodes.failedPrecondition })
+  expect(await faulty.submit({ type: 'raiseLevel', level: 99 })).toMatchObject({ code: grpcCodes.failedPrecondition })
   const encodedTouch = Uint8Array.of(0x1f, 200, key.length, 0, 0, 0, ...key)
   const touched = await new Promise((resolve) =>
     faulty.local.replica.submit(encodedTouch, { applied: resolve, failed: resolve, readable: () => {} }),

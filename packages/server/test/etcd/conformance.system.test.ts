@@ -36,9 +36,9 @@ const nodes = [
 ]
 
 for (const { what, Node, files } of nodes) {
-  for (const { file, names } of replayed.filter((one) => files.includes(one.file))) {
+  for (const { file, names } of replayed.filter((candidate) => files.includes(candidate.file))) {
     describe(`${what}, ${file}`, () => {
-      for (const scenario of scenarios(file).filter((one) => names?.includes(one.scenario) ?? true)) {
+      for (const scenario of scenarios(file).filter((candidate) => names?.includes(candidate.scenario) ?? true)) {
         test(`${scenario.scenario}: responds as etcd does`, async () => {
           const node = await new Node(settingsOf(scenario)).start()
           await expectConformance(scenario, new NodeHome(node))
@@ -52,6 +52,7 @@ describe.runIf(canUse('etcdctl'))('etcdctl', () => {
   test('prints the same as with etcd', async () => {
     const [scenario] = scenarios('cli')
     if (scenario === undefined) throw new Error('there are no commands')
+
     // Each line is a process; `npm run conformance` has the others.
     const lines = scenario.lines.slice(0, 24)
     await expectConformance({ ...scenario, lines }, new NodeHome(await new OneNode().start()))
@@ -60,9 +61,12 @@ describe.runIf(canUse('etcdctl'))('etcdctl', () => {
 
 test('each accepted deviation matches exactly one line', () => {
   const all = transcripts.flatMap((file) => scenarios(file))
+
   for (const deviation of deviations) {
-    const meant = all.flatMap((scenario) => scenario.lines.filter((line) => deviationOf(scenario, line) === deviation))
-    expect(meant, deviation.why).toHaveLength(1)
+    const matching = all.flatMap((scenario) =>
+      scenario.lines.filter((line) => deviationOf(scenario, line) === deviation),
+    )
+    expect(matching, deviation.why).toHaveLength(1)
   }
 })
 
@@ -71,6 +75,7 @@ async function expectConformance(scenario: Scenario, home: ReplayHome): Promise<
     const verdicts = await new Replay(scenario, home).run()
     expect(verdicts).toHaveLength(scenario.lines.length)
     expect(verdicts.filter(({ outcome }) => outcome === 'failed')).toEqual([])
+
     // This scenario causes an alarm, which the log reports.
     const warnings = scenario.scenario === 'quota' ? [expect.stringMatching(/^NOSPACE: /)] : []
     expect(home.complaints).toEqual(warnings)

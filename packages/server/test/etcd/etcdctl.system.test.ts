@@ -10,7 +10,7 @@ import { etcdctl } from '../conformance/replay-commands.ts'
 // commands. The transcripts compare the responses with etcd's.
 
 /** These commands contact no server, or Synod refuses them, as docs/build/etcd-compatibility.md says. */
-const leftOut = /^(completion|help|version|migrate|options|snapshot (restore|status)|downgrade|diagnosis)/
+const untestedCommands = /^(completion|help|version|migrate|options|snapshot (restore|status)|downgrade|diagnosis)/
 
 /** Runs etcdctl, and notes what it ran. */
 class Operator {
@@ -30,11 +30,12 @@ class Operator {
     return running
   }
 
-  /** Returns what it printed. */
+  /** Runs a command to its end, and returns its output. Throws unless it succeeds and prints what is expected. */
   async run(line: string, expected: RegExp, stdin = ''): Promise<string> {
     const { code, stdout, stderr } = await this.start(line, stdin).ended()
     if (code !== 0 || !expected.test(stdout + stderr))
       throw new Error(`etcdctl ${line} ended with ${code}, and should say ${expected}:\n${stdout}${stderr}`)
+
     return stdout
   }
 
@@ -53,11 +54,13 @@ async function useKeys(operator: Operator): Promise<void> {
   await operator.run('del b', /1/)
   await operator.runUntil('watch b --rev=1', /PUT\nb\n2\nDELETE/)
   await operator.run('compaction 3', /compacted revision 3/)
+
   const [, lease] = (await operator.run('lease grant 60', /granted/)).split(' ')
   await operator.run(`lease keep-alive --once ${lease}`, /TTL\(60\)/)
   await operator.run(`lease timetolive ${lease}`, /remaining/)
   await operator.run('lease list', /found 1 leases/)
   await operator.run(`lease revoke ${lease}`, /revoked/)
+
   await operator.run('lock job echo held', /held/)
   await operator.runUntil('elect chief me', /\nme\n/)
 }
@@ -65,11 +68,13 @@ async function useKeys(operator: Operator): Promise<void> {
 async function mirror(operator: Operator): Promise<void> {
   const other = await new RealNode().start()
   onTestFinished(async () => other.stop())
-  const there = new Operator(other.url)
-  const copied = async (): Promise<string> => there.run('get mirrored/ --prefix --print-value-only', /.*/)
+  const mirrorOperator = new Operator(other.url)
+  const copied = async (): Promise<string> => mirrorOperator.run('get mirrored/ --prefix --print-value-only', /.*/)
+
   await operator.run('put mirrored/1 before', /OK/)
   const mirroring = operator.start(`make-mirror --prefix=mirrored/ ${other.url}`)
   await expect.poll(copied).toBe('before\n')
+
   await operator.run('put mirrored/2 meanwhile', /OK/)
   await expect.poll(copied).toBe('before\nmeanwhile\n')
   await mirroring.kill()
@@ -80,11 +85,14 @@ async function maintain(operator: Operator): Promise<void> {
   await operator.run('endpoint health --cluster', /(is healthy[^]*){3}/)
   await operator.run('endpoint status --cluster', /true/)
   await operator.run('endpoint hashkv', /, \d+/)
+
   await operator.run('alarm list', /^$/)
   await operator.run('alarm disarm', /^$/)
   await operator.run('defrag', /Finished defragmenting/)
+
   await operator.run(`snapshot save ${join(folder.path, 'saved.db')}`, /Snapshot saved/)
   expect(existsSync(join(folder.path, 'saved.db'))).toBe(true)
+
   await operator.run('check datascale --load=s', /PASS/)
   // It takes a minute, and its verdict depends on the machine's speed. The first second shows that it works.
   await operator.runUntil('check perf', /\b[1-9] \/ 60/)
@@ -94,13 +102,16 @@ async function changeMembers(operator: Operator, cluster: RealCluster): Promise<
   const added = await cluster.plan()
   await operator.run(`member add ${added.name} --learner --peer-urls=${added.peerUrl}`, /added to cluster/)
   await cluster.join(added)
+
   const id = added.id.toString(16)
   await cluster.until(async () => (await operator.start(`member promote ${id}`).ended()).code === 0)
   // A member may publish its name after its disk, so it can be promoted before it counts as started.
   await cluster.until(async () => !(await operator.run('member list', /started/)).includes('unstarted'))
   await operator.run('member list', /(started, m\d.*false\n[^]*){4}/)
+
   await operator.run(`member update ${id} --peer-urls=${added.peerUrl}`, /updated/)
   await cluster.until(async () => (await operator.start(`member remove ${id}`).ended()).code === 0)
+
   const leader = await cluster.leader()
   const next = cluster.member((leader % 3) + 1).id.toString(16)
   operator.endpoint = cluster.member(leader).url
@@ -111,21 +122,26 @@ async function manageUsers(operator: Operator): Promise<void> {
   await operator.run('user add root:secret', /created/)
   await operator.run('user grant-role root root', /granted/)
   await operator.run('auth enable', /Enabled/)
+
   operator.flags = ['--user=root:secret']
   // Only later versions of etcdctl have this command.
   await operator.run('auth status', /Status: true|USAGE/)
+
   await operator.run('user add alice:old', /created/)
   await operator.run('user passwd alice --interactive=false', /updated/, 'new\n')
   await operator.run('role add reader', /created/)
   await operator.run('role grant-permission reader read a', /updated/)
   await operator.run('user grant-role alice reader', /granted/)
+
   operator.flags = ['--user=alice:new']
   await operator.run('get a', /a\n1/)
+
   operator.flags = ['--user=root:secret']
   await operator.run('user get alice', /Roles: reader/)
   await operator.run('user list', /alice\nroot/)
   await operator.run('role get reader', /KV Read:\s+a/)
   await operator.run('role list', /reader/)
+
   await operator.run('role revoke-permission reader a', /revoked/)
   await operator.run('user revoke-role alice reader', /revoked/)
   await operator.run('role delete reader', /deleted/)
@@ -138,13 +154,16 @@ test('every etcdctl command that contacts a server', async () => {
   onTestFinished(async () => cluster.stop())
   const operator = new Operator(cluster.member(1).url)
   const help = await operator.run('--help', /COMMANDS/)
+
   await useKeys(operator)
   await mirror(operator)
   await maintain(operator)
   await changeMembers(operator, cluster)
   await manageUsers(operator)
+
+  // Every command that the help lists has been run.
   const listed = /COMMANDS:\n([^]*?)\n\n/.exec(help)?.[1]?.split('\n') ?? []
-  const commands = listed.map((line) => line.trim().split('\t')[0] ?? '').filter((name) => !leftOut.test(name))
+  const commands = listed.map((line) => line.trim().split('\t')[0] ?? '').filter((name) => !untestedCommands.test(name))
   expect(commands.length).toBeGreaterThan(40)
   expect(commands.filter((name) => !operator.lines.some((line) => line.startsWith(name)))).toEqual([])
 })

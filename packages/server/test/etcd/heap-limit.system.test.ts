@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../fixtures/ports.ts'
 import { EtcdClient } from '../fixtures/etcd-client.ts'
+import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import { synod, temporaryFolder } from '../fixtures/processes.ts'
 
 // Goal: a member can always restart with the data that it has accepted (etcd#14352, #6352). V8 aborts a process whose
@@ -34,12 +35,16 @@ test('many small keys fit into a small heap, also after a restart', { timeout: 1
   const port = await freePorts(2)
   const member = await start(folder.path, port, 80)
   await member.said(/capacity for \d\.\d GiB of data .*, and for [\d,]+ small keys in/)
+
   const client = new EtcdClient(port)
   onTestFinished(() => client.close())
+
   const keys = 128 * 600
   await fill(client, keys)
+
   await member.kill()
   await start(folder.path, port, 80)
+
   expect(await client.call('KV/Range', { key: 'AA==', rangeEnd: 'AA==', countOnly: true })).toMatchObject({
     count: String(keys),
   })
@@ -53,16 +58,22 @@ test('a small heap is enough to sort, watch and delete all keys', async () => {
   const member = await start(folder.path, port, 64)
   const client = new EtcdClient(port)
   onTestFinished(() => client.close())
+
   const keys = 128 * 1600
   await fill(client, keys)
+
+  // A sort is served with a limit, and refused without one.
   const all = { key: 'AA==', rangeEnd: 'AA==' }
   const sorted = { ...all, sortTarget: 'VALUE', sortOrder: 'DESCEND' }
   expect(await client.call('KV/Range', { ...sorted, limit: '1' })).toMatchObject({ count: String(keys), more: true })
-  expect(await client.call('KV/Range', sorted)).toMatchObject({ error: { code: 8 } })
+  expect(await client.call('KV/Range', sorted)).toMatchObject({ error: { code: grpcCodes.resourceExhausted } })
+
   const txn = Object(await client.call('KV/Txn', { success: [{ requestRange: { ...all, keysOnly: true } }] }))
   expect(txn.responses[0].responseRange.kvs).toHaveLength(keys)
+
   const json = await fetch(`http://127.0.0.1:${port}/v3/kv/range`, { method: 'POST', body: JSON.stringify(all) })
   expect(Object(await json.json()).kvs).toHaveLength(keys)
+
   const watch = client.stream('Watch/Watch')
   watch.send({ createRequest: { ...all, prevKv: true } })
   await watch.next()
@@ -70,6 +81,7 @@ test('a small heap is enough to sort, watch and delete all keys', async () => {
   const deletion = Object(await client.call('KV/DeleteRange', { ...all, prevKv: true }, {}, 120_000))
   expect([deletion.error, deletion.prevKvs?.length]).toEqual([undefined, keys])
   expect(Object(await watch.next(60_000)).events).toHaveLength(keys)
+
   await member.kill()
   await start(folder.path, port, 64)
   expect(await client.call('KV/Range', { ...all, countOnly: true })).toEqual({ header: expect.anything() })

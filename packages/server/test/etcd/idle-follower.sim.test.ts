@@ -8,8 +8,11 @@ test('a new member that has had no client serves serializable reads after the qu
     const writer = connect(world.endpoints.slice(0, 1))
     await writer.put('key', 'value')
     await sleep(2000)
+
     for (const name of ['m1', 'm2']) world.inject('partition', name)
     await sleep(5000)
+
+    // The reader connects only to m3, the member that is left.
     const reader = connect(world.endpoints.slice(2))
     expect(await reader.get('key', { serializable: true })).toMatchObject({ value: 'value' })
   })

@@ -8,7 +8,8 @@ import type { EtcdParts } from '../../src/etcd/parts.ts'
 import { AutomaticRaise } from '../../src/etcd/cluster/automatic-raise.ts'
 import { publishedFeatures } from '../../src/etcd/cluster/features.ts'
 
-// Goal: leases expire despite leader changes, never early, and at little cost.
+// Goal: leases expire despite leader changes, never early, and at little cost. For that, the leader writes checkpoints
+// to the log, which tell its successor how much of each lease's time has passed.
 // Method: each new leader is a new lessor that has only the replicated store. The test controls the clock.
 
 const ignored = { applied: () => {}, readable: () => {}, failed: () => {} }
@@ -35,19 +36,23 @@ async function changeLeader(): Promise<void> {
   await settle()
 }
 
+/** Raises the cluster to level 2, from which leaders write checkpoints. */
 async function upgrade(): Promise<void> {
   new AutomaticRaise(etcd.member).tick()
   await settle()
 }
 
+/** Advances the clock, and ticks the lessor after every `step` milliseconds. */
 async function wait(milliseconds: number, step = 500): Promise<void> {
-  for (const end = now + milliseconds; now < end;) {
+  const end = now + milliseconds
+  while (now < end) {
     now += step
     etcd.lessor.tick()
     await settle()
   }
 }
 
+/** Grants the leases with the IDs from 1 to `count`. */
 async function grant(ttlSeconds: number, count = 1): Promise<void> {
   for (let id = 1; id <= count; id++) etcd.member.submit({ type: 'leaseGrant', id: BigInt(id), ttlSeconds }, ignored)
   await settle()
@@ -68,10 +73,12 @@ test.each([1000, 4000])('a lease expires although the leader changes every %i ms
   await upgrade()
   await grant(8)
   await renew()
+
   while (etcd.member.store.leases.count > 0 && now < 30_000) {
     await wait(term)
     await changeLeader()
   }
+
   expect(etcd.member.store.leases.count).toBe(0)
   expect(now).toBeGreaterThanOrEqual(8000)
 })
@@ -80,6 +87,8 @@ test('a new leader continues from the checkpoint, and adds the grace period only
   await upgrade()
   await grant(10)
   await wait(5500)
+
+  // 5 seconds remain at the last checkpoint, and the grace period is 2.
   for (let changes = 0; changes < 3; changes++) {
     await changeLeader()
     expect(etcd.lessor.remaining(1n)).toBe(7)
@@ -90,8 +99,10 @@ test('the time without a leader does not count', async () => {
   await upgrade()
   await grant(10)
   await wait(500)
+
   now += 3_600_000
   await changeLeader()
+
   expect(etcd.lessor.remaining(1n)).toBe(10)
 })
 
@@ -99,8 +110,10 @@ test('the next leader honors a renewal that was acknowledged after a checkpoint'
   await upgrade()
   await grant(10)
   await wait(9000)
+
   expect(await renew()).toBe(1)
   await changeLeader()
+
   expect(etcd.lessor.remaining(1n)).toBe(10)
 })
 
@@ -110,11 +123,13 @@ test("a renewal is recorded once in each leader's term, also if it comes through
   await renew()
   await changeLeader()
   await wait(9000)
+
   const told = vi.spyOn(etcd.lessor, 'told')
   etcd.member.submit({ type: 'leaseRenew', id: 1n, question: 77n }, ignored)
   await settle()
   await settle()
   expect(told.mock.calls).toEqual([[77n, 10]])
+
   await changeLeader()
   expect(etcd.lessor.remaining(1n)).toBe(10)
 })
@@ -123,8 +138,10 @@ test('a renewal that cannot be recorded is not acknowledged', async () => {
   await upgrade()
   await grant(10)
   await wait(5000)
+
   replica.failure = noLeader
   expect(await renew()).toBe(0)
+
   replica.failure = undefined
   expect(await renew()).toBe(1)
 })
@@ -198,10 +215,12 @@ test('a checkpoint says nothing about a lease that was granted after the leader 
   await upgrade()
   now = 9000
   await grant(10)
+
   const { term } = replica
   etcd.member.store.apply({ type: 'leaseCheckpoint', term, time: 0, grantedThrough: 0, renewed: [], renewableUntil: 0 })
   await wait(500)
   await changeLeader()
+
   expect(etcd.lessor.remaining(1n)).toBe(10)
 })
 
@@ -211,7 +230,10 @@ test('a leader change adds at most a minute to a long lease', async () => {
   await renew()
   await wait(500)
   await wait(1_800_000, 60_000)
+
   await changeLeader()
+
+  // Half the TTL, a minute, and the grace period.
   expect(etcd.lessor.remaining(1n)).toBe(1800 + 60 + 2)
 })
 
@@ -219,17 +241,22 @@ test('after a leader of an earlier release, every lease has its full TTL', async
   await upgrade()
   await grant(10)
   await wait(9000)
+
   // It writes no checkpoints, and may have renewed the lease.
-  etcd.member.store.apply({ type: 'leaseLead', term: ++replica.term })
+  replica.term++
+  etcd.member.store.apply({ type: 'leaseLead', term: replica.term })
   await changeLeader()
+
   expect(etcd.lessor.remaining(1n)).toBe(10)
 })
 
 test('an idle cluster writes nothing without leases, and little for a long one', async () => {
   await upgrade()
+
   const before = replica.index
   await wait(600_000, 10_000)
   expect(replica.index).toBe(before)
+
   await grant(3600)
   await wait(600_000, 10_000)
   expect(replica.index - before).toBeLessThanOrEqual(1 + 10)
@@ -240,11 +267,13 @@ test('leases that are renewed all the time cost two entries a minute, and no ren
   await grant(30, 200)
   const before = replica.index
   const ask = vi.spyOn(etcd.lessor, 'ask')
+
   expect(await renew(200)).toBe(200)
   while (now < 180_000) {
     await wait(10_000, 5000)
     expect(await renew(200)).toBe(200)
   }
+
   expect(ask).not.toHaveBeenCalled()
   expect(replica.index - before).toBeLessThanOrEqual(1 + 2 * 3)
 })
@@ -254,12 +283,17 @@ test('nothing new is written until every member supports it', async () => {
     const contacts = { other: writeContact({ features: supported }) }
     replica.membership = { ...simpleMembership([replica.self, 'other']), contacts }
   }
+
   publish(['users'])
   const submit = vi.spyOn(replica, 'submit')
   await upgrade()
   await grant(10)
   await wait(5000)
-  expect([await renew(), submit.mock.calls.length, etcd.member.store.level]).toEqual([1, 1, 0])
+
+  expect(await renew()).toBe(1)
+  expect(submit).toHaveBeenCalledTimes(1)
+  expect(etcd.member.store.level).toBe(0)
+
   publish(publishedFeatures())
   await upgrade()
   expect(etcd.member.store.level).toBe(2)

@@ -7,7 +7,10 @@ import { createEtcdParts, type EtcdParts } from '../../src/etcd/parts.ts'
 import { initialMemberIdentity } from '../../src/member/member-identity.ts'
 import { configFor, ImmediateReplica } from '../fixtures/one-node.ts'
 
-// Goal: the leader responds to a lease query only if its promise holds, and a follower falls back to the log.
+// A lease query is a peer message with which a follower asks the leader to renew a lease, or for its remaining time,
+// without a log entry.
+//
+// Goal: the leader responds to a query only if its promise holds, and a follower falls back to the log.
 // Method: one member, with the test at the other end of its link. The test controls the lessor's clock.
 
 let replica: ImmediateReplica
@@ -29,33 +32,37 @@ beforeEach(async () => {
       return true
     },
   }
+
   replica = Object.assign(new ImmediateReplica(identity.self), { leaseQueries: link })
   etcd = createEtcdParts(
     { identity, replica, machine: replica.machine, applied: () => replica.index },
     config,
     () => now,
   )
+
   await apply({ type: 'leaseGrant', id: 1n, ttlSeconds: 60 })
 })
 
-async function turns(): Promise<void> {
+async function settle(): Promise<void> {
   for (let i = 0; i < 5; i++) await new Promise(setImmediate)
 }
 
 async function apply(operation: Operation): Promise<void> {
   etcd.member.submit(operation, { applied: () => {}, readable: () => {}, failed: () => {} })
-  await turns()
+  await settle()
 }
 
 async function tick(): Promise<void> {
   etcd.lessor.tick()
-  await turns()
+  await settle()
 }
 
+/** Sends the member a query for lease 1. Returns the seconds, or undefined if it declines. */
 function query(renews: boolean, followsRead = true): number | undefined {
   return link.responder?.({ lease: 1n, renews, followsRead })
 }
 
+/** Makes the member follow a leader that has published these features. */
 function follow(features: string[]): void {
   replica.leader = 'another'
   replica.membership = { ...replica.membership, contacts: { another: writeContact({ features }) } }
@@ -63,13 +70,15 @@ function follow(features: string[]): void {
 
 test('a leader declines queries until its takeover is applied', async () => {
   expect([query(true), query(false)]).toEqual([undefined, undefined])
-  await turns()
+
+  await settle()
   expect([query(true), query(false)]).toEqual([60, 60])
 })
 
 test('with authentication, a query must follow a read', async () => {
   await tick()
   expect(query(true, false)).toBe(60)
+
   vi.spyOn(etcd.member.store.users, 'enabled', 'get').mockReturnValue(true)
   expect([query(true, false), query(true, true)]).toEqual([undefined, 60])
   expect(link.recorder?.({ lease: 1n, renews: true, followsRead: false }, () => {})).toBe(false)
@@ -78,12 +87,14 @@ test('with authentication, a query must follow a read', async () => {
 
 test('renewals without a read succeed only together', () => {
   const outcomes: (readonly number[] | undefined)[] = []
+
   for (const last of [30, undefined]) {
     sent = []
     etcd.lessor.renewWithoutRead([1n, 2n], (seconds) => outcomes.push(seconds))
     sent[1]?.(last)
     sent[0]?.(60)
   }
+
   expect(outcomes).toEqual([[60, 30], undefined])
 })
 
@@ -96,15 +107,17 @@ test('pitfall G5: a renewal that must be recorded gets its response once it is',
   link.recorder?.({ lease: 1n, renews: true, followsRead: false }, (seconds) => responses.push(seconds))
   expect(responses).toEqual([])
 
-  await turns()
+  await settle()
   expect(responses).toEqual([60])
 })
 
 test('a query that fails is repeated through the log', () => {
   follow(['lease-queries'])
   const submit = vi.spyOn(etcd.member, 'submit')
+
   const cancel = askForTime(etcd, 'leaseRenew', 1n, () => {})
   expect(submit).not.toHaveBeenCalled()
+
   sent[0]?.(undefined)
   expect(submit.mock.calls[0]?.[0]).toMatchObject({ type: 'leaseRenew', id: 1n })
   cancel()
@@ -113,7 +126,10 @@ test('a query that fails is repeated through the log', () => {
 test('a leader of an earlier release is asked through the log', () => {
   follow(['users'])
   const submit = vi.spyOn(etcd.member, 'submit')
-  askForTime(etcd, 'leaseRenew', 1n, () => {})()
+
+  const cancel = askForTime(etcd, 'leaseRenew', 1n, () => {})
+  cancel()
+
   expect(sent).toEqual([])
   expect(submit.mock.calls[0]?.[0]).toMatchObject({ type: 'leaseRenew', id: 1n })
 })

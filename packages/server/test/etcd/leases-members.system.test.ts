@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { EtcdClient } from '../fixtures/etcd-client.ts'
+import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import { freePorts } from '../fixtures/ports.ts'
 import { synod, temporaryFolder, type Running } from '../fixtures/processes.ts'
 
@@ -41,18 +42,22 @@ test.each([
     const port = await freePorts(2 * size)
     let client = new EtcdClient(port)
     onTestFinished(() => client.close())
+
     const connect = async (): Promise<void> => {
       client.close()
       client = new EtcdClient(port)
       await expect.poll(async () => client.call('KV/Range', prefix('k'))).toHaveProperty('header')
     }
-    const done = async (op: string, request: object): Promise<number> => {
+
+    /** Makes a call that must succeed, and returns the revision in its response. */
+    const revisionAfter = async (op: string, request: object): Promise<number> => {
       const answer = await client.call(op, { ...request })
       expect(answer).toHaveProperty('header')
       return Number(Object(answer).header.revision)
     }
+
     const attach = async (key: string, lease: number): Promise<number> =>
-      done('KV/Put', { key: base64(`k/${key}`), lease })
+      revisionAfter('KV/Put', { key: base64(`k/${key}`), lease })
     const keys = async (): Promise<string[]> => {
       const { kvs = [] } = Object(await client.call('KV/Range', { ...prefix('k') }))
       return kvs.map(({ key }: { key: string }) => Buffer.from(key, 'base64').toString().slice(2))
@@ -60,26 +65,38 @@ test.each([
 
     const before = await startAll(folder.path, port, size)
     await connect()
-    for (const ID of [1, 2, 3, 4, 5]) await done('Lease/LeaseGrant', { ID, TTL: 600 })
+
+    // Lease 1 keeps its keys, 2 is revoked, 3 loses its key, and the key of 4 moves to 5.
+    for (const ID of [1, 2, 3, 4, 5]) await revisionAfter('Lease/LeaseGrant', { ID, TTL: 600 })
     await attach('attached', 1)
     await attach('attached too', 1)
     await attach('revoked', 2)
-    await done('Lease/LeaseRevoke', { ID: 2 })
+    await revisionAfter('Lease/LeaseRevoke', { ID: 2 })
     await attach('detached', 3)
     await attach('detached', 0)
     await attach('moved', 4)
     const revision = await attach('moved', 5)
+
     for (const member of before) member.signal(signal)
     await Promise.all(before.map(async (member) => member.ended()))
 
     const after = await startAll(folder.path, port, size)
     await connect()
     expect(await keys()).toEqual(['attached', 'attached too', 'detached', 'moved'])
-    expect(await client.call('Lease/LeaseRevoke', { ID: 2 })).toMatchObject({ error: { code: 5 } })
-    expect([await done('Lease/LeaseRevoke', { ID: 1 }), await keys()]).toEqual([revision + 1, ['detached', 'moved']])
-    for (const ID of [3, 4])
-      expect([await done('Lease/LeaseRevoke', { ID }), await keys()]).toEqual([revision + 1, ['detached', 'moved']])
-    expect([await done('Lease/LeaseRevoke', { ID: 5 }), await keys()]).toEqual([revision + 2, ['detached']])
+    expect(await client.call('Lease/LeaseRevoke', { ID: 2 })).toMatchObject({ error: { code: grpcCodes.notFound } })
+
+    expect(await revisionAfter('Lease/LeaseRevoke', { ID: 1 })).toBe(revision + 1)
+    expect(await keys()).toEqual(['detached', 'moved'])
+
+    // These leases have no keys any more, so revoking them makes no new revision.
+    for (const ID of [3, 4]) {
+      expect(await revisionAfter('Lease/LeaseRevoke', { ID })).toBe(revision + 1)
+      expect(await keys()).toEqual(['detached', 'moved'])
+    }
+
+    expect(await revisionAfter('Lease/LeaseRevoke', { ID: 5 })).toBe(revision + 2)
+    expect(await keys()).toEqual(['detached'])
+
     await Promise.all(after.map(async (member) => member.kill()))
   },
 )

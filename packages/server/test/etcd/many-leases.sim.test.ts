@@ -66,6 +66,7 @@ test('20,000 leases expire, even if the leader changes midway, while puts and re
     await grant(cluster, leader, expiring)
 
     const lastId = expiring.firstId + expiring.count - 1
+    // Keeps writing and querying until fewer than this many of the expiring keys are left.
     const useUntilFewerThan = async (keys: number): Promise<void> => {
       while ((await keysLeft(cluster, next, expiring)) >= keys) {
         expect(await cluster.ask(next, 'KV/Put', { key: btoa('other') })).toHaveProperty('header')
@@ -74,10 +75,13 @@ test('20,000 leases expire, even if the leader changes midway, while puts and re
         await sleep(50)
       }
     }
+
     await useUntilFewerThan(expiring.count / 2)
+
     const targetID = String(cluster.member(next).id)
     expect(await cluster.ask(leader, 'Maintenance/MoveLeader', { targetID })).not.toHaveProperty('error')
     expect(await keysLeft(cluster, next, expiring)).toBeGreaterThan(0)
+
     await useUntilFewerThan(1)
 
     done.abort()

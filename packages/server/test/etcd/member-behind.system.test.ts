@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { putOf } from 'synod/internal/store'
 import { EtcdClient } from '../fixtures/etcd-client.ts'
+import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import type { OneNode } from '../fixtures/one-node.ts'
 import { startedNode } from '../fixtures/started-node.ts'
 
@@ -10,49 +11,55 @@ import { startedNode } from '../fixtures/started-node.ts'
 const key = Buffer.from('k').toString('base64')
 const written = { kvs: [{ key, value: Buffer.from('new').toString('base64') }] }
 
-/** It lacks the second write until a read waits for the leader. */
-async function behind(): Promise<{ node: OneNode; client: EtcdClient; revision: string }> {
+/** A member that lacks the second write until a read waits for the leader. `revision` is that of the second write. */
+async function startLaggingMember(): Promise<{ node: OneNode; client: EtcdClient; revision: string }> {
   const node = await startedNode()
   const client = new EtcdClient(node.port)
   onTestFinished(() => client.close())
   await client.call('KV/Put', { key, value: Buffer.from('old').toString('base64') })
+
   const { replica } = node
   const read = replica.read.bind(replica)
   replica.read = (context) => {
     node.etcd.member.store.apply(putOf(Buffer.from('k'), Buffer.from('new')))
     read(context)
   }
+
   return { node, client, revision: String(node.etcd.member.store.revision + 1) }
 }
 
 test('a serializable range of a revision that the member lacks waits for it', async () => {
-  const { client, revision } = await behind()
+  const { client, revision } = await startLaggingMember()
   expect(await client.call('KV/Range', { key, revision, serializable: true })).toMatchObject(written)
 })
 
 test('a transaction that reads a missing revision waits for it, at any depth', async () => {
-  const { client, revision } = await behind()
+  const { client, revision } = await startLaggingMember()
   const inner = { success: [{ requestRange: { key, revision, serializable: true } }] }
+
   expect(await client.call('KV/Txn', { success: [{ requestTxn: inner }] })).toMatchObject({
     responses: [{ responseTxn: { responses: [{ responseRange: written }] } }],
   })
 })
 
 test('a streamed range of a missing revision waits for it', async () => {
-  const { client, revision } = await behind()
+  const { client, revision } = await startLaggingMember()
   const stream = client.stream('KV/RangeStream')
+
   stream.send({ key, revision, serializable: true })
   expect(await stream.next()).toMatchObject({ rangeResponse: written })
 })
 
 test('a revision that no member has is refused, and any other is read without the leader', async () => {
-  const { client, node } = await behind()
-  const asked = { key, serializable: true }
-  expect(await client.call('KV/Range', asked)).toMatchObject({
+  const { client, node } = await startLaggingMember()
+  const request = { key, serializable: true }
+
+  expect(await client.call('KV/Range', request)).toMatchObject({
     kvs: [{ value: Buffer.from('old').toString('base64') }],
   })
-  const future = await client.call('KV/Range', { ...asked, revision: String(node.etcd.member.store.revision + 9) })
+
+  const future = await client.call('KV/Range', { ...request, revision: String(node.etcd.member.store.revision + 9) })
   expect(future).toMatchObject({
-    error: { code: 11, message: 'etcdserver: mvcc: required revision is a future revision' },
+    error: { code: grpcCodes.outOfRange, message: 'etcdserver: mvcc: required revision is a future revision' },
   })
 })

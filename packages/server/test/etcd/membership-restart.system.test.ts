@@ -21,29 +21,38 @@ test('an added member that has lost its disk cannot rejoin under its old ID, wha
   await cluster.ask(1, 'Cluster/MemberAdd', { peerURLs: [third.peerUrl] })
   await cluster.join(third)
   await cluster.until(async () => (await membersOf(cluster)).filter(({ isLearner }) => isLearner !== true).length === 3)
+
   await third.stop()
   third.wipe()
+
   await expect(cluster.join(third)).rejects.toThrow(/has run before with another disk.*synod member remove/)
 })
 
 test('a member that starts alone lists the newest membership in its log, but not as committed', async () => {
   const cluster = await startCluster(3)
-  const [first, second, third] = [cluster.member(1), cluster.member(2), cluster.member(3)]
+  const first = cluster.member(1)
+  const second = cluster.member(2)
+  const third = cluster.member(3)
   const removed = String(third.id)
+
   await third.stop()
   await cluster.until(async () => 'members' in (await cluster.ask(1, 'Cluster/MemberRemove', { ID: removed })))
+
   await Promise.all([first.stop(), second.stop()])
   await first.start()
+
   const { members } = await cluster.ask(1, 'Cluster/MemberList')
   expect(members).toHaveLength(2)
   expect(members).toContainEqual(expect.objectContaining({ name: 'm2', clientURLs: [second.url] }))
   expect(members).not.toContainEqual(expect.objectContaining({ ID: removed }))
+
   const endpoints = ['--endpoints', first.url]
   // Without a majority, the list is not confirmed, and the command says so.
   const listed = await runHere(['member', 'list', '--command-timeout', '3s', ...endpoints])
   expect(listed).toMatchObject({ code: 0, stderr: expect.stringMatching(/may be stale/) as string })
-  const known = await runHere(['member', 'list', '--serializable', ...endpoints])
-  expect(known).toMatchObject({ code: 0, stdout: expect.stringMatching(/m2 +voter/) as string })
+  const serializable = await runHere(['member', 'list', '--serializable', ...endpoints])
+  expect(serializable).toMatchObject({ code: 0, stdout: expect.stringMatching(/m2 +voter/) as string })
+
   await second.start()
   await cluster.until(async () => (await membersOf(cluster)).length === 2)
 })

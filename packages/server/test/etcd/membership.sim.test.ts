@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { askHttp } from '../fixtures/ask-http.ts'
+import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import { simulateMembers } from '../fixtures/simulated-cluster.ts'
 import type { SimulatedCluster, SimulatedMember } from '../fixtures/simulated-cluster.ts'
 import type { Json } from '../conformance/transcript.ts'
@@ -8,7 +9,7 @@ import type { Json } from '../conformance/transcript.ts'
 // Goal: adding a member cannot cost the quorum (etcd#10499, #10114, #3505, #6103, #15107). Method: the steps by which
 // etcd operators have lost clusters, on simulated members, while a client keeps writing.
 
-const nowhere = 'http://127.0.0.1:1'
+const unusedUrl = 'http://127.0.0.1:1'
 
 /** Writes one key after the other, through one member, and reports those that were not acknowledged. */
 class Writer {
@@ -67,19 +68,23 @@ test("a removed member's series end with its removal", () =>
     expect(await metrics()).not.toContain(id.toString(16))
   }))
 
-describe('scenario 8: adding a member cannot cost the quorum', () => {
+describe('adding a member cannot cost the quorum', () => {
   test('one member: a voter is added at an unused address, and removed again', () =>
     simulateMembers(1, {}, async (cluster) => {
       const writer = new Writer(cluster, 1)
-      const added = await cluster.ask(1, 'Cluster/MemberAdd', { peerURLs: [nowhere] })
-      expect(added).toMatchObject({ member: { peerURLs: [nowhere] } })
+
+      const added = await cluster.ask(1, 'Cluster/MemberAdd', { peerURLs: [unusedUrl] })
+      expect(added).toMatchObject({ member: { peerURLs: [unusedUrl] } })
       expect(added['member']).not.toHaveProperty('isLearner')
       await writer.progress(cluster)
+
       // The response does not wait for it to vote. Internally, it is a learner until it has caught up.
-      expect(await membersOf(cluster)).toContainEqual({ ID: idOf(added), peerURLs: [nowhere], isLearner: true })
-      expect(await cluster.ask(1, 'Cluster/MemberAdd', { peerURLs: [nowhere] })).toEqual({
-        error: { code: 9, message: 'etcdserver: Peer URLs already exists' },
+      expect(await membersOf(cluster)).toContainEqual({ ID: idOf(added), peerURLs: [unusedUrl], isLearner: true })
+
+      expect(await cluster.ask(1, 'Cluster/MemberAdd', { peerURLs: [unusedUrl] })).toEqual({
+        error: { code: grpcCodes.failedPrecondition, message: 'etcdserver: Peer URLs already exists' },
       })
+
       const removed = await cluster.ask(1, 'Cluster/MemberRemove', { ID: idOf(added) })
       expect(removed['members']).toHaveLength(1)
       await writer.progress(cluster)
@@ -92,23 +97,27 @@ describe('scenario 8: adding a member cannot cost the quorum', () => {
       const dead = cluster.member(3)
       const deadId = String(dead.id)
       await dead.stop()
+
       const fourth = await cluster.plan()
       const added = await cluster.ask(1, 'Cluster/MemberAdd', { peerURLs: [fourth.peerUrl] })
       await writer.progress(cluster)
       await cluster.join(fourth)
       await cluster.until(async () => isVoter(cluster, fourth))
       expect(String(fourth.id)).toBe(idOf(added))
+
       expect(await cluster.ask(1, 'Cluster/MemberRemove', { ID: deadId })).toHaveProperty('members')
       await writer.progress(cluster)
       expect(await cluster.ask(4, 'KV/Range', { key: 'a2V5LzA=' })).toHaveProperty('count', '1')
+
       // With another member down, removing a running one would lose the quorum.
       await fourth.stop()
       await sleep(1000)
       const refused = await cluster.ask(1, 'Cluster/MemberRemove', { ID: String(cluster.member(2).id) })
-      expect(refused).toMatchObject({ error: { code: 9 } })
+      expect(refused).toMatchObject({ error: { code: grpcCodes.failedPrecondition } })
       expect(JSON.stringify(refused)).toMatch(
         /not enough started members: after this change, 2 of 2 voters would be needed .* is unreachable/,
       )
+
       await writer.progress(cluster)
       expect(writer.failures.filter((failure) => !failure.includes('no leader'))).toEqual([])
     }))
@@ -119,17 +128,21 @@ describe('scenario 8: adding a member cannot cost the quorum', () => {
       const dead = cluster.member(2)
       const deadId = String(dead.id)
       await dead.stop()
+
       expect(await cluster.ask(1, 'Cluster/MemberRemove', { ID: deadId })).toHaveProperty('members')
+
       const fourth = await cluster.plan()
       expect(await cluster.ask(3, 'Cluster/MemberAdd', { peerURLs: [fourth.peerUrl] })).toHaveProperty('member')
       await cluster.join(fourth)
       await cluster.until(async () => isVoter(cluster, fourth))
       await writer.progress(cluster)
+
       // The new member publishes its name and its client URLs itself; then the others list them.
       const find = async (): Promise<Json | undefined> =>
         (await membersOf(cluster, 3)).find(({ ID }) => ID === String(fourth.id))
       await cluster.until(async () => 'clientURLs' in Object(await find()))
       expect(await find()).toMatchObject({ name: fourth.name, clientURLs: [fourth.url] })
+
       // A member that was removed while it was down finds out, exits, and reports it again at the next start.
       await dead.start()
       await cluster.until(async () => dead.halted !== undefined)
@@ -144,12 +157,15 @@ describe('an added member', () => {
       const learner = await cluster.plan()
       await cluster.ask(1, 'Cluster/MemberAdd', { peerURLs: [learner.peerUrl], isLearner: true })
       await cluster.join(learner)
+
       const id = String(learner.id)
       await cluster.until(async () => 'members' in (await cluster.ask(1, 'Cluster/MemberPromote', { ID: id })))
       expect(await isVoter(cluster, learner)).toBe(true)
+
       // From now on it is needed for a quorum, and leads when the other one leaves.
       expect(await cluster.ask(1, 'Maintenance/MoveLeader', { targetID: id })).toEqual({})
       expect(await cluster.leader()).toBe(2)
+
       expect(await cluster.ask(2, 'Cluster/MemberRemove', { ID: String(cluster.member(1).id) })).toHaveProperty(
         'members',
       )
@@ -162,8 +178,10 @@ describe('an added member', () => {
       const second = await cluster.plan()
       const adding = cluster.ask(1, 'Cluster/MemberAdd', { peerURLs: [second.peerUrl] })
       await cluster.until(async () => (await membersOf(cluster)).length === 2)
+
       await cluster.join(second)
       const { members } = await adding
+
       expect(members).toHaveLength(2)
       expect(JSON.stringify(members)).not.toContain('isLearner')
     }))
@@ -171,14 +189,15 @@ describe('an added member', () => {
   test('is acknowledged on commit to a client that asks for that, while others wait until it votes', () =>
     simulateMembers(1, { strictAdd: true }, async (cluster) => {
       const { client } = cluster.member(1)
-      const added = client.call('Cluster/MemberAdd', { peerURLs: [nowhere] }, { 'synod-answer': 'decided' })
-      expect(await added).toMatchObject({ member: { peerURLs: [nowhere] } })
+
+      const added = client.call('Cluster/MemberAdd', { peerURLs: [unusedUrl] }, { 'synod-answer': 'decided' })
+      expect(await added).toMatchObject({ member: { peerURLs: [unusedUrl] } })
     }))
 
   test('that starts before it was added is told how to add it', () =>
     simulateMembers(1, {}, async (cluster) => {
-      const stranger = await cluster.plan()
-      await expect(cluster.join(stranger)).rejects.toThrow(/has no member at .*synod member add m2 --peer-urls/)
+      const notAdded = await cluster.plan()
+      await expect(cluster.join(notAdded)).rejects.toThrow(/has no member at .*synod member add m2 --peer-urls/)
     }))
 })
 
@@ -188,8 +207,10 @@ test('a member that starts alone is not a learner, although it does not know yet
     await cluster.ask(1, 'Cluster/MemberAdd', { peerURLs: [second.peerUrl] })
     await cluster.join(second)
     await cluster.until(async () => isVoter(cluster, second))
+
     await Promise.all([cluster.member(1).stop(), second.stop()])
     await second.start()
+
     expect(await cluster.ask(2, 'Maintenance/Status')).not.toHaveProperty('isLearner')
     expect((await cluster.ask(2, 'Cluster/MemberList'))['members']).toHaveLength(2)
   }))
@@ -198,7 +219,8 @@ test('a removed member is not a learner: until it exits, it reports that it has 
   simulateMembers(2, {}, async (cluster) => {
     const removed = cluster.member(2)
     expect(await cluster.ask(1, 'Cluster/MemberRemove', { ID: String(removed.id) })).toHaveProperty('members')
-    const said = new Set<string>()
+
+    const errorMessages = new Set<string>()
     while (removed.running) {
       const answers = await Promise.all([
         cluster.ask(2, 'KV/Put', { key: 'YQ==', value: 'MQ==' }),
@@ -206,29 +228,34 @@ test('a removed member is not a learner: until it exits, it reports that it has 
         cluster.ask(2, 'Maintenance/Status'),
       ])
       for (const { error, isLearner } of answers) {
-        if (error !== undefined) said.add((Object(error) as { message: string }).message)
+        if (error !== undefined) errorMessages.add((Object(error) as { message: string }).message)
         expect(isLearner).toBe(undefined)
       }
       await sleep(5)
     }
-    expect([...said]).toContain('etcdserver: server stopped')
-    expect([...said].filter((message) => message.includes('learner'))).toEqual([])
+
+    expect([...errorMessages]).toContain('etcdserver: server stopped')
+    expect([...errorMessages].filter((message) => message.includes('learner'))).toEqual([])
   }))
 
 test('pitfall E10: peer addresses come from the membership, not from the flags of the first start', () =>
   simulateMembers(3, {}, async (cluster) => {
     const moved = cluster.member(3)
-    const old = moved.peerUrl
+    const oldUrl = moved.peerUrl
     await moved.stop()
     await moved.plan()
-    expect(moved.peerUrl).not.toBe(old)
+    expect(moved.peerUrl).not.toBe(oldUrl)
+
     const updated = await cluster.ask(1, 'Cluster/MemberUpdate', {
       ID: idNamed(await membersOf(cluster), 'm3'),
       peerURLs: [moved.peerUrl],
     })
     expect(JSON.stringify(updated['members'])).toContain(moved.peerUrl)
+
     // The name, which MemberUpdate does not carry, is not forgotten (etcd#21694).
     expect(idNamed(await membersOf(cluster), 'm3')).not.toBe('')
+
+    // With member 2 down, a write needs the moved member.
     await moved.start({ ...moved.flags, listenPeerUrls: moved.peerUrl })
     await cluster.member(2).stop()
     await cluster.until(async () => 'header' in (await cluster.ask(3, 'KV/Put', { key: 'YQ==', value: 'MQ==' })))

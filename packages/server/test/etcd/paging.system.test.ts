@@ -21,26 +21,32 @@ test('with a limit, the count covers the whole range, and no key is repeated or 
   onTestFinished(() => node.stop())
   const client = new EtcdClient(node.port)
   onTestFinished(() => client.close())
+
   const put = async (key: string): Promise<unknown> => client.call('KV/Put', { key: base64(key), value: 'dg==' })
   const page = async (request: object): Promise<Page> => {
-    const asked = { rangeEnd: base64('kez'), ...request }
-    return Object(await client.call('KV/Range', asked)) as Page
+    const range = { rangeEnd: base64('kez'), ...request }
+    return Object(await client.call('KV/Range', range)) as Page
   }
+
   for (let i = 0; i < 2000; i += 100) await Promise.all(Array.from({ length: 100 }, async (_, j) => put(name(i + j))))
   const { header } = Object(await client.call('KV/Range', { key: base64('key') })) as { header: { revision: string } }
   const { revision } = header
 
   expect(await page({ key: base64('key'), limit: '1' })).toMatchObject({ count: '2000', more: true })
+
   const seen: string[] = []
-  for (let from: string | undefined = 'key'; from !== undefined;) {
+  let from: string | undefined = 'key'
+  while (from !== undefined) {
     const { kvs = [], count, more } = await page({ key: base64(from), limit: '500', revision, keysOnly: true })
     expect(count).toBe(String(2000 - seen.length))
     seen.push(...kvs.map(({ key }) => Buffer.from(key, 'base64').toString()))
     from = more === true ? `${seen.at(-1)}\0` : undefined
-    // Before and after the current page.
+
+    // Change keys before and after the current page. The pages must not show that.
     await Promise.all([0, 700, 1400, 1990].map(async (i) => put(`${name(i)}x${seen.length}`)))
     await client.call('KV/DeleteRange', { key: base64(name(1900)), rangeEnd: base64(name(1950)) })
   }
+
   expect(seen).toEqual(Array.from({ length: 2000 }, (_, i) => name(i)))
 })
 
@@ -50,6 +56,7 @@ test('a one-key page among a million keys has the total count', async () => {
     node.etcd.member.store.apply(putOf(Buffer.from(`key${i}`), new Uint8Array(0)))
   const client = new EtcdClient(node.port)
   onTestFinished(() => client.close())
+
   const page = await client.call('KV/Range', { key: base64('key'), rangeEnd: base64('kez'), limit: '1' })
   expect(page).toMatchObject({ count: '1000000', more: true, kvs: [{ key: base64('key1000000') }] })
 })

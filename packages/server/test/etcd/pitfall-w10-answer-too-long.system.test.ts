@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { EtcdClient } from '../fixtures/etcd-client.ts'
+import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import { OneNode } from '../fixtures/one-node.ts'
 import type { Json } from '../conformance/transcript.ts'
 
@@ -13,12 +14,15 @@ afterAll(async () => {
   await node.stop()
 })
 
+/** The most bytes that a response may have. */
+const responseBytesMax = 260_046_848
+
 const range = { key: 'YQ==', rangeEnd: 'Yw==' }
-const asked = (serializable: boolean): Json[] =>
+const manyRanges = (serializable: boolean): Json[] =>
   Array.from({ length: 120 }, () => ({ requestRange: { ...range, serializable } }))
-const tooLong = (bytesMax: number, code = 8): object => ({
+const tooLong = (code: number): object => ({
   code,
-  message: expect.stringMatching(`^grpc: trying to send message larger than max \\(\\d+ vs. ${bytesMax}\\)`),
+  message: expect.stringMatching(`^grpc: trying to send message larger than max \\(\\d+ vs. ${responseBytesMax}\\)`),
 })
 
 beforeAll(async () => {
@@ -29,13 +33,16 @@ beforeAll(async () => {
 })
 
 test('pitfall W10: a read whose response is too large is refused', async () => {
-  expect(await client.call('KV/Txn', { success: asked(true) })).toEqual({ error: tooLong(260_046_848) })
+  const response = await client.call('KV/Txn', { success: manyRanges(true) })
+
+  expect(response).toEqual({ error: tooLong(grpcCodes.resourceExhausted) })
 })
 
 test('pitfall W10: a write whose response is too large is applied, and fails with a code that does not imply rejection', async () => {
   const put = { requestPut: { key: 'eg==', value: 'eg==' } }
-  expect(await client.call('KV/Txn', { success: [put, ...asked(false)] })).toEqual({
-    error: tooLong(260_046_848, 13),
-  })
+
+  const response = await client.call('KV/Txn', { success: [put, ...manyRanges(false)] })
+
+  expect(response).toEqual({ error: tooLong(grpcCodes.internal) })
   expect(await client.call('KV/Range', { key: 'eg==' })).toMatchObject({ count: '1' })
 })

@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { connect, GrpcError } from 'synod/internal/grpc'
+import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import { encode } from '../fixtures/reference.ts'
 import { startedNode } from '../fixtures/started-node.ts'
 
@@ -14,8 +15,12 @@ test.each([
   Object.assign(node.replica, { submit: () => {}, read: () => {} })
   const channel = connect('127.0.0.1', node.port)
   onTestFinished(() => channel.close())
-  const error = await channel.unary(path, message, { metadata: { 'grpc-timeout': '50m' } }).catch((one: unknown) => one)
+
+  const error = await channel
+    .unary(path, message, { metadata: { 'grpc-timeout': '50m' } })
+    .catch((failure: unknown) => failure)
+
   expect(error).toBeInstanceOf(GrpcError)
-  expect(error).toMatchObject({ code: 4 })
+  expect(error).toMatchObject({ code: grpcCodes.deadlineExceeded })
   expect((error as GrpcError).trailers.get('synod-outcome')).toBe(outcome)
 })

@@ -2,6 +2,7 @@ import protobuf from 'protobufjs'
 import descriptor from 'protobufjs/ext/descriptor/index.js'
 import { expect, onTestFinished, test } from 'vitest'
 import { EtcdClient } from '../fixtures/etcd-client.ts'
+import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import { methods } from '../fixtures/reference.ts'
 import { startedNode } from '../fixtures/started-node.ts'
 import type { Json } from '../conformance/transcript.ts'
@@ -9,24 +10,27 @@ import type { Json } from '../conformance/transcript.ts'
 // Goal: a tool can discover the whole API through reflection. Method: a third-party descriptor reader builds the API
 // from the responses, and it is compared with the one that the tests use.
 
-async function asked(...requests: Json[]): Promise<Json[]> {
+/** Sends the requests on one reflection stream, and returns their responses. */
+async function reflect(...requests: Json[]): Promise<Json[]> {
   const node = await startedNode()
   const client = new EtcdClient(node.port)
   onTestFinished(() => client.close())
   const stream = client.stream('ServerReflection/ServerReflectionInfo')
-  const answers: Json[] = []
+
+  const responses: Json[] = []
   for (const request of requests) {
     stream.send(request)
-    answers.push(Object(await stream.next()))
+    responses.push(Object(await stream.next()))
   }
+
   stream.closeSend()
-  expect(await stream.next()).toMatchObject({ code: 0 })
-  return answers
+  expect(await stream.next()).toMatchObject({ code: grpcCodes.ok })
+  return responses
 }
 
-function filesOf(answer: Json | undefined): Uint8Array[] {
-  const { fileDescriptorResponse } = Object(answer) as { fileDescriptorResponse: { fileDescriptorProto: string[] } }
-  return fileDescriptorResponse.fileDescriptorProto.map((one) => Buffer.from(one, 'base64'))
+function filesOf(response: Json | undefined): Uint8Array[] {
+  const { fileDescriptorResponse } = Object(response) as { fileDescriptorResponse: { fileDescriptorProto: string[] } }
+  return fileDescriptorResponse.fileDescriptorProto.map((encoded) => Buffer.from(encoded, 'base64'))
 }
 
 /** protobufjs changes the names that it reads from a text, and not those from a descriptor. */
@@ -49,7 +53,7 @@ function fieldsOf(type: protobuf.Type): unknown {
 }
 
 test('the files describe every method and message', async () => {
-  const [list, ...files] = await asked(
+  const [list, ...files] = await reflect(
     { listServices: '*' },
     { fileContainingSymbol: 'etcdserverpb.KV' },
     { fileContainingSymbol: 'v3lockpb.LockRequest' },
@@ -58,19 +62,23 @@ test('the files describe every method and message', async () => {
     { fileByFilename: 'grpc.reflection.v1.proto' },
     ...methods.map(({ path }) => ({ fileContainingSymbol: path.split('/')[1] ?? '' })),
   )
+
   const { service } = (Object(list) as { listServicesResponse: { service: { name: string }[] } }).listServicesResponse
   expect(service.map(({ name }) => name)).toEqual(
     expect.arrayContaining([...new Set(methods.map(({ path }) => path.split('/')[1]))]),
   )
-  const file = [
-    ...new Map(files.flatMap(filesOf).map((bytes) => [Buffer.from(bytes).toString('latin1'), bytes])).values(),
-  ]
+
+  const byContent = new Map(files.flatMap(filesOf).map((bytes) => [Buffer.from(bytes).toString('latin1'), bytes]))
+  const distinctFiles = [...byContent.values()]
+
   // The extension of protobufjs adds this function, without a type.
   const { fromDescriptor } = protobuf.Root as unknown as { fromDescriptor: (set: object) => protobuf.Root }
   const set = protobuf.Writer.create()
-  for (const bytes of file) set.uint32((1 << 3) | 2).bytes(bytes)
+  const fileFieldTag = (1 << 3) | 2
+  for (const bytes of distinctFiles) set.uint32(fileFieldTag).bytes(bytes)
   const root = fromDescriptor(descriptor.FileDescriptorSet.decode(set.finish()))
   root.resolveAll()
+
   for (const { path, request, response } of methods) {
     const [, name = '', method = ''] = path.split('/')
     const described = root.lookupService(name).methods[method]
@@ -81,10 +89,12 @@ test('the files describe every method and message', async () => {
       expect(fieldsOf(root.lookupType(type.fullName)), type.fullName).toEqual(fieldsOf(type))
     }
   }
-  const kinds = ['Watch.Watch', 'Maintenance.Snapshot', 'KV.Put'].map((one) => {
-    const [of = '', method = ''] = one.split('.')
+
+  // Whether the request and the response are streamed.
+  const kinds = ['Watch.Watch', 'Maintenance.Snapshot', 'KV.Put'].map((symbol) => {
+    const [serviceName = '', method = ''] = symbol.split('.')
     const { requestStream = false, responseStream = false } =
-      root.lookupService(`etcdserverpb.${of}`).methods[method] ?? {}
+      root.lookupService(`etcdserverpb.${serviceName}`).methods[method] ?? {}
     return [requestStream, responseStream]
   })
   expect(kinds).toEqual([
@@ -95,7 +105,7 @@ test('the files describe every method and message', async () => {
 })
 
 test('an unknown name gets an error response, and the stream continues', async () => {
-  const answers = await asked(
+  const responses = await reflect(
     { fileByFilename: 'rpc.proto' },
     { fileContainingSymbol: 'etcdserverpb.Nope', host: 'here' },
     { fileContainingExtension: { containingType: 'etcdserverpb.PutRequest', extensionNumber: 7 } },
@@ -103,13 +113,15 @@ test('an unknown name gets an error response, and the stream continues', async (
     {},
     { allExtensionNumbersOfType: 'etcdserverpb.PutRequest' },
   )
-  const codes = answers.map(
-    (one) => (Object(one) as { errorResponse?: { errorCode: number } }).errorResponse?.errorCode,
+
+  const codes = responses.map(
+    (response) => (Object(response) as { errorResponse?: { errorCode: number } }).errorResponse?.errorCode,
   )
-  expect(codes).toEqual([5, 5, 5, 5, 3, undefined])
-  expect(answers[1]).toMatchObject({
+  const { notFound, invalidArgument } = grpcCodes
+  expect(codes).toEqual([notFound, notFound, notFound, notFound, invalidArgument, undefined])
+  expect(responses[1]).toMatchObject({
     validHost: 'here',
     originalRequest: { fileContainingSymbol: 'etcdserverpb.Nope' },
   })
-  expect(answers[5]).toMatchObject({ allExtensionNumbersResponse: { baseTypeName: 'etcdserverpb.PutRequest' } })
+  expect(responses[5]).toMatchObject({ allExtensionNumbersResponse: { baseTypeName: 'etcdserverpb.PutRequest' } })
 })

@@ -8,12 +8,16 @@ import type { Json } from '../conformance/transcript.ts'
 import { ImmediateReplica } from '../fixtures/one-node.ts'
 import { simulateMembers } from '../fixtures/simulated-cluster.ts'
 
+// Goal: members with different request limits, or of different releases, can all apply whatever one of them accepts.
+
 const mebibyte = 1024 * 1024
 
 test('a write of more than 14 MiB is rejected until every member can receive it', async () => {
   const replica = new ImmediateReplica('01')
   const identity = { cluster: '09', self: '01' }
   const member = new LocalMember({ identity, replica, machine: replica.machine, applied: () => replica.index }, 'raft')
+
+  // Puts a value of this size while the other member has published these features.
   const put = async (bytes: number, published: readonly string[]): Promise<unknown> => {
     replica.membership = simpleMembership(['01', '02'], { '02': writeContact({ features: published }) })
     return new Promise((done) =>
@@ -24,6 +28,7 @@ test('a write of more than 14 MiB is rejected until every member can receive it'
       }),
     )
   }
+
   expect(await put(14 * mebibyte, ['users'])).toMatchObject({
     message: expect.stringContaining('upgrade or start 02'),
     detail: { code: 'too-large' },
@@ -36,6 +41,7 @@ test('members with the default limits apply and keep what a member with the high
   simulateMembers(3, {}, async (cluster) => {
     await cluster.member(1).stop(5000)
     await cluster.member(1).start({ ...cluster.member(1).flags, maxRequestBytes: 32 * mebibyte, maxTxnOps: 5000 })
+
     const long = { success: Array.from({ length: 5000 }, (_, i): Json => ({ requestPut: { key: btoa(`k${i}`) } })) }
     const large = { key: btoa('large'), value: Buffer.alloc(32 * mebibyte - 100, 7).toString('base64') }
     expect(await cluster.ask(2, 'KV/Txn', long)).toMatchObject({
@@ -47,6 +53,7 @@ test('members with the default limits apply and keep what a member with the high
 
     await cluster.member(3).stop(5000)
     await cluster.member(3).start()
+
     await cluster.until(async () => {
       const hashes = await Promise.all([1, 2, 3].map(async (i) => (await cluster.ask(i, 'Maintenance/HashKV'))['hash']))
       return hashes.every((hash) => hash !== undefined && hash === hashes[0])

@@ -3,6 +3,7 @@ import { faultModels } from 'synod/internal/assembly/names'
 import { Unknown } from 'synod/internal/core'
 import { putOf } from 'synod/internal/store'
 import { EtcdClient } from '../fixtures/etcd-client.ts'
+import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import { OneNode } from '../fixtures/one-node.ts'
 
 // Goal: a member whose store was discarded by a repair makes no decision from its partly replayed state. Method: a PBFT
@@ -13,11 +14,14 @@ let client: EtcdClient
 beforeEach(async () => {
   node = await new OneNode({ quotaBackendBytes: 100_000 }).start()
   client = new EtcdClient(node.port)
+
   node.etcd.space.stop()
   Object.assign(node.config, { storeHeapBytes: 1 })
   Object.assign(node.etcd.member, { faultModel: faultModels.pbft })
+
   const { replica } = node
   node.etcd.member.store.apply(putOf(Uint8Array.of(107), new Uint8Array(100_000)))
+
   vi.spyOn(replica, 'status', 'get').mockReturnValue({ ...replica.status, repairing: true })
   replica.machine.hasCaughtUp = false
   replica.failure = new Unknown('no answer in time', { code: 'timeout' })
@@ -27,15 +31,18 @@ afterEach(async () => {
   await node.stop()
 })
 
-test('it raises no alarm, neither for a write nor by itself', async () => {
+test('a member under repair raises no alarm, neither for a write nor by itself', async () => {
   const submit = vi.spyOn(node.replica, 'submit')
-  expect(await client.call('KV/Put', { key: 'aw==' })).toMatchObject({ error: { code: 14 } })
+
+  expect(await client.call('KV/Put', { key: 'aw==' })).toMatchObject({ error: { code: grpcCodes.unavailable } })
   node.etcd.space.tick()
+
   expect(submit).not.toHaveBeenCalled()
 })
 
-test('it sends no snapshot, which could predate authentication', async () => {
+test('a member under repair sends no snapshot, which could predate authentication', async () => {
   const stream = client.stream('Maintenance/Snapshot', { 'synod-serializable': 'true' })
+
   stream.send({})
-  expect(await stream.next()).toMatchObject({ code: 14 })
+  expect(await stream.next()).toMatchObject({ code: grpcCodes.unavailable })
 })

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { testSeed } from '../../../../scripts/seed.ts'
+import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import { extremeRequests, extremeTransactions, nested } from '../fixtures/hostile-requests.ts'
 import { RealCluster } from '../fixtures/real-cluster.ts'
 import { methods } from '../fixtures/reference.ts'
@@ -16,20 +17,34 @@ afterAll(() => cluster.stop())
 
 let turn = 0
 
+/** Sends the request to the next member in turn, and returns its status code. */
 async function codeOf(path: string, bytes: Uint8Array): Promise<number> {
-  const member = cluster.member((turn++ % 3) + 1)
+  const member = cluster.member((turn % 3) + 1)
+  turn++
   return member.client.codeOf(path, bytes)
 }
 
 /**
- * Codes for an invalid request. For locks and elections also etcd's 2 if there is no such lease, and 4 if they wait until
- * the client gives up.
+ * The codes with which a request may end. Locks and elections also end with "unknown" if there is no such lease, and
+ * with "deadline exceeded" if they wait until the client gives up.
  */
-const defined = new Set([0, 2, 3, 4, 5, 8, 9, 11, 12, 13])
+const allowedCodes = new Set<number>([
+  grpcCodes.ok,
+  grpcCodes.unknown,
+  grpcCodes.invalidArgument,
+  grpcCodes.deadlineExceeded,
+  grpcCodes.notFound,
+  grpcCodes.resourceExhausted,
+  grpcCodes.failedPrecondition,
+  grpcCodes.outOfRange,
+  grpcCodes.unimplemented,
+  grpcCodes.internal,
+])
 
-async function expectAlike(): Promise<void> {
+async function expectSameHashes(): Promise<void> {
   const put = await cluster.ask(1, 'KV/Put', { key: 'c3RpbGw=', value: 'aGVyZQ==' })
   const { revision } = Object(put['header']) as { revision: string }
+
   const hashes: string[] = []
   for (const member of [1, 2, 3]) {
     // The read waits for the last write, so the hash includes it.
@@ -39,34 +54,41 @@ async function expectAlike(): Promise<void> {
     hashes.push(JSON.stringify({ hash, hashRevision, compactRevision }))
     expect(cluster.member(member).halted).toBeUndefined()
   }
+
   expect(new Set(hashes).size, hashes.join(', ')).toBe(1)
 }
 
 test('every field of every request at its extremes', async () => {
   for (const method of methods) {
     for (const message of extremeRequests(method)) {
-      expect(defined, `${method.path} ${Buffer.from(message).toString('hex').slice(0, 200)}`).toContain(
-        await codeOf(method.path, message),
-      )
+      const label = `${method.path} ${Buffer.from(message).toString('hex').slice(0, 200)}`
+      expect(allowedCodes, label).toContain(await codeOf(method.path, message))
     }
   }
-  await expectAlike()
+
+  await expectSameHashes()
 })
 
 test('every enum in a transaction, and transactions 200 and 20,000 deep', async () => {
-  for (const message of extremeTransactions()) expect(defined).toContain(await codeOf('/etcdserverpb.KV/Txn', message))
+  for (const message of extremeTransactions())
+    expect(allowedCodes).toContain(await codeOf('/etcdserverpb.KV/Txn', message))
+
   for (let member = 0; member < 3; member++) {
-    for (const levels of [200, 20_000]) expect(await codeOf('/etcdserverpb.KV/Txn', nested(levels))).toBe(3)
+    for (const levels of [200, 20_000]) {
+      expect(await codeOf('/etcdserverpb.KV/Txn', nested(levels))).toBe(grpcCodes.invalidArgument)
+    }
   }
-  await expectAlike()
+
+  await expectSameHashes()
 })
 
 test('random bytes in place of each request', async () => {
   for (const { path } of methods) {
     for (const length of [1, 7, 60, 2000]) {
       const bytes = createHash('shake128', { outputLength: length }).update(`${testSeed()} ${path} ${length}`).digest()
-      expect(defined, `${path} ${bytes.toString('hex')}`).toContain(await codeOf(path, bytes))
+      expect(allowedCodes, `${path} ${bytes.toString('hex')}`).toContain(await codeOf(path, bytes))
     }
   }
-  await expectAlike()
+
+  await expectSameHashes()
 })

@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { EtcdClient } from '../fixtures/etcd-client.ts'
+import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import { noLeader, OneNode } from '../fixtures/one-node.ts'
 import { extremeRequests, extremeTransactions, nested } from '../fixtures/hostile-requests.ts'
 import { methods } from '../fixtures/reference.ts'
@@ -23,17 +24,31 @@ afterAll(async () => {
   await node.stop()
 })
 
-/** Codes for an invalid request, or for a method that Synod does not have yet. */
-const defined = new Set([0, 3, 5, 8, 9, 11, 12, 13])
-/** Lock and election errors always have code 2, and a waiting client may give up. */
-const ofQueues = new Set([0, 2, 4, 13])
+/** The codes with which a valid, invalid or unsupported request may end. */
+const allowedCodes = new Set<number>([
+  grpcCodes.ok,
+  grpcCodes.invalidArgument,
+  grpcCodes.notFound,
+  grpcCodes.resourceExhausted,
+  grpcCodes.failedPrecondition,
+  grpcCodes.outOfRange,
+  grpcCodes.unimplemented,
+  grpcCodes.internal,
+])
+/** Lock and election errors always have the code "unknown", and a waiting client may give up. */
+const allowedLockCodes = new Set<number>([
+  grpcCodes.ok,
+  grpcCodes.unknown,
+  grpcCodes.deadlineExceeded,
+  grpcCodes.internal,
+])
 
 async function expectSurvival(path: string, bytes: Uint8Array): Promise<void> {
   const code = await client.codeOf(path, bytes)
-  expect(
-    /Lock|Election/.test(path) ? ofQueues : defined,
-    `${path} ${Buffer.from(bytes).toString('hex').slice(0, 200)}`,
-  ).toContain(code)
+
+  const allowed = /Lock|Election/.test(path) ? allowedLockCodes : allowedCodes
+  const label = `${path} ${Buffer.from(bytes).toString('hex').slice(0, 200)}`
+  expect(allowed, label).toContain(code)
   expect(node.complaints).toEqual([])
   expect(node.etcd.watches.streams.size).toBe(0)
   await expect.poll(() => node.etcd.watches.waiting.size).toBe(0)
@@ -64,19 +79,23 @@ describe('nested transactions', () => {
     test(`${levels} levels`, async () => {
       const answer = await client.raw('/etcdserverpb.KV/Txn', nested(levels))
       const code = answer instanceof Uint8Array ? 0 : answer.error
-      expect(code).toEqual(levels <= 128 ? 0 : { code: 3, message: 'etcdserver: too many operations in txn request' })
+      expect(code).toEqual(
+        levels <= 128
+          ? 0
+          : { code: grpcCodes.invalidArgument, message: 'etcdserver: too many operations in txn request' },
+      )
     })
   }
 })
 
 test('a malformed message is refused with grpc-go’s error', async () => {
   expect(await client.raw('/etcdserverpb.KV/Put', Uint8Array.of(0x0a, 5, 1))).toEqual({
-    error: { code: 13, message: 'grpc: error unmarshalling request: unexpected EOF' },
+    error: { code: grpcCodes.internal, message: 'grpc: error unmarshalling request: unexpected EOF' },
   })
 })
 
 describe('requests that cannot be served', () => {
-  async function failing(failure: OneNode['replica']['failure'], op: string): Promise<unknown> {
+  async function callDuring(failure: OneNode['replica']['failure'], op: string): Promise<unknown> {
     node.replica.failure = failure
     try {
       return await client.call(op, { key: 'YQ==' })
@@ -86,35 +105,45 @@ describe('requests that cannot be served', () => {
   }
 
   test('a write that found no leader, and a read', async () => {
-    expect(await failing(noLeader, 'KV/Put')).toEqual({ error: { code: 14, message: 'etcdserver: no leader' } })
-    expect(await failing(noLeader, 'KV/Range')).toEqual({
-      error: { code: 14, message: 'etcdserver: request timed out' },
+    expect(await callDuring(noLeader, 'KV/Put')).toEqual({
+      error: { code: grpcCodes.unavailable, message: 'etcdserver: no leader' },
+    })
+    expect(await callDuring(noLeader, 'KV/Range')).toEqual({
+      error: { code: grpcCodes.unavailable, message: 'etcdserver: request timed out' },
     })
   })
 
   test('a write whose outcome no member knows', async () => {
     const unknown = new Unknown('no answer in time', { code: 'timeout' })
-    expect(await failing(unknown, 'KV/Put')).toEqual({ error: { code: 14, message: 'etcdserver: request timed out' } })
+    expect(await callDuring(unknown, 'KV/Put')).toEqual({
+      error: { code: grpcCodes.unavailable, message: 'etcdserver: request timed out' },
+    })
   })
 
   test('a serializable read on a member that has not caught up since its start, and may have no data', async () => {
     const started = await startedNode()
     const here = new EtcdClient(started.port)
     onTestFinished(() => here.close())
-    const asked = { key: 'YQ==', serializable: true }
+
+    const range = { key: 'YQ==', serializable: true }
     const reads: [string, Json][] = [
-      ['KV/Range', asked],
-      ['KV/Txn', { success: [{ requestRange: asked }] }],
+      ['KV/Range', range],
+      ['KV/Txn', { success: [{ requestRange: range }] }],
       ['Maintenance/HashKV', {}],
     ]
+    // 'header' for each read that succeeds, and 'error' for each that fails.
     const answers = async (): Promise<string[]> => {
       const all = await Promise.all(reads.map(async ([op, request]) => here.call(op, request)))
-      return all.map((one) => Object.keys(Object(one) as object)[0] ?? '')
+      return all.map((response) => Object.keys(Object(response) as object)[0] ?? '')
     }
+
     started.replica.failure = noLeader
     expect(await answers()).toEqual(['error', 'error', 'error'])
+
     started.replica.failure = undefined
     expect(await answers()).toEqual(['header', 'header', 'header'])
+
+    // Once it has caught up, it needs no leader.
     started.replica.failure = noLeader
     expect(await answers()).toEqual(['header', 'header', 'header'])
   })
@@ -124,7 +153,7 @@ describe('requests that cannot be served', () => {
     try {
       const request = { key: 'YQ==', serializable: true }
       expect(await client.call('KV/Range', request, { hasleader: 'true' })).toEqual({
-        error: { code: 14, message: 'etcdserver: no leader' },
+        error: { code: grpcCodes.unavailable, message: 'etcdserver: no leader' },
       })
       expect(await client.call('KV/Range', request)).toHaveProperty('header')
       expect(await client.call('Maintenance/Status', {})).toMatchObject({ errors: ['etcdserver: no leader'] })

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
+import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import { simulateMembers } from '../fixtures/simulated-cluster.ts'
 
 // Goal: a member that has just started, and does not know yet that authentication is enabled, still requires a token.
@@ -16,6 +17,7 @@ test.each([
     const { id } = cluster.member(3)
     await cluster.ask(1, 'KV/Put', { key: 'aw==', value: 'dg==' })
     await cluster.ask(1, 'KV/Put', { key: 'aw==', value: 'dg==' })
+
     await cluster.member(3).stop(5000)
     await cluster.ask(1, 'Auth/UserAdd', { name: 'root', password: 'root' })
     await cluster.ask(1, 'Auth/UserGrantRole', { user: 'root', role: 'root' })
@@ -30,12 +32,13 @@ test.each([
       cluster.ask(first, 'Maintenance/Alarm', { action: 'ACTIVATE', alarm: 'NOSPACE' }),
       cluster.ask(first, 'Maintenance/HashKV'),
     ]
+
     // The calls arrive while there is no quorum.
     await sleep(100)
     const others = cluster.members.filter(({ running }) => !running)
     await Promise.all(others.map(async (member) => member.start()))
 
-    const refused = { error: { code: 3, message: 'etcdserver: user name is empty' } }
+    const refused = { error: { code: grpcCodes.invalidArgument, message: 'etcdserver: user name is empty' } }
     expect(await Promise.all(calls)).toMatchObject([refused, refused, refused, refused, refused])
   }),
 )

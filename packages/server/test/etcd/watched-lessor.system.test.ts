@@ -6,6 +6,8 @@ import { createEtcdParts } from '../../src/etcd/parts.ts'
 import type { EtcdParts } from '../../src/etcd/parts.ts'
 import { lessorPorts } from '../../src/etcd/lease/lessor-ports.ts'
 
+// In Byzantine mode, every member watches the leases with a `WatchedLessor`, and expires one that the leader does not.
+//
 // Goal: a Byzantine leader cannot keep a lease from expiring, and neither an outage nor a new leader expires one early.
 // Method: one follower with a silent leader, and a fake clock.
 
@@ -13,6 +15,8 @@ const ignored = { applied: () => {}, readable: () => {}, failed: () => {} }
 let replica: ImmediateReplica
 let etcd: EtcdParts
 let lessor: WatchedLessor
+/** How much longer than a lease's TTL the member waits for the leader to expire it. */
+const extraWaitMs = 1000
 let now: number
 
 beforeEach(() => {
@@ -21,11 +25,12 @@ beforeEach(() => {
   replica = new ImmediateReplica(identity.self)
   const opened = { identity, replica, machine: replica.machine, applied: () => replica.index }
   etcd = createEtcdParts(opened, config, () => now)
+
   now = 0
   lessor = new WatchedLessor(
     etcd.member,
     lessorPorts(() => now),
-    1000,
+    extraWaitMs,
   )
   replica.machine.observe(lessor)
   replica.leader = 'liar'
@@ -46,7 +51,7 @@ async function grant(ttlSeconds: number): Promise<void> {
   await tickAt(now)
 }
 
-function living(): number {
+function leaseCount(): number {
   return [...etcd.member.store.leases.values()].length
 }
 
@@ -54,33 +59,40 @@ test('a lease that the leader does not expire is expired by another member', asy
   etcd.member.submit({ type: 'leaseGrant', id: 1n, ttlSeconds: 5 }, ignored)
   // The faulty member has claimed the highest possible term.
   etcd.member.submit({ type: 'leaseLead', term: Number.MAX_SAFE_INTEGER }, ignored)
+
   await tickAt(0)
   await tickAt(5900)
-  expect(living()).toBe(1)
+  expect(leaseCount()).toBe(1)
+
   await tickAt(6000)
-  expect(living()).toBe(0)
+  expect(leaseCount()).toBe(0)
 })
 
 test('leases that are overdue together expire in batches, so that clients are served too', async () => {
   for (let id = 1n; id <= 1200n; id++) etcd.member.submit({ type: 'leaseGrant', id, ttlSeconds: 5 }, ignored)
   await tickAt(0)
+
   await tickAt(6000)
-  expect(living()).toBe(200)
+  expect(leaseCount()).toBe(200)
+
   await tickAt(6500)
-  expect(living()).toBe(0)
+  expect(leaseCount()).toBe(0)
 })
 
 test('a renewal that this member did not know of yet counts', async () => {
   etcd.member.submit({ type: 'leaseGrant', id: 1n, ttlSeconds: 5 }, ignored)
   await tickAt(0)
   await tickAt(5900)
+
   now = 6000
   etcd.member.submit({ type: 'leaseRegrant', id: 1n }, ignored)
   await tickAt(6000)
+
   await tickAt(11_900)
-  expect(living()).toBe(1)
+  expect(leaseCount()).toBe(1)
+
   await tickAt(12_000)
-  expect(living()).toBe(0)
+  expect(leaseCount()).toBe(0)
 })
 
 test('leases are renewed although a faulty member has claimed them for a far later term', async () => {
@@ -88,58 +100,71 @@ test('leases are renewed although a faulty member has claimed them for a far lat
   etcd.member.submit({ type: 'leaseGrant', id: 1n, ttlSeconds: 5 }, ignored)
   await tickAt(0)
   await tickAt(3500)
-  const told: number[] = []
-  lessor.ask('leaseRenew', 1n, (seconds) => told.push(seconds))
+
+  const responses: number[] = []
+  lessor.ask('leaseRenew', 1n, (seconds) => responses.push(seconds))
   await tickAt(4500)
-  lessor.ask('leaseAsk', 1n, (seconds) => told.push(seconds))
+  lessor.ask('leaseAsk', 1n, (seconds) => responses.push(seconds))
   await tickAt(5000)
-  expect(told).toEqual([5, 4])
+
+  expect(responses).toEqual([5, 4])
 })
 
 test.each(['leader', 'backup'])('the time without a quorum does not count at a %s', async (role) => {
   if (role === 'leader') replica.leader = replica.self
   await grant(5)
+
   replica.failure = noLeader
   await tickAt(20_000)
   replica.failure = undefined
+
   await tickAt(22_000)
-  expect(living()).toBe(1)
+  expect(leaseCount()).toBe(1)
+
   await tickAt(26_000)
-  expect(living()).toBe(0)
+  expect(leaseCount()).toBe(0)
 })
 
 test('a long lease costs an idle cluster few writes, and expires on time', async () => {
   await grant(120)
+
   await tickAt(120_500)
-  expect(living()).toBe(1)
+  expect(leaseCount()).toBe(1)
   expect(replica.index).toBeLessThan(20)
+
   await tickAt(121_000)
-  expect(living()).toBe(0)
+  expect(leaseCount()).toBe(0)
 })
 
 test('a new view gives every lease its full TTL again', async () => {
   await grant(5)
   await tickAt(5500)
+
   replica.term++
+
   await tickAt(11_500)
-  expect(living()).toBe(1)
+  expect(leaseCount()).toBe(1)
+
   await tickAt(12_000)
-  expect(living()).toBe(0)
+  expect(leaseCount()).toBe(0)
 })
 
 test.each(['leader', 'backup'])('frequent view changes do not keep a lease alive at a %s', async (role) => {
   if (role === 'leader') replica.leader = replica.self
   await grant(5)
+
   for (let changes = 0; changes < 3; changes++) {
     await tickAt(now + 2500)
-    expect(living()).toBe(1)
+    expect(leaseCount()).toBe(1)
     replica.term++
   }
+
   // The first change was noticed at 3 s. Add the TTL, the grace period, and a backup's extra wait.
   await tickAt(role === 'leader' ? 9500 : 10_500)
-  expect(living()).toBe(1)
+  expect(leaseCount()).toBe(1)
+
   await tickAt(now + 500)
-  expect(living()).toBe(0)
+  expect(leaseCount()).toBe(0)
 })
 
 /** The primary reports that the lease has gone without a renewal for this long. */
@@ -152,22 +177,27 @@ function reportIdleTime(time: number): void {
 test('a member that has just started continues from the checkpoints', async () => {
   etcd.member.store.apply({ type: 'leaseGrant', id: 1n, ttlSeconds: 10 })
   reportIdleTime(8000)
+
   await tickAt(0)
   await tickAt(4500)
-  expect(living()).toBe(1)
+  expect(leaseCount()).toBe(1)
+
   await tickAt(5000)
-  expect(living()).toBe(0)
+  expect(leaseCount()).toBe(0)
 })
 
 test.each(['leader', 'backup'])("a faulty primary's checkpoint shortens no lease at the next %s", async (role) => {
   await grant(5)
   reportIdleTime(Number.MAX_SAFE_INTEGER)
+
   if (role === 'leader') replica.leader = replica.self
   replica.term++
+
   await tickAt(5000)
-  expect(living()).toBe(1)
+  expect(leaseCount()).toBe(1)
+
   await tickAt(7000)
-  expect(living()).toBe(0)
+  expect(leaseCount()).toBe(0)
 })
 
 test.each<[string, Operation]>([
@@ -175,21 +205,25 @@ test.each<[string, Operation]>([
   ['a new leader that takes over', { type: 'leaseLead', term: 3 }],
 ])('%s just before the expiry commits saves the lease', async (_, other) => {
   await grant(5)
+
   const submit = etcd.member.submit.bind(etcd.member)
   const spy = vi.spyOn(etcd.member, 'submit').mockImplementation((operation, context) => {
     if (operation.type === 'leaseExpire') submit(other, ignored)
     submit(operation, context)
   })
+
   await tickAt(6000)
   expect(spy.mock.calls.map(([{ type }]) => type)).toContain('leaseExpire')
-  expect(living()).toBe(1)
+  expect(leaseCount()).toBe(1)
 })
 
 test('a renewal that commits after the expiry reports the lease as lost', async () => {
   await grant(5)
-  const told: number[] = []
+  const responses: number[] = []
+
   etcd.member.submit({ type: 'leaseRevoke', id: 1n }, ignored)
-  lessor.ask('leaseRenew', 1n, (seconds) => told.push(seconds))
+  lessor.ask('leaseRenew', 1n, (seconds) => responses.push(seconds))
   await tickAt(500)
-  expect(told).toEqual([-1])
+
+  expect(responses).toEqual([-1])
 })

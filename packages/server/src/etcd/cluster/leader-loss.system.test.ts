@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { EtcdClient } from '../../../test/fixtures/etcd-client.ts'
+import { grpcCodes } from '../../../test/fixtures/grpc-codes.ts'
 import type { OneNode } from '../../../test/fixtures/one-node.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 import { until } from '../../../test/fixtures/until.ts'
@@ -8,7 +9,7 @@ import { until } from '../../../test/fixtures/until.ts'
 // check reports what the test decides.
 
 const problem = 'the disk does not respond'
-const noLeader = { code: 14, message: 'etcdserver: no leader' }
+const noLeader = { code: grpcCodes.unavailable, message: 'etcdserver: no leader' }
 
 async function started(): Promise<{ node: OneNode; client: EtcdClient }> {
   const node = await startedNode({ electionTimeout: 50, heartbeatInterval: 10 })
@@ -19,20 +20,19 @@ async function started(): Promise<{ node: OneNode; client: EtcdClient }> {
 
 test('readiness checks fail with the cause, liveness checks pass, and all pass again when the cause is gone', async () => {
   const { node, client } = await started()
-  const pages = async (): Promise<number[]> =>
-    Promise.all(
-      ['readyz', 'health', 'livez', 'health?serializable=true'].map(
-        async (page) => (await fetch(`${node.url}/${page}`)).status,
-      ),
-    )
+  const pages = ['readyz', 'health', 'livez', 'health?serializable=true']
+  const statuses = async (): Promise<number[]> =>
+    Promise.all(pages.map(async (page) => (await fetch(`${node.url}/${page}`)).status))
+
   node.replica.problem = problem
-  expect(await pages()).toEqual([503, 503, 200, 200])
+  expect(await statuses()).toEqual([503, 503, 200, 200])
   for (const page of ['readyz', 'health']) expect(await (await fetch(`${node.url}/${page}`)).text()).toContain(problem)
   expect(await client.call('Health/Check', {})).toEqual({ status: 'NOT_SERVING' })
   expect(await client.call('Maintenance/Status', {})).toMatchObject({ errors: [expect.stringContaining(problem)] })
   expect(await client.call('KV/Range', { key: 'aw==' }, { hasleader: 'true' })).toMatchObject({ error: noLeader })
+
   node.replica.problem = undefined
-  expect(await pages()).toEqual([200, 200, 200, 200])
+  expect(await statuses()).toEqual([200, 200, 200, 200])
   expect(await client.call('Health/Check', {})).toEqual({ status: 'SERVING' })
 })
 
@@ -45,6 +45,7 @@ test.each([
   stream.send(request)
   await stream.next()
   expect(node.etcd.leaderLoss.needResponsiveness.size).toBe(1)
+
   node.replica.problem = problem
   expect(await stream.next()).toMatchObject(noLeader)
   expect(node.etcd.leaderLoss.needResponsiveness.size).toBe(0)
@@ -54,14 +55,17 @@ test('a waiting lock ends without a leader if it requires one, and always if the
   const { node, client } = await started()
   for (const ID of ['1', '2', '3']) await client.call('Lease/LeaseGrant', { ID, TTL: '100' })
   await client.call('Lock/Lock', { name: 'TA==', lease: '1' })
+
   const requiring = client.call('Lock/Lock', { name: 'TA==', lease: '2' }, { hasleader: 'true' })
-  const patient = client.call('Lock/Lock', { name: 'TA==', lease: '3' })
+  const notRequiring = client.call('Lock/Lock', { name: 'TA==', lease: '3' })
   const { waiting } = node.etcd.watches
   await until(() => waiting.size === 2)
+
   node.replica.leader = undefined
   expect(await requiring).toMatchObject({ error: noLeader })
   expect(waiting.size).toBe(1)
+
   node.replica.problem = problem
-  expect(await patient).toMatchObject({ error: noLeader })
+  expect(await notRequiring).toMatchObject({ error: noLeader })
   expect(node.etcd.watches.watches.count).toBe(0)
 })

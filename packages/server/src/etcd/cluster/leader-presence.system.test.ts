@@ -34,10 +34,13 @@ const alone = { errors: [noLeader], refused: true, ready: false }
 test('a member has a leader while its probes commit, and none once they fail', async () => {
   expect(node.etcd.leader.isPresent).toBe(false)
   for (let i = 0; i < 5; i++) expect(await afterTick()).toEqual(served)
+
   node.replica.failure = new Unknown('no answer in time', { code: 'timeout' })
+  // A committed probe counts for three ticks.
   await afterTick()
   await afterTick()
   expect(await afterTick()).toEqual(alone)
+
   node.replica.failure = undefined
   expect(await afterTick()).toEqual(served)
 })
@@ -51,6 +54,7 @@ test('a member that knows its leader writes nothing', async () => {
 test('a member reports that it is being repaired, and has a leader as soon as the repair ends', async () => {
   Object.assign(node.replica, { leader: node.replica.self, repairing: true })
   expect(await afterTick()).toMatchObject({ errors: [expect.stringContaining('being repaired')], ready: false })
+
   Object.assign(node.replica, { leader: undefined, repairing: false })
   expect(node.etcd.leader.isPresent).toBe(true)
 })

@@ -7,62 +7,69 @@ import { PeerWatch } from './peer-watch.ts'
 const membership = simpleMembership(['a', 'b', 'c'])
 const leading = { leading: true, leader: 'a', membership }
 
+/** Member a's view of its peers, with a heartbeat interval of 100 ms. `advance` moves the clock. */
 function watching(): {
-  readonly move: (by: number) => void
+  readonly advance: (by: number) => void
   readonly watch: PeerWatch
   readonly phi: (id: string) => number
 } {
   let now = 0
   const watch = new PeerWatch(100, () => now)
-  const phi = (id: string): number => watch.phis(leading, 'a').find((one) => one.id === id)?.phi ?? NaN
-  return { move: (by) => void (now += by), watch, phi }
+  const phi = (id: string): number => watch.phis(leading, 'a').find((peer) => peer.id === id)?.phi ?? NaN
+  return { advance: (by) => void (now += by), watch, phi }
 }
 
 test('a leader reports φ for all peers, and a follower only for the leader', () => {
   const { watch } = watching()
+
   expect(watch.phis(leading, 'a').map(({ id }) => id)).toEqual(['b', 'c'])
   expect(watch.phis({ ...leading, leading: false }, 'b').map(({ id }) => id)).toEqual(['a'])
   expect(watch.phis({ ...leading, leading: false, leader: undefined }, 'b')).toEqual([])
 })
 
 test('φ grows for a silent peer, and for one that was never heard', () => {
-  const { move, watch, phi } = watching()
+  const { advance, watch, phi } = watching()
   for (let i = 0; i < 50; i++) {
-    move(100)
+    advance(100)
     watch.heard('b')
   }
-  move(100)
+
+  advance(100)
   expect(phi('b')).toBeLessThan(1)
   expect(phi('c')).toBeGreaterThan(100)
-  move(200)
+
+  advance(200)
   expect(phi('b')).toBeGreaterThan(8)
 })
 
 test('a peer that sends often under load is not suspected when the load stops', () => {
-  const { move, watch, phi } = watching()
+  const { advance, watch, phi } = watching()
   for (let i = 0; i < 2000; i++) {
-    move(1)
+    advance(1)
     watch.heard('b')
   }
-  move(100)
+
+  advance(100)
   expect(phi('b')).toBeLessThan(8)
 })
 
 test('an outage is forgotten soon', () => {
-  const { move, watch, phi } = watching()
-  move(60_000)
+  const { advance, watch, phi } = watching()
+  advance(60_000)
   watch.heard('b')
+
   for (let i = 0; i < 10; i++) {
-    move(100)
+    advance(100)
     watch.heard('b')
   }
-  move(5000)
+
+  advance(5000)
   expect(phi('b')).toBeGreaterThan(8)
 })
 
 test('a removed member is forgotten', () => {
-  const { move, watch } = watching()
-  move(1000)
+  const { advance, watch } = watching()
+  advance(1000)
   for (const id of ['b', 'c']) watch.heard(id)
 
   watch.keepOnly(simpleMembership(['a', 'b']))

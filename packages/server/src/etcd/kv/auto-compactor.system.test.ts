@@ -11,21 +11,23 @@ import type { EtcdParts } from '../parts.ts'
 
 const minute = 60_000
 
-class Writing {
+class WritingMember {
   readonly replica: ImmediateReplica
   readonly etcd: EtcdParts
   minutes = 0
 
-  /** `already` is the number of revisions at the start. */
-  constructor(options: Partial<StartOptions>, already = 0) {
+  /** `initialRevisions` is the number of revisions at the start. */
+  constructor(options: Partial<StartOptions>, initialRevisions = 0) {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
     const config = configFor('m1', options)
     const identity = initialMemberIdentity(config)
     this.replica = new ImmediateReplica(identity.self)
     const { replica } = this
     this.etcd = createEtcdParts({ identity, replica, machine: replica.machine, applied: () => replica.index }, config)
-    for (let i = 0; i < already; i++) this.write()
+
+    for (let i = 0; i < initialRevisions; i++) this.write()
     this.etcd.compactor.start(silent)
+
     onTestFinished(() => {
       this.etcd.compactor.stop()
       vi.useRealTimers()
@@ -36,8 +38,8 @@ class Writing {
     this.etcd.member.store.apply(putOf(Uint8Array.of(107), Uint8Array.of()))
   }
 
-  /** Advances the clock to this minute, with one new revision per minute. */
-  async until(minutes: number): Promise<number> {
+  /** Advances the clock to this minute, with one new revision per minute. Returns the compacted revision. */
+  async compactedAtMinute(minutes: number): Promise<number> {
     while (this.minutes < minutes) {
       this.minutes++
       this.write()
@@ -49,65 +51,75 @@ class Writing {
 }
 
 test('nothing is compacted by default', async () => {
-  expect(await new Writing({}).until(200)).toBe(0)
+  expect(await new WritingMember({}).compactedAtMinute(200)).toBe(0)
 })
 
 test('a period of up to an hour is retained, and compacted when it ends', async () => {
-  const member = new Writing({ autoCompactionRetention: '10m' })
-  expect(await member.until(11)).toBe(0)
-  expect(await member.until(20)).toBe(11)
-  expect(await member.until(29)).toBe(11)
-  expect(await member.until(30)).toBe(21)
+  const member = new WritingMember({ autoCompactionRetention: '10m' })
+
+  expect(await member.compactedAtMinute(11)).toBe(0)
+  expect(await member.compactedAtMinute(20)).toBe(11)
+  expect(await member.compactedAtMinute(29)).toBe(11)
+  expect(await member.compactedAtMinute(30)).toBe(21)
 })
 
 test('with a longer period, compaction runs hourly; a number without a unit means hours', async () => {
-  const member = new Writing({ autoCompactionRetention: '3' })
-  expect(await member.until(239)).toBe(0)
+  const member = new WritingMember({ autoCompactionRetention: '3' })
+
+  expect(await member.compactedAtMinute(239)).toBe(0)
   // The first hour's revisions. Each six-minute sample includes that minute's write.
-  expect(await member.until(240)).toBe(61)
-  expect(await member.until(299)).toBe(61)
-  expect(await member.until(300)).toBe(121)
+  expect(await member.compactedAtMinute(240)).toBe(61)
+  expect(await member.compactedAtMinute(299)).toBe(61)
+  expect(await member.compactedAtMinute(300)).toBe(121)
 })
 
 test('a member that starts with data keeps all of it for one period, because its age is unknown', async () => {
-  const member = new Writing({ autoCompactionRetention: '3h' }, 50)
-  expect(await member.until(179)).toBe(0)
-  expect(await member.until(180)).toBe(51)
+  const member = new WritingMember({ autoCompactionRetention: '3h' }, 50)
+
+  expect(await member.compactedAtMinute(179)).toBe(0)
+  expect(await member.compactedAtMinute(180)).toBe(51)
 })
 
 test('in revision mode, a compaction every five minutes keeps the given number of revisions', async () => {
-  const member = new Writing({ autoCompactionMode: 'revision', autoCompactionRetention: '20' })
-  expect(await member.until(20)).toBe(0)
-  expect(await member.until(25)).toBe(6)
-  expect(await member.until(29)).toBe(6)
-  expect(await member.until(30)).toBe(11)
+  const member = new WritingMember({ autoCompactionMode: 'revision', autoCompactionRetention: '20' })
+
+  expect(await member.compactedAtMinute(20)).toBe(0)
+  expect(await member.compactedAtMinute(25)).toBe(6)
+  expect(await member.compactedAtMinute(29)).toBe(6)
+  expect(await member.compactedAtMinute(30)).toBe(11)
 })
 
 test('only the leader compacts, and a new leader continues without waiting for a period', async () => {
-  const member = new Writing({ autoCompactionRetention: '10m' })
+  const member = new WritingMember({ autoCompactionRetention: '10m' })
+
   member.replica.leader = 'another'
-  expect(await member.until(34)).toBe(0)
+  expect(await member.compactedAtMinute(34)).toBe(0)
+
   member.replica.leader = member.replica.self
-  expect(await member.until(35)).toBe(26)
+  expect(await member.compactedAtMinute(35)).toBe(26)
 })
 
 test('a concurrent, later compaction by a client is not a failure', async () => {
-  const member = new Writing({ autoCompactionRetention: '10m' })
+  const member = new WritingMember({ autoCompactionRetention: '10m' })
   const complaints: string[] = []
   member.etcd.compactor.stop()
   member.etcd.compactor.start({ ...silent, warn: (text) => void complaints.push(text) })
-  await member.until(19)
+
+  await member.compactedAtMinute(19)
   const ignored = { applied: () => {}, readable: () => {}, failed: () => {} }
   member.etcd.member.submit({ type: 'compact', revision: 15, physical: false }, ignored)
-  expect(await member.until(20)).toBe(15)
+
+  expect(await member.compactedAtMinute(20)).toBe(15)
   expect(complaints).toEqual([])
 })
 
 test('a failed compaction is retried after a tenth of the period', async () => {
-  const member = new Writing({ autoCompactionRetention: '10m' })
-  await member.until(19)
+  const member = new WritingMember({ autoCompactionRetention: '10m' })
+  await member.compactedAtMinute(19)
+
   member.replica.failure = noLeader
-  expect(await member.until(20)).toBe(0)
+  expect(await member.compactedAtMinute(20)).toBe(0)
+
   member.replica.failure = undefined
-  expect(await member.until(21)).toBe(12)
+  expect(await member.compactedAtMinute(21)).toBe(12)
 })

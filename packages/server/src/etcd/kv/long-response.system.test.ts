@@ -6,6 +6,7 @@ import type { Unary } from 'synod/internal/grpc'
 import { decode, encode } from '../../proto/codec.ts'
 import { askHttp } from '../../../test/fixtures/ask-http.ts'
 import { EtcdClient } from '../../../test/fixtures/etcd-client.ts'
+import { grpcCodes } from '../../../test/fixtures/grpc-codes.ts'
 import { OneNode } from '../../../test/fixtures/one-node.ts'
 import { leases, timeToLive } from '../lease/lease-service.ts'
 import { status } from '../maintenance/maintenance-service.ts'
@@ -15,7 +16,7 @@ import { ReadingWrite } from './kv-service.ts'
 // Goal: a response that is built in steps is the same as one that is built at once. Method: keys are changed, deleted
 // and compacted between its steps.
 
-interface Answer {
+interface RangeResponse {
   readonly header: { readonly revision: string }
   readonly kvs: readonly { readonly key: string; readonly value?: string }[]
   readonly count: string
@@ -40,22 +41,24 @@ afterEach(async () => {
   await node.stop()
 })
 
-const all = (options: Partial<RangeRequest> = {}): RangeRequest =>
+const rangeOfAll = (options: Partial<RangeRequest> = {}): RangeRequest =>
   rangeOf(Uint8Array.of(0), { rangeEnd: Uint8Array.of(0), ...options })
 const txnOf = (...success: RequestOp[]): TxnRequest => ({ type: 'txn', compare: [], success, failure: [] })
-const remove = (from: number, to: number): RequestOp & Operation => ({
+const deletionOf = (from: number, to: number): RequestOp & Operation => ({
   type: 'deleteRange',
   key: Buffer.from(nameOf(from)),
   rangeEnd: Buffer.from(nameOf(to)),
   prevKv: true,
 })
+/** Gives the store a lease, a large value and a deletion. */
 const history: readonly Operation[] = [
   { type: 'leaseGrant', id: 7n, ttlSeconds: 3600 },
   putOf(Buffer.from(nameOf(5)), new Uint8Array(100_000).fill(5), { lease: 7n }),
-  remove(100, 110),
+  deletionOf(100, 110),
 ]
 
-function encoded(result: ReturnType<Store['apply' | 'range']>): string {
+/** The expected response in base64, from the codecs that take no steps. */
+function encodeAtOnce(result: ReturnType<Store['apply' | 'range']>): string {
   const { responses } = node.etcd
   if (result.type === 'range') writeRangeResult(responses.begin(), result)
   else if (result.type === 'txn') writeTxnResult(responses.begin(), result)
@@ -74,67 +77,86 @@ const callInto = (outcomes: string[]): Unary => ({
   fail: (_, message) => void outcomes.push(message),
 })
 
-/** Starts a response, and changes and compacts the store in every tick until the response is complete. */
-async function disturbed(start: (call: Unary) => void): Promise<string> {
+/** Starts a response, and changes and compacts the store in every tick until it is complete. Returns it in base64. */
+async function respondDuringWrites(start: (call: Unary) => void): Promise<string> {
   const { store } = node.etcd.member
   const outcomes: string[] = []
   start(callInto(outcomes))
   expect(outcomes, 'the response takes several steps').toEqual([])
+
   for (let tick = 0; outcomes.length === 0; tick++) {
     for (let i = total - 1; i > 0; i -= 500) store.apply(putOf(Buffer.from(nameOf(i)), Buffer.from('later')))
-    store.apply(remove(3400 - 10 * tick, total))
+    store.apply(deletionOf(3400 - 10 * tick, total))
     store.apply(putOf(Buffer.from(`key02999-${tick}`), Buffer.from('new')))
     store.apply({ type: 'compact', revision: store.revision, physical: true })
     store.reclaim(1000)
     await new Promise(setImmediate)
   }
+
   expect(store.reclaim(1000), 'the revisions are released').toBe(false)
   return outcomes.join()
 }
 
-const wasWritten = { result: compareResults.less, target: compareTargets.modRevision, ...all() }
+// Comparisons that each scan all keys.
+const wasWritten = { result: compareResults.less, target: compareTargets.modRevision, ...rangeOfAll() }
 const compare = Array.from({ length: 4 }, () => ({
   ...wasWritten,
   operand: { field: 'modRevision', number: total + 3 } as const,
 }))
 
 test.each<[string, RangeRequest | TxnRequest]>([
-  ['a plain range', all()],
-  ['a range at a past revision', all({ revision: total, limit: 3000 })],
-  ['a filtered range', all({ minModRevision: 50 })],
-  ['a range in descending order', all({ sortOrder: sortOrders.descend, keysOnly: true })],
-  ['the first values', all({ sortTarget: sortTargets.value, sortOrder: sortOrders.descend, limit: 900 })],
+  ['a plain range', rangeOfAll()],
+  ['a range at a past revision', rangeOfAll({ revision: total, limit: 3000 })],
+  ['a filtered range', rangeOfAll({ minModRevision: 50 })],
+  ['a range in descending order', rangeOfAll({ sortOrder: sortOrders.descend, keysOnly: true })],
+  ['the first values', rangeOfAll({ sortTarget: sortTargets.value, sortOrder: sortOrders.descend, limit: 900 })],
   [
     'a transaction',
-    { ...txnOf(all({ limit: 3 }), txnOf(all(), txnOf()), rangeOf(Buffer.from(nameOf(3499)))), compare },
+    { ...txnOf(rangeOfAll({ limit: 3 }), txnOf(rangeOfAll(), txnOf()), rangeOf(Buffer.from(nameOf(3499)))), compare },
   ],
 ])('%s shows one revision, whatever is written and compacted meanwhile', async (_, request) => {
   const { etcd } = node
   const { store } = etcd.member
   for (const operation of history) store.apply(operation)
-  const expected = encoded(request.type === 'range' ? store.range(request) : store.read(request))
-  expect((await disturbed((call) => new LongResponse(etcd, call).read(request))) === expected).toBe(true)
+  const expected = encodeAtOnce(request.type === 'range' ? store.range(request) : store.read(request))
+
+  const actual = await respondDuringWrites((call) => new LongResponse(etcd, call).read(request))
+
+  // Compared as a boolean, because a diff of such long strings would be of no use.
+  expect(actual === expected).toBe(true)
 })
 
 test('a range in a transaction sees the writes before it and none after it', async () => {
   const { etcd } = node
+  // The twin has the same data, and runs the transaction at once.
   const twin = new Store()
   for (let i = 0; i < total; i++) twin.apply(putOf(Buffer.from(nameOf(i)), Buffer.from(`${i}`)))
   for (const store of [twin, etcd.member.store]) for (const operation of history) store.apply(operation)
+
   const put = putOf(Buffer.from(nameOf(3000)), Buffer.from('changed'), { prevKv: true })
-  const counted = all({ countOnly: true })
-  const txn = txnOf(all(), put, counted, all({ revision: twin.revision }), txnOf(remove(0, 2000), counted), all())
-  const actual = await disturbed((call) => {
+  const counted = rangeOfAll({ countOnly: true })
+  const txn = txnOf(
+    rangeOfAll(),
+    put,
+    counted,
+    rangeOfAll({ revision: twin.revision }),
+    txnOf(deletionOf(0, 2000), counted),
+    rangeOfAll(),
+  )
+
+  const actual = await respondDuringWrites((call) => {
     const context = new ReadingWrite(etcd, call)
     context.applied(etcd.member.store.beginFor(txn, Infinity, context.pairsMax, context) ?? expect.unreachable())
   })
-  expect(actual === encoded(twin.apply(txn))).toBe(true)
+
+  expect(actual === encodeAtOnce(twin.apply(txn))).toBe(true)
 })
 
 test('a limit larger than one part is honored', async () => {
-  const answer = Object(await client.call('KV/Range', { ...everything, limit: '2100' })) as Answer
-  expect([answer.kvs.length, answer.more, answer.count]).toEqual([2100, true, String(total)])
-  const most = Object(await client.call('KV/Range', { ...everything, limit: '3500' })) as Answer
+  const response = Object(await client.call('KV/Range', { ...everything, limit: '2100' })) as RangeResponse
+  expect([response.kvs.length, response.more, response.count]).toEqual([2100, true, String(total)])
+
+  const most = Object(await client.call('KV/Range', { ...everything, limit: '3500' })) as RangeResponse
   expect([most.kvs.length, most.more ?? false]).toEqual([3500, false])
 })
 
@@ -145,22 +167,29 @@ test.each([
   const { etcd } = node
   const { store } = etcd.member
   Object.assign(etcd.responses, { out: new ProtoWriter(bytesMax) })
-  const error = { code: 8, message: expect.stringContaining('trying to send message larger than max') }
+
+  const error = {
+    code: grpcCodes.resourceExhausted,
+    message: expect.stringContaining('trying to send message larger than max'),
+  }
   expect(await client.call('KV/Range', everything)).toEqual({ error })
   expect(store.log.mayReclaim(Infinity)).toBe(true)
 })
 
 test('a range that names a target and no order is sorted as a whole', async () => {
   node.etcd.member.store.apply(putOf(Buffer.from(nameOf(0)), Buffer.from('later')))
-  const { kvs } = Object(await client.call('KV/Range', { ...everything, sortTarget: 'MOD' })) as Answer
+
+  const { kvs } = Object(await client.call('KV/Range', { ...everything, sortTarget: 'MOD' })) as RangeResponse
   expect([kvs.length, kvs.at(-1)?.key]).toEqual([total, base64(nameOf(0))])
 })
 
 test('a long deletion returns all that it deleted, in parts', async () => {
   const { store } = node.etcd.member
-  const { kvs } = Object(await client.call('KV/Range', everything)) as Answer
-  const answer = await client.call('KV/DeleteRange', { ...everything, prevKv: true })
-  expect(answer).toMatchObject({ header: { revision: String(store.revision) }, deleted: String(total), prevKvs: kvs })
+  const { kvs } = Object(await client.call('KV/Range', everything)) as RangeResponse
+
+  const response = await client.call('KV/DeleteRange', { ...everything, prevKv: true })
+
+  expect(response).toMatchObject({ header: { revision: String(store.revision) }, deleted: String(total), prevKvs: kvs })
   expect(store.log.mayReclaim(Infinity)).toBe(true)
 })
 
@@ -168,13 +197,15 @@ test('a write whose response is too large is not reported as rejected', async ()
   const { etcd } = node
   Object.assign(etcd.responses, { out: new ProtoWriter(40_000), pairsMax: 10 })
   const success = [{ requestPut: { key: base64('a') } }, { requestRange: { ...everything, sortOrder: 'DESCEND' } }]
+
   for (const [path, request] of [
     ['txn', { success }],
     ['deleterange', { ...everything, prevKv: true }],
   ] as const) {
-    const answer = await askHttp(node.port, 'POST', `/v3/kv/${path}`, JSON.stringify(request))
-    expect([JSON.parse(answer.text).code, answer.headers['synod-outcome']]).toEqual([13, 'unknown'])
+    const response = await askHttp(node.port, 'POST', `/v3/kv/${path}`, JSON.stringify(request))
+    expect([JSON.parse(response.text).code, response.headers['synod-outcome']]).toEqual([13, 'unknown'])
   }
+
   expect([etcd.member.store.tree.count, etcd.member.store.log.mayReclaim(Infinity)]).toEqual([0, true])
 })
 
@@ -185,9 +216,11 @@ test('the keys of a large lease are listed in order, as they were when the reque
   // The first query waits until the leader has taken over the leases.
   await client.call('Lease/LeaseTimeToLive', { ID: '7' })
   for (const name of names.toReversed()) store.apply(putOf(Buffer.from(name), Buffer.from(''), { lease: 7n }))
+
   vi.spyOn(node.etcd.member.replica, 'read').mockImplementation((read) => read.readable())
   const request = encode('LeaseTimeToLiveRequest', { id: 7n, keys: true })
-  const response = Buffer.from(await disturbed((call) => timeToLive(node.etcd, call, request)), 'base64')
+  const response = Buffer.from(await respondDuringWrites((call) => timeToLive(node.etcd, call, request)), 'base64')
+
   const { keys, id, grantedTTL } = decode('LeaseTimeToLiveResponse', response)
   expect([id, grantedTTL]).toEqual([7n, 3600])
   expect(keys.map((key) => Buffer.from(key).toString())).toEqual(names)
@@ -196,7 +229,11 @@ test('the keys of a large lease are listed in order, as they were when the reque
 test('many leases are listed in steps, in the order of their expiry', async () => {
   const ids = Array.from({ length: 9000 }, (_, i) => BigInt(i + 1))
   for (const id of ids) node.etcd.member.store.apply({ type: 'leaseGrant', id, ttlSeconds: 100_000 - 10 * Number(id) })
-  const response = Buffer.from(await disturbed((call) => leases(node.etcd, call, new Uint8Array(0))), 'base64')
+
+  const response = Buffer.from(
+    await respondDuringWrites((call) => leases(node.etcd, call, new Uint8Array(0))),
+    'base64',
+  )
   expect(decode('LeaseLeasesResponse', response).leases.map(({ id }) => id)).toEqual(ids.toReversed())
 })
 
@@ -206,12 +243,15 @@ test('the first status after a large compaction measures the store in steps', as
   const before = store.sizeInUseBytes
   for (let i = 0; i < 70_000; i++) store.apply(putOf(Buffer.from('hot'), Buffer.from('x')))
   store.apply({ type: 'compact', revision: store.revision, physical: false })
+
   const responses: string[] = []
   status(node.etcd, callInto(responses), new Uint8Array(0))
   expect(responses).toEqual([])
+
   while (responses.length === 0) {
     store.reclaim(5)
     await new Promise(setImmediate)
   }
+
   expect(decode('StatusResponse', Buffer.from(responses.join(), 'base64')).dbSizeInUse).toBe(before)
 })

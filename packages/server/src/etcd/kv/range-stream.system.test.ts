@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { putOf } from 'synod/internal/store'
 import { Ended, EtcdClient } from '../../../test/fixtures/etcd-client.ts'
+import { grpcCodes } from '../../../test/fixtures/grpc-codes.ts'
 import type { OneNode } from '../../../test/fixtures/one-node.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 import type { Json } from '../../../test/conformance/transcript.ts'
@@ -15,9 +16,10 @@ interface Range {
   readonly count?: string
 }
 
-const text = (value: string): string => Buffer.from(value).toString('base64')
-const all = { key: text('k'), rangeEnd: text('l') }
+const base64 = (value: string): string => Buffer.from(value).toString('base64')
+const all = { key: base64('k'), rangeEnd: base64('l') }
 
+/** Writes `count` keys with values of `bytes` bytes. */
 function fill({ etcd }: OneNode, count: number, bytes = 10): void {
   for (let i = 0; i < count; i++) {
     etcd.member.store.apply(putOf(Buffer.from(`k${String(i).padStart(6, '0')}`), Buffer.alloc(bytes, i)))
@@ -30,16 +32,18 @@ function connected(node: OneNode): EtcdClient {
   return client
 }
 
-async function parts(client: EtcdClient, request: Json, between = (): void => {}): Promise<(Range | Ended)[]> {
+/** Returns the stream's responses, followed by its status. Calls `between` after each response. */
+async function streamRange(client: EtcdClient, request: Json, between = (): void => {}): Promise<(Range | Ended)[]> {
   const stream = client.stream('KV/RangeStream')
   stream.send(request)
-  const heard: (Range | Ended)[] = []
+
+  const responses: (Range | Ended)[] = []
   for (let next = await stream.next(); next !== undefined; next = await stream.next()) {
-    heard.push(next instanceof Ended ? next : (Object(next) as { rangeResponse: Range }).rangeResponse)
+    responses.push(next instanceof Ended ? next : (Object(next) as { rangeResponse: Range }).rangeResponse)
     if (next instanceof Ended) break
     between()
   }
-  return heard
+  return responses
 }
 
 test.each([
@@ -57,13 +61,17 @@ test.each([
   fill(node, 10_000)
   const client = connected(node)
   const request = { ...all, ...options }
+
   const whole = await client.call('KV/Range', request)
-  const heard = await parts(client, request)
-  expect(heard.pop()).toMatchObject({ code: 0 })
-  const chunks = heard as Range[]
+  const responses = await streamRange(client, request)
+
+  expect(responses.pop()).toMatchObject({ code: grpcCodes.ok })
+
+  const chunks = responses as Range[]
   const last = chunks.at(-1)
-  expect(chunks.slice(0, -1).every((one) => Object.keys(one).join() === 'kvs')).toBe(true)
-  const kvs = chunks.flatMap((one) => one.kvs ?? [])
+  // Only the last part has the header, `more` and `count`.
+  expect(chunks.slice(0, -1).every((part) => Object.keys(part).join() === 'kvs')).toBe(true)
+  const kvs = chunks.flatMap((part) => part.kvs ?? [])
   expect({ ...last, ...(kvs.length > 0 ? { kvs } : {}) }).toEqual(whole)
 })
 
@@ -71,28 +79,34 @@ test('writes and a slow client do not affect the result, and large values produc
   const node = await startedNode()
   fill(node, 40, 400_000)
   const client = connected(node)
-  const heard = await parts(client, all, () => fill(node, 40, 5))
-  expect(heard.pop()).toMatchObject({ code: 0 })
-  expect(heard.length).toBeGreaterThan(10)
-  const kvs = (heard as Range[]).flatMap((one) => one.kvs ?? [])
+
+  const responses = await streamRange(client, all, () => fill(node, 40, 5))
+
+  expect(responses.pop()).toMatchObject({ code: grpcCodes.ok })
+  expect(responses.length).toBeGreaterThan(10)
+  const kvs = (responses as Range[]).flatMap((part) => part.kvs ?? [])
   expect(kvs).toHaveLength(40)
-  expect(heard.at(-1)).toMatchObject({ header: { revision: '41' }, count: '40' })
-  expect(kvs.every((kv) => (kv as { value?: string }).value?.length === 533_336)).toBe(true)
+  expect(responses.at(-1)).toMatchObject({ header: { revision: '41' }, count: '40' })
+  const base64LengthOfOldValue = 533_336
+  expect(kvs.every((kv) => (kv as { value?: string }).value?.length === base64LengthOfOldValue)).toBe(true)
 })
 
 test('a sorted range that needs several responses is refused before any is sent', async () => {
   const node = await startedNode()
   fill(node, 5, 400_000)
-  expect(await parts(connected(node), { ...all, sortTarget: 'MOD' })).toMatchObject([{ code: 12 }])
+
+  expect(await streamRange(connected(node), { ...all, sortTarget: 'MOD' })).toMatchObject([
+    { code: grpcCodes.unimplemented },
+  ])
 })
 
 test.each([
-  { options: { sortOrder: 'DESCEND' }, code: 12 },
-  { options: { sortTarget: 'MOD', sortOrder: 'ASCEND' }, code: 12 },
-  { options: { maxModRevision: '7' }, code: 12 },
-  { options: { key: '' }, code: 3 },
-  { options: { revision: '100' }, code: 11 },
+  { options: { sortOrder: 'DESCEND' }, code: grpcCodes.unimplemented },
+  { options: { sortTarget: 'MOD', sortOrder: 'ASCEND' }, code: grpcCodes.unimplemented },
+  { options: { maxModRevision: '7' }, code: grpcCodes.unimplemented },
+  { options: { key: '' }, code: grpcCodes.invalidArgument },
+  { options: { revision: '100' }, code: grpcCodes.outOfRange },
 ])('$options is refused with code $code', async ({ options, code }) => {
   const client = connected(await startedNode())
-  expect(await parts(client, { ...all, ...options })).toMatchObject([{ code }])
+  expect(await streamRange(client, { ...all, ...options })).toMatchObject([{ code }])
 })

@@ -2,6 +2,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { Unknown } from 'synod/internal/core'
 import { Ended, EtcdClient } from '../../../test/fixtures/etcd-client.ts'
 import type { EtcdStream } from '../../../test/fixtures/etcd-client.ts'
+import { grpcCodes } from '../../../test/fixtures/grpc-codes.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // Goal: a lease stays active as long as its owner renews it on a stream. Method: a third-party client, and a member whose
@@ -19,14 +20,16 @@ test('concurrent requests get their responses in order, and then the stream ends
   const ids = Array.from({ length: 1500 }, (_, i) => String(i + 1))
   const isGranted = (ID: string): boolean => ID.endsWith('00')
   await Promise.all(ids.filter(isGranted).map(async (ID) => client.call('Lease/LeaseGrant', { ID, TTL: 60 })))
+
   for (const ID of ids) stream.send({ ID })
   stream.closeSend()
+
   for (const ID of ids) {
     const { header, ...answer } = Object(await stream.next()) as Record<string, unknown>
     expect(header).toBeDefined()
     expect(answer).toEqual(isGranted(ID) ? { ID, TTL: '60' } : { ID })
   }
-  expect(await stream.next()).toEqual(new Ended(0, ''))
+  expect(await stream.next()).toEqual(new Ended(grpcCodes.ok, ''))
 })
 
 test('pitfall G5: an unconfirmed leader renews no lease', async () => {
@@ -35,15 +38,22 @@ test('pitfall G5: an unconfirmed leader renews no lease', async () => {
   await client.call('Lease/LeaseGrant', { ID: '1', TTL: 60 })
   stream.send({ ID: '1' })
   expect(await stream.next()).toMatchObject({ TTL: '60' })
+
   node.replica.failure = new Unknown('no majority answers', { code: 'timeout' })
   stream.send({ ID: '1' })
-  expect(await stream.next()).toEqual(new Ended(14, 'etcdserver: request timed out'))
+
+  expect(await stream.next()).toEqual(new Ended(grpcCodes.unavailable, 'etcdserver: request timed out'))
 })
 
 test('a malformed message ends only its own stream', async () => {
   const node = await startedNode()
   const { client } = await opened(node.port)
-  const answer = await client.raw('/etcdserverpb.Lease/LeaseKeepAlive', Uint8Array.of(0x08))
-  expect(answer).toMatchObject({ error: { code: 13, message: expect.stringContaining('error unmarshalling') } })
+
+  const truncatedRequest = Uint8Array.of(0x08)
+  const answer = await client.raw('/etcdserverpb.Lease/LeaseKeepAlive', truncatedRequest)
+
+  expect(answer).toMatchObject({
+    error: { code: grpcCodes.internal, message: expect.stringContaining('error unmarshalling') },
+  })
   expect(node.complaints).toEqual([])
 })

@@ -3,8 +3,11 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { features } from '../cluster/features.ts'
 import { askForTime } from './lease-time.ts'
 
-function respondLate(_type: string, _id: bigint, told: (seconds: number) => void): () => void {
-  const timer = setTimeout(() => told(10), 900)
+// A follower asks the leader to renew a lease, and asks again every 500 ms. The lessor's method for that is
+// `askAfterRead` if the leader supports lease queries, and otherwise `ask`. Here, a stub of it takes 900 ms to respond.
+
+function respondLate(_type: string, _id: bigint, respond: (seconds: number) => void): () => void {
+  const timer = setTimeout(() => respond(10), 900)
   return () => clearTimeout(timer)
 }
 
@@ -14,14 +17,17 @@ test.each([
 ])('a response that arrives after a retry completes a renewal once: %s', (method, published) => {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
+
   const status = { leader: 'a', membership: { contacts: { a: writeContact({ features: published }) } } }
   const follower = {
     config: { electionTimeout: 1000 },
     member: { replica: { status }, store: { leases: new Map([[1n, {}]]) } },
     lessor: { renewHere: () => undefined, [method]: respondLate },
   }
+
   const answers: (number | undefined)[] = []
   askForTime(follower as never, 'leaseRenew', 1n, (seconds) => answers.push(seconds))
   vi.runAllTimers()
+
   expect(answers).toEqual([10])
 })

@@ -42,10 +42,12 @@ test.each([
 test('a table keeps the heaviest rows by each measure among any number of light ones', () => {
   const table = new TopTable<'requests' | 'bytes', undefined>(['requests', 'bytes'])
   table.add('large', undefined, { requests: 1, bytes: 1e6 })
+
   for (let i = 0; i < 20_000; i++) {
     table.add(`light ${i}`, undefined, { requests: 2, bytes: 10 })
     if (i % 10 === 0) table.add('frequent', undefined, { requests: 1, bytes: 0 })
   }
+
   expect(table.heaviest(1).map(({ id, sums }) => [id, sums])).toEqual([
     ['frequent', { requests: 2000, bytes: 0 }],
     ['large', { requests: 1, bytes: 1e6 }],
@@ -55,6 +57,7 @@ test('a table keeps the heaviest rows by each measure among any number of light 
 
 test('a report covers the period that it states, and old load is forgotten', () => {
   const load = new RecentLoad(0)
+  /** The period that the report covers, in milliseconds, and each client with its number of requests. */
   const last = (seconds: number, now: number): unknown[] => {
     const { milliseconds, slices } = load.last(seconds, now)
     const sum = new LoadTables()
@@ -62,10 +65,13 @@ test('a report covers the period that it states, and old load is forgotten', () 
     return [milliseconds, sum.report().clients?.map(({ client, requests }) => `${client} ${requests}`)]
   }
   expect(last(10, 2000)).toEqual([2000, []])
+
+  // One request per second, each from another port of the same client.
   for (let second = 0; second < 302; second++) {
     const source = { peer: `[::1]:${second}`, user: undefined, method: 'KV/Put', prefix: 'a/' }
     load.add(source, { ...noAmounts, requests: 1 }, 1000 * second)
   }
+
   expect(last(10, 302_000)).toEqual([12_000, ['[::1] 12']])
   expect(last(60, 302_000)).toEqual([62_000, ['[::1] 62']])
   expect(load.last(1000, 302_000).slices).toHaveLength(13)
@@ -79,8 +85,10 @@ test('stored keys are counted once each, in steps, without old values and delete
   for (const key of ['b/x', 'c/x']) put(key, 500)
   put('b/x', 97)
   store.apply({ type: 'deleteRange', key: keyBytes('c/x'), rangeEnd: keyBytes(''), prevKv: false })
+
   const steps = countStored({ store })
   for (let i = 0; i < 4; i++) expect(steps.next().done).toBe(false)
+
   const { stored } = steps.next().value ?? {}
   expect(stored?.map(({ prefix, keys, bytes }) => [prefix && keyText(prefix), keys, bytes])).toEqual([
     ['a/', 5000, 50_000],
@@ -92,6 +100,7 @@ test('a count is shared, and is repeated only after a hundred times its duration
   let now = 0
   const clock = vi.spyOn(performance, 'now').mockImplementation(() => now)
   onTestFinished(() => clock.mockRestore())
+
   let counts = 0
   const census = new Census(new StepQueue(), function* count() {
     counts++
@@ -99,6 +108,8 @@ test('a count is shared, and is repeated only after a hundred times its duration
     now += 10
     return counts
   })
+
+  // Two callers ask at this time. Returns the number of counts that have run.
   const askAt = async (time: number): Promise<number | undefined> => {
     now = time
     census.refresh()
@@ -106,7 +117,12 @@ test('a count is shared, and is repeated only after a hundred times its duration
     await vi.waitUntil(() => !census.isCounting, { interval: 1, timeout: 30_000 })
     return census.latest
   }
-  expect([await askAt(0), await askAt(1009), await askAt(1010)]).toEqual([1, 1, 2])
+
+  // The first count takes 10 ms, so the next may begin 1,000 ms after its end.
+  expect(await askAt(0)).toBe(1)
+  expect(await askAt(1009)).toBe(1)
+  expect(await askAt(1010)).toBe(2)
+
   census.stop()
   expect(await askAt(1e9)).toBe(2)
 })

@@ -13,13 +13,16 @@ import type { ServerConfig } from '../../config/server-config.ts'
 import { LocalMember } from '../local-member.ts'
 import { CorruptionCheck } from './corruption-check.ts'
 
+// Goal: a member halts if, and only if, a majority of the voters has other data. Method: one member on fake timers, to
+// which the test reports the hashes of the others. The last test corrupts a member of a real cluster.
+
 const key = encodeUtf8('key')
 /** The hash of a store after one put of `key`. Members of other releases compute it too, so it must never change. */
 const intact = { revision: 2, hash: 1568257304 }
 const damaged = { revision: 2, hash: 7 }
 
 /** Member 1 of three voters, on simulated time. The test plays the other members. */
-class Checked {
+class CheckedMember {
   readonly replica = new ImmediateReplica(hexadecimal(1n), simpleMembership([1n, 2n, 3n].map(hexadecimal)))
   readonly member: LocalMember
   readonly check: CorruptionCheck
@@ -37,6 +40,7 @@ class Checked {
     this.check = new CorruptionCheck(this.member, { ...configFor('m1'), directory, ...config })
     replica.machine.observe(this.check, { checked: (operation) => void this.proposed.push(operation) })
     this.member.store.apply(putOf(key, key))
+
     onTestFinished(() => {
       this.check.stop()
       vi.useRealTimers()
@@ -50,11 +54,17 @@ class Checked {
     return this
   }
 
+  /** The IDs of the checks that have been requested. */
   get requests(): bigint[] {
-    return this.proposed.flatMap((one) => (one.type === 'hashRequest' ? one.check : []))
+    return this.proposed.flatMap((operation) => (operation.type === 'hashRequest' ? operation.check : []))
   }
 
-  async hear(member: bigint, result: typeof intact, check: bigint = this.requests.at(-1) ?? 0n): Promise<void> {
+  /** Applies another member's report, by default for the latest check, and lets a second pass. */
+  async receiveReport(
+    member: bigint,
+    result: typeof intact,
+    check: bigint = this.requests.at(-1) ?? 0n,
+  ): Promise<void> {
     this.member.store.apply({ type: 'hashReport', check, member, ...result })
     await vi.advanceTimersByTimeAsync(1000)
   }
@@ -62,85 +72,109 @@ class Checked {
 
 test('a restarted member starts a check, serves meanwhile, and passes with one other voter', async () => {
   using folder = temporaryFolder()
-  const one = await new Checked(folder.path).start()
-  expect(one.proposed).toMatchObject([{ type: 'hashRequest' }, { type: 'hashReport', member: 1n, ...intact }])
-  expect([one.isServing, one.check.passedAt]).toEqual([true, 0])
-  await one.hear(2n, intact)
-  await one.hear(3n, damaged)
-  expect([one.halt, one.check.differing, one.check.passedAt > 0]).toEqual([undefined, 1, true])
-  expect(one.errors).toEqual([expect.stringMatching(/0003 has hash 7 at revision 2.*the majority agrees/)])
-  expect(one.member.alarms()).toEqual([])
+  const local = await new CheckedMember(folder.path).start()
+
+  expect(local.proposed).toMatchObject([{ type: 'hashRequest' }, { type: 'hashReport', member: 1n, ...intact }])
+  expect([local.isServing, local.check.passedAt]).toEqual([true, 0])
+
+  await local.receiveReport(2n, intact)
+  await local.receiveReport(3n, damaged)
+
+  expect([local.halt, local.check.differing, local.check.passedAt > 0]).toEqual([undefined, 1, true])
+  expect(local.errors).toEqual([expect.stringMatching(/0003 has hash 7 at revision 2.*the majority agrees/)])
+  expect(local.member.alarms()).toEqual([])
 })
 
 test('only a majority of the voters, in the same check, can stop a member', async () => {
   using folder = temporaryFolder()
-  const one = await new Checked(folder.path).start()
-  await one.hear(2n, damaged)
-  await one.hear(2n, damaged)
-  await one.hear(4n, damaged)
-  await one.hear(1n, damaged)
-  await one.hear(3n, damaged, 5n)
-  await one.hear(3n, { ...damaged, revision: 3 })
-  expect([one.halt, one.check.passedAt]).toEqual([undefined, 0])
-  expect(one.errors[0]).toContain('no majority agrees yet')
-  await one.hear(3n, damaged)
-  expect(one.halt).toMatchObject({ code: 'diverged', message: expect.stringContaining('the majority has hash 7') })
+  const local = await new CheckedMember(folder.path).start()
+
+  // None of these makes a majority: a repeated report, one from a non-voter, the member's own, one for another check,
+  // and one for another revision.
+  await local.receiveReport(2n, damaged)
+  await local.receiveReport(2n, damaged)
+  await local.receiveReport(4n, damaged)
+  await local.receiveReport(1n, damaged)
+  await local.receiveReport(3n, damaged, 5n)
+  await local.receiveReport(3n, { ...damaged, revision: 3 })
+
+  expect([local.halt, local.check.passedAt]).toEqual([undefined, 0])
+  expect(local.errors[0]).toContain('no majority agrees yet')
+
+  await local.receiveReport(3n, damaged)
+  expect(local.halt).toMatchObject({ code: 'diverged', message: expect.stringContaining('the majority has hash 7') })
 })
 
 test('after a failed check, a member serves again only when a new check has passed', async () => {
   using folder = temporaryFolder()
-  const before = await new Checked(folder.path).start()
-  for (const member of [2n, 3n]) await before.hear(member, damaged)
-  const one = new Checked(folder.path, { corruptionChecks: { atStartup: false, intervalMs: Infinity } })
-  one.replica.leader = undefined
-  await one.start()
-  one.member.store.apply({ type: 'hashRequest', check: 5n })
-  await one.hear(2n, intact)
-  expect(one.isServing).toBe(false)
-  one.replica.leader = hexadecimal(2n)
+  const before = await new CheckedMember(folder.path).start()
+  for (const member of [2n, 3n]) await before.receiveReport(member, damaged)
+
+  // The member restarts. A check that it has not requested may be an old one from its log, and does not count.
+  const local = new CheckedMember(folder.path, { corruptionChecks: { atStartup: false, intervalMs: Infinity } })
+  local.replica.leader = undefined
+  await local.start()
+
+  local.member.store.apply({ type: 'hashRequest', check: 5n })
+  await local.receiveReport(2n, intact)
+  expect(local.isServing).toBe(false)
+
+  local.replica.leader = hexadecimal(2n)
   await vi.advanceTimersByTimeAsync(15_000)
-  expect([one.isServing, one.requests.length]).toEqual([false, 3])
-  await one.hear(2n, intact)
-  expect([one.isServing, existsSync(join(folder.path, 'diverged'))]).toEqual([true, false])
+  expect([local.isServing, local.requests.length]).toEqual([false, 3])
+
+  await local.receiveReport(2n, intact)
+  expect([local.isServing, existsSync(join(folder.path, 'diverged'))]).toEqual([true, false])
 })
 
 test('the leader starts periodic checks, and a follower only if none has come', async () => {
   using folder = temporaryFolder()
-  const one = await new Checked(folder.path, { corruptionChecks: { atStartup: false, intervalMs: 10_000 } }).start()
-  expect(one.requests).toHaveLength(0)
+  const local = await new CheckedMember(folder.path, {
+    corruptionChecks: { atStartup: false, intervalMs: 10_000 },
+  }).start()
+  expect(local.requests).toHaveLength(0)
+
   await vi.advanceTimersByTimeAsync(10_000)
-  expect(one.requests).toHaveLength(1)
-  one.replica.leader = hexadecimal(2n)
+  expect(local.requests).toHaveLength(1)
+
+  // As a follower, it waits for one and a half intervals.
+  local.replica.leader = hexadecimal(2n)
   await vi.advanceTimersByTimeAsync(12_000)
-  expect(one.requests).toHaveLength(1)
+  expect(local.requests).toHaveLength(1)
+
   await vi.advanceTimersByTimeAsync(4000)
-  expect(one.requests).toHaveLength(2)
+  expect(local.requests).toHaveLength(2)
 })
 
 test('the hash is of the state at the request, takes many ticks, and releases the log', async () => {
   using folder = temporaryFolder()
-  const one = await new Checked(folder.path).start()
-  const { store } = one.member
+  const local = await new CheckedMember(folder.path).start()
+  const { store } = local.member
   for (let i = 0; i < 10; i++) store.apply(putOf(key, new Uint8Array(200_000)))
   const expected = new StateHash(store, store.revision).finish()
+
   const step = vi.spyOn(StateHash.prototype, 'step')
   onTestFinished(() => step.mockRestore())
+
   for (const check of [5n, 6n]) store.apply({ type: 'hashRequest', check })
   store.apply(putOf(key, key))
   store.apply({ type: 'compact', revision: store.revision, physical: false })
   expect(step).not.toHaveBeenCalled()
+
   await vi.advanceTimersByTimeAsync(1000)
-  expect(one.proposed.at(-1)).toMatchObject({ check: 6n, revision: 12, hash: expected })
+  expect(local.proposed.at(-1)).toMatchObject({ check: 6n, revision: 12, hash: expected })
   expect(step.mock.calls.length).toBeGreaterThanOrEqual(10)
   expect(store.log.pinned).toBe(false)
 })
 
 test('with PBFT, reports stop nobody, since they could be forged', async () => {
   using folder = temporaryFolder()
-  const one = await new Checked(folder.path, { engine: 'pbft' }).start()
-  one.member.store.apply({ type: 'hashRequest', check: 5n })
-  for (const member of [2n, 3n]) await one.hear(member, damaged)
-  expect([one.halt, one.isServing, one.requests]).toEqual([undefined, true, [5n]])
+  const local = await new CheckedMember(folder.path, { engine: 'pbft' }).start()
+
+  local.member.store.apply({ type: 'hashRequest', check: 5n })
+  for (const member of [2n, 3n]) await local.receiveReport(member, damaged)
+
+  expect([local.halt, local.isServing, local.requests]).toEqual([undefined, true, [5n]])
 })
 
 function flipBit(store: Store): void {
@@ -158,13 +192,19 @@ test('a member with a flipped bit stops while the others go on, and returns once
   })
   await cluster.start(3)
   await cluster.until(async () => 'header' in (await cluster.ask(1, 'KV/Put', { key: btoa('key'), value: btoa('v') })))
-  const machine = applied.mock.contexts.findLast((one) => one instanceof ReplicatedStore && one.store.revision > 1)
+
+  // Corrupt the store of the member that applied the put last.
+  const machine = applied.mock.contexts.findLast(
+    (context) => context instanceof ReplicatedStore && context.store.revision > 1,
+  )
   if (machine instanceof ReplicatedStore) flipBit(machine.store)
+
   await cluster.until(async () => cluster.members.some(({ halted }) => halted !== undefined))
   const stopped = present(
     cluster.members.find(({ halted }) => halted?.code === 'diverged'),
     'a member has diverged',
   )
+
   const other = cluster.members.findIndex(({ running }) => running) + 1
   await cluster.until(async () => 'header' in (await cluster.ask(other, 'KV/Put', { key: btoa('later') })))
 
@@ -174,6 +214,7 @@ test('a member with a flipped bit stops while the others go on, and returns once
     return this.start(...all)
   })
   await expect(stopped.start()).rejects.toThrow('its data is corrupt')
+
   await stopped.start()
   expect(cluster.members.map(({ running }) => running)).toEqual([true, true, true])
 })

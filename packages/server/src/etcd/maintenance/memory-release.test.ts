@@ -1,13 +1,17 @@
 import { expect, test } from 'vitest'
 import { MemoryRelease } from './memory-release.ts'
 
-/** The places in a series of store sizes, in MiB, at which garbage is collected. */
+/** Reports a series of store sizes, in MiB, and returns the indexes of those at which garbage is collected. */
 function collectionsIn(sizes: readonly number[]): number[] {
-  const places: number[] = []
-  let place = 0
-  const release = new MemoryRelease(() => places.push(place))
-  for (; place < sizes.length; place++) release.check((sizes[place] ?? 0) * 2 ** 20)
-  return places
+  const collectedAt: number[] = []
+  let current = 0
+  const release = new MemoryRelease(() => collectedAt.push(current))
+
+  for (const [index, size] of sizes.entries()) {
+    current = index
+    release.check(size * 2 ** 20)
+  }
+  return collectedAt
 }
 
 test('garbage is collected once, after the store has stopped shrinking', () => {

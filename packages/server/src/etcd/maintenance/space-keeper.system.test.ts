@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { putOf } from 'synod/internal/store'
 import { EtcdClient } from '../../../test/fixtures/etcd-client.ts'
+import { grpcCodes } from '../../../test/fixtures/grpc-codes.ts'
 import { OneNode } from '../../../test/fixtures/one-node.ts'
 import type { Json } from '../../../test/conformance/transcript.ts'
 import { StoreDatabase } from '../../snapshots/store-database.ts'
@@ -9,7 +10,7 @@ import { StoreDatabase } from '../../snapshots/store-database.ts'
 // whose keeper is ticked by the test.
 
 const quotaBackendBytes = 100_000
-const noSpace = { error: { code: 8, message: 'etcdserver: mvcc: database space exceeded' } }
+const noSpace = { error: { code: grpcCodes.resourceExhausted, message: 'etcdserver: mvcc: database space exceeded' } }
 
 let node: OneNode
 let client: EtcdClient
@@ -27,6 +28,7 @@ afterEach(async () => {
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
 
+/** Puts a value of this size. Returns 'ok', or the error. */
 async function put(bytes: number, key = 'k'): Promise<Json> {
   const answer = await client.call('KV/Put', { key: base64(key), value: base64('v'.repeat(bytes)) })
   return 'error' in Object(answer) ? answer : 'ok'
@@ -45,8 +47,9 @@ async function tick(): Promise<void> {
   await client.call('KV/Range', { key: base64('k'), countOnly: true })
 }
 
+/** Overwrites one key until a put is rejected, and waits until the alarm is applied. */
 async function fill(bytes = 9000): Promise<void> {
-  for (let i = 0; i < 100 && (await put(bytes)) === 'ok'; i++);
+  for (let i = 0; i < 100; i++) if ((await put(bytes)) !== 'ok') break
   await client.call('KV/Range', { key: base64('k'), countOnly: true })
 }
 
@@ -58,13 +61,17 @@ const self = (): string => String(BigInt(`0x${node.replica.self}`))
 
 test('a write that exceeds the quota is rejected, and so is every later one', async () => {
   await fill()
+
   expect(await alarms()).toEqual([`NOSPACE of ${self()}`])
   expect(node.etcd.member.store.sizeBytes).toBeLessThanOrEqual(quotaBackendBytes)
+
   expect(await put(1)).toEqual(noSpace)
   const txn = { success: [{ requestPut: { key: base64('a') } }] }
   expect(await client.call('KV/Txn', txn)).toEqual(noSpace)
   expect(await client.call('Lease/LeaseGrant', { TTL: '9' })).toEqual(noSpace)
+
   expect(await client.call('KV/DeleteRange', { key: base64('none') })).not.toHaveProperty('error')
+
   expect(await client.call('Maintenance/Status', {})).toMatchObject({
     errors: [`memberID:${self()} alarm:NOSPACE `],
     dbSizeQuota: String(quotaBackendBytes),
@@ -80,10 +87,16 @@ test('writes are rejected with the cause before the keys fill the heap, until ke
   Object.assign(node.config, { storeHeapBytes })
   const { member, space } = node.etcd
   const { store } = member
+
   let keys = 0
-  while ((await put(0, `key ${keys}`)) === 'ok') expect(++keys).toBeLessThan(100)
+  while ((await put(0, `key ${keys}`)) === 'ok') {
+    keys++
+    expect(keys).toBeLessThan(100)
+  }
+
   expect(store.sizeBytes).toBeLessThan(quotaBackendBytes / 2)
   expect(store.heapBytes).toBeLessThan(storeHeapBytes + 20)
+
   const cause = /^the store uses 6\d\d B of the Node\.js heap on this member, and its limit is 600 B: delete keys/
   expect(space.memoryShortage()).toMatch(cause)
   expect(node.complaints.join()).toContain('NOSPACE: all members reject writes: the store uses 6')
@@ -91,10 +104,12 @@ test('writes are rejected with the cause before the keys fill the heap, until ke
   expect(await client.call('Maintenance/Status', {})).toMatchObject({
     errors: [`memberID:${self()} alarm:NOSPACE `, expect.stringMatching(/^memory: the store uses/)],
   })
-  // Reads and deletions need no memory.
+
+  // Deletions are still accepted, but only a compaction frees the memory.
   await client.call('KV/DeleteRange', { key: base64('key 1'), rangeEnd: base64('key 2') })
   await tick()
   expect(await alarms()).toHaveLength(1)
+
   await compact()
   await tick()
   expect(await alarms()).toEqual([])
@@ -108,13 +123,16 @@ test.each([
   const { store } = node.etcd.member
   store.apply({ type: 'leaseGrant', id: 7n, ttlSeconds: 60 })
   const before = store.heapBytes
+
   for (let i = 0; i < 10; i++) store.apply(putNumber(i))
   store.apply({ type: 'leaseRegrant', id: 7n })
   expect(store.heapBytes - before).toBeGreaterThan(10 * bytesEach)
+
   store.apply({ type: 'deleteRange', key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), prevKv: false })
   store.apply(putOf(Uint8Array.of(1), new Uint8Array(0)))
   store.apply({ type: 'compact', revision: store.revision, physical: false })
   while (store.reclaim(Infinity));
+
   expect(store.heapBytes - before).toBeLessThan(100)
 })
 
@@ -122,6 +140,7 @@ test('index bounds count toward the heap, since they are keys', async () => {
   Object.assign(node.config, { storeHeapBytes: 2000 })
   const { member, space } = node.etcd
   const { store } = member
+
   for (let i = 1; i <= 64; i++) store.apply(putOf(new Uint8Array(1024).fill(i), new Uint8Array(0)))
   expect(space.memoryShortage()).toMatch(/of the Node\.js heap/)
   await tick()
@@ -130,6 +149,7 @@ test('index bounds count toward the heap, since they are keys', async () => {
 test('writes are rejected before a lease has more keys than a V8 set can hold', async () => {
   Object.assign(node.config, { storeHeapBytes: Infinity })
   node.etcd.member.store.leases.keyCount = 6_000_000
+
   expect(await put(1)).toEqual(noSpace)
   expect(node.etcd.space.memoryShortage()).toMatch(/^the store has 6000000 keys with a lease, and its limit is 6000000/)
 })
@@ -138,8 +158,10 @@ test('a member with less memory raises the alarm itself when others accept the w
   Object.assign(node.config, { storeHeapBytes: 600 })
   const { store } = node.etcd.member
   while (store.heapBytes < 600) store.apply(putOf(Uint8Array.of(107, store.revision), new Uint8Array(0)))
+
   await tick()
   expect(await alarms()).toEqual([`NOSPACE of ${self()}`])
+
   await tick()
   expect(await alarms()).toHaveLength(1)
   expect(await put(1)).toEqual(noSpace)
@@ -147,6 +169,7 @@ test('a member with less memory raises the alarm itself when others accept the w
 
 test('a write that is larger than the whole quota is rejected without blocking others', async () => {
   expect(await put(quotaBackendBytes + 1)).toEqual(noSpace)
+
   await tick()
   expect(await alarms()).toEqual([])
   expect(await put(1)).toBe('ok')
@@ -156,25 +179,33 @@ test('a compaction frees space, and the alarm clears by itself', async () => {
   await fill()
   await tick()
   expect(await alarms()).toHaveLength(1)
+
   await compact()
   await tick()
+
   expect(await alarms()).toEqual([])
   expect(await put(9000)).toBe('ok')
 })
 
 test('compacted memory is reclaimed even if no further command arrives', async () => {
-  for (let i = 0; i < 100 && (await put(0)) === 'ok'; i++);
+  for (let i = 0; i < 100; i++) if ((await put(0)) !== 'ok') break
   const { store } = node.etcd.member
+
   // Far more pages than the command itself reclaims.
   while (store.sizeBytes < 9_000_000) store.apply(putOf(Uint8Array.of(107), new Uint8Array(0)))
   expect(await put(1)).toEqual(noSpace)
+
   await compact()
   expect(store.sizeBytes).toBeGreaterThan(quotaBackendBytes)
+
+  // One tick reclaims at most two pages, and the rest follows in later turns of the event loop.
   const before = store.log.count
   node.etcd.space.tick()
   expect(before - store.log.count).toBeLessThanOrEqual(2048)
+
   for (let turn = 0; turn < 50; turn++) await new Promise(setImmediate)
   expect(store.sizeBytes).toBeLessThan(1000)
+
   await tick()
   expect(await alarms()).toEqual([])
 })
@@ -182,12 +213,16 @@ test('compacted memory is reclaimed even if no further command arrives', async (
 test('compacted revisions that a backup keeps in memory are exempt from the quota, up to a limit', async () => {
   const { store } = node.etcd.member
   const backup = new StoreDatabase(store)
+
   for (let i = 0; i < 100 && (await put(9000)) === 'ok'; i++) await compact()
+
   expect(store.sizeBytes).toBeGreaterThan(1.9 * quotaBackendBytes)
   expect(store.sizeBytes).toBeLessThanOrEqual(2 * quotaBackendBytes)
   expect(node.complaints.join()).toContain('are compacted, and are freed when the backups')
+
   await tick()
   expect(await alarms()).toHaveLength(1)
+
   backup.close()
   // The first tick starts to reclaim, and the second finds the space.
   await tick()
@@ -200,8 +235,10 @@ test('during a backup, the quota applies to readable revisions, and a compaction
   const backup = new StoreDatabase(store)
   await fill()
   expect(store.sizeBytes).toBeLessThanOrEqual(quotaBackendBytes)
+
   await compact()
   await tick()
+
   expect(await put(9000)).toBe('ok')
   backup.close()
 })
@@ -210,11 +247,14 @@ test('memory is reclaimed if a backup ends while a large compaction is being mea
   const { store } = node.etcd.member
   while (store.sizeBytes < 9_000_000) store.apply(putOf(Uint8Array.of(107), new Uint8Array(0)))
   const backup = new StoreDatabase(store)
+
   await compact()
   expect(await put(1)).toEqual(noSpace)
+
   backup.close()
   node.etcd.space.tick()
   for (let turn = 0; turn < 50; turn++) await new Promise(setImmediate)
+
   expect(store.sizeBytes).toBeLessThan(1000)
 })
 
@@ -222,8 +262,10 @@ test('the alarm stays if little was freed, so that it does not flap', async () =
   await fill(2000)
   const before = node.etcd.member.store.sizeBytes
   expect(before).toBeGreaterThan(97_000)
+
   await client.call('KV/Compact', { revision: '3' })
   await tick()
+
   expect(node.etcd.member.store.sizeBytes).toBeLessThan(before)
   expect(node.etcd.member.store.sizeBytes).toBeGreaterThan(94_000)
   expect(await alarms()).toHaveLength(1)
@@ -234,6 +276,7 @@ test('a write that exceeds the remaining space keeps the alarm active until some
   await compact()
   await tick()
   expect(await alarms()).toEqual([])
+
   expect(await put(99_000)).toEqual(noSpace)
   await tick()
   expect(await alarms()).toHaveLength(1)
@@ -242,8 +285,10 @@ test('a write that exceeds the remaining space keeps the alarm active until some
 test('a manually raised alarm stays until it is cleared manually, even with free space', async () => {
   const request = { memberID: self(), alarm: 'NOSPACE' }
   await client.call('Maintenance/Alarm', { ...request, action: 'ACTIVATE' })
+
   await tick()
   expect(await put(1)).toEqual(noSpace)
+
   expect(await client.call('Maintenance/Alarm', { ...request, action: 'DEACTIVATE' })).toMatchObject({
     alarms: [request],
   })
@@ -253,9 +298,11 @@ test('a manually raised alarm stays until it is cleared manually, even with free
 test('only the leader clears the alarm of an absent member', async () => {
   const raised = { type: 'alarm', on: true, alarm: 1, member: 77n, quotaBytes: 50_000 } as const
   node.etcd.member.submit(raised, { applied: () => {}, readable: () => {}, failed: () => {} })
+
   node.replica.leader = 'another'
   await tick()
   expect(await alarms()).toEqual(['NOSPACE of 77'])
+
   node.replica.leader = node.replica.self
   await tick()
   expect(await alarms()).toEqual([])
@@ -263,35 +310,44 @@ test('only the leader clears the alarm of an absent member', async () => {
 
 test('pitfall: a write that another member accepted before it knew of the alarm is rejected when applied', async () => {
   await client.call('Maintenance/Alarm', { action: 'ACTIVATE', memberID: '5', alarm: 'NOSPACE' })
+
   const put = putOf(Uint8Array.of(1), Uint8Array.of(2))
   const result = await new Promise((resolve) => {
     node.etcd.member.submit(put, { applied: resolve, readable: () => {}, failed: resolve })
   })
-  expect(result).toMatchObject({ type: 'error', code: 8 })
+
+  expect(result).toMatchObject({ type: 'error', code: grpcCodes.resourceExhausted })
 })
 
 test('an unknown alarm or action is refused, and the alarm NONE changes nothing', async () => {
-  for (const odd of [-1, 3, 9, 2 ** 31 - 1]) {
-    const refused = { error: { code: 3, message: 'etcdserver: invalid alarm' } }
-    expect(await client.call('Maintenance/Alarm', { action: odd })).toEqual(refused)
+  for (const invalid of [-1, 3, 9, 2 ** 31 - 1]) {
+    const refused = { error: { code: grpcCodes.invalidArgument, message: 'etcdserver: invalid alarm' } }
+    expect(await client.call('Maintenance/Alarm', { action: invalid })).toEqual(refused)
     for (const action of [0, 1, 2])
-      expect(await client.call('Maintenance/Alarm', { action, alarm: odd })).toEqual(refused)
+      expect(await client.call('Maintenance/Alarm', { action, alarm: invalid })).toEqual(refused)
   }
+
   for (const action of [0, 1, 2])
     expect(await client.call('Maintenance/Alarm', { action })).not.toHaveProperty('alarms')
 })
 
 test('the value that a put with ignore_value copies counts toward the quota in advance', async () => {
   expect(await put(60_000)).toBe('ok')
+
   expect(await client.call('KV/Put', { key: base64('k'), ignoreValue: true })).toEqual(noSpace)
 })
 
 test('concurrent puts with ignore_value copy a bounded number of bytes', async () => {
   expect(await put(40_000)).toBe('ok')
+
   const copy = putOf(Buffer.from('k'), new Uint8Array(0), { ignoreValue: true })
-  const answers = Array.from({ length: 5000 }, () => node.etcd.space.refuse(copy))
-  expect(answers.filter((refused) => refused === undefined)).toHaveLength(Math.ceil(2 ** 26 / 40_000))
-  expect(answers.at(-1)?.message).toBe('etcdserver: too many requests')
+  const refusals = Array.from({ length: 5000 }, () => node.etcd.space.refuse(copy))
+
+  const copiedBytesPerTick = 2 ** 26
+  const accepted = refusals.filter((refused) => refused === undefined)
+  expect(accepted).toHaveLength(Math.ceil(copiedBytesPerTick / 40_000))
+  expect(refusals.at(-1)?.message).toBe('etcdserver: too many requests')
+
   await tick()
   expect(node.etcd.space.refuse(copy)).toBe(undefined)
 })

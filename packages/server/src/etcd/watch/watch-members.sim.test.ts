@@ -6,25 +6,29 @@ const key = btoa('k')
 test('all members deliver the same events, and a watch resumes on another member', () =>
   simulateMembers(3, {}, async (cluster) => {
     const writes = 30
-    let last = 1
-    const heard: string[] = []
+    let lastRevision = 1
+    const received: string[] = []
+
     const writing = (async () => {
       for (let i = 0; i < writes; i++) await cluster.ask(1, 'KV/Put', { key, value: btoa(`${i}`) })
     })()
-    for (let turn = 0; heard.length < writes; turn++) {
+
+    // During the writes, watch on each member in turn, for four responses each, from where the last one left off.
+    for (let turn = 0; received.length < writes; turn++) {
       const stream = cluster.member((turn % 3) + 1).client.stream('Watch/Watch')
-      stream.send({ createRequest: { key, startRevision: last + 1 } })
-      for (let responses = 0; responses < 4 && heard.length < writes; responses++) {
+      stream.send({ createRequest: { key, startRevision: lastRevision + 1 } })
+      for (let responses = 0; responses < 4 && received.length < writes; responses++) {
         const { events = [] } = Object(await stream.next()) as {
           events?: { kv: { value: string; modRevision: string } }[]
         }
         for (const { kv } of events) {
-          heard.push(Buffer.from(kv.value, 'base64').toString())
-          last = Number(kv.modRevision)
+          received.push(Buffer.from(kv.value, 'base64').toString())
+          lastRevision = Number(kv.modRevision)
         }
       }
       stream.cancel()
     }
+
     await writing
-    expect(heard).toEqual(Array.from({ length: writes }, (_, i) => `${i}`))
+    expect(received).toEqual(Array.from({ length: writes }, (_, i) => `${i}`))
   }))

@@ -5,6 +5,7 @@ import { readWatchResponse, writeWatchCreate, noBytes, ProtoReader, ProtoWriter 
 import type { WatchCreate, WatchResponse } from 'synod/internal/wire'
 import { Ended, EtcdClient } from '../../../test/fixtures/etcd-client.ts'
 import type { EtcdStream } from '../../../test/fixtures/etcd-client.ts'
+import { grpcCodes } from '../../../test/fixtures/grpc-codes.ts'
 import type { OneNode } from '../../../test/fixtures/one-node.ts'
 import { RealNode } from '../../../test/fixtures/real-node.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
@@ -23,6 +24,9 @@ function opened(
   return { client, stream: client.stream('Watch/Watch', metadata) }
 }
 
+/** An encoded `WatchRequest` whose field 3, the progress request, is empty. */
+const progressRequest = Uint8Array.of(0x1a, 0)
+
 const create = (key: string, options: object = {}): Json => ({
   createRequest: { key: Buffer.from(key).toString('base64'), ...options },
 })
@@ -31,7 +35,7 @@ const put = (key: string, value = ''): Json => ({
   value: Buffer.from(value).toString('base64'),
 })
 
-/** A call whose client reads nothing while it is full. */
+/** A call that records its responses. While `isFull` is set, it reports that the client is not reading. */
 class SlowCall implements Streaming {
   readonly path = '/etcdserverpb.Watch/Watch'
   readonly peer = 'test'
@@ -74,6 +78,7 @@ class SlowCall implements Streaming {
   }
 }
 
+/** Creates a watch on all keys. */
 function watchAll(stream: WatchStream, options: Partial<WatchCreate> = {}): void {
   const out = new ProtoWriter()
   const everything = { key: noBytes, rangeEnd: Uint8Array.of(0), startRevision: 0, progressNotify: false }
@@ -81,7 +86,8 @@ function watchAll(stream: WatchStream, options: Partial<WatchCreate> = {}): void
   stream.message(out.finish())
 }
 
-async function turns(): Promise<void> {
+/** Lets enough ticks pass for the member to deliver what it can. */
+async function settle(): Promise<void> {
   for (let i = 0; i < 20; i++) await new Promise(setImmediate)
 }
 
@@ -93,22 +99,26 @@ describe('a client that does not read', () => {
     const call = new SlowCall()
     const stream = new WatchStream(node.etcd, call)
     watchAll(stream)
+
     call.isFull = true
     for (let i = 0; i < 60; i++) await client.call('KV/Put', put(`${i}`, 'x'.repeat(60_000)))
-    await turns()
+    await settle()
     expect(call.bytes).toBeLessThan(70_000)
     expect(call.isPaused).toBe(true)
     expect(node.etcd.watches.watches.pendingEvents).toBe(0)
-    // It reads a response at a time.
+
+    // The client reads one response at a time.
     for (let reads = 0; reads < 10; reads++) {
       const before = call.bytes
       stream.writable()
-      await turns()
+      await settle()
       expect(call.bytes - before).toBeLessThan(1_200_000)
     }
+
     const revisions = call.sent.flatMap(({ events }) => events.map(({ kv }) => kv.modRevision))
     expect(revisions).toEqual(Array.from({ length: 60 }, (_, i) => i + 2))
     expect(call.sent.length).toBeLessThan(10)
+
     stream.cancelled()
     expect(node.etcd.watches.watches.count).toBe(0)
   })
@@ -118,16 +128,18 @@ describe('a client that does not read', () => {
     const call = new SlowCall()
     call.isFull = true
     const stream = new WatchStream(node.etcd, call)
-    await turns()
+    await settle()
+
     watchAll(stream)
-    // An empty field 3 asks for progress.
-    for (let i = 0; i < 100; i++) stream.message(Uint8Array.of(0x1a, 0))
-    await turns()
+    for (let i = 0; i < 100; i++) stream.message(progressRequest)
+    await settle()
     expect([call.sent.length, call.isPaused]).toEqual([1, true])
+
     call.isFull = false
     stream.writable()
-    stream.message(Uint8Array.of(0x1a, 0))
-    await turns()
+    stream.message(progressRequest)
+    await settle()
+    // The creation, and then a single progress response, whose watch ID is -1.
     expect(call.sent.map(({ watchId }) => watchId)).toEqual([0n, -1n])
     stream.cancelled()
   })
@@ -137,27 +149,35 @@ test('watches are created in the order of the requests, and each before its even
   const node = await startedNode()
   const { client, stream } = opened(node)
   for (let i = 0; i < 5; i++) await client.call('KV/Put', put('a', `${i}`))
+
+  // Every other watch starts in the past, and gets one more response with the five events.
   for (let i = 0; i < 50; i++) stream.send(create('a', { startRevision: i % 2 === 0 ? 1 : 0 }))
+
   const created: number[] = []
-  for (let heard = 0; heard < 50 + 25; heard++) {
+  for (let received = 0; received < 50 + 25; received++) {
     const { watchId = '0', created: isCreated, events } = Object(await stream.next())
     if (isCreated === true) created.push(Number(watchId))
     else expect(created).toContain(Number(watchId))
     expect(events?.length ?? 0).toBe(isCreated === true ? 0 : 5)
   }
+
   expect(created).toEqual(Array.from({ length: 50 }, (_, i) => i))
 })
 
 test('pitfall G6: progress is never reported early, and is reported during writes', async () => {
   const node = await startedNode()
   const { client, stream } = opened(node)
+
   // Keys from 8 on get no writes. Some watches start in the past, and some at a future revision.
   for (let i = 0; i < 50; i++) stream.send(create(`${i % 12}`, { startRevision: [0, 1, 2, 0, 40][i % 5] }))
+
   let isWriting = true
   const writing = (async () => {
     for (let i = 0; i < 300; i++) await client.call('KV/Put', put(`${i % 8}`))
     isWriting = false
   })()
+
+  // Keep asking for progress. No event may follow a progress response that covers its revision.
   let progress = 0
   let answers = 0
   while (isWriting || answers === 0) {
@@ -171,6 +191,7 @@ test('pitfall G6: progress is never reported early, and is reported during write
       break
     }
   }
+
   await writing
   expect(answers).toBeGreaterThan(1)
 
@@ -187,14 +208,17 @@ test('a client that reconnects after a restart and a compaction learns which wat
   const before = new EtcdClient(node.port)
   for (let i = 0; i < 20; i++) await before.call('KV/Put', put('a'))
   before.close()
+
   await node.restart()
   const client = new EtcdClient(node.port)
   onTestFinished(() => client.close())
   await client.call('KV/Compact', { revision: 10 })
+
   const stream = client.stream('Watch/Watch')
   stream.send(create('a', { startRevision: 5 }))
   expect(await stream.next()).toMatchObject({ created: true })
   expect(await stream.next()).toMatchObject({ canceled: true, compactRevision: '10' })
+
   for (const startRevision of [10, 11]) {
     stream.send(create('a', { startRevision }))
     expect(await stream.next()).toMatchObject({ created: true })
@@ -206,47 +230,41 @@ test('a client that reconnects after a restart and a compaction learns which wat
 test('pitfall G6: entries replayed after a start are not reported as new events', async () => {
   const node = await startedNode()
   const { client, stream } = opened(node)
+
   // The log is being replayed, and the read completes only after that.
   node.replica.machine.hasCaughtUp = false
   const { machine } = node.replica
   const read = machine.read.bind(machine)
   machine.read = (context) => {
-    for (let i = 0; i < 3; i++)
-      machine.store.apply({
-        type: 'put',
-        ...bytesOf('a'),
-        lease: 0n,
-        prevKv: false,
-        ignoreValue: false,
-        ignoreLease: false,
-      })
+    for (let i = 0; i < 3; i++) machine.store.apply(putOf(Buffer.from('a'), noBytes))
     read(context)
   }
+
   stream.send(create('a'))
   expect(await stream.next()).toMatchObject({ created: true, header: { revision: '4' } })
+
   machine.read = read
   await client.call('KV/Put', put('a', 'new'))
   expect(await stream.next()).toMatchObject({ events: [{ kv: { value: 'bmV3' } }] })
 })
 
-function bytesOf(key: string): { key: Uint8Array; value: Uint8Array } {
-  return { key: Buffer.from(key), value: noBytes }
-}
-
 test('without a leader, only the streams that require one end', async () => {
   const node = await startedNode({ electionTimeout: 50, heartbeatInterval: 10 })
   const { stream } = opened(node, { hasleader: 'true' })
-  const { stream: patient } = opened(node)
-  for (const one of [stream, patient]) {
-    one.send(create('a'))
-    expect(await one.next()).toMatchObject({ created: true })
+  const { stream: notRequiring } = opened(node)
+
+  for (const each of [stream, notRequiring]) {
+    each.send(create('a'))
+    expect(await each.next()).toMatchObject({ created: true })
   }
+
   node.replica.leader = undefined
-  expect(await stream.next()).toEqual(new Ended(14, 'etcdserver: no leader'))
+  expect(await stream.next()).toEqual(new Ended(grpcCodes.unavailable, 'etcdserver: no leader'))
   expect(node.etcd.watches.watches.count).toBe(1)
+
   node.replica.leader = node.replica.self
-  patient.send({ progressRequest: {} })
-  expect(await patient.next()).toMatchObject({ watchId: '-1' })
+  notRequiring.send({ progressRequest: {} })
+  expect(await notRequiring.next()).toMatchObject({ watchId: '-1' })
 })
 
 test('a stopping member ends its watches, so that clients move to another', async () => {
@@ -254,17 +272,19 @@ test('a stopping member ends its watches, so that clients move to another', asyn
   const { stream } = opened(node)
   stream.send(create('a'))
   await stream.next()
+
   node.etcd.watches.stop()
-  expect(await stream.next()).toEqual(new Ended(14, 'etcdserver: server stopped'))
+  expect(await stream.next()).toEqual(new Ended(grpcCodes.unavailable, 'etcdserver: server stopped'))
+
   const { stream: late } = opened(node)
-  expect(await late.next()).toEqual(new Ended(14, 'etcdserver: server stopped'))
+  expect(await late.next()).toEqual(new Ended(grpcCodes.unavailable, 'etcdserver: server stopped'))
 })
 
 describe('a revision that takes many steps', () => {
   const keys = Array.from({ length: 10_000 }, (_, i) => `${10_000 + i}`)
 
-  /** A watch is behind by one deletion of all keys. */
-  async function behind(
+  /** Starts a watch that is behind by one revision: the deletion of all keys. `bytesMax` limits a response. */
+  async function watchDeletion(
     options: Partial<WatchCreate>,
     bytesMax?: number,
   ): Promise<{ node: OneNode; call: SlowCall; stream: WatchStream }> {
@@ -272,6 +292,7 @@ describe('a revision that takes many steps', () => {
     const { etcd } = node
     for (const key of keys) etcd.member.store.apply(putOf(Buffer.from(key), new Uint8Array(300)))
     etcd.member.store.apply({ type: 'deleteRange', key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), prevKv: false })
+
     Object.assign(etcd.responses, { out: new ProtoWriter(bytesMax) })
     const call = new SlowCall()
     const stream = new WatchStream(etcd, call)
@@ -279,35 +300,42 @@ describe('a revision that takes many steps', () => {
     watchAll(stream, { startRevision: etcd.member.store.revision, prevKv: true, ...options })
     return { node, call, stream }
   }
-  const heard = ({ sent }: SlowCall): string[] =>
+  const received = ({ sent }: SlowCall): string[] =>
     sent.flatMap(({ events }) => events.map(({ kv }) => Buffer.from(kv.key).toString()))
 
   test.each([
     { fragment: false, flags: [false] },
     { fragment: true, flags: [true, false] },
   ])('is buffered as bytes, and arrives in one response or in fragments: $fragment', async ({ fragment, flags }) => {
-    const { node, call } = await behind({ fragment })
+    const { node, call } = await watchDeletion({ fragment })
     const { watches } = node.etcd.watches
+
     while (watches.work()) expect(watches.pendingEvents).toBeLessThan(5000)
+
     expect(call.sent.slice(1).map((response) => response.fragment)).toEqual(flags)
-    expect([heard(call), watches.eventsTotal]).toEqual([keys, keys.length])
+    expect([received(call), watches.eventsTotal]).toEqual([keys, keys.length])
     // Joining the parts would block the event loop for as long as the revision is large.
     expect(call.largestPart).toBeLessThan(call.bytes / 2)
   })
 
   test('is delivered once to a client that stops reading midway', async () => {
-    const { node, call, stream } = await behind({})
+    const { node, call, stream } = await watchDeletion({})
+
     node.etcd.watches.watches.work()
     stream.isCongested = true
-    await turns()
+    await settle()
+
     stream.writable()
-    await turns()
-    expect(heard(call)).toEqual(keys)
+    await settle()
+
+    expect(received(call)).toEqual(keys)
   })
 
   test('cancels the watch with a reason if it is too large for a response', async () => {
-    const { node, call } = await behind({}, 2_000_000)
-    await turns()
+    const { node, call } = await watchDeletion({}, 2_000_000)
+
+    await settle()
+
     expect(call.sent.slice(1)).toMatchObject([
       { canceled: true, cancelReason: expect.stringContaining('larger than max'), events: [] },
     ])
