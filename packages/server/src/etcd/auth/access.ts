@@ -179,7 +179,8 @@ export class Access {
     const isWriteWithLocalToken = kind === 'write' && member.store.users.enabled && isLocalToken(tokenOf(call))
     if (isWriteWithLocalToken) return refuse(call, errors.invalidToken, readOnlyToken)
 
-    // The fast path: the local state is enough to admit the call.
+    // The fast path: the local state is enough to admit the call. That holds for a permitted call that does not need
+    // root, or, without authentication, for a method whose row trusts the local state.
     const isCertain = member.store.users.enabled
       ? right !== 'root' && this.refusalOf(call, right) === undefined
       : check === 'local'

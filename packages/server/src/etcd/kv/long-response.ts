@@ -76,13 +76,15 @@ export class LongResponse implements LateReader {
     const { parts } = this
     if (result.type === 'txn') return yield* this.addTxn(result)
 
+    // A deletion begins with its count.
     if (result.type === 'deleteRange')
       parts.add((out) => writeDeleteRangeResult(out, { deleted: result.deleted, prevKvs: [] }))
 
     const unread = this.unread.get(result)
     const field = pairFields[result.type]
+    let totals: ResponseOp | Pick<RangeResult, 'count' | 'more'> | undefined = result
     if (unread === undefined) yield* parts.addPairs(field, pairsIn(result), this.pace)
-    const totals = unread === undefined ? result : yield* this.addUnread(field, unread)
+    else totals = yield* this.addUnread(field, unread)
     if (totals === undefined) return false
 
     // A range ends with `more` and `count`.

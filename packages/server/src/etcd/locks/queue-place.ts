@@ -109,6 +109,7 @@ export class QueuePlace implements WaitingCall {
     this.name = name
     this.lease = lease
 
+    // An invalid token gives an error, which has a `type`. `enter` fails with it later.
     const caller = call.etcd.access.callerOf(call.call)
     this.caller = caller !== undefined && 'type' in caller ? undefined : caller
     this.key = Buffer.concat([keysOf(name).key, Buffer.from(lease.toString(16))])
@@ -165,6 +166,7 @@ export class QueuePlace implements WaitingCall {
     return counted.type === 'range' ? counted.count : 0
   }
 
+  /** Checks the key's position, and does so again after each deletion of its predecessor or of the key itself. */
   private wait(lost: Status, then: () => void): void {
     this.stopWatching()
     if (this.isOver) return
