@@ -17,7 +17,14 @@ import { applyDefaultDataDir, checkAbandonedDataDir } from '../config/default-da
 import { addEtcdFlags, takeEtcdFlags } from '../config/etcd-flags.ts'
 import { checkEtcdctlVariables, checkEtcdVariables } from '../config/etcd-variables.ts'
 import { CommandError, exitCodes, UsageError } from '../base/exit.ts'
-import { addSettings, checkEnvironment, coversEnvironment, exitCodeOf, whole, writtenOut } from '../config/options.ts'
+import {
+  addSettings,
+  checkEnvironment,
+  coversEnvironment,
+  exitCodeOf,
+  integerIn,
+  expandBooleanFlags,
+} from '../config/options.ts'
 import { sharedSettings, startSettingGroups, startSettings } from '../config/start-settings.ts'
 import type { StartOptions } from '../config/start-settings.ts'
 import { synodCommit, synodVersion } from '../base/version.ts'
@@ -44,7 +51,7 @@ export async function run(given: readonly string[], environment: Environment): P
 
   try {
     checkEnvironment(environment, program)
-    await program.parseAsync(writtenOut(argv, program))
+    await program.parseAsync(expandBooleanFlags(argv, program))
     return exitCode
   } catch (error) {
     // commander has printed the error already.
@@ -256,7 +263,7 @@ function addDevCluster(program: Command, environment: Environment, done: Done): 
       flag: '--nodes',
       argument: 'count',
       fallback: 3,
-      parse: whole(1, 13),
+      parse: integerIn(1, 13),
       description: 'Number of members, at most 13',
     },
     {
@@ -269,7 +276,7 @@ function addDevCluster(program: Command, environment: Environment, done: Done): 
       flag: '--base-port',
       argument: 'port',
       fallback: 2379,
-      parse: whole(1, 65_500),
+      parse: integerIn(1, 65_500),
       description: 'First port. Clients use this port, +2, +4 and so on. Peers use +1, +3, +5',
     },
     { flag: '--tls', description: 'Use TLS. The first start creates certificates in the data directory' },

@@ -2,7 +2,7 @@ import type { KeyObject } from 'node:crypto'
 import { messageOf, UsageError } from '../base/exit.ts'
 import { UnavailableFile } from '../base/input.ts'
 import { readJwtKeys } from './jwt-keys.ts'
-import { isYes, parseTime, whole } from './options.ts'
+import { isYes, parseTime, integerIn } from './options.ts'
 import { settingTable, type ValuesOf } from './setting-table.ts'
 import type { TlsOptions } from './tls-settings.ts'
 
@@ -19,14 +19,14 @@ export const authSettings = settingTable([
     flag: '--auth-token-ttl',
     argument: 'seconds',
     fallback: 300,
-    parse: whole(1, 1_000_000_000),
+    parse: integerIn(1, 1_000_000_000),
     description: 'Time after which an unused simple token expires',
   },
   {
     flag: '--bcrypt-cost',
     argument: 'number',
     fallback: 10,
-    parse: whole(4, 15),
+    parse: integerIn(4, 15),
     description: 'Cost of hashing a new password, from 4 to 15. Each step doubles the work',
   },
 ])

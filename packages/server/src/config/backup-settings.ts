@@ -1,6 +1,6 @@
 import { resolve, sep } from 'node:path'
 import { messageOf, UsageError } from '../base/exit.ts'
-import { parseTime, whole } from './options.ts'
+import { parseTime, integerIn } from './options.ts'
 import { settingTable, type ValuesOf } from './setting-table.ts'
 
 /** Where and how often a member saves backups. */
@@ -31,7 +31,7 @@ export const backupSettings = settingTable([
   {
     flag: '--backup-keep',
     argument: 'count',
-    parse: whole(1, 100_000),
+    parse: integerIn(1, 100_000),
     description: `Number of backups to keep. Older ones are deleted after a new one has succeeded, or earlier if disk space is short (default: ${defaultKeep})`,
   },
   {

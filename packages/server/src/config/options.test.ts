@@ -1,7 +1,7 @@
 import { Command } from 'commander'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { UsageError } from '../base/exit.ts'
-import { addSettings, checkEnvironment, writtenOut, yesOrNo } from './options.ts'
+import { addSettings, checkEnvironment, expandBooleanFlags, yesOrNo } from './options.ts'
 
 // Goal: a command gets the settings of the command line and of the environment; variables of other programs are
 // ignored. Method: a command with three settings.
@@ -15,7 +15,7 @@ function settings(args: readonly string[], environment: Readonly<Record<string, 
     { flag: '--insecure-peers', description: '' },
   ]).exitOverride()
   checkEnvironment(environment, command)
-  return command.parse(writtenOut(args, command), { from: 'user' }).opts()
+  return command.parse(expandBooleanFlags(args, command), { from: 'user' }).opts()
 }
 
 describe('the environment', () => {
@@ -59,7 +59,7 @@ test('a boolean flag may have an explicit value, which overrides the environment
   // A flag's value, and the arguments after the last flag.
   expect(settings(['--name=true'], {})).toMatchObject({ name: 'true' })
   const root = new Command().option('--prefix')
-  expect(writtenOut(['get', '--prefix=true', '--', '--prefix=true'], root)).toEqual([
+  expect(expandBooleanFlags(['get', '--prefix=true', '--', '--prefix=true'], root)).toEqual([
     'get',
     '--prefix',
     '--',

@@ -51,13 +51,13 @@ export function addSettings(command: Command, settings: readonly Setting[]): Com
     if (choices !== undefined) option.choices([...choices])
     if (parse !== undefined) option.argParser(parse)
     command.addOption(option)
-    if (argument === undefined && !option.negate) command.addOption(denial(option))
+    if (argument === undefined && !option.negate) command.addOption(negatedOption(option))
   }
   return command
 }
 
 /** The hidden `--no-…` form of a boolean flag. `--flag=false` and a false environment variable are mapped to it. */
-function denial({ long, envVar }: Option): Option {
+function negatedOption({ long, envVar }: Option): Option {
   const option = new Option(`--no-${(long ?? '').slice('--'.length)}`).hideHelp()
   return envVar === undefined ? option : option.env(envVar)
 }
@@ -69,7 +69,7 @@ export function yesOrNo(text: string): boolean | undefined {
 }
 
 /** etcd's users write `--flag=true` and `--flag=false`, which commander does not support for flags without a value. */
-export function writtenOut(argv: readonly string[], root: Command): string[] {
+export function expandBooleanFlags(argv: readonly string[], root: Command): string[] {
   const flags = new Set(optionsOf(root).flatMap((option) => (takesValue(option) ? [] : (option.long ?? []))))
   const end = argv.includes('--') ? argv.indexOf('--') : argv.length
   return argv.map((word, i) => {
@@ -108,7 +108,7 @@ export function parseTime(text: string): number {
 }
 
 /** Returns a parser for integers from `least` to `greatest`, inclusive. */
-export function whole(least: number, greatest: number): (text: string) => number {
+export function integerIn(least: number, greatest: number): (text: string) => number {
   return (text) => {
     const value = Number(text)
     if (!/^-?\d+$/.test(text) || !Number.isSafeInteger(value) || value < least || value > greatest) {
@@ -119,7 +119,7 @@ export function whole(least: number, greatest: number): (text: string) => number
 }
 
 /** A number above 0. */
-export function positive(text: string): number {
+export function positiveNumber(text: string): number {
   const value = Number(text)
   if (text.trim() === '' || !Number.isFinite(value) || value <= 0)
     throw new InvalidArgumentError('Expected a number above 0.')

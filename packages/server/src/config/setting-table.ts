@@ -3,7 +3,7 @@ import type { Setting } from './options.ts'
 // Each setting of `synod start` is declared once, as a row of a table. The row defines its flag, environment variable,
 // key in the configuration file, help and default. The types below derive the field's name and type from it too:
 //
-//   { flag: '--max-learners', argument: 'count', fallback: 1, parse: whole(0, 100) }  ->  maxLearners: number
+//   { flag: '--max-learners', argument: 'count', fallback: 1, parse: integerIn(0, 100) }  ->  maxLearners: number
 
 /** A list of settings, whose type remembers the field that each row defines. */
 export type SettingTable<Values> = readonly Setting[] & {

@@ -6,7 +6,7 @@ import { compactionSettings } from './auto-compaction.ts'
 import { backupSettings } from './backup-settings.ts'
 import { corsSettings } from './cors.ts'
 import { corruptionCheckSettings } from './corruption-checks.ts'
-import { whole } from './options.ts'
+import { integerIn } from './options.ts'
 import type { Setting } from './options.ts'
 import type { SettingLines } from './setting-lines.ts'
 import { settingTable, withDefaults, type MergedValues } from './setting-table.ts'
@@ -16,7 +16,7 @@ import { tlsSettings } from './tls-settings.ts'
 // The settings of `synod start`. They have etcd's names where the meaning is the same. Settings with checks of their
 // own, such as those for TLS, are declared beside these checks.
 
-export const parseRevisionBump: (text: string) => number = whole(1, 1_000_000_000_000)
+export const parseRevisionBump: (text: string) => number = integerIn(1, 1_000_000_000_000)
 
 const logFormats = ['auto', 'text', 'json'] as const
 
@@ -144,7 +144,7 @@ const clusterSettings = settingTable([
     flag: '--max-learners',
     argument: 'count',
     fallback: 1,
-    parse: whole(0, 100),
+    parse: integerIn(0, 100),
     description: 'Maximum number of learners. New voters that are still catching up do not count',
   },
   {
@@ -170,7 +170,7 @@ const electionSettings = settingTable([
     flag: '--heartbeat-interval',
     argument: 'ms',
     fallback: 100,
-    parse: whole(1, 10_000),
+    parse: integerIn(1, 10_000),
     description:
       "Time between the leader's heartbeats. Use about one round-trip time between members if they are far apart",
   },
@@ -178,7 +178,7 @@ const electionSettings = settingTable([
     flag: '--election-timeout',
     argument: 'ms',
     fallback: 1000,
-    parse: whole(10, 50_000),
+    parse: integerIn(10, 50_000),
     description:
       'How long a follower waits without hearing from the leader before it starts an election. Must be at least 5 heartbeat intervals. Raise it if the leader changes although no member has failed (CPU starvation, stalling disks, long distances). Lower it for faster failover if disks and network are consistently fast',
   },
@@ -186,7 +186,7 @@ const electionSettings = settingTable([
     flag: '--leader-priority',
     argument: 'number',
     fallback: 0,
-    parse: whole(0, 1000),
+    parse: integerIn(0, 1000),
     description:
       'Leadership moves to the voter with the highest priority that has caught up and stayed healthy. Raise it on members that are close to each other and to the clients. Any voter can still be elected. Not allowed with pbft',
   },
@@ -197,7 +197,7 @@ const quotaSettings = settingTable([
     flag: '--quota-backend-bytes',
     argument: 'bytes',
     fallback: 0,
-    parse: whole(-1, 1024 * gibibyte),
+    parse: integerIn(-1, 1024 * gibibyte),
     description:
       "Maximum size of the store, including all revisions. Above it, writes are rejected until a compaction frees space. 0 means 2 GiB or a third of the machine's memory, whichever is less. -1 means a third of the memory",
   },
@@ -209,14 +209,14 @@ const journalSettings = settingTable([
     argument: 'entries',
     fallback: snapshotCount,
     // As in etcd, 0 stands for the default.
-    parse: (text: string) => whole(0, 1_000_000_000)(text) || snapshotCount,
+    parse: (text: string) => integerIn(0, 1_000_000_000)(text) || snapshotCount,
     description: 'Number of log entries between snapshots. Each snapshot lets the member truncate its journal',
   },
   {
     flag: '--journal-segment-bytes',
     argument: 'bytes',
     fallback: 16 * mebibyte,
-    parse: whole(mebibyte, gibibyte),
+    parse: integerIn(mebibyte, gibibyte),
     description: 'Size of each journal file. A member writes and reads whole files when it starts',
   },
 ])
@@ -226,7 +226,7 @@ const clientSettings = settingTable([
     flag: '--max-request-bytes',
     argument: 'bytes',
     fallback: 1.5 * mebibyte,
-    parse: whole(1024, 32 * mebibyte),
+    parse: integerIn(1024, 32 * mebibyte),
     description:
       'Maximum size of a request to this member, up to 32 MiB, or 12 MiB with --engine pbft. Members may have different limits',
   },
@@ -234,28 +234,28 @@ const clientSettings = settingTable([
     flag: '--max-txn-ops',
     argument: 'count',
     fallback: 128,
-    parse: whole(1, 1_000_000),
+    parse: integerIn(1, 1_000_000),
     description:
       'Maximum number of operations in a transaction sent to this member, up to 128 with --engine pbft. Members may have different limits. Other requests wait while a long transaction is applied',
   },
   {
     flag: '--max-client-connections',
     argument: 'count',
-    parse: whole(1, 1_000_000),
+    parse: integerIn(1, 1_000_000),
     description:
       'Maximum number of client connections. The limit on open files (ulimit -n) may lower it (default: 16384)',
   },
   {
     flag: '--max-concurrent-streams',
     argument: 'count',
-    parse: whole(0, 2 ** 32 - 1),
+    parse: integerIn(0, 2 ** 32 - 1),
     description:
       'Maximum number of open calls on one client connection. 0 means that only memory limits them (default: 0)',
   },
   {
     flag: '--user-rate-limit',
     argument: 'count',
-    parse: whole(0, 1_000_000_000),
+    parse: integerIn(0, 1_000_000_000),
     description:
       'Maximum number of requests per second that this member accepts from each authenticated user without the root role. Each 64 KiB of a response counts as one more. 0 means no limit (default: 0)',
   },
@@ -313,7 +313,7 @@ const loggingSettings = settingTable([
     flag: '--slow-request-threshold',
     argument: 'ms',
     fallback: 100,
-    parse: whole(0, 3_600_000),
+    parse: integerIn(0, 3_600_000),
     description:
       'Log reads and writes that take longer than this, with a breakdown of the time, at most once a second. 0 turns this off',
   },
@@ -321,7 +321,7 @@ const loggingSettings = settingTable([
     flag: '--slow-sync-threshold',
     argument: 'ms',
     fallback: 50,
-    parse: whole(0, 3_600_000),
+    parse: integerIn(0, 3_600_000),
     description: 'Log journal syncs that take longer than this, at most once a second. 0 turns this off',
   },
 ])

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { addCommand, type Done } from '../terminal/add-command.ts'
-import { whole } from '../config/options.ts'
+import { integerIn } from '../config/options.ts'
 import { addAttack } from './chain/attack-program.ts'
 import { addDev } from './chain/dev-program.ts'
 import { addVerify } from './chain/verify-program.ts'
@@ -57,7 +57,7 @@ function addPlay(program: Command, done: Done): void {
     {
       flag: '--port',
       argument: 'number',
-      parse: whole(0, 65_535),
+      parse: integerIn(0, 65_535),
       fallback: 0,
       description: 'Port to listen on at 127.0.0.1; 0 picks a free port',
       environment: false,
@@ -103,14 +103,14 @@ function addCheck(program: Command, done: Done): void {
     {
       flag: '--timeout',
       argument: 'seconds',
-      parse: whole(1, 1_000_000),
+      parse: integerIn(1, 1_000_000),
       description: 'Time limit for the search',
       environment: false,
     },
     {
       flag: '--max-memory',
       argument: 'MB',
-      parse: whole(1, 1_000_000),
+      parse: integerIn(1, 1_000_000),
       description: 'Memory limit for the search (default: 1073, or the free heap if that is less)',
       environment: false,
     },

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import type { CreateOptions } from './certificates-commands.ts'
-import { addSettings, whole } from '../../config/options.ts'
+import { addSettings, integerIn } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
 
 /** Ten years and one year: replacing a CA needs care, while a timer can renew certificates. */
@@ -32,7 +32,7 @@ const createSettings: readonly Setting[] = [
     flag: '--days',
     argument: 'count',
     fallback: days,
-    parse: whole(1, daysMax),
+    parse: integerIn(1, daysMax),
     description: 'Days for which the certificates are valid',
     environment: false,
   },
@@ -40,7 +40,7 @@ const createSettings: readonly Setting[] = [
     flag: '--authority-days',
     argument: 'count',
     fallback: authorityDays,
-    parse: whole(1, daysMax),
+    parse: integerIn(1, daysMax),
     description: 'Days for which a new CA is valid',
     environment: false,
   },

@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { addCommand } from '../../terminal/add-command.ts'
 import type { Done } from '../../terminal/add-command.ts'
 import { clientSettings, clusterSetting, destinationSettings, serializable } from '../client-settings.ts'
-import { whole } from '../../config/options.ts'
+import { integerIn } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
 import type { ClientOptions } from '../client.ts'
 import type { HashKvOptions } from './endpoint-commands.ts'
@@ -76,7 +76,7 @@ function addEndpointCommands(program: Command, done: Done): void {
       {
         flag: '--rev',
         argument: 'revision',
-        parse: whole(0, Number.MAX_SAFE_INTEGER),
+        parse: integerIn(0, Number.MAX_SAFE_INTEGER),
         description: 'Revision to hash at',
         environment: false,
       },
@@ -181,7 +181,7 @@ const mirrorSettings: readonly Setting[] = [
   {
     flag: '--rev',
     argument: 'revision',
-    parse: whole(1, Number.MAX_SAFE_INTEGER),
+    parse: integerIn(1, Number.MAX_SAFE_INTEGER),
     description: 'Skip the initial copy, and resume with the changes from this revision',
     environment: false,
   },

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { addSettings, whole } from '../../config/options.ts'
+import { addSettings, integerIn } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
 import { startSettings } from '../../config/start-settings.ts'
 import { addCommand } from '../../terminal/add-command.ts'
@@ -39,7 +39,7 @@ const restoreSettings: readonly Setting[] = [
     description:
       'Increase the revision by this amount, and mark older revisions as compacted. 0 keeps the revisions and their history',
     fallback: 1_000_000_000,
-    parse: whole(0, 1_000_000_000_000),
+    parse: integerIn(0, 1_000_000_000_000),
     environment: false,
   },
 ]

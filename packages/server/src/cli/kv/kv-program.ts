@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { addCommand } from '../../terminal/add-command.ts'
 import type { Done } from '../../terminal/add-command.ts'
 import { clientSettings, serializable } from '../client-settings.ts'
-import { whole } from '../../config/options.ts'
+import { integerIn } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
 import type { ClientOptions } from '../client.ts'
 import type { CompactionOptions, DelOptions, GetOptions, PutOptions } from './kv-commands.ts'
@@ -90,7 +90,7 @@ function addWatchCommand(program: Command, done: Done, behindDashes: readonly st
     {
       flag: '--rev',
       argument: 'revision',
-      parse: whole(0, Number.MAX_SAFE_INTEGER),
+      parse: integerIn(0, Number.MAX_SAFE_INTEGER),
       description: 'Start at this revision instead of the next one',
       environment: false,
     },
@@ -171,7 +171,7 @@ function addCompaction(program: Command, done: Done): void {
     ...clientSettings,
   ])
     .alias('compact')
-    .argument('<revision>', 'Oldest revision to keep', whole(1, Number.MAX_SAFE_INTEGER))
+    .argument('<revision>', 'Oldest revision to keep', integerIn(1, Number.MAX_SAFE_INTEGER))
     .addHelpText('after', '\n`synod status` shows the current revision.\n\nExample:\n  synod compaction 5000')
     .action(async (revision: number, options: CompactionOptions) =>
       done(await (await import('./kv-commands.ts')).compaction(revision, options)),

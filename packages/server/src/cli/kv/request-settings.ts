@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander'
-import { whole } from '../../config/options.ts'
+import { integerIn } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
 
 /** Accepts one of these words in any letter case, as etcdctl does. */
@@ -45,14 +45,14 @@ export const requestSettings: Readonly<Record<'get' | 'del' | 'put', readonly Se
     {
       flag: '--rev',
       argument: 'revision',
-      parse: whole(0, Number.MAX_SAFE_INTEGER),
+      parse: integerIn(0, Number.MAX_SAFE_INTEGER),
       description: 'Read at this revision',
       environment: false,
     },
     {
       flag: '--limit',
       argument: 'count',
-      parse: whole(0, Number.MAX_SAFE_INTEGER),
+      parse: integerIn(0, Number.MAX_SAFE_INTEGER),
       description: 'Maximum number of keys',
       environment: false,
     },

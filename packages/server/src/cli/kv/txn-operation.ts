@@ -1,7 +1,7 @@
 import { Command, CommanderError } from 'commander'
 import type { RequestOp } from 'synod/internal/store'
 import { UsageError } from '../../base/exit.ts'
-import { addSettings, writtenOut } from '../../config/options.ts'
+import { addSettings, expandBooleanFlags } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
 import { delRequest, getRequest, putRequest } from './kv-requests.ts'
 import type { DelFlags, GetFlags, PutFlags } from './kv-requests.ts'
@@ -83,7 +83,7 @@ function flagsOf(settings: readonly Setting[], words: readonly string[]): Flags 
   addSettings(command, withoutEnvironment)
 
   try {
-    return command.parse(writtenOut(words, command), { from: 'user' }).opts<Flags>()
+    return command.parse(expandBooleanFlags(words, command), { from: 'user' }).opts<Flags>()
   } catch (error) {
     if (error instanceof CommanderError) throw new UsageError(error.message.replace(/^error: /, ''))
     throw error

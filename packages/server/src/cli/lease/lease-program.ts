@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { whole } from '../../config/options.ts'
+import { integerIn } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
 import { addCommand } from '../../terminal/add-command.ts'
 import type { Done } from '../../terminal/add-command.ts'
@@ -24,7 +24,7 @@ export function addLeaseCommands(program: Command, done: Done): void {
     addCommand(lease, name, description, [...settings, ...clientSettings]).argument('<id>', 'Lease ID, in hexadecimal')
 
   addCommand(lease, 'grant', 'Create a lease that expires unless it is renewed.', clientSettings)
-    .argument('<seconds>', 'Time to live (TTL)', whole(1, Number.MAX_SAFE_INTEGER))
+    .argument('<seconds>', 'Time to live (TTL)', integerIn(1, Number.MAX_SAFE_INTEGER))
     .addHelpText('after', '\nExample:\n  synod lease grant 60\n  synod put worker/1 ready --lease 32695410dcc0ca06')
     .action(async (ttl: number, options: ClientOptions) =>
       done(await (await import('./lease-commands.ts')).leaseGrant(ttl, options)),
@@ -63,7 +63,7 @@ const ttl: Setting = {
   flag: '--ttl',
   argument: 'seconds',
   fallback: defaultTtlSeconds,
-  parse: whole(1, ttlMax),
+  parse: integerIn(1, ttlMax),
   description: 'Lease TTL: how long the lock or leadership is still held if this process dies or is disconnected',
   environment: false,
 }

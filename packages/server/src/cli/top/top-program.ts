@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { whole } from '../../config/options.ts'
+import { integerIn } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
 import { addCommand } from '../../terminal/add-command.ts'
 import type { Done } from '../../terminal/add-command.ts'
@@ -17,7 +17,7 @@ const settings: readonly Setting[] = [
   {
     flag: '--limit',
     argument: 'rows',
-    parse: whole(1, 20),
+    parse: integerIn(1, 20),
     fallback: 5,
     description: 'Rows in each table',
     environment: false,
@@ -25,7 +25,7 @@ const settings: readonly Setting[] = [
   {
     flag: '--seconds',
     argument: 'count',
-    parse: whole(1, 60),
+    parse: integerIn(1, 60),
     fallback: 10,
     description: 'Report at least this many of the last seconds',
     environment: false,

@@ -2,7 +2,7 @@ import { InvalidArgumentError } from 'commander'
 import type { Command } from 'commander'
 import { addCommand } from '../../terminal/add-command.ts'
 import type { Done } from '../../terminal/add-command.ts'
-import { positive, whole } from '../../config/options.ts'
+import { integerIn, positiveNumber } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
 import type { DoubleSpendOptions, GrowthOptions, SelfishOptions, TimewarpOptions } from './attack.ts'
 import type { BalancingOptions, LeakOptions, SplitOptions, TwoBlocksOptions } from './stake-attacks.ts'
@@ -44,7 +44,7 @@ Examples:
       flag: '--confirmations',
       argument: 'blocks',
       fallback: 6,
-      parse: whole(0, 1000),
+      parse: integerIn(0, 1000),
       description: 'Number of blocks that the merchant waits for',
       environment: false,
     },
@@ -79,7 +79,7 @@ function addGrowth(attack: Command, done: Done): void {
       flag: '--blocks-per-delay',
       argument: 'blocks',
       fallback: 0.1,
-      parse: positive,
+      parse: positiveNumber,
       description: 'Number of blocks found while one block propagates to all miners',
       environment: false,
     },
@@ -87,7 +87,7 @@ function addGrowth(attack: Command, done: Done): void {
       flag: '--miners',
       argument: 'count',
       fallback: 10_000,
-      parse: whole(1, 1_000_000),
+      parse: integerIn(1, 1_000_000),
       description: 'Number of miners, all with equal hash power; the exact value assumes very many',
       environment: false,
     },
@@ -153,7 +153,7 @@ function countFlag(name: string, fallback: number, min: number, max: number, des
     flag: `--${name}`,
     argument: 'count',
     fallback,
-    parse: whole(min, max),
+    parse: integerIn(min, max),
     description,
     environment: false,
   }
@@ -165,7 +165,7 @@ function addTimewarp(attack: Command, done: Done): void {
       flag: '--periods',
       argument: 'count',
       fallback: 6,
-      parse: whole(1, 20),
+      parse: integerIn(1, 20),
       description: 'Number of difficulty periods, of 2,016 blocks each',
       environment: false,
     },
@@ -193,7 +193,7 @@ function samplingFlags(unit: string, fallback: number, min = 1000): Setting[] {
       flag: `--${unit}`,
       argument: 'count',
       fallback,
-      parse: whole(min, 1_000_000_000),
+      parse: integerIn(min, 1_000_000_000),
       description: `Number of ${unit} to simulate; more give a more precise result`,
       environment: false,
     },
@@ -201,7 +201,7 @@ function samplingFlags(unit: string, fallback: number, min = 1000): Setting[] {
       flag: '--seed',
       argument: 'number',
       fallback: 1,
-      parse: whole(0, 0xffff_ffff),
+      parse: integerIn(0, 0xffff_ffff),
       description: 'Seed for the random numbers',
       environment: false,
     },

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { addCommand } from '../../terminal/add-command.ts'
 import type { Done } from '../../terminal/add-command.ts'
-import { whole } from '../../config/options.ts'
+import { integerIn } from '../../config/options.ts'
 import type { ChainDevOptions } from './dev/dev.ts'
 import { chainEngineNames } from './dev/engine-names.ts'
 
@@ -27,14 +27,14 @@ export function addDev(chain: Command, done: Done): void {
       flag: '--base-port',
       argument: 'port',
       fallback: 2479,
-      parse: whole(1, 65_532),
+      parse: integerIn(1, 65_532),
       description: 'Port of the first node; the others use the next ones',
       environment: false,
     },
     {
       flag: '--block-interval',
       argument: 'ms',
-      parse: whole(50, 3_600_000),
+      parse: integerIn(50, 3_600_000),
       description: 'Average time between blocks, fixed when the chain is created (default: 2000)',
       environment: false,
     },

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { addCommand } from '../../terminal/add-command.ts'
 import type { Done } from '../../terminal/add-command.ts'
-import { whole } from '../../config/options.ts'
+import { integerIn } from '../../config/options.ts'
 import type { VerifyOptions } from './verify.ts'
 
 /** Adds `chain verify`. Its code is loaded only when it runs. */
@@ -22,7 +22,7 @@ export function addVerify(chain: Command, done: Done): void {
     {
       flag: '--height',
       argument: 'number',
-      parse: whole(0, 0xffff_ffff),
+      parse: integerIn(0, 0xffff_ffff),
       description: 'Height of the first header, if the files do not start at genesis',
       environment: false,
     },

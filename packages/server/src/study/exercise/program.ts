@@ -1,6 +1,6 @@
 import { Argument, type Command } from 'commander'
 import { addCommand, type Done } from '../../terminal/add-command.ts'
-import { whole } from '../../config/options.ts'
+import { integerIn } from '../../config/options.ts'
 import type { ExerciseOptions } from './command.ts'
 
 /** Adds `synod exercise` to the command line. Its code is loaded only when it runs. */
@@ -9,7 +9,7 @@ export function addExercise(program: Command, done: Done): void {
     {
       flag: '--stage',
       argument: 'number',
-      parse: whole(1, 100),
+      parse: integerIn(1, 100),
       description: 'Run only the checks of this stage',
       environment: false,
     },
@@ -17,7 +17,7 @@ export function addExercise(program: Command, done: Done): void {
     {
       flag: '--seeds',
       argument: 'number',
-      parse: whole(1, 100_000),
+      parse: integerIn(1, 100_000),
       fallback: 30,
       description: 'Number of random runs in each stage',
       environment: false,

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import type { Explorable } from 'synod/internal/explorer'
 import { table } from '../../terminal/output.ts'
-import { addSettings, whole, type Setting } from '../../config/options.ts'
+import { addSettings, integerIn, type Setting } from '../../config/options.ts'
 import { isFile } from '../simulate/protocol-file.ts'
 import { anyFile, boundNames, models } from './models.ts'
 
@@ -75,7 +75,7 @@ function addOneModel(command: Command, { name, description, parameters }: Explor
 }
 
 function boundSetting(name: string, description: string): Setting {
-  return { flag: `--${name}`, argument: 'number', parse: whole(0, 9999), description, environment: false }
+  return { flag: `--${name}`, argument: 'number', parse: integerIn(0, 9999), description, environment: false }
 }
 
 function examplesText(lines: readonly string[]): string {

@@ -1,4 +1,4 @@
-import { whole } from '../../config/options.ts'
+import { integerIn } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
 
 /** The flags of `synod explore`: its own, and those of the models. */
@@ -29,19 +29,19 @@ export const exploreSettings: readonly Setting[] = [
   {
     flag: '--max-states',
     argument: 'count',
-    parse: whole(1, most),
+    parse: integerIn(1, most),
     description: 'Stop after about this many states (default: no limit, or 1000000 for a file)',
   },
   {
     flag: '--seed',
     argument: 'number',
-    parse: whole(0, most),
+    parse: integerIn(0, most),
     description: 'Seed for the fingerprint hash, or for random walks',
   },
   {
     flag: '--walks',
     argument: 'count',
-    parse: whole(1, most),
+    parse: integerIn(1, most),
     description: 'Number of walks for --order random (default: 1000)',
   },
   { flag: '--all', description: 'Continue the search after a violation' },

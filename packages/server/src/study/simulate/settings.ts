@@ -1,4 +1,4 @@
-import { positive, whole } from '../../config/options.ts'
+import { integerIn, positiveNumber } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
 
 /** The options of `synod simulate`. */
@@ -24,38 +24,38 @@ export const simulateSettings: readonly Setting[] = [
   {
     flag: '--seeds',
     argument: 'count',
-    parse: whole(1, seedMax),
+    parse: integerIn(1, seedMax),
     description:
       'Number of seeds to run, starting at 1 or at --seed (default: 100, or fewer for a first look; see below)',
   },
   {
     flag: '--seed',
     argument: 'number',
-    parse: whole(1, seedMax),
+    parse: integerIn(1, seedMax),
     description: 'First seed. Without --seeds or --hours, runs only this seed and prints its timeline',
   },
   {
     flag: '--seed-index',
     argument: 'number',
-    parse: whole(0, seedMax),
+    parse: integerIn(0, seedMax),
     description: "This machine's number, from 0, when several machines share a campaign",
   },
   {
     flag: '--seed-count',
     argument: 'count',
-    parse: whole(1, seedMax),
+    parse: integerIn(1, seedMax),
     description: 'Number of seeds per machine, for --seed-index',
   },
   {
     flag: '--hours',
     argument: 'count',
-    parse: positive,
+    parse: positiveNumber,
     description: 'Run seeds until this many hours have been simulated',
   },
   {
     flag: '--jobs',
     argument: 'count',
-    parse: whole(1, 1024),
+    parse: integerIn(1, 1024),
     description: 'Number of threads (default: one per core)',
   },
   { flag: '--scenario', argument: 'file', description: 'JSON file that fixes the nodes, load, faults or settings' },
