@@ -78,7 +78,7 @@ function addLockAndElect(program: Command, done: Done): void {
 Waits for the lock, runs the command, and exits with the command's exit code.
 The command receives the lock's key in ETCD_LOCK_KEY and a fencing token in
 ETCD_LOCK_REV. The token increases with each holder, so the protected resource
-should reject an older commandWithId. If the lock may have been lost, the command gets
+should reject an older one. If the lock may have been lost, the command gets
 SIGTERM. These locks are compatible with those of etcd's clients.
 
 Examples:
