@@ -15,37 +15,44 @@ async function start(): Promise<OneNode> {
   return node
 }
 
-const hindrances: { what: string; hinder: (node: OneNode) => void; says: string }[] = [
+const unavailableMembers: { what: string; makeUnavailable: (node: OneNode) => void; message: string }[] = [
   {
     what: 'a learner',
-    hinder: ({ replica }) =>
-      void (replica.membership = { ...replica.membership, voters: ['f'.repeat(16)], learners: [replica.self] }),
-    says: 'rpc not supported for learner',
+    makeUnavailable: ({ replica }) => {
+      replica.membership = { ...replica.membership, voters: ['f'.repeat(16)], learners: [replica.self] }
+    },
+    message: 'rpc not supported for learner',
   },
   {
     what: 'a member that was removed',
-    hinder: ({ replica }) => void (replica.isRemoved = true),
-    says: 'server stopped (this member was removed from the cluster)',
+    makeUnavailable: ({ replica }) => {
+      replica.isRemoved = true
+    },
+    message: 'server stopped (this member was removed from the cluster)',
   },
 ]
 
-test.each(hindrances)(
+test.each(unavailableMembers)(
   '$what is skipped, and as the only endpoint gives a definite failure',
-  async ({ hinder, says }) => {
-    const [first, second] = [await start(), await start()]
-    hinder(first)
+  async ({ makeUnavailable, message }) => {
+    const first = await start()
+    const second = await start()
+    makeUnavailable(first)
     const both = ['--endpoints', `${first.url},${second.url}`]
+
     expect(await runHere(['put', 'a', '1', ...both])).toMatchObject({ code: 0, stderr: '' })
     expect(await runHere(['get', 'a', ...both])).toMatchObject({ code: 0, stdout: 'a\n1\n' })
     expect(await runHere(['member', 'list', ...both])).toMatchObject({ code: 0, stderr: '' })
+
     const alone = await runHere(['put', 'a', '1', '--endpoints', first.url])
-    expect(alone).toMatchObject({ code: 1, stderr: expect.stringContaining(says) })
+    expect(alone).toMatchObject({ code: 1, stderr: expect.stringContaining(message) })
     expect(alone.stderr).not.toContain('unknown')
   },
 )
 
 test('an empty entry in --endpoints is reported', async () => {
   const { url } = await start()
+
   for (const endpoints of [',', `${url},`])
     expect(await runHere(['status', '--endpoints', endpoints])).toMatchObject({
       code: 2,
@@ -53,12 +60,12 @@ test('an empty entry in --endpoints is reported', async () => {
     })
 })
 
-/** Accepts connections; `speak` may answer them later. */
-async function frozen(speak: (socket: Socket) => void = () => {}): Promise<string> {
+/** Returns the URL of a server that accepts connections, and does nothing with them except call `onConnection`. */
+async function frozenServer(onConnection: (socket: Socket) => void = () => {}): Promise<string> {
   const sockets: Socket[] = []
   const server = createServer((socket) => {
     sockets.push(socket.on('error', () => {}))
-    speak(socket)
+    onConnection(socket)
   })
   onTestFinished(() => {
     for (const socket of sockets) socket.destroy()
@@ -69,8 +76,10 @@ async function frozen(speak: (socket: Socket) => void = () => {}): Promise<strin
 }
 
 test('a frozen member that accepts connections is skipped, and gives a definite failure', async () => {
-  const [dead, node] = [await frozen(), await start()]
+  const dead = await frozenServer()
+  const node = await start()
   const both = ['--endpoints', `${dead},${node.url}`]
+
   for (const command of [
     ['put', 'a', '1'],
     ['get', 'a'],
@@ -80,6 +89,7 @@ test('a frozen member that accepts connections is skipped, and gives a definite 
     ['move-leader', 'm1'],
   ])
     expect(await runHere([...command, ...both]), command.join(' ')).toMatchObject({ code: 0, stderr: '' })
+
   const alone = await runHere(['put', 'a', '1', '--endpoints', dead, '--command-timeout', '300ms'])
   expect(alone).toMatchObject({
     code: 1,
@@ -90,23 +100,27 @@ test('a frozen member that accepts connections is skipped, and gives a definite 
 
 test('a slow member is still used if no other one is ready sooner', async () => {
   const node = await start()
-  const slow = await frozen((socket) => {
+  const slow = await frozenServer((socket) => {
     setTimeout(() => socket.pipe(connect(node.port, '127.0.0.1')).pipe(socket), 1500)
   })
-  const put = await runHere(['put', 'a', '1', '--endpoints', `${slow},${await frozen()}`])
+
+  const endpoints = `${slow},${await frozenServer()}`
+
+  const put = await runHere(['put', 'a', '1', '--endpoints', endpoints])
+
   expect(put).toMatchObject({ code: 0, stderr: '' })
   expect(node.etcd.member.store.revision).toBe(2)
 })
 
-/** A server with TLS and without any call, since no test gets as far as a call. */
+/** Starts a TLS server with a certificate from an unknown CA. It has no routes, since no test gets as far as a call. */
 async function startSecure(): Promise<string> {
   const authority = new TestAuthority()
-  const own = authority.issue({ purposes: ['server'] })
+  const issued = authority.issue({ purposes: ['server'] })
   const server = serve({
     routes: new Map(),
     log: silent,
     tls: {
-      options: () => ({ cert: own.certificate, key: own.key }),
+      options: () => ({ cert: issued.certificate, key: issued.key }),
       onRenewed: () => () => undefined,
       requiresCertificate: false,
       refuses: () => undefined,
@@ -118,6 +132,7 @@ async function startSecure(): Promise<string> {
 
 test.each(['doctor', 'status'])("%s says that it has rejected the member's certificate", async (command) => {
   const { code, stdout } = await runHere([command, '--endpoints', `https://${await startSecure()}`])
+
   expect(code).toBe(1)
   expect(stdout).toContain('this command does not trust it: its certificate was issued by an untrusted CA')
   expect(stdout).not.toContain('refuse')
@@ -126,21 +141,24 @@ test.each(['doctor', 'status'])("%s says that it has rejected the member's certi
 test('mixing plaintext and TLS gives an explanation and a definite failure', async () => {
   const secure = await startSecure()
   const node = await start()
-  const wrongs = [
-    { flags: ['--endpoints', secure], says: 'This port requires TLS: use https://, and pass its CA with --cacert' },
+  const mismatches = [
+    { flags: ['--endpoints', secure], message: 'This port requires TLS: use https://, and pass its CA with --cacert' },
     {
       flags: ['--endpoints', node.url.replace('http:', 'https:'), '--insecure-skip-tls-verify'],
-      says: 'the other side speaks plaintext where TLS is expected: check whether the URL should be http:// or https://',
+      message:
+        'the other side speaks plaintext where TLS is expected: check whether the URL should be http:// or https://',
     },
   ]
-  for (const { flags, says } of wrongs) {
+
+  for (const { flags, message } of mismatches) {
     for (const command of [['put', 'a', '1'], ['get', 'a'], ['status']]) {
       const { code, stdout, stderr } = await runHere([...command, ...flags])
       expect(code).toBe(1)
-      expect(stdout + stderr).toContain(says)
+      expect(stdout + stderr).toContain(message)
       expect(stderr).not.toContain('unknown')
     }
   }
+
   // Another member may be asked instead.
   expect(await runHere(['put', 'a', '1', '--endpoints', `${secure},${node.url}`])).toMatchObject({ code: 0 })
 })

@@ -10,12 +10,13 @@ import { canUse } from '../../../../scripts/programs.ts'
 /** For each shell, a program that prints the completions for its arguments, one per line. */
 const programs = {
   bash: `source "$1"; shift; COMP_WORDS=("$@"); COMP_CWORD=$(($#-1)); _synod; printf '%s\\n' "\${COMPREPLY[@]}"`,
-  // Its own functions need a terminal.
+  // The real completion functions of zsh need a terminal, so they are replaced with stubs.
   zsh: `compdef() { }; _files() { }; _describe() { print -rl -- "\${(@)\${(@P)2}%%:*}" | grep -e "^\${words[CURRENT]}" }
     source "$1"; shift; words=("$@"); CURRENT=$#; _synod`,
   fish: `source $argv[1]; complete -C (string join ' ' -- $argv[2..-1]) | string split -f1 \\t`,
 } as const
 
+/** Keep each shell from reading its startup files. */
 const flags = { bash: ['--norc'], zsh: ['-f'], fish: ['--no-config'] } as const
 
 describe.each(['bash', 'zsh', 'fish'] as const)('%s', (shell) => {
@@ -30,6 +31,7 @@ describe.each(['bash', 'zsh', 'fish'] as const)('%s', (shell) => {
       expect(stderr).toBe('')
       return stdout.split('\n').filter((line) => line !== '')
     }
+
     expect(complete('le')).toContain('lease')
     expect(complete('lease', '').toSorted()).toEqual(['grant', 'keep-alive', 'list', 'revoke', 'timetolive'])
     expect(complete('member', 'add', '--le')).toContain('--learner')

@@ -12,6 +12,7 @@ function words(command: string): string[] {
   return command.split(' ').filter((word) => word !== '')
 }
 
+/** The commands that have subcommands. The empty one is `synod` itself. */
 const groups = [
   '',
   'auth',
@@ -35,6 +36,7 @@ async function allCommands(): Promise<string[]> {
   const found: string[] = []
   for (const group of groups) {
     const { stdout } = await runHere([...words(group), '--help'])
+    // The list of commands is between the options and the examples.
     const list = stdout.replace(/^Examples?:[^]*/m, '').replace(/^[^]*?^Options:/m, '')
     for (const [, name = ''] of list.matchAll(/^ {2}([a-z][a-z-]*)/gm)) found.push(`${group} ${name}`.trim())
   }
@@ -45,6 +47,7 @@ async function allCommands(): Promise<string[]> {
 describe('help', () => {
   test('the first page names every command, examples and exit codes', async () => {
     const { code, stdout } = await run(['--help'])
+
     expect(code).toBe(0)
     for (const word of [
       'start',
@@ -69,6 +72,7 @@ describe('help', () => {
   test('a reader may close the pipe early', async () => {
     const program = synod(['--help'])
     program.child.stdout?.destroy()
+
     expect(await program.ended()).toMatchObject({ code: 0, stderr: '' })
   })
 
@@ -87,101 +91,113 @@ describe('help', () => {
 })
 
 describe('usage errors are explained, and nothing is executed', () => {
-  const wrong: { name: string; args: string[]; env?: Record<string, string>; says: RegExp }[] = [
-    { name: 'an unknown flag', args: ['start', '--nmae', 'a'], says: /unknown option '--nmae'[\s\S]*--name/ },
-    { name: 'an unknown command', args: ['strat'], says: /unknown command 'strat'[\s\S]*start/ },
-    { name: 'a missing argument', args: ['get'], says: /missing required argument 'key'/ },
-    { name: 'a number that is none', args: ['get', 'a', '--limit', 'ten'], says: /--limit.*an integer/ },
+  const usageErrors: { name: string; args: string[]; env?: Record<string, string>; message: RegExp }[] = [
+    { name: 'an unknown flag', args: ['start', '--nmae', 'a'], message: /unknown option '--nmae'[\s\S]*--name/ },
+    { name: 'an unknown command', args: ['strat'], message: /unknown command 'strat'[\s\S]*start/ },
+    { name: 'a missing argument', args: ['get'], message: /missing required argument 'key'/ },
+    { name: 'a number that is not numeric', args: ['get', 'a', '--limit', 'ten'], message: /--limit.*an integer/ },
     {
       name: 'an unknown variable',
       args: ['get', 'a'],
       env: { SYNOD_ENDPOINT: 'x:1' },
-      says: /SYNOD_ENDPOINT is unknown: did you mean SYNOD_ENDPOINTS/,
+      message: /SYNOD_ENDPOINT is unknown: did you mean SYNOD_ENDPOINTS/,
     },
     {
-      name: 'an unknown variable that resembles none, though all begin alike',
+      name: 'an unknown variable that resembles no known one',
       args: ['get', 'a'],
       env: { SYNOD_XYZZY: 'x' },
-      says: /SYNOD_XYZZY is unknown: see/,
+      message: /SYNOD_XYZZY is unknown: see/,
     },
     {
       name: 'a variable that would select data',
       args: ['get', 'a'],
       env: { SYNOD_PREFIX: 'true' },
-      says: /SYNOD_PREFIX is unknown/,
+      message: /SYNOD_PREFIX is unknown/,
     },
     {
       name: 'a variable that would make all members of a cluster the same',
       args: ['cluster', 'dev', '--data-dir', '/dev/null'],
       env: { SYNOD_LISTEN_PEER_URLS: 'http://127.0.0.1:1' },
-      says: /SYNOD_LISTEN_PEER_URLS is set, but cluster dev gives each member its own --listen-peer-urls/,
+      message: /SYNOD_LISTEN_PEER_URLS is set, but cluster dev gives each member its own --listen-peer-urls/,
     },
     {
       name: 'a member without an address',
       args: ['member', 'add', 'm4'],
-      says: /required option '--peer-urls <urls>'/,
+      message: /required option '--peer-urls <urls>'/,
     },
     {
-      name: 'an address of a member that is none',
+      name: 'an invalid peer URL',
       args: ['member', 'add', 'm4', '--peer-urls', 'nowhere'],
-      says: /--peer-urls: nowhere: expected http:/,
+      message: /--peer-urls: nowhere: expected http:/,
     },
-    { name: 'an empty directory', args: ['start', '--data-dir', ''], says: /--data-dir is empty/ },
-    { name: 'an empty directory of a cluster', args: ['cluster', 'dev', '--data-dir='], says: /--data-dir is empty/ },
+    { name: 'an empty directory', args: ['start', '--data-dir', ''], message: /--data-dir is empty/ },
+    {
+      name: 'an empty directory of a cluster',
+      args: ['cluster', 'dev', '--data-dir='],
+      message: /--data-dir is empty/,
+    },
     {
       name: 'a key that reads like a flag',
       args: ['get', '-key'],
-      says: /A key that begins with - goes after --, as in: synod get -- -key/,
+      message: /A key that begins with - goes after --, as in: synod get -- -key/,
     },
     {
-      name: 'a yes that is neither yes nor no',
+      name: 'a boolean variable with an invalid value',
       args: ['start'],
       env: { SYNOD_INSECURE_PEERS: 'maybe' },
-      says: /SYNOD_INSECURE_PEERS is "maybe"/,
+      message: /SYNOD_INSECURE_PEERS is "maybe"/,
     },
     {
-      name: 'an open address',
+      name: 'a client address that other machines can reach',
       args: ['start', '--listen-client-urls', '0.0.0.0:1'],
-      says: /--listen-client-urls: 0.0.0.0:1 can be reached/,
+      message: /--listen-client-urls: 0.0.0.0:1 can be reached/,
     },
     {
-      name: 'an open peer address',
+      name: 'a plaintext peer address that other machines can reach',
       args: ['start', '--initial-advertise-peer-urls', 'http://10.1.1.1:1'],
-      says: /add --insecure-peers/,
+      message: /add --insecure-peers/,
     },
   ]
-  for (const { name, args, env, says } of wrong) {
+  for (const { name, args, env, message } of usageErrors) {
     test(name, async () => {
       const { code, stderr } = await runHere(args, env)
-      expect(stderr).toMatch(says)
+      expect(stderr).toMatch(message)
       expect(code).toBe(2)
     })
   }
 
-  test('a false environment variable is honored, and an invalid transaction is rejected', async () => {
+  test('a boolean variable that is set to false does not enable its flag', async () => {
     const args = ['start', '--initial-advertise-peer-urls', 'http://10.1.1.1:1']
-    const [no, nonsense] = await Promise.all([
-      run(args, { env: { SYNOD_INSECURE_PEERS: 'false' } }),
-      run(['txn'], { stdin: 'nonsense\n' }),
-    ])
-    expect(no.stderr).toContain('add --insecure-peers')
-    expect(nonsense.stderr).toContain('line 1: nonsense: expected a comparison')
-    expect([no.code, nonsense.code]).toEqual([2, 2])
+
+    const { code, stderr } = await run(args, { env: { SYNOD_INSECURE_PEERS: 'false' } })
+
+    expect(stderr).toContain('add --insecure-peers')
+    expect(code).toBe(2)
+  })
+
+  test('an invalid transaction is rejected', async () => {
+    const { code, stderr } = await run(['txn'], { stdin: 'nonsense\n' })
+
+    expect(stderr).toContain('line 1: nonsense: expected a comparison')
+    expect(code).toBe(2)
   })
 
   test('environment variables apply, and flags override them', async () => {
     const env = { SYNOD_ENDPOINTS: '127.0.0.1:1', SYNOD_COMMAND_TIMEOUT: '200ms' }
-    const [one, other] = await Promise.all([
+
+    const [fromVariable, fromFlag] = await Promise.all([
       run(['get', 'a'], { env }),
       run(['get', 'a', '--endpoints', '127.0.0.1:2'], { env }),
     ])
-    expect(one.stderr).toContain('http://127.0.0.1:1:')
-    expect(other.stderr).toContain('http://127.0.0.1:2:')
+
+    expect(fromVariable.stderr).toContain('http://127.0.0.1:1:')
+    expect(fromFlag.stderr).toContain('http://127.0.0.1:2:')
   })
 
   test('if no server listens, a write fails definitely', async () => {
     const port = await freePorts(1)
     const endpoints = `127.0.0.1:${port}`
+
     for (const args of [
       ['put', 'a', '1'],
       ['get', 'a'],
@@ -228,6 +244,7 @@ describe('one member', () => {
   test('clients get the advertised address, and never the listening one', async () => {
     using folder = temporaryFolder()
     const { url } = await startOne(folder.path, '--advertise-client-urls', 'http://kv.example:2379')
+
     let members = ''
     while (!members.includes('http://kv.example:2379')) {
       members = (await runHere(['member', 'list', '--endpoints', url])).stdout
@@ -236,7 +253,7 @@ describe('one member', () => {
   })
 
   test.skipIf(!existsSync('/dev/full'))(
-    'output that cannot be written is told, and no write is said to have failed',
+    'a failure to print is reported, and is not mistaken for a failed write',
     async () => {
       using folder = temporaryFolder()
       const { url } = await startOne(folder.path)
@@ -244,7 +261,9 @@ describe('one member', () => {
         const command = [process.execPath, main, ...args]
         return new Running('sh', ['-c', '"$@" > /dev/full', 'sh', ...command]).ended()
       }
+
       const [help, put] = await Promise.all([toFullDisk('--help'), toFullDisk('put', 'a', '1', '--endpoints', url)])
+
       const stderr = expect.stringMatching(/^synod: standard output cannot be written: ENOSPC[^\n]*\n$/) as string
       expect(help).toMatchObject({ code: 1, stderr })
       expect(put).toMatchObject({ code: 3, stderr })
@@ -260,22 +279,26 @@ describe('one member', () => {
     const server = synod(['start', ...flags, '--listen-client-urls', `http://127.0.0.1:${port + 2}`])
     onTestFinished(() => server.kill())
     await server.said(/serves clients on/)
+
     const { code, stdout, stderr } = await runHere(['status', '--cluster', '--endpoints', `127.0.0.1:${port + 2}`])
+
     expect(stdout + stderr).toMatch(/ does not respond: it has not published a client URL$/m)
     expect(code).toBe(1)
   })
 
   test('its directory and files are private, and an accessible directory causes a warning', async () => {
     using folder = temporaryFolder()
-    const own = await startOne(`${folder.path}/own`)
-    own.server.signal('SIGTERM')
-    await own.server.ended()
-    const modes = readdirSync(`${folder.path}/own`, { recursive: true, withFileTypes: true }).map((entry) => {
-      return statSync(`${entry.parentPath}/${entry.name}`).mode & 0o077
-    })
+    const created = await startOne(`${folder.path}/own`)
+    created.server.signal('SIGTERM')
+    await created.server.ended()
+
+    const entries = readdirSync(`${folder.path}/own`, { recursive: true, withFileTypes: true })
+    const groupAndOtherBits = 0o077
+    const modes = entries.map((entry) => statSync(`${entry.parentPath}/${entry.name}`).mode & groupAndOtherBits)
     expect(modes.length).toBeGreaterThan(3)
     expect(modes.filter((mode) => mode !== 0)).toEqual([])
-    expect(own.server.stderr).not.toContain('is accessible to other users')
+    expect(created.server.stderr).not.toContain('is accessible to other users')
+
     mkdirSync(`${folder.path}/open`)
     chmodSync(`${folder.path}/open`, 0o755)
     const open = await startOne(`${folder.path}/open`)
@@ -283,6 +306,7 @@ describe('one member', () => {
   })
 
   test('a signal stops it at any time, including during startup', async () => {
+    // The log lines after which the signal is sent.
     const moments = [/./, /formatted/, /serves clients on/]
     await Promise.all(
       moments.map(async (moment) => {
@@ -300,11 +324,13 @@ describe('one member', () => {
   test('data written by the commands survives a restart', async () => {
     using folder = temporaryFolder()
     const { server, url } = await startOne(folder.path)
+    // Runs a command, and returns its exit code and output.
     const client = async (args: string[], stdin?: string): Promise<[number | null, string]> => {
       const asked = [...args, '--endpoints', url]
       const { code, stdout, stderr } = await (stdin === undefined ? runHere(asked) : run(asked, { stdin }))
       return [code, stdout + stderr]
     }
+
     expect(await client(['put', 'greeting', 'hello'])).toEqual([0, 'OK\n'])
     expect(await client(['put', 'piped'], 'a b')).toEqual([0, 'OK\n'])
     expect(await client(['get', 'greeting'])).toEqual([0, 'greeting\nhello\n'])
@@ -312,22 +338,26 @@ describe('one member', () => {
     expect(await client(['get', 'nothing'])).toEqual([4, ''])
     const future = 'synod: etcdserver: mvcc: required revision is a future revision\n'
     expect(await client(['get', 'greeting', '--rev', '99'])).toEqual([1, future])
+
     const json = await client(['get', 'greeting', '--json', '--serializable'])
     expect(JSON.parse(json[1])).toMatchObject({
       revision: 3,
       kvs: [{ key: 'greeting', value: 'hello', modRevision: 2 }],
     })
+
     const txn = await client(
       ['txn', '--json'],
       '{"compare":[{"target":"value","key":"greeting","operand":"hello"}],"success":[{"get":{"key":"greeting"}}]}',
     )
     expect(JSON.parse(txn[1])).toMatchObject({ succeeded: true, responses: [{ get: { count: 1 } }] })
+
     const status = await client(['status', '--cluster', '--json'])
     expect(JSON.parse(status[1])).toMatchObject({
       endpoints: [{ endpoint: url, leads: true, name: 'default', engine: 'raft' }],
     })
     expect((await client(['member', 'list']))[1]).toContain(url)
 
+    // The data is still there after a restart.
     server.signal('SIGTERM')
     expect((await server.ended()).code).toBe(0)
     const again = await startOne(folder.path)
@@ -342,16 +372,19 @@ describe('one member', () => {
     using folder = temporaryFolder()
     const { server, url } = await startOne(`${folder.path}/a`)
     const peers = ['--initial-advertise-peer-urls', 'http://127.0.0.1:0']
+
     const [sameDirectory, samePort] = await Promise.all([
       run(['start', '--data-dir', `${folder.path}/a`, '--listen-client-urls', 'http://127.0.0.1:0', ...peers]),
       run(['start', '--data-dir', `${folder.path}/b`, '--listen-client-urls', url, ...peers]),
     ])
+
     expect(sameDirectory.stderr).toMatch(new RegExp(`--data-dir: .*${server.child.pid}`))
     expect(samePort.stderr).toContain(`--listen-client-urls: port ${url.split(':')[2]} on 127.0.0.1 is in use`)
     expect([sameDirectory.code, samePort.code]).toEqual([1, 1])
     server.signal('SIGTERM')
     await server.ended()
 
+    // Existing data takes precedence over the settings for a new cluster.
     const again = await startOne(`${folder.path}/a`, '--initial-cluster-token', 'another')
     expect(again.server.stderr).toMatch(/has data, so this is still member [0-9a-f]{16} of cluster [0-9a-f]{16}\./)
   })
@@ -371,18 +404,20 @@ describe('cluster dev', () => {
     const endpoints = [0, 2, 4].map((i) => `127.0.0.1:${port + i}`).join(',')
     const cluster = await startCluster(folder.path, port)
     expect((await runHere(['put', 'a', '1', '--endpoints', endpoints])).stdout).toBe('OK\n')
+
     const [, pid] = await cluster.said(/pid (\d+) *\n/)
     process.kill(Number(pid), 'SIGKILL')
     await cluster.said(/was killed by SIGKILL: the others continue/)
     expect((await runHere(['put', 'b', '2', '--endpoints', endpoints])).code).toBe(0)
+
     cluster.signal('SIGINT')
     expect((await cluster.ended()).code).toBe(0)
 
     const again = await startCluster(folder.path, port)
     expect((await runHere(['get', '', '--prefix', '--keys-only', '--endpoints', endpoints])).stdout).toBe('a\nb\n')
-    // A member that ignored signals would be waited for.
-    const [, deaf] = await again.said(/pid (\d+)/)
-    process.kill(Number(deaf), 'SIGSTOP')
+    // Freeze a member, so that the graceful stop has to wait for it.
+    const [, frozenPid] = await again.said(/pid (\d+)/)
+    process.kill(Number(frozenPid), 'SIGSTOP')
     again.signal('SIGINT')
     await again.said(/stopping/)
     // npm forwards the signal that the terminal has already sent, which must not count as a second one.
@@ -398,16 +433,10 @@ describe('cluster dev', () => {
     using folder = temporaryFolder()
     const port = await freePorts(4)
     const { server } = await startOne(`${folder.path}/other`, '--listen-client-urls', `http://127.0.0.1:${port + 2}`)
-    const { code, stdout } = await run([
-      'cluster',
-      'dev',
-      '--nodes',
-      '2',
-      '--base-port',
-      String(port),
-      '--data-dir',
-      `${folder.path}/cluster`,
-    ])
+
+    const flags = ['--nodes', '2', '--base-port', String(port), '--data-dir', `${folder.path}/cluster`]
+    const { code, stdout } = await run(['cluster', 'dev', ...flags])
+
     expect(code).toBe(1)
     expect(stdout).toMatch(new RegExp(`m2 .*port ${port + 2} .*in use`))
     server.signal('SIGTERM')

@@ -13,18 +13,20 @@ function journalOf(digest: string, votes: Readonly<Record<string, string>>): Jou
   return { directory: '', cluster: '', groups: new Map(), records }
 }
 
-function judge(names: string, ...journals: readonly Journal[]): Verdict {
+/** Audits the journals with the given keys. Each letter of `keyNames` is one key. */
+function auditWithKeys(keyNames: string, ...journals: readonly Journal[]): Verdict {
   return verdictOn(journals, '', {
-    names: names.split(''),
+    names: keyNames.split(''),
     verify: (name, _, signature) => Buffer.from(signature).toString() === name,
   })
 }
 
-const x = journalOf('x', { 1: 'a', 2: 'b', 3: 'c' })
-const y = journalOf('y', { 1: 'a', 2: 'b', 4: 'd' })
+// Two conflicting decisions for one sequence number. The members with the keys a and b have signed both.
+const decidedX = journalOf('x', { 1: 'a', 2: 'b', 3: 'c' })
+const decidedY = journalOf('y', { 1: 'a', 2: 'b', 4: 'd' })
 
 test('faulty members are named by their keys', () => {
-  expect(judge('abcd', x, y)).toMatchObject({
+  expect(auditWithKeys('abcd', decidedX, decidedY)).toMatchObject({
     liars: [
       { name: 'a', signer: '1' },
       { name: 'b', signer: '2' },
@@ -34,12 +36,19 @@ test('faulty members are named by their keys', () => {
 })
 
 test("a faulty member that puts its ID on an honest member's vote neither escapes nor frames that member", () => {
-  const { liars } = judge('abcd', journalOf('z', { 1: 'c', 3: 'a' }), x, y)
+  const withSwappedIds = journalOf('z', { 1: 'c', 3: 'a' })
+
+  const { liars } = auditWithKeys('abcd', withSwappedIds, decidedX, decidedY)
+
   expect(liars.map(({ name }) => name)).toEqual(['a', 'b'])
 })
 
 test('members without a key are reported, even if no votes conflict', () => {
-  expect(judge('abcd', x)).toEqual({ liars: [], withKey: ['1', '2', '3'], withoutKey: [] })
-  expect(judge('ab', x)).toEqual({ liars: [], withKey: ['1', '2'], withoutKey: ['3'] })
-  expect(judge('efgh', x, y)).toEqual({ liars: [], withKey: [], withoutKey: ['1', '2', '3', '4'] })
+  expect(auditWithKeys('abcd', decidedX)).toEqual({ liars: [], withKey: ['1', '2', '3'], withoutKey: [] })
+  expect(auditWithKeys('ab', decidedX)).toEqual({ liars: [], withKey: ['1', '2'], withoutKey: ['3'] })
+  expect(auditWithKeys('efgh', decidedX, decidedY)).toEqual({
+    liars: [],
+    withKey: [],
+    withoutKey: ['1', '2', '3', '4'],
+  })
 })

@@ -10,11 +10,14 @@ import { scenarios } from '../../../test/conformance/transcript.ts'
 test('users, roles and authentication are managed, and used, as with etcdctl', async () => {
   const node = await new OneNode({ bcryptCost: 4 }).start()
   onTestFinished(() => node.stop())
+
   const [scenario] = scenarios('cli')
   const lines = (scenario?.lines ?? []).filter(({ args = [] }) => /^(user|role|auth|--user=.*)$/.test(args[0] ?? ''))
-  const managing = lines.filter(({ args = [] }) => !args.includes('health') && !args.includes('status'))
-  expect(managing.length).toBeGreaterThan(20)
-  for (const { args = [], code, stdout = '' } of managing) {
+  const managementLines = lines.filter(({ args = [] }) => !args.includes('health') && !args.includes('status'))
+  expect(managementLines.length).toBeGreaterThan(20)
+
+  for (const { args = [], code, stdout = '' } of managementLines) {
+    // etcdctl takes flags before the command, and synod after it.
     const flags = args.filter((arg) => arg.startsWith('--'))
     const words = args.filter((arg) => !arg.startsWith('--'))
     const ended = await runHere([...words, ...flags, '--endpoints', node.url])
@@ -28,7 +31,9 @@ test('user add --no-password asks for no password, also beside the login option 
   const synod = async (words: string) => runHere([...words.split(' '), '--endpoints', node.url])
   for (const words of ['user add app --no-password', 'user add root:pw', 'user grant-role root root', 'auth enable'])
     expect(await synod(words)).toMatchObject({ code: 0 })
+
   expect(await synod('user add web:')).toMatchObject({ code: 2, stderr: expect.stringContaining('password is empty') })
+
   const added = await synod('user add web --user root --password pw --no-password')
   expect(added).toMatchObject({ code: 0, stdout: 'User web created\n' })
   expect((await synod('get k --user web:any')).stderr).toMatch(/authentication failed|no password/)
@@ -46,17 +51,20 @@ test('without a user, status reports the missing login instead of an unresponsiv
   const endpoints = ['--endpoints', node.url]
   for (const words of ['user add root:pw', 'user grant-role root root', 'auth enable'])
     expect(await runHere([...words.split(' '), ...endpoints])).toMatchObject({ code: 0 })
+
   const hint = /authentication is enabled: .*--user/
   expect(await runHere(['get', 'k', ...endpoints])).toMatchObject({ code: 1, stderr: expect.stringMatching(hint) })
+
   const { stdout } = await runHere(['status', ...endpoints])
   expect(stdout).toMatch(hint)
   expect(stdout).not.toMatch(/silent|does not respond/)
+
   const doctor = await runHere(['doctor', ...endpoints])
   expect(doctor).toMatchObject({ code: 1, stdout: expect.stringContaining('give --user NAME:PASSWORD') })
 })
 
 /** Runs a command in a terminal (util-linux's `script`), types each answer after its prompt, and returns the screen. */
-async function inTerminal(args: readonly string[], ...answers: string[]): Promise<{ code: unknown; shown: string }> {
+async function inTerminal(args: readonly string[], ...inputs: string[]): Promise<{ code: unknown; shown: string }> {
   const words = [process.execPath, main, ...args].map((word) => `'${word}'`).join(' ')
   const child = spawn('script', ['-qfec', words, '/dev/null'], { stdio: ['pipe', 'pipe', 'inherit'] })
   const ended = new Promise((resolve) => {
@@ -65,7 +73,7 @@ async function inTerminal(args: readonly string[], ...answers: string[]): Promis
   let shown = ''
   for await (const piece of child.stdout) {
     shown += String(piece)
-    if (shown.endsWith(': ')) child.stdin.write(answers.shift() ?? '')
+    if (shown.endsWith(': ')) child.stdin.write(inputs.shift() ?? '')
   }
   return { code: await ended, shown: shown.replaceAll('\r\n', '\n') }
 }
@@ -74,14 +82,19 @@ test.runIf(process.platform === 'linux')('a terminal does not show the passwords
   const node = await new OneNode({ bcryptCost: 4 }).start()
   onTestFinished(() => node.stop())
   const add = ['user', 'add', 'root', '--endpoints', node.url]
-  const asked = 'New password for root: \nRepeat the password: \n'
-  const differ = { code: 2, shown: `${asked}synod: the two passwords differ: nothing was changed\n` }
+  const prompts = 'New password for root: \nRepeat the password: \n'
+  const ctrlC = '\u0003'
+  const backspace = '\u007F'
+
+  const differ = { code: 2, shown: `${prompts}synod: the two passwords differ: nothing was changed\n` }
   expect(await inTerminal(add, 'hidden\r', 'other\r')).toEqual(differ)
-  expect(await inTerminal(add, '\u0003')).toEqual({ code: 130, shown: 'New password for root: \n' })
-  expect(await inTerminal(add, 'hiddem\u007Fn\r', 'hidden\r')).toEqual({
+  expect(await inTerminal(add, ctrlC)).toEqual({ code: 130, shown: 'New password for root: \n' })
+  expect(await inTerminal(add, `hiddem${backspace}n\r`, 'hidden\r')).toEqual({
     code: 0,
-    shown: `${asked}User root created\n`,
+    shown: `${prompts}User root created\n`,
   })
+
+  // The login prompt hides the password too.
   for (const words of ['user grant-role root root', 'auth enable'])
     expect(await runHere([...words.split(' '), '--endpoints', node.url])).toMatchObject({ code: 0 })
   expect(await inTerminal(['user', 'list', '--user', 'root', '--endpoints', node.url], 'hidden\r')).toEqual({

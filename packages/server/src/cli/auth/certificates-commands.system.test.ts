@@ -19,6 +19,7 @@ interface Folder {
   readonly mode: (file: string) => string
 }
 
+/** A temporary certificate directory, with functions that run `certificates create` in it and inspect its files. */
 function folder(): Folder {
   const temporary = temporaryFolder()
   onTestFinished(() => temporary[Symbol.dispose]())
@@ -36,32 +37,36 @@ const members = ['--members', 'a=10.0.0.1,b=b.example,b=fd00::2']
 describe('certificates create', () => {
   test('creates a CA, and the files for each member with its name', async () => {
     const { create, read } = folder()
+
     const { code, stdout } = await create(...members)
+
     expect(code).toBe(0)
     const authority = read('ca.crt')
     expect(authority.ca).toBe(true)
+
     const peer = read('members/b/peer.crt')
     expect(memberNamesIn(peer)).toEqual(['b'])
-    expect(['b.example', 'fd00::2', '10.0.0.1', 'b'].map((host) => namesHost(peer, host))).toEqual([
-      true,
-      true,
-      false,
-      false,
-    ])
+    expect(namesHost(peer, 'b.example')).toBe(true)
+    expect(namesHost(peer, 'fd00::2')).toBe(true)
+    expect(namesHost(peer, '10.0.0.1')).toBe(false)
+    expect(namesHost(peer, 'b')).toBe(false)
+
     const server = read('members/a/server.crt')
     expect(memberNamesIn(server)).toEqual([])
     expect(['10.0.0.1', 'localhost', '127.0.0.1', '::1'].every((host) => namesHost(server, host))).toBe(true)
+
     const client = read('clients/client/client.crt')
-    for (const one of [peer, server, client]) {
-      expect(one.checkIssued(authority) && one.verify(authority.publicKey)).toBe(true)
-      expect(one.publicKey.asymmetricKeyDetails).toMatchObject({ namedCurve: 'prime256v1' })
+    for (const certificate of [peer, server, client]) {
+      expect(certificate.checkIssued(authority) && certificate.verify(authority.publicKey)).toBe(true)
+      expect(certificate.publicKey.asymmetricKeyDetails).toMatchObject({ namedCurve: 'prime256v1' })
     }
-    const oid = '1.3.6.1.5.5.7.3.'
-    expect([peer.keyUsage, server.keyUsage, client.keyUsage]).toEqual([
-      [`${oid}1`, `${oid}2`],
-      [`${oid}1`],
-      [`${oid}2`],
-    ])
+
+    const serverAuth = '1.3.6.1.5.5.7.3.1'
+    const clientAuth = '1.3.6.1.5.5.7.3.2'
+    expect(peer.keyUsage).toEqual([serverAuth, clientAuth])
+    expect(server.keyUsage).toEqual([serverAuth])
+    expect(client.keyUsage).toEqual([clientAuth])
+
     // It also prints how to start each member.
     expect(stdout).toContain('--initial-cluster a=https://10.0.0.1:2380,b=https://b.example:2380')
     expect(stdout).toMatch(/--name b[^]*--peer-cert-file [^ ]*members\/b\/peer.crt/)
@@ -70,11 +75,13 @@ describe('certificates create', () => {
   test('makes keys and directories accessible only to their owner', async () => {
     const { create, mode, path } = folder()
     await create(...members)
+
     expect(['', 'members', 'members/a', 'clients/client'].map(mode)).toEqual(['700', '700', '700', '700'])
     expect(['ca.key', 'members/a/peer.key', 'members/a/server.key', 'clients/client/client.key'].map(mode)).toEqual(
       Array.from({ length: 4 }, () => '600'),
     )
     expect(['ca.crt', 'members/a/ca.crt', 'members/a/peer.crt'].map(mode)).toEqual(['644', '644', '644'])
+
     chmodSync(path, 0o755)
     expect((await create('--client', 'app')).stdout).toContain('chmod 700')
   })
@@ -82,34 +89,41 @@ describe('certificates create', () => {
   test('adds a member and a client with the same CA, and overwrites nothing', async () => {
     const { create, read } = folder()
     await create(...members)
-    const before = read('ca.crt').fingerprint256
-    const one = read('members/a/peer.crt').fingerprint256
+    const caFingerprint = read('ca.crt').fingerprint256
+    const peerFingerprint = read('members/a/peer.crt').fingerprint256
+
+    // One existing member makes the whole command fail.
     const again = await create('--members', 'a=10.0.0.1,c=10.0.0.3')
     expect(again).toMatchObject({
       code: 1,
       stderr: expect.stringMatching(/members\/a: certificates already exist/) as string,
     })
     expect(() => read('members/c/peer.crt')).toThrow('ENOENT')
+
     const added = await create('--members', 'c=10.0.0.3', '--client', 'app')
     expect(added.stdout).toMatch(/synod member add c --peer-urls https:\/\/10.0.0.3:2380/)
-    expect(read('ca.crt').fingerprint256).toBe(before)
-    expect(read('members/a/peer.crt').fingerprint256).toBe(one)
+    expect(read('ca.crt').fingerprint256).toBe(caFingerprint)
+    expect(read('members/a/peer.crt').fingerprint256).toBe(peerFingerprint)
     expect(read('members/c/peer.crt').checkIssued(read('ca.crt'))).toBe(true)
     expect(read('clients/app/client.crt').subject).toContain('CN=app')
+
     expect((await create()).stderr).toContain('already has a CA')
   })
 
   test('renews all certificates or the named ones, and keeps their hosts and names', async () => {
     const { create, read } = folder()
     await create(...members, '--days', '10')
-    const before = ['members/a/peer.crt', 'members/b/server.crt', 'clients/client/client.crt'].map((file) => read(file))
+    const files = ['members/a/peer.crt', 'members/b/server.crt', 'clients/client/client.crt']
+    const before = files.map((file) => read(file))
+
     expect((await create('--renew')).code).toBe(0)
-    const after = ['members/a/peer.crt', 'members/b/server.crt', 'clients/client/client.crt'].map((file) => read(file))
-    for (const [i, one] of after.entries()) {
-      expect(one.serialNumber).not.toBe(before[i]?.serialNumber)
-      expect(new Set(one.subjectAltName?.split(', '))).toEqual(new Set(before[i]?.subjectAltName?.split(', ')))
-      expect(Date.parse(one.validTo) - Date.now()).toBeGreaterThan(360 * 86_400_000)
+    const after = files.map((file) => read(file))
+    for (const [i, renewed] of after.entries()) {
+      expect(renewed.serialNumber).not.toBe(before[i]?.serialNumber)
+      expect(new Set(renewed.subjectAltName?.split(', '))).toEqual(new Set(before[i]?.subjectAltName?.split(', ')))
+      expect(Date.parse(renewed.validTo) - Date.now()).toBeGreaterThan(360 * 86_400_000)
     }
+
     await create('--renew', '--members', 'a=10.9.9.9')
     expect(namesHost(read('members/a/peer.crt'), '10.9.9.9')).toBe(true)
     expect(read('members/b/server.crt').serialNumber).toBe(after[1]?.serialNumber)
@@ -117,12 +131,14 @@ describe('certificates create', () => {
 
   test("shortens certificates to the CA's validity, and says so", async () => {
     const { create, read } = folder()
+
     const { stdout } = await create(...members, '--authority-days', '30')
+
     expect(stdout).toContain('when the CA expires')
     expect(read('members/a/peer.crt').validTo).toBe(read('ca.crt').validTo)
   })
 
-  const wrong: [string, string[], RegExp][] = [
+  const invalidArguments: [string, string[], RegExp][] = [
     ['no member', [], /--members is missing/],
     ['a host that is a URL', ['--members', 'a=https://10.0.0.1:2380'], /without scheme and port/],
     ['a host that is no address', ['--members', 'a=10.0.0.256'], /expected a host name or IP address/],
@@ -130,17 +146,19 @@ describe('certificates create', () => {
     ['a name that is a path', ['--members', '../a=10.0.0.1'], /--members: "\.\.\/a"/],
     ['nothing to renew', ['--renew'], /has no CA \(ca.crt\)/],
   ]
-  test.each(wrong)('%s is refused', async (_, args, says) => {
+  test.each(invalidArguments)('%s is refused', async (_, args, message) => {
     const { stderr, code } = await folder().create(...args)
-    expect(stderr).toMatch(says)
+    expect(stderr).toMatch(message)
     expect(code).not.toBe(0)
   })
 
   test('a CA with a missing or wrong key, or from another tool, signs nothing', async () => {
     const { create, path } = folder()
     await create(...members)
+
     renameSync(`${path}/ca.key`, `${path}/elsewhere`)
     expect((await create('--client', 'app')).stderr).toContain('is needed there to create certificates')
+
     const other = new TestAuthority()
     writePair(path, 'ca', other.issue())
     expect((await create('--client', 'app')).stderr).toContain('is not a CA certificate')
@@ -152,18 +170,22 @@ describe('certificates create', () => {
 test('certificates show prints subject and validity, and fails for an invalid certificate', async () => {
   const { create, path } = folder()
   await create(...members)
+
   const files = [`${path}/ca.crt`, `${path}/members/b/peer.crt`]
   const { code, stdout } = await runHere(['certificates', 'show', ...files])
   expect(code).toBe(0)
   expect(stdout).toMatch(/members\/b\/peer.crt +peer +b +Synod authority .*member b, b.example, fd00::2 .* 364$/m)
+
   const expired = writePair(path, 'old', new TestAuthority().issue({ from: -3, to: -1 }))
   const json = await runHere(['certificates', 'show', '--json', expired.cert])
   expect(json.code).toBe(1)
   expect(JSON.parse(json.stdout)).toMatchObject({
     certificates: [{ valid: false, daysLeft: expect.closeTo(-2, 0) as number }],
   })
+
   expect((await runHere(['certificates', 'show', expired.key])).stderr).toContain('contains no certificate in PEM')
   expect((await runHere(['certificates', 'show', path])).stderr).toContain('is a directory')
+
   writeFileSync(`${path}/nameless.crt`, withoutSubject)
   const nameless = await runHere(['certificates', 'show', `${path}/nameless.crt`])
   expect(nameless.stdout).toMatch(/nameless.crt +client +- +- +- /)
@@ -181,6 +203,7 @@ test('any member name can be read back from its certificate, and a host name is 
     }),
     { numRuns: 30, examples: [['n'.repeat(200)]] },
   )
+
   const { x509 } = authority.parsed({ hosts: ['URI:synod:member:a', 'a, URI:synod:member:b'] })
   expect(memberNamesIn(x509)).toEqual([])
   expect(memberUri("it's")).toBe('synod:member:it%27s')
@@ -192,15 +215,17 @@ test('the certificates pass a handshake for each kind of address', async () => {
   const { certificate, key } = authority.issue({ hosts: addresses })
   const x509 = new X509Certificate(certificate)
   expect(addresses.filter((host) => !namesHost(x509, host))).toEqual([])
+
   const server = createServer({ cert: certificate, key })
   onTestFinished(() => void server.close())
   await new Promise<void>((resolve) => void server.listen(0, '127.0.0.1', resolve))
-  const at = server.address()
-  const socket = connect({ host: '127.0.0.1', port: Object(at).port as number, ca: authority.pem })
+  const address = server.address()
+  const socket = connect({ host: '127.0.0.1', port: Object(address).port as number, ca: authority.pem })
   await new Promise<void>((resolve, reject) => {
     socket.on('secureConnect', resolve)
     socket.on('error', reject)
   })
+
   expect(socket.authorized).toBe(true)
   socket.destroy()
 })

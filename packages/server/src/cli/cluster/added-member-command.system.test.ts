@@ -19,14 +19,18 @@ function member(id: bigint, name: string, peerUrls: readonly string[], clientUrl
 }
 
 /** The configuration that results from the printed command for a member with this name and peer URL. */
-function started(name: string, peerUrl: string, members: readonly Member[], engine = 'raft'): ServerConfig {
+function configFromCommand(name: string, peerUrl: string, members: readonly Member[], engine = 'raft'): ServerConfig {
   const all = [...members, member(9n, '', [peerUrl])]
   const { command, clientUrl } = addedMemberCommand(name, parseAddress(peerUrl, ''), all, engine)
+
+  // Turn each `--some-flag=value` into the option `someFlag`. A flag without a value is true.
   const [, ...words] = command.replaceAll("'", '').split(/ (?=--)/)
   const options = words.map((word) => {
     const [flag = '', ...value] = word.slice(2).split('=')
-    return [flag.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase()), value.join('=') || true]
+    const optionName = flag.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase())
+    return [optionName, value.join('=') || true]
   })
+
   const config = resolveConfig({ ...defaults, ...Object.fromEntries(options) })
   expect(config.clientAddresses).toMatchObject([{ url: clientUrl }])
   return config
@@ -46,23 +50,29 @@ const defaults = {
 
 describe('the command that starts a member', () => {
   test('uses certificates from the working directory if the others use TLS', () => {
-    const secure = started('m4', 'https://10.0.0.4:2380', [
+    const secure = configFromCommand('m4', 'https://10.0.0.4:2380', [
       member(1n, 'm1', ['https://10.0.0.1:2380'], ['https://10.0.0.1:2379']),
     ])
+
     expect(secure.clientAddresses).toMatchObject([{ url: 'https://10.0.0.4:2379' }])
     expect(secure.tls.peers).toMatchObject({ certificate: { path: 'peer.crt' } })
     expect(secure.warnings).toEqual([])
-    const half = started('m4', 'https://10.0.0.4:2380', [
+  })
+
+  test('serves clients in plaintext if the others use TLS only for peers', () => {
+    const config = configFromCommand('m4', 'https://10.0.0.4:2380', [
       member(1n, 'm1', ['https://10.0.0.1:2380'], ['http://10.0.0.1:2379']),
     ])
-    expect(half.tls.clients).toBeUndefined()
+
+    expect(config.tls.clients).toBeUndefined()
   })
 
   test('picks an unused client port when all members share a machine', () => {
-    const config = started('m4', 'http://127.0.0.1:2378', [
+    const config = configFromCommand('m4', 'http://127.0.0.1:2378', [
       member(1n, 'm1', ['http://127.0.0.1:2380'], ['http://127.0.0.1:2379']),
       member(2n, 'm2', ['http://localhost:2382'], ['http://localhost:2381']),
     ])
+
     expect(config.clientAddresses).toMatchObject([{ host: '127.0.0.1', port: 2383 }])
     expect(config.state).toBe('existing')
     expect(config.warnings).toEqual([])
@@ -75,34 +85,37 @@ describe('the command that starts a member', () => {
     ['http://10.0.0.1:2390', [2379, 2379], 2391],
     ['http://10.0.0.1:65535', [2379, 2379], 1024],
   ])('at %s, beside client ports %j, serves clients on port %i', (peerUrl, ports, port) => {
-    const members = ports.map((one, i) =>
-      member(BigInt(i + 1), `m${i + 1}`, [`http://10.0.0.${i + 1}:2380`], [`http://10.0.0.${i + 1}:${one}`]),
+    const members = ports.map((clientPort, i) =>
+      member(BigInt(i + 1), `m${i + 1}`, [`http://10.0.0.${i + 1}:2380`], [`http://10.0.0.${i + 1}:${clientPort}`]),
     )
-    expect(started('m4', peerUrl, members).clientAddresses).toMatchObject([{ port }])
+
+    expect(configFromCommand('m4', peerUrl, members).clientAddresses).toMatchObject([{ port }])
   })
 
   test("uses the cluster's engine", () => {
     const members = [member(1n, 'm1', ['http://127.0.0.1:2380'])]
     for (const engine of ['raft', 'multi-paxos'])
-      expect(started('m4', 'http://127.0.0.1:2390', members, engine).engine).toBe(engine)
+      expect(configFromCommand('m4', 'http://127.0.0.1:2390', members, engine).engine).toBe(engine)
   })
 
   test('allows plaintext peers on other machines, and advertises a reachable client address', () => {
-    const config = started('m4', 'http://[fd00::4]:65535', [
+    const config = configFromCommand('m4', 'http://[fd00::4]:65535', [
       member(1n, 'm1', ['http://[fd00::1]:2380'], ['http://[fd00::1]:2379']),
     ])
+
     expect(config.clientAddresses).toMatchObject([{ host: 'fd00::4', port: 2379 }])
     expect(config.warnings).toContainEqual(expect.stringContaining('--insecure-peers'))
   })
 
   test('lists no member twice, whatever their names and addresses', () => {
-    const config = started('m4', 'http://127.0.0.1:2390', [
+    const config = configFromCommand('m4', 'http://127.0.0.1:2390', [
       member(1n, 'twin', ['http://127.0.0.1:1', 'http://127.0.0.1:2']),
       member(2n, 'twin', ['http://127.0.0.1:3']),
       member(3n, '', ['http://127.0.0.1:4']),
       member(4n, 'everywhere', ['http://0.0.0.0:5']),
       member(5n, 'nowhere', []),
     ])
+
     const known = Object.fromEntries(config.cluster.members.map(({ name, peerUrl }) => [name, peerUrl]))
     expect(known).toEqual({
       twin: 'http://127.0.0.1:1',
@@ -120,9 +133,11 @@ test('the lines for a configuration file configure the same member as the comman
   using folder = temporaryFolder()
   const file = `${folder.path}/synod.yaml`
   writeFileSync(file, [...configLines, 'insecure-peers: true'].join('\n'))
+
   const command = addSettings(new Command('start'), startSettings).parse([], { from: 'user' })
   expect(applyConfigFile(command, file).faults).toEqual([])
-  const { name, state, cluster, clientAddresses, peerAddress } = started('007', peerUrl, members)
+
+  const { name, state, cluster, clientAddresses, peerAddress } = configFromCommand('007', peerUrl, members)
   expect(resolveConfig(command.opts<StartOptions>())).toMatchObject({
     name,
     state,

@@ -12,12 +12,11 @@ test('alarms are listed and disarmed as with etcdctl', async () => {
   onTestFinished(() => client.close())
   const endpoints = ['--endpoints', node.url]
   expect(await runHere(['alarm', 'list', ...endpoints])).toEqual({ code: 0, stdout: '', stderr: '' })
-  for (const [memberID, alarm] of [
-    ['18446744073709551615', 'CORRUPT'],
-    ['5', 'NOSPACE'],
-  ]) {
-    await client.call('Maintenance/Alarm', { action: 'ACTIVATE', memberID: memberID ?? '', alarm: alarm ?? '' })
-  }
+
+  // Raise two alarms. The first has the largest possible member ID.
+  await client.call('Maintenance/Alarm', { action: 'ACTIVATE', memberID: '18446744073709551615', alarm: 'CORRUPT' })
+  await client.call('Maintenance/Alarm', { action: 'ACTIVATE', memberID: '5', alarm: 'NOSPACE' })
+
   const both = 'memberID:5 alarm:NOSPACE\nmemberID:18446744073709551615 alarm:CORRUPT\n'
   expect(await runHere(['alarm', 'list', ...endpoints])).toMatchObject({ code: 0, stdout: both })
   expect(JSON.parse((await runHere(['alarm', 'list', '--json', ...endpoints])).stdout)).toEqual({
@@ -28,6 +27,8 @@ test('alarms are listed and disarmed as with etcdctl', async () => {
   })
   const { stdout } = await runHere(['status', ...endpoints])
   expect(stdout).toContain('memberID:5 alarm:NOSPACE')
+
+  // Writes fail until the alarms are cleared.
   expect(await runHere(['put', 'a', 'b', ...endpoints])).toMatchObject({ code: 1 })
   expect(await runHere(['alarm', 'disarm', ...endpoints])).toMatchObject({ code: 0, stdout: both })
   expect(await runHere(['alarm', 'disarm', ...endpoints])).toMatchObject({ code: 0, stdout: '' })

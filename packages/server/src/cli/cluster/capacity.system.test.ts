@@ -19,14 +19,16 @@ test.each([
   ],
   [8, 0.5, 24, /^capacity for 8\.0 GiB .* 26,843,545 small keys .* the Node\.js heap, .* 512\.0 MiB/],
   [16, 2, 64, /^capacity for 16\.0 GiB .* 33,554,432 small keys .* the maximum number of keys/],
-])('a quota of %d GiB, with %d GiB of heap and %d GiB of memory', (quota, heap, machine, said) => {
+])('a quota of %d GiB, with %d GiB of heap and %d GiB of memory', (quota, heap, machine, expected) => {
   const config = { quotaBytes: quota * gibibyte, storeHeapBytes: heap * gibibyte }
-  expect(capacityText(config, { heapBytes: Infinity, machineBytes: machine * gibibyte })).toMatch(said)
+
+  expect(capacityText(config, { heapBytes: Infinity, machineBytes: machine * gibibyte })).toMatch(expected)
 })
 
 test('if memory lowered the default quota, memory is reported as the limit', () => {
   const memory = { heapBytes: Infinity, machineBytes: gibibyte }
   const config = { quotaBytes: defaultQuota(memory), storeHeapBytes: gibibyte }
+
   expect(capacityText(config, memory)).toMatch(/^capacity for 341\.3 MiB .* a third of the 1\.0 GiB/)
 })
 
@@ -36,10 +38,13 @@ test('a member is full at the reported number of keys, and not before', async ()
   const config = Object.assign(node.config, { storeHeapBytes: 10_000 })
   const { member, space } = node.etcd
   const { store } = member
+
+  // Each key has 28 bytes and each value 100, which is the size of a "small key".
   for (let i = 0; space.memoryShortage() === undefined; i++)
     store.apply(putOf(Buffer.from(String(i).padStart(28)), new Uint8Array(100)))
+
   const memory = { heapBytes: Infinity, machineBytes: gibibyte }
-  const said = ` ${store.tree.count} small keys`
-  expect(capacityText(config, memory)).toContain(said)
-  expect(capacityText({ quotaBytes: store.sizeBytes, storeHeapBytes: gibibyte }, memory)).toContain(said)
+  const expected = ` ${store.tree.count} small keys`
+  expect(capacityText(config, memory)).toContain(expected)
+  expect(capacityText({ quotaBytes: store.sizeBytes, storeHeapBytes: gibibyte }, memory)).toContain(expected)
 })

@@ -38,7 +38,7 @@ test('a member is added with the printed command, promoted, made leader, and exi
   onTestFinished(() => first.kill())
   await first.said(/serves clients on/)
   const ask = async (...args: readonly string[]): Promise<Ended> => runHere([...args, '--endpoints', url(0)])
-  const untilSaid = async (pattern: RegExp, ...args: readonly string[]): Promise<string> => {
+  const repeatUntilOutput = async (pattern: RegExp, ...args: readonly string[]): Promise<string> => {
     for (;;) {
       const { stdout, stderr } = await ask(...args)
       if (pattern.test(stdout + stderr)) return stdout
@@ -46,6 +46,7 @@ test('a member is added with the printed command, promoted, made leader, and exi
   }
   expect((await ask('put', 'greeting', 'hello')).code).toBe(0)
 
+  // Add a learner. It cannot be added twice, and cannot be promoted before it has started.
   const added = await ask('member', 'add', 'm2', '--peer-urls', url(3), '--learner')
   expect(added.stderr + added.stdout).toMatch(/^member [0-9a-f]{16} is added to cluster [0-9a-f]{16}, as a learner/)
   const again = await ask('member', 'add', 'm2', '--peer-urls', url(3))
@@ -53,18 +54,21 @@ test('a member is added with the printed command, promoted, made leader, and exi
     code: 1,
     stderr: expect.stringMatching(/Peer URLs already exists \(.* is the address of/),
   })
-  const early = await ask('member', 'promote', added.stdout.split(' ')[1] ?? '')
+  const [, learnerId = ''] = added.stdout.split(' ')
+  const early = await ask('member', 'promote', learnerId)
   expect(early).toMatchObject({ code: 1, stderr: expect.stringContaining('in sync with leader') })
 
+  // Start it with the printed command, and promote it.
   const command = printedCommand(added)
   const start = (): Running =>
     runPrinted(command, `--data-dir=${folder.path}/m2`, '--election-timeout=300', '--heartbeat-interval=30')
   const second = start()
   await second.said(/serves clients on/)
-  await untilSaid(/m2 +learner/, 'member', 'list')
-  await untilSaid(/\(m2\) is a voter/, 'member', 'promote', 'm2')
-  await untilSaid(/m2 +voter/, 'member', 'list')
+  await repeatUntilOutput(/m2 +learner/, 'member', 'list')
+  await repeatUntilOutput(/\(m2\) is a voter/, 'member', 'promote', 'm2')
+  await repeatUntilOutput(/m2 +voter/, 'member', 'list')
 
+  // Make it the leader.
   expect(await ask('move-leader', 'm2')).toMatchObject({
     code: 0,
     stdout: expect.stringMatching(/\(m2\) is the leader\n$/),
@@ -73,6 +77,8 @@ test('a member is added with the printed command, promoted, made leader, and exi
   expect(JSON.parse(status.stdout)).toMatchObject({
     endpoints: expect.arrayContaining([expect.objectContaining({ name: 'm2', leads: true, isLearner: false })]),
   })
+
+  // Commands find members by their names.
   expect(await ask('member', 'update', 'm3', '--peer-urls', url(4))).toMatchObject({
     code: 1,
     stderr: expect.stringMatching(/there is no member m3: the members are .*\(m[12]\), .*\(m[12]\)/),
@@ -80,6 +86,8 @@ test('a member is added with the printed command, promoted, made leader, and exi
   expect((await ask('member', 'update', 'm1', '--peer-urls', url(1))).code).toBe(0)
   const taken = await ask('member', 'add', 'm2', '--peer-urls', url(2))
   expect(taken).toMatchObject({ code: 1, stderr: expect.stringContaining('a member named m2 already exists') })
+
+  // Remove it. Its process exits, and exits again if it is restarted.
   expect(await ask('member', 'remove', 'm2', '--json')).toMatchObject({ code: 0 })
   const ended = await second.ended()
   expect(ended.stderr).toMatch(/member [0-9a-f]{16} was removed from the cluster .*data directory may be deleted/)
@@ -93,7 +101,7 @@ test('a member is added with the printed command, promoted, made leader, and exi
     code: 1,
     stderr: expect.stringMatching(/removed from the cluster, and member [0-9a-f]{16} was added at .* since: move the/),
   })
-  await untilSaid(/hello/, 'get', 'greeting')
+  await repeatUntilOutput(/hello/, 'get', 'greeting')
 })
 
 /** The command that the output tells the user to run. */
@@ -114,8 +122,10 @@ test('the start command is printed before the member votes, even with --strict-a
   ])
   onTestFinished(() => first.kill())
   await first.said(/serves clients on/)
+
   const added = await runHere(['member', 'add', 'm2', '--peer-urls', url(2), '--endpoints', url(0)])
   expect(added).toMatchObject({ code: 0, stdout: expect.stringContaining(`This example serves clients at ${url(3)}`) })
+
   const second = runPrinted(printedCommand(added), `--data-dir=${folder.path}/m2`)
   await second.said(/serves clients on/)
   const list = async (): Promise<string> => (await runHere(['member', 'list', '--endpoints', url(3)])).stdout
@@ -128,6 +138,7 @@ test('a member that was added but never started has no name, and is identified b
   const ask = async (...args: readonly string[]): Promise<Ended> =>
     runHere(['member', ...args, '--endpoints', cluster.member(1).url])
   expect((await ask('remove', 'm4')).stderr).toMatch(/there is no member m4: the members are [0-9a-f]{16} \(m1\)\n$/)
+
   const added = await ask('add', 'm4', '--peer-urls', 'http://127.0.0.1:1')
   const [, id = ''] = added.stdout.split(' ')
   for (const command of ['promote', 'remove'])
@@ -135,6 +146,7 @@ test('a member that was added but never started has no name, and is identified b
       code: 1,
       stderr: expect.stringContaining(`has started and joined, so use its ID: ${id} at http://127.0.0.1:1\n`) as string,
     })
+
   expect(await ask('remove', id)).toMatchObject({
     code: 0,
     stdout: expect.stringContaining(`${id} is removed`) as string,
@@ -142,18 +154,20 @@ test('a member that was added but never started has no name, and is identified b
 })
 
 describe('an invalid name or peer URL is rejected before anything is sent', () => {
-  const wrong: { name: string; peerUrls?: string; code: number; says: string }[] = [
-    { name: 'm1', code: 1, says: 'a member named m1 already exists' },
-    { name: 'a b=c,d', code: 2, says: '"a b=c,d": expected 1 to 200 characters without spaces' },
-    { name: 'm2', peerUrls: 'http://0.0.0.0:2380', code: 2, says: 'that the other members can connect to' },
-    { name: 'm2', peerUrls: 'http://127.0.0.1:0', code: 2, says: 'that the other members can connect to' },
+  const invalidMembers: { name: string; peerUrls?: string; code: number; message: string }[] = [
+    { name: 'm1', code: 1, message: 'a member named m1 already exists' },
+    { name: 'a b=c,d', code: 2, message: '"a b=c,d": expected 1 to 200 characters without spaces' },
+    { name: 'm2', peerUrls: 'http://0.0.0.0:2380', code: 2, message: 'that the other members can connect to' },
+    { name: 'm2', peerUrls: 'http://127.0.0.1:0', code: 2, message: 'that the other members can connect to' },
   ]
-  test.each(wrong)('$name $peerUrls', async ({ name, peerUrls = 'http://127.0.0.1:1', code, says }) => {
+  test.each(invalidMembers)('$name $peerUrls', async ({ name, peerUrls = 'http://127.0.0.1:1', code, message }) => {
     const node = await new OneNode().start()
     onTestFinished(() => node.stop())
     const change = vi.spyOn(node.replica, 'change')
+
     const ended = await runHere(['member', 'add', name, '--peer-urls', peerUrls, '--endpoints', node.url])
-    expect(ended).toMatchObject({ code, stderr: expect.stringContaining(says) })
+
+    expect(ended).toMatchObject({ code, stderr: expect.stringContaining(message) })
     expect(change).not.toHaveBeenCalled()
   })
 })
@@ -163,23 +177,25 @@ describe('unknown outcomes', () => {
     {
       listed: true,
       code: 0,
-      says: /^member 0000000000000007 is added [^]*npx synod start --name=m2 .*--engine=multi-paxos/,
+      message: /^member 0000000000000007 is added [^]*npx synod start --name=m2 .*--engine=multi-paxos/,
     },
-    { listed: false, code: 3, says: /The outcome is unknown: the change may have been made/ },
-  ])('the member list resolves whether a member was added ($listed)', async ({ listed, code, says }) => {
+    { listed: false, code: 3, message: /The outcome is unknown: the change may have been made/ },
+  ])('the member list resolves whether a member was added ($listed)', async ({ listed, code, message }) => {
+    // A fake server that reports an unknown outcome for the addition, and then lists the new member or does not.
     const peer = 'http://10.0.0.2:2380'
     const added: Member = { id: 7n, name: '', peerUrls: [peer], clientUrls: [], isLearner: true }
-    let asked = false
+    let isAddRequested = false
     const list = (call: Unary): void => {
-      call.respond(encode('MemberListResponse', { members: asked && listed ? [added] : [] }))
+      call.respond(encode('MemberListResponse', { members: isAddRequested && listed ? [added] : [] }))
     }
     const add = (call: Unary): void => {
-      asked = true
+      isAddRequested = true
       call.fail(14, 'etcdserver: request timed out', { 'synod-outcome': 'unknown' })
     }
     const status = (call: Unary): void => {
       const out = new ProtoWriter().reset()
-      out.text(1000, 'multi-paxos')
+      const engineField = 1000
+      out.text(engineField, 'multi-paxos')
       call.respond(out.finish())
     }
     const server = serve({
@@ -192,8 +208,10 @@ describe('unknown outcomes', () => {
     })
     onTestFinished(() => server.close())
     const { port } = await server.listen('127.0.0.1', 0)
+
     const ended = await runHere(['member', 'add', 'm2', '--peer-urls', peer, '--endpoints', `127.0.0.1:${port}`])
-    expect(ended.stdout + ended.stderr).toMatch(says)
+
+    expect(ended.stdout + ended.stderr).toMatch(message)
     expect(ended.code).toBe(code)
   })
 
@@ -204,17 +222,20 @@ describe('unknown outcomes', () => {
     const dead = cluster.member((leader % 3) + 1)
     await dead.stop()
     const endpoints = ['--endpoints', cluster.member(leader).url]
+
     const refused = await runHere(['move-leader', dead.name, ...endpoints])
     expect(refused).toMatchObject({
       code: 1,
       stderr: expect.stringMatching(`member ${dead.name} is (unreachable|stopping): fix it first`),
     })
+
     // As if the member had stopped just after the transfer began.
     using transfer = vi.spyOn(Replica.prototype, 'transfer')
     transfer.mockReturnValueOnce(true)
     const moved = await runHere(['move-leader', dead.name, ...endpoints])
     expect(moved).toMatchObject({ code: 3, stderr: expect.stringContaining('leadership may still move') })
     expect(moved.stderr).not.toContain('write')
+
     const removed = await runHere(['member', 'remove', dead.name, ...endpoints])
     expect(removed.stdout + removed.stderr).toMatch(/is removed\. If it is running, its process will exit\n$/)
   })
@@ -226,15 +247,18 @@ test('cluster dev reports a removed member, and does not treat it as a failure',
   const cluster = synod(['cluster', 'dev', '--base-port', String(port), '--data-dir', folder.path])
   onTestFinished(() => cluster.kill())
   await cluster.said(/Ctrl-C stops the cluster/)
+
   // A member publishes its name once it takes part; until then only its id is known.
   const listed = async (): Promise<string> =>
     (await runHere(['member', 'list', '--endpoints', `127.0.0.1:${port}`])).stdout
   await expect.poll(listed).toContain('m2')
+
   const removed = await runHere(['member', 'remove', 'm2', '--endpoints', `127.0.0.1:${port}`])
   expect(removed.stderr + removed.stdout).toMatch(/\(m2\) is removed/)
   await cluster.said(/m2 was removed from the cluster and has exited/)
   expect(cluster.stdout).not.toContain('To start it')
   expect((await runHere(['put', 'a', '1', '--endpoints', `127.0.0.1:${port}`])).code).toBe(0)
+
   cluster.signal('SIGINT')
   expect((await cluster.ended()).code).toBe(0)
 

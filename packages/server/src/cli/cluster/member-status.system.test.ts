@@ -8,10 +8,12 @@ import { startedNode } from '../../../test/fixtures/started-node.ts'
 // Goal: the commands that an operator needs during an outage work without a quorum, and describe it correctly. Method:
 // the last survivor of three members, with authentication on.
 
+/** Starts a member whose two peers are unreachable, and returns a function that runs a command against it. */
 async function survivor(): Promise<(words: string) => Promise<Ended>> {
   const { replica, url } = await startedNode({ bcryptCost: 4 })
   const synod = async (words: string): Promise<Ended> => runHere([...words.split(' '), '--endpoints', url])
   for (const words of ['put k v', 'user add root:pw', 'user grant-role root root', 'auth enable']) await synod(words)
+
   const { voters } = simpleMembership([replica.self, '00000000000000b2', '00000000000000c3'])
   replica.membership = { ...replica.membership, voters }
   replica.peerHealth = voters.filter((id) => id !== replica.self).map((id) => ({ id, condition: 'unreachable' }))
@@ -22,6 +24,7 @@ async function survivor(): Promise<(words: string) => Promise<Ended>> {
 
 test('status and doctor report the survivor, and name the recovery commands', async () => {
   const synod = await survivor()
+
   for (const command of ['status', 'endpoint status', 'doctor']) {
     const { stdout } = await synod(`${command} --user root:pw`)
     expect(stdout).toMatch(/1 of 3 voters[^]*keep the running members up.*--data-dir DIR.*--force-new-cluster/)
@@ -31,13 +34,16 @@ test('status and doctor report the survivor, and name the recovery commands', as
 
 test('status does not suggest --cluster when it has asked every member', async () => {
   const synod = await survivor()
+
   const { stdout } = await synod('status --cluster --user root:pw')
+
   expect(stdout).toMatch(/no quorum found: .* needed$/m)
 })
 
 test('status and doctor say when repairs leave too few voters', async () => {
   const { replica, url } = await startedNode()
   replica.repairing = true
+
   for (const command of ['status', 'doctor']) {
     const { stdout } = await runHere([command, '--endpoints', url])
     expect(stdout).toMatch(/cannot vote until repaired.*disaster-recovery\.md/)
@@ -57,21 +63,27 @@ test.each([
   replica.membership = { ...replica.membership, [role]: [...replica.membership[role], id] }
   replica.peerHealth = [{ id, condition }]
   replica.tolerance = tolerance
+
   expect((await runHere(['status', '--endpoints', url])).stdout).toContain(text)
 })
 
 test('status names the missing members when the quorum is lost', async () => {
   const synod = await survivor()
+
   expect((await synod('status --user root:pw')).stdout).toContain('00000000000000b2 is unreachable\n')
 })
 
 test('status says when the endpoints belong to different clusters', async () => {
-  const urls = [(await startedNode()).url, (await startedNode({ initialClusterToken: 'other' })).url]
+  const first = await startedNode()
+  const second = await startedNode({ initialClusterToken: 'other' })
+  const urls = [first.url, second.url]
+
   expect((await runHere(['status', '--endpoints', urls.join(',')])).stdout).toContain('different clusters')
 })
 
 test('member list warns that it may be stale, and a serializable get works', async () => {
   const synod = await survivor()
+
   expect(await synod('member list --user root:pw')).toMatchObject({
     code: 0,
     stdout: expect.stringContaining('m1'),
@@ -84,6 +96,7 @@ test.each(['', ' --user root:wrong'])(
   'a member that refuses the user%s is running, and reveals nothing',
   async (user) => {
     const synod = await survivor()
+
     for (const command of ['status', 'doctor', 'member list', 'get k --serializable']) {
       const { code, stdout, stderr } = await synod(`${command}${user}`)
       expect(code).toBe(1)

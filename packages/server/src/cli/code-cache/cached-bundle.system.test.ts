@@ -6,7 +6,13 @@ import { main, temporaryFolder } from '../../../test/fixtures/processes.ts'
 import { cacheFileFor } from './cache-file.ts'
 import { CachedBundle } from './cached-bundle.ts'
 
-/** A bundle of two files. `start` runs it, and returns its result and its line in the log. */
+// Goal: cached code is used only if it is current, intact and private, and a bad cache never prevents a start. Method:
+// load a tiny bundle repeatedly, and check what `save` logs about the cache.
+
+/**
+ * Installs a bundle of two files, with its cache file in the subfolder `cache`. `start` runs the bundle, and returns
+ * its result together with the message and the fields that it logged.
+ */
 function installation(cache = 'cache'): { folder: string; file: string; start: () => Promise<object> } {
   const scratch = temporaryFolder()
   onTestFinished(() => scratch[Symbol.dispose]())
@@ -29,7 +35,9 @@ const unsaved = { result: 1, message: 'cannot update the code cache' }
 
 test('cached code is used until its source changes, even to one of the same length', async () => {
   const { folder, start } = installation()
-  expect([await start(), await start()]).toMatchObject([saved, cached])
+  expect(await start()).toMatchObject(saved)
+  expect(await start()).toMatchObject(cached)
+
   writeFileSync(join(folder, 'part.cjs'), 'exports.value = () => 2')
   expect(await start()).toMatchObject({ ...saved, result: 2 })
 })
@@ -38,7 +46,10 @@ test('a damaged cache is replaced', async () => {
   const { file, start } = installation()
   await start()
   const bytes = readFileSync(file)
-  for (const damaged of ['', bytes.subarray(0, 100), Buffer.from(bytes).fill(0xff, 100, 108)]) {
+  const truncated = bytes.subarray(0, 100)
+  const overwritten = Buffer.from(bytes).fill(0xff, 100, 108)
+
+  for (const damaged of ['', truncated, overwritten]) {
     writeFileSync(file, damaged)
     expect(await start()).toMatchObject({ ...saved, reason: expect.stringContaining('is damaged') })
   }
@@ -48,36 +59,46 @@ test('a damaged cache is replaced', async () => {
 test('a FIFO in place of the cache is replaced', async () => {
   const { file, start } = installation('.')
   execFileSync('mkfifo', ['-m', '600', file])
-  expect([await start(), await start()]).toMatchObject([saved, cached])
+
+  expect(await start()).toMatchObject(saved)
+  expect(await start()).toMatchObject(cached)
 })
 
-// Most tests start members with Node's own loader, which has both.
+// Other tests would not notice, because most start members with Node's own loader, which has both.
 test("a member's files use neither import() nor require.resolve, which cached code lacks", () => {
   const folder = dirname(main)
   const users = readdirSync(folder)
     .filter((name) => name.endsWith('.cjs'))
     .filter((name) => /[ (\t]import\([^)]|\brequire\.resolve\(/.test(readFileSync(join(folder, name), 'latin1')))
+
+  // These two belong to commands that do not use the cache.
   expect(users).toEqual([expect.stringMatching(/^cluster-dev-/), expect.stringMatching(/^protocol-file-/)])
 })
 
 test('a cache that other users could have written is not run', async () => {
   const { file, start } = installation()
   await start()
+
   chmodSync(file, 0o666)
   expect(await start()).toMatchObject({ ...saved, reason: expect.stringContaining('other users') })
+
   chmodSync(dirname(file), 0o777)
   expect(await start()).toMatchObject(unsaved)
 })
 
 test('the bundle runs if the cache cannot be written', async () => {
+  // The cache's directory would be inside a file.
   expect(await installation('main.cjs/cache').start()).toMatchObject(unsaved)
 })
 
 test('saving removes old cache files, and no others', async () => {
   const { folder, start } = installation('.')
   for (const name of ['code-2', 'code-3']) writeFileSync(join(folder, name), '')
+  // Date one cache file and one other file back to 1970.
   for (const name of ['code-2', 'part.cjs']) utimesSync(join(folder, name), 0, 0)
+
   await start()
+
   expect(readdirSync(folder)).toEqual(['code-1', 'code-3', 'main.cjs', 'part.cjs'])
 })
 

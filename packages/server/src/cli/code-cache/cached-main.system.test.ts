@@ -19,6 +19,7 @@ async function start(folder: string, port: number): Promise<string | undefined> 
   const member = spawn(process.execPath, args, { env: { XDG_CACHE_HOME: folder } })
   const exited = once(member, 'exit')
   onTestFinished(() => void member.kill('SIGKILL'))
+
   try {
     for await (const line of createInterface(member.stderr)) if (line.includes('code cache')) return line
     return undefined
@@ -32,6 +33,7 @@ async function start(folder: string, port: number): Promise<string | undefined> 
 test('a member restarts from the code that it has saved', async () => {
   using folder = temporaryFolder()
   const port = await freePorts(2)
+
   expect(await start(folder.path, port)).toContain('saved the code cache')
   expect(await start(folder.path, port)).toContain('started from the code cache')
 })

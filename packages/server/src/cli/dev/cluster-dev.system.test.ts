@@ -36,16 +36,10 @@ test('another cluster on the same ports is not mistaken for its own', async () =
   using folder = temporaryFolder()
   const port = await freePorts(2)
   await startCluster(`${folder.path}/first`, port, ['--nodes', '1'])
-  const { code, stdout } = await run([
-    'cluster',
-    'dev',
-    '--nodes',
-    '1',
-    '--base-port',
-    String(port),
-    '--data-dir',
-    `${folder.path}/second`,
-  ])
+  const flags = ['--nodes', '1', '--base-port', String(port), '--data-dir', `${folder.path}/second`]
+
+  const { code, stdout } = await run(['cluster', 'dev', ...flags])
+
   expect(code).toBe(1)
   expect(stdout).toMatch(/m\d exited with code 1 before it was ready/)
   expect(stdout).toContain('To use other ports, run: synod cluster dev --base-port')
@@ -57,9 +51,11 @@ test('it fails when all members have died', async () => {
   const port = await freePorts(4)
   const cluster = await startCluster(folder.path, port, ['--nodes', '2'])
   const [first = 0, second = 0] = pids(cluster)
+
   process.kill(first, 'SIGTERM')
   await cluster.said(/m1 exited with code 0: no majority is left/)
   process.kill(second, 'SIGKILL')
+
   const { code, stdout } = await cluster.ended()
   expect(code).toBe(1)
   expect(stdout).not.toContain('was removed')
@@ -74,10 +70,12 @@ test('it still finds the leader after authentication is enabled', async () => {
     const flags = ['--endpoints', `127.0.0.1:${port}`, '--command-timeout', '60s']
     expect(await runHere([...line.split(' '), ...flags])).toMatchObject({ code: 0 })
   }
+
   const [pid = 0] = pids(cluster)
   process.kill(pid, 'SIGTERM')
   await cluster.ended()
   const again = await startCluster(folder.path, port, ['--nodes', '1'])
+
   expect(again.stdout).toMatch(/m1 .* leader\n/)
 })
 
@@ -86,20 +84,21 @@ test('the printed command restarts a member, which then counts as running', asyn
   const port = await freePorts(6)
   const cluster = await startCluster(`${folder.path}/it's here`, port)
   const [first = 0, second = 0, third = 0] = pids(cluster)
-  const again = async (pid: number, outlook: string): Promise<Running> => {
+  const killAndRestart = async (name: string, pid: number): Promise<Running> => {
     process.kill(pid, 'SIGKILL')
-    const name = pid === first ? 'm1' : pid === second ? 'm2' : 'm3'
-    const said = new RegExp(`${name} was killed by SIGKILL: ${outlook}.*\\n +npx synod (start .*)\\n`)
-    const [, command = ''] = await cluster.said(said)
-    // As a shell reads it.
+    const report = new RegExp(`${name} was killed by SIGKILL: the others continue.*\\n +npx synod (start .*)\\n`)
+    const [, command = ''] = await cluster.said(report)
+    // Run it through a shell, which tests the quoting of the directory's name.
     const restarted = new Running('sh', ['-c', `exec '${process.execPath}' '${main}' ${command}`])
     onTestFinished(() => restarted.kill())
     await restarted.said(/serves clients on/)
     return restarted
   }
-  const one = await again(first, 'the others continue')
-  const two = await again(second, 'the others continue')
-  const three = await again(third, 'the others continue')
+
+  const one = await killAndRestart('m1', first)
+  const two = await killAndRestart('m2', second)
+  const three = await killAndRestart('m3', third)
+
   // No child process is left, but the restarted members are, so the supervisor stays until they exit.
   for (const member of [one, two, three]) await member.kill()
   expect((await cluster.ended()).code).toBe(1)
@@ -112,19 +111,23 @@ test('for a member that has lost its disk, it prints the commands to replace it'
   first.signal('SIGINT')
   expect((await first.ended()).code).toBe(0)
   rmSync(`${folder.path}/m3`, { recursive: true })
+
   const cluster = await startCluster(folder.path, port)
   expect(cluster.stdout).toMatch(/m3 has lost its disk and has exited: .*Remove it, and add another member/)
   expect(cluster.stdout).not.toContain('To start it')
   expect(cluster.stdout).toMatch(/m1 .*pid \d+[^]*m2 .*pid \d+/)
   expect(cluster.stdout).not.toMatch(/m3 .*pid/)
+
+  // The printed commands remove the member, and add a replacement that can start.
   const [, remove = ''] = /npx synod (member remove .*)/.exec(cluster.stdout) ?? []
   const [, add = ''] = /npx synod (member add .*)/.exec(cluster.stdout) ?? []
   expect(await runHere(remove.split(' '))).toMatchObject({ code: 0 })
   const added = await runHere(add.split(' '))
   const [, start = ''] = /npx synod (start .*)/.exec(added.stdout) ?? []
-  const another = synod([...start.replaceAll("'", '').split(' '), `--data-dir=${folder.path}/another`])
-  onTestFinished(() => another.kill())
-  await another.said(/serves clients on/)
+  const replacement = synod([...start.replaceAll("'", '').split(' '), `--data-dir=${folder.path}/another`])
+  onTestFinished(() => replacement.kill())
+
+  await replacement.said(/serves clients on/)
 })
 
 describe('its settings', () => {
@@ -139,16 +142,20 @@ describe('its settings', () => {
         SYNOD_MAX_WALS: '5',
       },
     })
+
     expect(cluster.stdout).toContain('--max-wals has no effect: journal files are kept')
     // A member would save its code cache outside the data directory.
-    expect(readFileSync(`/proc/${pids(cluster)[0]}/environ`, 'utf8').includes('NODE_DISABLE_COMPILE_CACHE=1')).toBe(
-      true,
-    )
+    const memberEnvironment = readFileSync(`/proc/${pids(cluster)[0]}/environ`, 'utf8')
+    expect(memberEnvironment.includes('NODE_DISABLE_COMPILE_CACHE=1')).toBe(true)
+
+    // The member enforces both limits.
     const learner = ['member', 'add', 'm2', '--learner', '--peer-urls', 'http://127.0.0.1:1']
     const added = await runHere([...learner, '--endpoints', `127.0.0.1:${port}`])
     expect(added.code + added.stderr).toContain('too many learner')
-    const status = await runHere(['put', 'a', 'x'.repeat(5000), '--endpoints', `127.0.0.1:${port}`])
-    expect(status.code + status.stderr).toContain('request is too large')
+    const largePut = await runHere(['put', 'a', 'x'.repeat(5000), '--endpoints', `127.0.0.1:${port}`])
+    expect(largePut.code + largePut.stderr).toContain('request is too large')
+
+    // A restart with another size and other ports is refused.
     cluster.signal('SIGTERM')
     expect((await cluster.ended()).code).toBe(0)
     const other = await runHere(['cluster', 'dev', '--nodes', '3', '--base-port', '9', '--data-dir', folder.path])
@@ -159,7 +166,9 @@ describe('its settings', () => {
   test('an unsupported etcd setting in the environment prevents the start', async () => {
     using folder = temporaryFolder()
     const args = ['cluster', 'dev', '--data-dir', `${folder.path}/data`]
+
     const { code, stderr } = await run(args, { env: { SYNOD_ENABLE_V2: 'true' } })
+
     expect(stderr).toContain('--enable-v2 true: ')
     expect(code).toBe(2)
     expect(existsSync(`${folder.path}/data`)).toBe(false)
@@ -171,7 +180,9 @@ describe('its settings', () => {
     const later = '{"v":2,"anything":true}'
     mkdirSync(`${folder.path}/m1`)
     writeFileSync(file, later)
+
     const refused = await runHere(['cluster', 'dev', '--data-dir', folder.path])
+
     expect(refused.stderr).toContain(`${file} has format version 2, but this release reads version 1`)
     expect(refused.code).toBe(1)
     expect(readFileSync(file, 'utf8')).toBe(later)
@@ -183,9 +194,11 @@ describe('its settings', () => {
     const cluster = synod(['cluster', 'dev', '--nodes', '1', '--base-port', String(port), '--data-dir', folder.path])
     onTestFinished(() => cluster.kill())
     await cluster.said(/starting 1 member/)
+
     cluster.child.stdout?.destroy()
     const log = `${folder.path}/cluster.log`
     while (!existsSync(log) || !ready.test(readFileSync(log, 'utf8'))) await sleep(20)
+
     expect((await runHere(['put', 'a', '1', '--endpoints', `127.0.0.1:${port}`])).code).toBe(0)
     cluster.signal('SIGTERM')
     expect(await cluster.ended()).toMatchObject({ code: 0, stderr: '' })
@@ -198,9 +211,9 @@ test.each([
   [['--adversary', 'm1=silent'], /--adversary needs --engine pbft/],
   [['--engine', 'pbft', '--nodes', '4', '--adversary', 'm5=silent'], /"m5=silent": the members are m1 to m4/],
   [['--engine', 'pbft', '--nodes', '4', '--adversary', 'm1=rude'], /"m1=rude": expected a member and an attack/],
-])('%j is refused', async (args, says) => {
+])('%j is refused', async (args, message) => {
   const { code, stderr } = await runHere(['cluster', 'dev', ...args])
-  expect(stderr).toMatch(says)
+  expect(stderr).toMatch(message)
   expect(code).toBe(2)
 })
 
@@ -211,13 +224,19 @@ test('with PBFT a second start finds its primary, names the engine, and refuses 
   const shape = ['--nodes', '4', '--journal-segment-bytes', '8388608']
   const refusal = async (...flags: string[]): Promise<string> =>
     (await runHere(['cluster', 'dev', '--base-port', String(port), '--data-dir', path, ...shape, ...flags])).stderr
-  for (const liar of [[], ['--adversary', 'm2=equivocate']]) {
-    const cluster = await startCluster(path, port, [...shape, '--engine', 'pbft', ...liar])
+  const startAndStop = async (...flags: string[]): Promise<Running> => {
+    const cluster = await startCluster(path, port, [...shape, '--engine', 'pbft', ...flags])
     cluster.signal('SIGINT')
     expect(await cluster.ended()).toMatchObject({ code: 0 })
-    if (liar.length === 0) expect(cluster.stdout).toMatch(/pid \d+ +primary\n/)
-    if (liar.length === 0) expect(await refusal()).toContain('with --engine pbft')
+    return cluster
   }
+
+  const honest = await startAndStop()
+  expect(honest.stdout).toMatch(/pid \d+ +primary\n/)
+  expect(await refusal()).toContain('with --engine pbft')
+
+  await startAndStop('--adversary', 'm2=equivocate')
+
   expect(await refusal('--engine', 'pbft')).toContain('m2 has equivocated')
 })
 
@@ -228,14 +247,17 @@ test('with PBFT, the exported endpoints serve --agree and status, and the audit 
   const cluster = await startCluster(path, await freePorts(8), flags)
   const [, endpoints = ''] = await cluster.said(/export SYNOD_ENDPOINTS=(.+)\n/)
   const ask = async (...args: string[]): ReturnType<typeof runHere> => runHere([...args, '--endpoints', endpoints])
+
   expect((await ask('put', 'k', 'v', '--agree')).code).toBe(0)
   expect((await ask('put', 'k', 'w', '--agree', '--lease', '1234')).code).toBe(1)
   const [lease = ''] = /[\da-f]{8,}/.exec((await ask('lease', 'grant', '600')).stdout) ?? []
   expect((await ask('lease', 'keep-alive', '--once', lease)).stdout).toContain('600')
   expect((await ask('status')).stdout).toMatch(/view \d+, primary m\d, window 1 to 256\n/)
+
+  // When a member is killed, status lists it as missing.
   const [first = 0, ...others] = pids(cluster)
   process.kill(first, 'SIGKILL')
-  // The last member alone knows it, too.
+  // This works even if only one of the other members is asked.
   const last = endpoints.split(',').at(-1) ?? ''
   while (!(await runHere(['status', '--endpoints', last])).stdout.includes('\nmissing: m1\n')) await sleep(100)
   expect(JSON.parse((await runHere(['status', '--json', '--endpoints', last])).stdout)).toMatchObject({
@@ -245,7 +267,9 @@ test('with PBFT, the exported endpoints serve --agree and status, and the audit 
   for (const pid of others) process.kill(pid, 'SIGKILL')
   await cluster.ended()
 
+  // The audit finds the keys beside the directories, and fails if they are wrong or missing.
   expect(await runHere(['audit', `${path}/m2`, `${path}/m3`])).toMatchObject({ code: 0, stderr: '' })
+
   const foreign = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'der' }).toString('base64')
   writeFileSync(`${path}/certificates/members/m2/signers`, `m1 ${foreign}\n`)
   const refused = (text: string): object => ({ code: 2, stdout: '', stderr: expect.stringContaining(text) })
@@ -262,15 +286,10 @@ test('with PBFT, the exported endpoints serve --agree and status, and the audit 
 test('an adversary is announced, the others keep serving puts, and an audit identifies it', async () => {
   using folder = temporaryFolder()
   const port = await freePorts(8)
-  const cluster = await startCluster(folder.path, port, [
-    '--nodes',
-    '4',
-    '--engine',
-    'pbft',
-    '--adversary',
-    'm2=equivocate',
-  ])
+  const flags = ['--nodes', '4', '--engine', 'pbft', '--adversary', 'm2=equivocate']
+  const cluster = await startCluster(folder.path, port, flags)
   expect(cluster.stdout.match(/UNSAFE.*/g)).toEqual(['UNSAFE: m2 is Byzantine (equivocate)'])
+
   const honest = [1, 3, 4]
   const directories = honest.map((number) => `${folder.path}/m${number}`)
   const ask = async (number: number, ...args: string[]): ReturnType<typeof runHere> =>
@@ -281,17 +300,22 @@ test('an adversary is announced, the others keep serving puts, and an audit iden
     while (ended.code === exitCodes.unknown) ended = await ask(number, 'put', `by/m${number}`, value)
     expect(ended).toMatchObject({ code: 0 })
   }
+
+  // Write and move the primary until the adversary has had its turn and left proof.
   for (;;) {
     for (const number of honest) await put(number, 'before')
     if ((await runHere(['audit', ...directories])).stdout.includes('has signed both')) break
     const [, primary] = /primary (m\d)/.exec((await ask(1, 'status')).stdout) ?? []
     // Leadership can move only to the next primary in order.
-    for (const name of ['m1', 'm3', 'm4', 'm2'].filter((one) => one !== primary))
+    for (const name of ['m1', 'm3', 'm4', 'm2'].filter((other) => other !== primary))
       if (!(await ask(1, 'move-leader', name)).stderr.includes('bad leader transferee')) break
   }
+
+  // The honest members still serve, and agree.
   for (const number of honest) await put(number, 'after')
   for (const number of honest)
     expect((await ask(number, 'get', 'by/', '--prefix')).stdout).toBe('by/m1\nafter\nby/m3\nafter\nby/m4\nafter\n')
+
   const { stdout: members } = await ask(1, 'member', 'list')
   cluster.signal('SIGINT')
   expect(await cluster.ended()).toMatchObject({ code: 0 })
@@ -303,6 +327,7 @@ test('an adversary is announced, the others keep serving puts, and an audit iden
   expect(text.stdout).toMatch(proof)
   const [, first, , second] = proof.exec(text.stdout) ?? []
   expect(first).not.toBe(second)
+
   const json = await runHere(['audit', '--json', ...directories])
   expect(json).toMatchObject({ code: 1, stderr: '' })
   const signature: unknown = expect.stringMatching(/^[\w+/]{128}$/)

@@ -282,8 +282,8 @@ class DevCluster {
     // Count responding members, not child processes: the user may have restarted one with the command printed here.
     const reports = await this.askAll()
     if (this.stopping) return
-    const starting = this.members.filter(({ process }) => process.running && !process.ready)
 
+    const starting = this.members.filter(({ process }) => process.running && !process.ready)
     const respondingIds = reports.flatMap((report) => report?.id ?? [])
     const running = new Set([...respondingIds, ...starting.map(({ id }) => id)]).size
     const { quorum, terms } = faultModels[this.options.engine]
@@ -330,8 +330,9 @@ class DevCluster {
       const leader = leaderOf(reports)
       const name = leader === undefined ? undefined : this.nameOf(leader)
 
-      const ready = this.expected.every(({ process }) => process.ready)
-      if (!this.summarized && ready && name !== undefined && reports.every((status) => isServedBy(status, leader))) {
+      const allReady = this.expected.every(({ process }) => process.ready)
+      const allServe = reports.every((report) => isServedBy(report, leader))
+      if (!this.summarized && allReady && allServe && name !== undefined) {
         this.summarized = true
         onReady()
         this.summarize(name)

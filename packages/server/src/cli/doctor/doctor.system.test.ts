@@ -49,15 +49,16 @@ function folder(): string {
   return path
 }
 
-async function examined(args: string[]): Promise<{ code: number | null; checks: Finding[] }> {
+async function runDoctor(args: string[]): Promise<{ code: number | null; checks: Finding[] }> {
   const { code, stdout } = await runHere(['doctor', '--json', ...args])
   return { code, checks: (JSON.parse(stdout) as { checks: Finding[] }).checks }
 }
 
-function found(checks: readonly Finding[], check: string): Finding {
-  const one = checks.find((finding) => finding.check.startsWith(check))
-  if (one === undefined) throw new Error(`${check} is not among ${checks.map((finding) => finding.check).join(', ')}`)
-  return one
+/** Returns the first finding whose check begins with `check`. */
+function findingFor(checks: readonly Finding[], check: string): Finding {
+  const match = checks.find((finding) => finding.check.startsWith(check))
+  if (match === undefined) throw new Error(`${check} is not among ${checks.map((finding) => finding.check).join(', ')}`)
+  return match
 }
 
 describe('this machine', () => {
@@ -71,30 +72,37 @@ describe('this machine', () => {
     const leaf = new Certificate({ names: ['127.0.0.1'], purposes: ['server', 'client'] }, intermediate)
     const crl = { leaf, intermediate, sibling: ca(root) }[revoked].revocation()
     const files = { cert: bundle([leaf, intermediate]), key: leaf.key, 'trusted-ca': root.pem, crl }
-    const [directory, port] = [folderWith(files), await freePorts(2)]
+    const directory = folderWith(files)
+    const port = await freePorts(2)
     chmodSync(join(directory, 'key'), 0o600)
-    const { checks } = await examined([
+
+    const { checks } = await runDoctor([
       `--data-dir=${folder()}`,
       `--listen-client-urls=http://127.0.0.1:${port}`,
       `--initial-advertise-peer-urls=https://127.0.0.1:${port + 1}`,
       ...Object.keys(files).map((name) => `--peer-${name}-file=${join(directory, name)}`),
     ])
-    expect(checks.filter(({ check, status }) => status === 'problem' && !check.startsWith('disk'))).toMatchObject(
-      reasons.map((reason) => ({ found: expect.stringContaining(`because ${reason}`) })),
-    )
+
+    const problems = checks.filter(({ check, status }) => status === 'problem' && !check.startsWith('disk'))
+    expect(problems).toMatchObject(reasons.map((reason) => ({ found: expect.stringContaining(`because ${reason}`) })))
   })
 
   test('a missing directory is fine, and is not created', async () => {
     const directory = join(folder(), 'data')
     const port = await freePorts(2)
-    const { code, checks } = await examined([
+
+    const { code, checks } = await runDoctor([
       `--data-dir=${directory}`,
       `--listen-client-urls=http://127.0.0.1:${port}`,
       `--listen-peer-urls=http://127.0.0.1:${port + 1}`,
     ])
-    expect(found(checks, 'directory')).toMatchObject({ status: 'ok', found: expect.stringContaining('does not exist') })
-    expect(found(checks, `port ${port}`).status).toBe('ok')
-    expect(found(checks, 'memory').found).toMatch(/for [\d,]+ small keys .*: the limit is /)
+
+    expect(findingFor(checks, 'directory')).toMatchObject({
+      status: 'ok',
+      found: expect.stringContaining('does not exist'),
+    })
+    expect(findingFor(checks, `port ${port}`).status).toBe('ok')
+    expect(findingFor(checks, 'memory').found).toMatch(/for [\d,]+ small keys .*: the limit is /)
     expect(() => statSync(directory)).toThrow('ENOENT')
     expect(code).toBe(checks.some(({ status }) => status === 'problem') ? 1 : 0)
   })
@@ -103,15 +111,22 @@ describe('this machine', () => {
     const directory = folder()
     const open = join(directory, 'open')
     mkdirSync(open, { mode: 0o755 })
-    const { checks } = await examined([`--data-dir=${open}`])
-    expect(found(checks, 'directory')).toMatchObject({ status: 'warning', advice: `chmod 0700 ${open}` })
+
+    const { checks } = await runDoctor([`--data-dir=${open}`])
+
+    expect(findingFor(checks, 'directory')).toMatchObject({ status: 'warning', advice: `chmod 0700 ${open}` })
   })
 
   test('a damaged identity is a problem', async () => {
     const directory = folder()
     writeFileSync(join(directory, 'identity'), 'SYNODDIR and then nothing that could be read')
-    const { code, checks } = await examined([`--data-dir=${directory}`])
-    expect(found(checks, 'identity')).toMatchObject({ status: 'problem', found: expect.stringContaining('identity') })
+
+    const { code, checks } = await runDoctor([`--data-dir=${directory}`])
+
+    expect(findingFor(checks, 'identity')).toMatchObject({
+      status: 'problem',
+      found: expect.stringContaining('identity'),
+    })
     expect(code).toBe(1)
   })
 
@@ -120,14 +135,17 @@ describe('this machine', () => {
     const server = createServer()
     await new Promise<void>((resolve) => void server.listen(port, '127.0.0.1', resolve))
     onTestFinished(() => void server.close())
-    const { checks } = await examined([`--data-dir=${folder()}`, `--listen-client-urls=http://127.0.0.1:${port}`])
-    const { status, found: text } = found(checks, `port ${port}`)
+
+    const { checks } = await runDoctor([`--data-dir=${folder()}`, `--listen-client-urls=http://127.0.0.1:${port}`])
+
+    const { status, found: text } = findingFor(checks, `port ${port}`)
     expect(status).toBe('problem')
     if (process.platform === 'linux') expect(text).toContain(`process ${process.pid}`)
   })
 
   test('invalid settings are reported first', async () => {
-    const { code, checks } = await examined(['--heartbeat-interval=900', '--data-dir=/nowhere'])
+    const { code, checks } = await runDoctor(['--heartbeat-interval=900', '--data-dir=/nowhere'])
+
     expect(checks).toMatchObject([
       { check: 'settings', status: 'problem', found: expect.stringContaining('--election-timeout') },
     ])
@@ -140,9 +158,11 @@ describe('this machine', () => {
     const { cert } = writePair(directory, 'a', authority.issue())
     const { key } = writePair(directory, 'b', authority.issue())
     const tls = ['--listen-client-urls=https://127.0.0.1:1', `--cert-file=${cert}`, `--key-file=${key}`]
-    const { code, checks } = await examined([`--data-dir=${directory}`, ...tls])
+
+    const { code, checks } = await runDoctor([`--data-dir=${directory}`, ...tls])
+
     const settings = { status: 'problem', found: expect.stringContaining(`--key-file ${key} is not the key of`) }
-    expect(found(checks, 'settings')).toMatchObject(settings)
+    expect(findingFor(checks, 'settings')).toMatchObject(settings)
     expect(code).toBe(1)
   })
 
@@ -175,10 +195,12 @@ describe('certificates', () => {
     ['ok', '2026-12-02', 'valid for 88 days'],
     ['warning', '2027-02-20', 'expires in 8 days'],
     ['problem', '2027-03-01', 'expired on'],
-  ])('are %s on %s', (status, date, says) => {
+  ])('are %s on %s', (status, date, message) => {
     const path = file(certificate)
+
     const [finding, ...more] = checkCertificates('--cert-file', path, Date.parse(date))
-    expect(finding).toMatchObject({ status, found: expect.stringContaining(says) })
+
+    expect(finding).toMatchObject({ status, found: expect.stringContaining(message) })
     expect(finding?.found).toContain('DNS:synod-a')
     expect(more).toEqual([])
   })
@@ -204,7 +226,8 @@ describe('private keys', () => {
     const { cert: ca } = writePair(directory, 'ca', { certificate: authority.pem, key: '' })
     chmodSync(key, 0o644)
     const port = await freePorts(3)
-    const { code, checks } = await examined([
+
+    const { code, checks } = await runDoctor([
       `--data-dir=${directory}/data`,
       `--listen-client-urls=https://127.0.0.1:${port}`,
       `--initial-advertise-peer-urls=https://127.0.0.1:${port + 1}`,
@@ -218,11 +241,14 @@ describe('private keys', () => {
       `--cert=${cert}`,
       `--key=${key}`,
     ])
+
     for (const flag of ['--key-file', '--peer-key-file', '--key']) {
       const open = { check: `key ${flag}`, status: 'warning', advice: expect.stringContaining(`chmod 600 ${key}`) }
       expect(checks).toContainEqual(expect.objectContaining(open))
     }
-    expect(found(checks, `port ${port + 2}`)).toMatchObject({ found: expect.stringContaining('--listen-metrics-urls') })
+    expect(findingFor(checks, `port ${port + 2}`)).toMatchObject({
+      found: expect.stringContaining('--listen-metrics-urls'),
+    })
     expect(code).toBe(0)
   })
 
@@ -234,6 +260,7 @@ describe('private keys', () => {
   ])('are %s with mode %o', (status, mode) => {
     const { key } = writePair(folder(), 'a', { certificate: '', key: '' })
     chmodSync(key, mode)
+
     expect(checkKey('--key-file', key)).toMatchObject({
       status,
       found: expect.stringContaining(`0${mode.toString(8)}`),
@@ -255,35 +282,42 @@ describe('a member', () => {
     // The member itself still fills its next segment.
     await expect.poll(() => readdirSync(directory)).toContain('journal-0000000002')
     const before = contents(directory)
-    const { code, checks } = await examined([
+
+    const { code, checks } = await runDoctor([
       `--endpoints=${node.url}`,
       `--data-dir=${directory}`,
       '--name=m1',
       `--initial-cluster=m1=${peerAddress.url}`,
       `--listen-client-urls=${node.url}`,
     ])
+
     expect(checks.filter(({ status }) => status === 'problem')).toEqual([])
     expect(code).toBe(0)
-    expect(found(checks, `port ${node.port}`).found).toContain('this member')
-    expect(found(checks, 'identity').found).toContain('engine raft')
-    expect(found(checks, 'leader').status).toBe('ok')
-    expect(found(checks, 'quorum')).toMatchObject({ status: 'warning', found: expect.stringContaining('one voter') })
+    expect(findingFor(checks, `port ${node.port}`).found).toContain('this member')
+    expect(findingFor(checks, 'identity').found).toContain('engine raft')
+    expect(findingFor(checks, 'leader').status).toBe('ok')
+    expect(findingFor(checks, 'quorum')).toMatchObject({
+      status: 'warning',
+      found: expect.stringContaining('one voter'),
+    })
     expect(contents(directory)).toEqual(before)
   })
 
   test('that is stopped has its journal verified, and unreadable synced data is reported', async () => {
     const { directory } = node.config
     await node.halt()
-    expect(found((await examined([`--data-dir=${directory}`])).checks, 'journal').found).toContain('intact')
+    expect(findingFor((await runDoctor([`--data-dir=${directory}`])).checks, 'journal').found).toContain('intact')
+
     const journal = join(directory, readdirSync(directory).find((name) => name.startsWith('journal-')) ?? '')
     const bytes = readFileSync(journal)
     bytes.fill(0xff, 4096, 4120)
     writeFileSync(journal, bytes)
-    expect(found((await examined([`--data-dir=${directory}`])).checks, 'journal').status).toBe('warning')
+
+    expect(findingFor((await runDoctor([`--data-dir=${directory}`])).checks, 'journal').status).toBe('warning')
   })
 })
 
-/** The names and modes of all files, except those that the journal may write at any time. */
+/** The names and modes of all files. Their contents are left out, because the journal may write at any time. */
 function contents(directory: string): string[] {
   return readdirSync(directory).map((name) => `${name} ${statSync(join(directory, name)).mode}`)
 }
@@ -292,8 +326,9 @@ test('a member that denies the request is reported as running', async () => {
   const { url } = await startedNode({ bcryptCost: 4 })
   for (const words of ['user add web:pw', 'user add root:pw', 'user grant-role root root', 'auth enable'])
     await runHere([...words.split(' '), '--endpoints', url])
+
   for (const user of ['web:pw', 'root:wrong']) {
-    const { checks } = await examined(['--endpoints', url, '--user', user])
+    const { checks } = await runDoctor(['--endpoints', url, '--user', user])
     expect(JSON.stringify(checks)).not.toMatch(/no response|no member responds|no leader/)
   }
 })
@@ -325,38 +360,47 @@ describe("a cluster, based on its members' status", () => {
     tolerance: 0,
     engine: 'raft',
   }
-  const account = (id: bigint, other: Partial<typeof status> = {}, clusterId = 7n): Answer => {
+  /** The response of a healthy member that follows m1, except for the fields in `other`. */
+  const respondingMember = (id: bigint, other: Partial<typeof status> = {}, clusterId = 7n): Answer => {
     const header = { clusterId, memberId: id, revision: 1, raftTerm: 2 }
     return { url: `http://m${id}:1`, ms: 1, error: undefined, response: { ...status, ...other, header } }
   }
   const silent = (id: bigint): Answer => ({ url: `http://m${id}:1`, ms: 1, error: 'refused', response: undefined })
-  const all = [account(1n), account(2n), account(3n)]
-  const trouble = (answers: Answer[], of = members): string[] =>
-    clusterFindings(answers, of)
-      .filter(({ status: one }) => one !== 'ok')
+  const all = [respondingMember(1n), respondingMember(2n), respondingMember(3n)]
+  /** The status and name of each check that is not ok, such as `warning quorum`. */
+  const unhealthyFindings = (answers: Answer[], memberList = members): string[] =>
+    clusterFindings(answers, memberList)
+      .filter((finding) => finding.status !== 'ok')
       .map((finding) => `${finding.status} ${finding.check}`)
 
   test('three members that agree are healthy', () => {
-    expect(trouble(all)).toEqual([])
+    expect(unhealthyFindings(all)).toEqual([])
     expect(clusterFindings(all, members).find(({ check }) => check === 'quorum')?.found).toContain(
       '1 more failure can be tolerated',
     )
   })
 
   test('a disk whose syncs take half a second or more is a warning', () => {
-    const answers = [0, 200, 3000].map((slowSyncMs, i) => account(BigInt(i + 1), { slowSyncMs }))
-    expect(trouble(answers)).toEqual(['warning disk http://m3:1'])
+    const answers = [0, 200, 3000].map((slowSyncMs, i) => respondingMember(BigInt(i + 1), { slowSyncMs }))
+
+    expect(unhealthyFindings(answers)).toEqual(['warning disk http://m3:1'])
   })
 
   test('scheduled backups that fail or are overdue are a problem', () => {
-    const answers = ['ok', 'failing', 'overdue'].map((backups, i) => account(BigInt(i + 1), { backups }))
-    expect(trouble(answers)).toEqual(['problem backups http://m2:1', 'problem backups http://m3:1'])
+    const answers = ['ok', 'failing', 'overdue'].map((backups, i) => respondingMember(BigInt(i + 1), { backups }))
+
+    expect(unhealthyFindings(answers)).toEqual(['problem backups http://m2:1', 'problem backups http://m3:1'])
   })
 
   test('a running member that is unhealthy does not count, whatever one member claims', () => {
     const stalled = { tolerance: 0, conditions: [{ id: 3n, condition: 'disk-stalled' }] }
     const healthy = { tolerance: 1, conditions: [{ id: 3n, condition: 'healthy' }] }
-    const findings = clusterFindings([account(3n, healthy), account(1n, stalled), account(2n, stalled)], members)
+
+    const findings = clusterFindings(
+      [respondingMember(3n, healthy), respondingMember(1n, stalled), respondingMember(2n, stalled)],
+      members,
+    )
+
     expect(findings.find(({ check }) => check === 'quorum')).toMatchObject({
       status: 'warning',
       found: expect.stringContaining('0 more failures can be tolerated (m3 has a disk that does not respond)'),
@@ -364,11 +408,17 @@ describe("a cluster, based on its members' status", () => {
   })
 
   test('a member of an earlier release counts only if its own status shows no problem', () => {
-    const upgraded = account(1n, { tolerance: 1, conditions: [2n, 3n].map((id) => ({ id, condition: 'unknown' })) })
-    expect(trouble([upgraded, account(2n), account(3n)])).toEqual([])
-    const stalled = account(3n, { errors: ['this member cannot apply new entries: the disk does not respond'] })
+    const upgraded = respondingMember(1n, {
+      tolerance: 1,
+      conditions: [2n, 3n].map((id) => ({ id, condition: 'unknown' })),
+    })
+    expect(unhealthyFindings([upgraded, respondingMember(2n), respondingMember(3n)])).toEqual([])
+
+    const stalled = respondingMember(3n, {
+      errors: ['this member cannot apply new entries: the disk does not respond'],
+    })
     expect(
-      clusterFindings([upgraded, account(2n), stalled], members).find(({ check }) => check === 'quorum'),
+      clusterFindings([upgraded, respondingMember(2n), stalled], members).find(({ check }) => check === 'quorum'),
     ).toMatchObject({
       status: 'warning',
       found: expect.stringContaining('0 more failures can be tolerated (m3 is not ready)'),
@@ -377,41 +427,73 @@ describe("a cluster, based on its members' status", () => {
 
   test('writes fail if too many disks are full, although all members are running', () => {
     const full = { tolerance: -1, conditions: [2n, 3n].map((id) => ({ id, condition: 'disk-full' })) }
+
     const findings = clusterFindings(
-      members.map(({ id }) => account(id, full)),
+      members.map(({ id }) => respondingMember(id, full)),
       members,
     )
+
     expect(findings.find(({ check }) => check === 'quorum')?.found).toMatch(/writes fail.*m2 has a full disk/)
   })
 
   test.each<[string, Answer[], string]>([
-    ['one is missing', [account(1n), account(2n), silent(3n)], 'warning quorum'],
-    ['the majority is missing', [account(1n, { leader: 0n }), silent(2n), silent(3n)], 'problem quorum'],
-    ['no member leads', all.map((_, i) => account(BigInt(i + 1), { leader: 0n })), 'problem leader'],
-    ['the leader does not answer', [silent(1n), account(2n), account(3n)], 'warning leader'],
-    ['two are believed to lead', [account(1n), account(2n, { leader: 2n }), account(3n)], 'warning leader'],
-    ['two clusters are mixed', [account(1n), account(2n, {}, 8n), account(3n)], 'problem cluster'],
-    ['one lags far behind', [account(1n, { raftIndex: 9000 }), account(2n), account(3n)], 'problem lag'],
-    ['one lags', [account(1n, { raftIndex: 2000, raftAppliedIndex: 2000 }), account(2n), account(3n)], 'warning lag'],
+    ['one is missing', [respondingMember(1n), respondingMember(2n), silent(3n)], 'warning quorum'],
+    ['the majority is missing', [respondingMember(1n, { leader: 0n }), silent(2n), silent(3n)], 'problem quorum'],
+    ['no member leads', all.map((_, i) => respondingMember(BigInt(i + 1), { leader: 0n })), 'problem leader'],
+    ['the leader does not answer', [silent(1n), respondingMember(2n), respondingMember(3n)], 'warning leader'],
+    [
+      'two are believed to lead',
+      [respondingMember(1n), respondingMember(2n, { leader: 2n }), respondingMember(3n)],
+      'warning leader',
+    ],
+    [
+      'two clusters are mixed',
+      [respondingMember(1n), respondingMember(2n, {}, 8n), respondingMember(3n)],
+      'problem cluster',
+    ],
+    [
+      'one lags far behind',
+      [respondingMember(1n, { raftIndex: 9000 }), respondingMember(2n), respondingMember(3n)],
+      'problem lag',
+    ],
+    [
+      'one lags',
+      [respondingMember(1n, { raftIndex: 2000, raftAppliedIndex: 2000 }), respondingMember(2n), respondingMember(3n)],
+      'warning lag',
+    ],
     [
       'the quota is nearly used',
-      [account(1n, { dbSize: 9000 }), account(2n), account(3n)],
+      [respondingMember(1n, { dbSize: 9000 }), respondingMember(2n), respondingMember(3n)],
       'warning quota http://m1:1',
     ],
-    ['the quota is used', [account(1n, { dbSize: 10_000 }), account(2n), account(3n)], 'problem quota http://m1:1'],
+    [
+      'the quota is used',
+      [respondingMember(1n, { dbSize: 10_000 }), respondingMember(2n), respondingMember(3n)],
+      'problem quota http://m1:1',
+    ],
     [
       'an alarm is on',
-      [account(1n, { errors: ['memberID:1 alarm:NOSPACE'] }), account(2n), account(3n)],
+      [respondingMember(1n, { errors: ['memberID:1 alarm:NOSPACE'] }), respondingMember(2n), respondingMember(3n)],
       'problem errors http://m1:1',
     ],
-    ['versions differ', [account(1n, { synodVersion: '0.2.0' }), account(2n), account(3n)], 'warning version'],
-    ['engines differ', [account(1n, { engine: 'multi-paxos' }), account(2n), account(3n)], 'warning engine'],
-  ])('%s', (_, answers, expected) => {
-    expect(trouble(answers)).toContain(expected)
+    [
+      'versions differ',
+      [respondingMember(1n, { synodVersion: '0.2.0' }), respondingMember(2n), respondingMember(3n)],
+      'warning version',
+    ],
+    [
+      'engines differ',
+      [respondingMember(1n, { engine: 'multi-paxos' }), respondingMember(2n), respondingMember(3n)],
+      'warning engine',
+    ],
+  ])('it is reported if %s', (_, answers, expected) => {
+    expect(unhealthyFindings(answers)).toContain(expected)
   })
 
   test('members that imported different data are told so, and do not count as a quorum', () => {
-    const findingsWith = (other: bigint): Finding[] => clusterFindings([account(1n), account(2n, {}, other)], members)
+    const findingsWith = (other: bigint): Finding[] =>
+      clusterFindings([respondingMember(1n), respondingMember(2n, {}, other)], members)
+
     expect(findingsWith(8n).slice(0, 2)).toMatchObject([
       {
         found: expect.stringContaining('m2:1: 0000000000000008 at revision 1'),
@@ -423,53 +505,66 @@ describe("a cluster, based on its members' status", () => {
   })
 
   test('a restored member that has committed nothing has no negative lag', () => {
-    const findings = clusterFindings([account(1n, { raftIndex: 0, raftAppliedIndex: 1 })], members)
+    const findings = clusterFindings([respondingMember(1n, { raftIndex: 0, raftAppliedIndex: 1 })], members)
+
     expect(findings.find(({ check }) => check === 'lag')?.found).toContain('more than 0 entries')
   })
 
   test('members that deny their status are not reported as silent or without a leader', () => {
     const denied = [1n, 2n, 3n].map((id) => Object.assign(silent(id), { error: 'permission denied', refuses: true }))
-    expect(trouble(denied)).toEqual(['unknown cluster'])
+
+    expect(unhealthyFindings(denied)).toEqual(['unknown cluster'])
   })
 
   test('members of one Synod version do not differ by the version of the API', () => {
-    expect(trouble([account(1n, { version: '3.6.15' }), account(2n), account(3n)])).toEqual([])
+    expect(
+      unhealthyFindings([respondingMember(1n, { version: '3.6.15' }), respondingMember(2n), respondingMember(3n)]),
+    ).toEqual([])
   })
 
   test('disaster recovery is not advised while a member has a leader, or hears enough peers', () => {
-    expect(trouble([account(2n), silent(1n), silent(3n)])).toContain('warning quorum')
-    const leader = account(1n)
+    expect(unhealthyFindings([respondingMember(2n), silent(1n), silent(3n)])).toContain('warning quorum')
+
+    const leader = respondingMember(1n)
     const phis = [2n, 3n].map((id) => ({ id, phi: 0.1 }))
     const hearing = { ...leader, response: leader.response && { ...leader.response, phis } }
-    expect(trouble([hearing, silent(2n), silent(3n)])).toEqual([])
+    expect(unhealthyFindings([hearing, silent(2n), silent(3n)])).toEqual([])
   })
 
   test('findings call a member by its name, or by its ID if it has none', () => {
-    const texts = (answers: Answer[], of = members): string[] => clusterFindings(answers, of).map(({ found }) => found)
+    const texts = (answers: Answer[], memberList = members): string[] =>
+      clusterFindings(answers, memberList).map(({ found }) => found)
+
     expect(texts(all)).toContain('m1 is the leader in term 2')
     expect(texts(all, members.slice(1))).toContain('0000000000000001 is the leader in term 2')
-    expect(texts([account(2n), account(3n, { leader: 0n })])).toContain(
+    expect(texts([respondingMember(2n), respondingMember(3n, { leader: 0n })])).toContain(
       'the members disagree: m2 follows m1 in term 2; m3 follows nobody in term 2',
     )
   })
 
   test('a peer that is silent for too long is named', () => {
-    const first = account(1n)
+    const first = respondingMember(1n)
     const answers = [
       { ...first, response: first.response && { ...first.response, phis: [{ id: 3n, phi: 120 }] } },
-      account(2n),
-      account(3n),
+      respondingMember(2n),
+      respondingMember(3n),
     ]
+
     expect(clusterFindings(answers, members).find(({ check }) => check.startsWith('peers'))?.found).toContain('m3')
   })
 
   test('a PBFT replica that requested a view change alone is not a disagreement while the others serve it', () => {
     const leaderWith = (errors: string[]): unknown => {
-      const answers = [1n, 2n].map((id) => account(id, { engine: 'pbft' }))
-      const findings = clusterFindings([...answers, account(3n, { engine: 'pbft', leader: 0n, errors })], members)
+      const answers = [1n, 2n].map((id) => respondingMember(id, { engine: 'pbft' }))
+      const findings = clusterFindings(
+        [...answers, respondingMember(3n, { engine: 'pbft', leader: 0n, errors })],
+        members,
+      )
       return findings.find(({ check }) => check === 'leader')?.status
     }
-    expect([leaderWith([]), leaderWith(['etcdserver: no leader'])]).toEqual(['ok', 'warning'])
+
+    expect(leaderWith([])).toBe('ok')
+    expect(leaderWith(['etcdserver: no leader'])).toBe('warning')
   })
 
   test.each([
@@ -477,8 +572,9 @@ describe("a cluster, based on its members' status", () => {
     [2, 'problem', '(2 cannot vote until repaired), 2 are needed', 'disaster-recovery.md'],
   ])('voters under repair do not count toward the quorum: %i of 3', (count, expected, text, advice) => {
     const errors = ['being repaired from its peers: it has no vote, so stop no other member']
-    const answers = [3n, 2n, 1n].map((id, i) => account(id, i < count ? { errors } : {}))
-    expect(found(clusterFindings(answers, members), 'quorum')).toMatchObject({
+    const answers = [3n, 2n, 1n].map((id, i) => respondingMember(id, i < count ? { errors } : {}))
+
+    expect(findingFor(clusterFindings(answers, members), 'quorum')).toMatchObject({
       status: expected,
       found: expect.stringContaining(text),
       advice: expect.stringContaining(advice),
@@ -487,7 +583,8 @@ describe("a cluster, based on its members' status", () => {
 
   test('an even number of voters causes a warning', () => {
     const fourth = { id: 4n, name: 'm4', peerUrls: [], clientUrls: [], isLearner: false }
-    expect(trouble([...all, account(4n)], [...members, fourth])).toEqual(['warning quorum'])
+
+    expect(unhealthyFindings([...all, respondingMember(4n)], [...members, fourth])).toEqual(['warning quorum'])
   })
 
   test.each([
@@ -495,9 +592,14 @@ describe("a cluster, based on its members' status", () => {
     [5, 4, 'warning', '4 are needed: 0 more failures can be tolerated'],
     [7, 4, 'problem', '5 are needed: writes fail'],
   ])('PBFT needs larger quorums: %i members, %i responding', (count, answering, expected, text) => {
-    const of = Array.from({ length: count }, (_, i) => ({ ...members[0], id: BigInt(i + 1) }) as (typeof members)[0])
-    const answers = of.slice(0, answering).map(({ id }) => account(id, { engine: 'pbft' }))
-    const finding = clusterFindings(answers, of).find(({ check }) => check === 'quorum')
+    const memberList = Array.from(
+      { length: count },
+      (_, i) => ({ ...members[0], id: BigInt(i + 1) }) as (typeof members)[0],
+    )
+    const answers = memberList.slice(0, answering).map(({ id }) => respondingMember(id, { engine: 'pbft' }))
+
+    const finding = clusterFindings(answers, memberList).find(({ check }) => check === 'quorum')
+
     expect(finding).toMatchObject({ status: expected, found: expect.stringContaining(text) })
     expect(JSON.stringify(finding)).not.toMatch(/replace them|remove one/)
   })

@@ -5,13 +5,16 @@ type Status = Parameters<typeof checkPlacement>[0][number]
 
 const members = [1n, 2n, 3n].map((id) => ({ id, name: `m${id}`, isLearner: false }))
 
-/** m1 and m2 are 1 ms apart, and m3 is `far` from both. */
-function findings(leader: bigint, own: (id: bigint) => Partial<Status> = () => ({}), far = 80): string[] {
+// Goal: doctor warns of a badly placed leader, and only then. Method: made-up round-trip times between three members.
+// The last finding is the one about the leader.
+
+/** m1 and m2 are 1 ms apart, and m3 is `farMs` from both. `overrides` changes the status of each member. */
+function findings(leader: bigint, overrides: (id: bigint) => Partial<Status> = () => ({}), farMs = 80): string[] {
   const statuses = members.map(({ id: memberId }): Status => {
     const peers = members.filter(({ id }) => id !== memberId)
-    const roundTrips = peers.map(({ id }) => ({ id, microseconds: 1000 * ([id, memberId].includes(3n) ? far : 1) }))
+    const roundTrips = peers.map(({ id }) => ({ id, microseconds: 1000 * ([id, memberId].includes(3n) ? farMs : 1) }))
     const status = { header: { memberId }, leader, engine: 'raft', conditions: [], leaderPriority: 0, roundTrips }
-    return Object.assign(status, own(memberId))
+    return Object.assign(status, overrides(memberId))
   })
   return checkPlacement(statuses, members).map(({ status, check, found }) => `${status} ${check}: ${found}`)
 }
@@ -23,18 +26,24 @@ test('shows the round trips, and warns of a distant leader', () => {
     'ok round trips m3: 80.0 ms to m1, 80.0 ms to m2',
     'warning leader placement: the leader m3 reaches a quorum in 80.0 ms, but m1 would need only 1.0 ms',
   ])
+
   expect(findings(2n).at(-1)).toBe('ok leader placement: the leader m2 reaches a quorum in 1.0 ms')
 })
 
 test('does not warn of a small difference, or of one slow measurement', () => {
   expect(findings(3n, undefined, 8).at(-1)).toMatch(/^ok leader/)
+
   const roundTrips = [1n, 2n].map((id) => ({ id, microseconds: 90_000 }))
-  expect(findings(3n, (id) => (id === 3n ? { roundTrips } : {}), 1).at(-1)).toMatch(/^ok leader/)
+  const slowAtM3 = (id: bigint): Partial<Status> => (id === 3n ? { roundTrips } : {})
+  expect(findings(3n, slowAtM3, 1).at(-1)).toMatch(/^ok leader/)
 })
 
 test('an unhealthy voter is neither a better leader nor part of a quorum', () => {
   const conditions = [{ id: 1n, condition: 'disk-full' }]
-  expect(findings(3n, (id) => ({ conditions, leaderPriority: id === 1n ? 1 : 0 })).at(-1)).toMatch(/^ok leader/)
+
+  const preferM1 = (id: bigint): Partial<Status> => ({ conditions, leaderPriority: id === 1n ? 1 : 0 })
+
+  expect(findings(3n, preferM1).at(-1)).toMatch(/^ok leader/)
 })
 
 test('warns if a healthy voter has a higher priority than the leader', () => {

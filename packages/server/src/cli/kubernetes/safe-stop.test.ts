@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest'
 import { isNeeded } from './safe-stop.ts'
 
-// Each letter is a pod: (h)ealthy, (d)own, (t)erminating, or (j)oining and not yet a voter. The capital one asks.
+// A terminating pod is "needed" if the cluster would lose its quorum without it. Each row has a description, the pods,
+// the StatefulSet's replicas and the expected result. Each letter is a pod, in the order of ordinals: (h)ealthy,
+// (d)own, (t)erminating, or (j)oining and not yet a voter. The capital one is the pod that wants to stop.
 test.each([
   ['all others are healthy', 'hhT', 3, false],
   ['another of three is down', 'dhT', 3, true],
@@ -20,5 +22,6 @@ test.each([
   const pods = Array.from(letters.toLowerCase(), (state, ordinal) => ({ state, ordinal, isHealthy: state !== 'd' }))
   const voters = pods.filter(({ state }) => state !== 'j')
   const deleted = pods.flatMap(({ state, ordinal }) => (state === 't' && ordinal !== self ? ordinal : []))
+
   expect(isNeeded({ self, replicas, voters, deleted })).toBe(expected)
 })

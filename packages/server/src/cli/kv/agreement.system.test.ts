@@ -9,7 +9,8 @@ import type { Client } from '../client.ts'
 // Goal: a result is accepted if f + 1 endpoints return it, whatever the others say. Method: four fake endpoints, each
 // with a latest revision and a value at every revision that it knows.
 
-type Member = { readonly newest: number; readonly value: string; readonly id?: bigint } | 'silent' | undefined
+/** What a member responds. A silent one never does, and one that is down refuses the connection. */
+type Member = { readonly newest: number; readonly value: string; readonly id?: bigint } | 'silent' | 'down'
 
 function clientOf(members: readonly Member[]): Client {
   const endpoints = members.map((_, i) => ({ url: `http://m${i + 1}` }))
@@ -17,8 +18,9 @@ function clientOf(members: readonly Member[]): Client {
     endpoints,
     askOne: async (address: { readonly url: string }) => {
       const member = members[endpoints.indexOf(address)]
-      if (member === undefined) throw new GrpcError(14, 'down', false)
+      if (member === undefined || member === 'down') throw new GrpcError(14, 'down', false)
       if (member === 'silent') return new Promise(() => undefined)
+
       const kv = {
         key: encodeUtf8('k'),
         value: encodeUtf8(member.value),
@@ -43,10 +45,11 @@ test.each<[string, readonly Member[], number]>([
   ['one claims the id of another', [{ newest: 1, value: 'lie', id: 2n }, honest, honest, honest], 3],
   ['one member has two addresses', [{ ...honest, id: 2n }, honest, honest, honest], 3],
   ['one lies about the revision alone', [{ newest: 1, value: 'v' }, honest, honest, honest], 4],
-  ['one is down', [honest, undefined, honest, honest], 3],
+  ['one is down', [honest, 'down', honest, honest], 3],
   ['one says nothing', [honest, 'silent', honest, honest], 3],
-])('%s', async (_, members, agreeing) => {
+])('the honest result is returned if %s', async (_, members, agreeing) => {
   const { answer, ...agreement } = await agreedRange(clientOf(members), range(encodeUtf8('k')))
+
   expect(agreement).toEqual({ newest: 7, agreeing, asked: 4 })
   expect(answer.header.revision).toBe(7)
   expect(answer.kvs[0]?.value).toEqual(encodeUtf8('v'))
@@ -55,30 +58,34 @@ test.each<[string, readonly Member[], number]>([
 test('pitfall I17: too few endpoints, responses or matching responses are reported as errors', async () => {
   const ask = async (...members: readonly Member[]): Promise<unknown> =>
     agreedRange(clientOf(members), range(encodeUtf8('k')))
+
   await expect(ask(honest, honest, honest)).rejects.toThrow(/names 3 of the members: name all of them, at least four/)
-  await expect(ask(honest, honest, undefined, undefined)).rejects.toThrow(
-    /2 of 4 endpoints responded, which is too few/,
-  )
+  await expect(ask(honest, honest, 'down', 'down')).rejects.toThrow(/2 of 4 endpoints responded, which is too few/)
+
   const different = ['a', 'b', 'c', 'd'].map((value) => ({ newest: 7, value }))
   await expect(ask(...different)).rejects.toThrow(/no 2 endpoints agree on the data at revision 7/)
 })
 
 test('an address that is named twice is refused', async () => {
   const endpoints = '127.0.0.1:1,127.0.0.1:2,127.0.0.1:3,http://127.0.0.1:1/'
+
   const { code, stderr } = await runHere(['get', 'k', '--agree', '--endpoints', endpoints])
+
   expect(stderr).toContain('names 127.0.0.1:1 more than once')
   expect(code).toBe(2)
 })
 
 test('one member behind four addresses counts once', async () => {
   const same = { ...honest, id: 1n }
+
   await expect(agreedRange(clientOf([same, same, same, same]), range(encodeUtf8('k')))).rejects.toThrow(
     /1 of 4 endpoints responded[^]*m2: it claims to be the same member as http:..m1/,
   )
 })
 
 test('two Byzantine members of seven cannot force an old revision while three endpoints are down', async () => {
-  const liar = { ...honest, newest: 2 }
-  const client = clientOf([liar, liar, honest, honest, undefined, undefined, undefined])
+  const byzantine = { ...honest, newest: 2 }
+  const client = clientOf([byzantine, byzantine, honest, honest, 'down', 'down', 'down'])
+
   await expect(agreedRange(client, range(encodeUtf8('k')))).rejects.toThrow(/4 of 7 .* too few \(5 are needed\)/)
 })

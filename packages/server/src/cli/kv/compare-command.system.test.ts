@@ -13,7 +13,7 @@ const put = (key: string, value = 'v', lease = 0n): Operation => ({
 })
 const grant = (id: bigint, ttlSeconds = 900): Operation => ({ type: 'leaseGrant', id, ttlSeconds })
 
-/** Runs commands, and applies operations. */
+/** Starts a cluster of one node. Each step is a command line to run, or an operation to apply to its store. */
 async function nodeWith(token: string, steps: readonly (string | Operation)[]): Promise<OneNode> {
   const node = await startedNode({ initialClusterToken: token, bcryptCost: 4 })
   for (const step of steps) {
@@ -27,12 +27,14 @@ async function compare(source: OneNode, destination: OneNode, ...flags: string[]
   return runHere(['compare', destination.url, '--endpoints', source.url, ...flags])
 }
 
-const root = ['user add root:pw', 'user grant-role root root']
-const many = Array.from({ length: 250 }, (_, i) => put(`k${i}`))
+const addRoot = ['user add root:pw', 'user grant-role root root']
+const manyPuts = Array.from({ length: 250 }, (_, i) => put(`k${i}`))
 
 test('clusters with the same data match, and each has its own login', async () => {
-  const steps = [...many, grant(7n), put('leased', 'v', 7n), 'role add app', ...root, 'auth enable']
-  const [source, destination] = [await nodeWith('a', steps), await nodeWith('b', steps)]
+  const steps = [...manyPuts, grant(7n), put('leased', 'v', 7n), 'role add app', ...addRoot, 'auth enable']
+  const source = await nodeWith('a', steps)
+  const destination = await nodeWith('b', steps)
+
   expect(await compare(source, destination, '--user', 'root:pw', '--dest-user', 'root:pw')).toMatchObject({
     code: 0,
     stdout: 'The clusters match at revision 252: 251 keys, 1 lease, 1 user, 1 role\n',
@@ -43,19 +45,23 @@ test('clusters with the same data match, and each has its own login', async () =
   })
 })
 
+// Each row has the expected text, the source's steps and the destination's steps.
 test.each<[string, (string | Operation)[], (string | Operation)[]]>([
   ['revision: 3 in the source, 1 in the destination', [put('a'), 'del a'], []],
-  ['key z: the values differ', [...many, put('z', '1')], [...many, put('z', '2')]],
+  ['key z: the values differ', [...manyPuts, put('z', '1')], [...manyPuts, put('z', '2')]],
   ['key a: only in the source\nkey b: only in the destination', [put('a')], [put('b')]],
   ['key a: (created 2, modified 2, version 1) in the source', [put('a'), put('b')], [put('b'), put('a')]],
   ['lease 0000000000000007) in the source', [grant(7n), put('a', 'v', 7n)], [grant(7n), put('a')]],
   ['lease 0000000000000007: TTL 900 s in the source, TTL 800 s', [grant(7n)], [grant(7n, 800)]],
-  ['user root: roles ["root"] in the source, roles []', root, root.slice(0, 1)],
+  ['user root: roles ["root"] in the source, roles []', addRoot, addRoot.slice(0, 1)],
   ['role r: permissions [read "k"] in the source', ['role add r', 'role grant-permission r read k'], ['role add r']],
-  ['authentication: enabled in the source, disabled', [...root, 'auth enable'], root],
-  ['251 differences (21 shown)', many, []],
-])('reports %j', async (line, ours, theirs) => {
-  expect(await compare(await nodeWith('a', ours), await nodeWith('b', theirs), '--user', 'root:pw')).toMatchObject({
+  ['authentication: enabled in the source, disabled', [...addRoot, 'auth enable'], addRoot],
+  ['251 differences (21 shown)', manyPuts, []],
+])('reports %j', async (line, sourceSteps, destinationSteps) => {
+  const source = await nodeWith('a', sourceSteps)
+  const destination = await nodeWith('b', destinationSteps)
+
+  expect(await compare(source, destination, '--user', 'root:pw')).toMatchObject({
     code: 1,
     stdout: expect.stringContaining(line),
   })
@@ -63,23 +69,33 @@ test.each<[string, (string | Operation)[], (string | Operation)[]]>([
 
 test('the permissions of the role root are not compared, because versions of etcd list them differently', async () => {
   const source = await nodeWith('a', ['role add root', 'role grant-permission root read k'])
-  expect(await compare(source, await nodeWith('b', ['role add root']))).toMatchObject({ code: 0 })
+  const destination = await nodeWith('b', ['role add root'])
+
+  expect(await compare(source, destination)).toMatchObject({ code: 0 })
 })
 
 test('a cluster is not compared with itself', async () => {
   const node = await nodeWith('a', [])
+
   expect(await compare(node, node)).toMatchObject({ code: 2, stderr: expect.stringContaining('both sides have') })
 })
 
 test('a write during the comparison fails it', async () => {
-  const [source, destination] = [await nodeWith('a', []), await nodeWith('b', [])]
+  const source = await nodeWith('a', [])
+  const destination = await nodeWith('b', [])
+
+  // After its first read, the destination gets a write before every read.
   const { store } = destination.etcd.member
   const range = store.range.bind(store)
   store.range = (request) => {
     const result = range(request)
-    store.range = (later) => (store.apply(put('late')), range(later))
+    store.range = (later) => {
+      store.apply(put('late'))
+      return range(later)
+    }
     return result
   }
+
   expect(await compare(source, destination)).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('the destination changed during the comparison'),

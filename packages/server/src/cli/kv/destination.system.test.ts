@@ -26,13 +26,16 @@ describe.each(['compare', 'make-mirror'])('%s', (command) => {
     (await runHere([command, destination, '--endpoints', source, ...flags])).stderr
 
   test('names the side that is not running', async () => {
-    const [{ url }, stopped] = [await startedNode(), `127.0.0.1:${await freePorts(1)}`]
+    const { url } = await startedNode()
+    const stopped = `127.0.0.1:${await freePorts(1)}`
+
     expect(await errorOf(url, stopped)).toMatch(/^synod: destination: .*\n.*Check the <destination> argument\.\n$/)
     expect(await errorOf(stopped, url)).toContain('Check --endpoints')
   })
 
   test("names the destination's TLS flags", async () => {
     const { url } = await startedNode()
+
     expect(await errorOf(url, await tlsEndpoint())).toContain('pass its CA with --dest-cacert')
     expect(await errorOf(url, url, '--dest-insecure-skip-tls-verify')).toContain(`<destination>: ${url} is plaintext`)
   })

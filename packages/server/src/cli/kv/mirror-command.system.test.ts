@@ -6,7 +6,8 @@ import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // Goal: the destination gets every key, and then every change. Method: the command as a process between two nodes.
 
-async function at({ url }: OneNode, command: string, ...words: readonly string[]): Promise<string> {
+/** Runs a command that must succeed, and returns its output. */
+async function runAt({ url }: OneNode, command: string, ...words: readonly string[]): Promise<string> {
   const { stdout, stderr } = await runHere([command, '--endpoints', url, ...words])
   expect(stderr).toBe('')
   return stdout
@@ -18,78 +19,94 @@ function mirror(from: OneNode, to: OneNode, ...flags: readonly string[]): Runnin
   return running
 }
 
-async function pairs(): Promise<[OneNode, OneNode]> {
+async function twoClusters(): Promise<[OneNode, OneNode]> {
   return [await startedNode(), await startedNode()]
 }
 
 test('copies keys and changes, and resumes after an interruption', async () => {
-  const [from, to] = await pairs()
-  for (const key of ['a/1', 'a/2', 'b']) await at(from, 'put', key, key)
+  const [from, to] = await twoClusters()
+  for (const key of ['a/1', 'a/2', 'b']) await runAt(from, 'put', key, key)
+
+  // The initial copy has the two keys with the prefix.
   const first = mirror(from, to, '--prefix', 'a/', '--dest-prefix', 'copy/')
   await first.said(/^2 changes written; the destination has everything up to revision 4\n/)
-  await at(from, 'del', 'a/1')
+
+  // A later deletion reaches the destination.
+  await runAt(from, 'del', 'a/1')
   const watch = synod(['watch', 'copy/', '--prefix', '--rev', '1', '--endpoints', to.url])
   onTestFinished(async () => watch.kill())
   await watch.said(/DELETE\ncopy\/1\n/)
+
+  // When it is stopped, it prints the revision after which to resume.
   first.signal('SIGINT')
   expect(await first.ended()).toMatchObject({ code: 0, stdout: expect.stringContaining('up to revision 5\n') })
-  await at(from, 'put', 'a/3', 'later')
+  await runAt(from, 'put', 'a/3', 'later')
   mirror(from, to, '--prefix', 'a/', '--dest-prefix', 'copy/', '--rev', '6')
   await watch.said(/PUT\ncopy\/3\nlater\n/)
-  expect(await at(to, 'get', '', '--prefix')).toBe('copy/2\na/2\ncopy/3\nlater\n')
+  expect(await runAt(to, 'get', '', '--prefix')).toBe('copy/2\na/2\ncopy/3\nlater\n')
 })
 
+/** Callbacks for a write whose outcome the test does not need. */
+const ignored = { applied: () => {}, readable: () => {}, failed: () => {} }
+
 test('copies more keys than fit in one response or transaction, including large ones', async () => {
-  const [from, to] = await pairs()
+  const [from, to] = await twoClusters()
   const { store } = from.etcd.member
   const value = new Uint8Array(300_000)
+  // 260 keys, of which the first six are large.
   for (let i = 0; i < 260; i++) {
     const key = Buffer.from(`key ${i}`)
     const put = { type: 'put', key, value: i < 6 ? value : key, lease: 0n } as const
     from.etcd.member.submit({ ...put, prevKv: false, ignoreValue: false, ignoreLease: false }, ignored)
   }
   while (store.revision < 261) await new Promise(setImmediate)
+
   await mirror(from, to).said(/^260 changes written/)
-  expect(await at(to, 'get', '', '--prefix', '--count-only')).toBe('260\n')
+  expect(await runAt(to, 'get', '', '--prefix', '--count-only')).toBe('260\n')
 })
 
 test('a cluster is mirrored into itself only under another prefix', async () => {
   const node = await startedNode()
-  await at(node, 'put', 'a/1', '1')
+  await runAt(node, 'put', 'a/1', '1')
+
   for (const flags of [[], ['--prefix', 'a/', '--dest-prefix', 'a/b/']])
     expect((await mirror(node, node, ...flags).ended()).stderr).toContain('the destination is the same cluster')
+
   await mirror(node, node, '--prefix', 'a/', '--dest-prefix', 'b/').said(/^1 changes written/)
-  expect(await at(node, 'get', 'b/1')).toBe('b/1\n1\n')
+  expect(await runAt(node, 'get', 'b/1')).toBe('b/1\n1\n')
 })
 
 test('changes that were compacted are not skipped', async () => {
-  const [from, to] = await pairs()
-  for (const value of ['1', '2', '3']) await at(from, 'put', 'a', value)
-  await at(from, 'compaction', '4')
+  const [from, to] = await twoClusters()
+  for (const value of ['1', '2', '3']) await runAt(from, 'put', 'a', value)
+  await runAt(from, 'compaction', '4')
+
   expect(await mirror(from, to, '--rev', '2').ended()).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('revision 2 was compacted, so changes are lost: start again without --rev'),
   })
 })
 
-const ignored = { applied: () => {}, readable: () => {}, failed: () => {} }
-
 test('a missing TLS file for the destination is reported with its --dest- flag', async () => {
   const { code, stderr } = await runHere(['make-mirror', 'https://127.0.0.1:1', '--dest-cacert', 'missing.crt'])
+
   expect(code).toBe(1)
   expect(stderr).toContain('--dest-cacert missing.crt cannot be read')
 })
 
 test('logs in at the destination with --dest-user', async () => {
-  const [from, to] = [await startedNode(), await startedNode({ bcryptCost: 4 })]
-  await at(from, 'put', 'a', '1')
+  const from = await startedNode()
+  const to = await startedNode({ bcryptCost: 4 })
+  await runAt(from, 'put', 'a', '1')
   for (const words of ['user add root:pw', 'user grant-role root root', 'auth enable'])
     await runHere([...words.split(' '), '--endpoints', to.url])
+
   const flags = ['--endpoints', from.url, '--dest-user', 'root']
   const running = synod(['make-mirror', to.url, ...flags], { env: { SYNOD_DEST_PASSWORD: 'pw' } })
   onTestFinished(async () => running.kill())
   await running.said(/^1 changes written/)
-  expect(await at(to, 'get', 'a', '--user', 'root:pw')).toBe('a\n1\n')
+  expect(await runAt(to, 'get', 'a', '--user', 'root:pw')).toBe('a\n1\n')
+
   expect(await runHere(['make-mirror', to.url, '--endpoints', from.url, '--dest-user', ':pw'])).toMatchObject({
     code: 2,
     stderr: expect.stringContaining('--dest-user: expected name:password'),

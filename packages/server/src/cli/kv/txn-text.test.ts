@@ -3,10 +3,14 @@ import { UsageError } from '../../base/exit.ts'
 import { prefixEnd } from '@synod/client/internal/cluster'
 import { parseTxn } from './txn-text.ts'
 
+// Goal: `synod txn` reads its input as etcdctl does, and refuses anything that it could misread. Method: parse sample
+// transactions. In the results, `target` and `result` are the values of etcd's enums.
+
 function bytes(text: string): Uint8Array {
   return new TextEncoder().encode(text)
 }
 
+/** Returns the message with which the text is refused. */
 function refusal(text: string): string {
   try {
     parseTxn(text)
@@ -22,7 +26,7 @@ test('empty input, as left by a failed export, is rejected', () => {
 })
 
 describe("etcdctl's form", () => {
-  test('three parts, each ended by an empty line', () => {
+  test('has comparisons, success operations and failure operations, each ended by an empty line', () => {
     expect(parseTxn('value("foo") = "bar2"\nmod("a b") > "1"\n\nput foo done\nget foo\n\ndel none\n\n')).toMatchObject({
       compare: [
         { target: 3, result: 0, key: bytes('foo'), operand: { field: 'value', bytes: bytes('bar2') } },
@@ -47,17 +51,23 @@ describe("etcdctl's form", () => {
 
   test('quotes keep spaces, escapes and new lines', () => {
     const [put] = parseTxn('\nput "a key" "say \\"hi\\"\\n"\n').success
+
     expect(put).toMatchObject({ key: bytes('a key'), value: bytes('say "hi"\n') })
   })
 
+  const operation = (line: string): unknown => parseTxn(`\n${line}\n`).success[0]
+
   test('a flag is recognized in any position, and is never a range end', () => {
-    const operation = (line: string): unknown => parseTxn(`\n${line}\n`).success[0]
     const prefix = { type: 'deleteRange', key: bytes('/reg/'), rangeEnd: bytes('/reg0') }
     for (const line of ['del --prefix /reg/', 'del /reg/ --prefix', 'del /reg/ "--prefix"', 'del --prefix=true /reg/'])
       expect(operation(line)).toMatchObject(prefix)
-    const one = { key: bytes('#a'), rangeEnd: bytes('') }
-    expect(operation('del #a --prev-kv')).toMatchObject({ ...one, prevKv: true })
-    expect(operation('del #a --prefix=false')).toMatchObject(one)
+
+    const singleKey = { key: bytes('#a'), rangeEnd: bytes('') }
+    expect(operation('del #a --prev-kv')).toMatchObject({ ...singleKey, prevKv: true })
+    expect(operation('del #a --prefix=false')).toMatchObject(singleKey)
+  })
+
+  test('an operation accepts the flags of its command', () => {
     expect(operation('get m --from-key --limit 2 --rev=5 --order descend')).toMatchObject({
       key: bytes('m'),
       rangeEnd: Uint8Array.of(0),
@@ -68,6 +78,9 @@ describe("etcdctl's form", () => {
     expect(operation('get "" --prefix')).toMatchObject({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) })
     expect(operation('put --lease 1f k v')).toMatchObject({ key: bytes('k'), value: bytes('v'), lease: 0x1fn })
     expect(operation('put k --ignore-value --lease=1f')).toMatchObject({ ignoreValue: true, lease: 0x1fn })
+  })
+
+  test('a key or value may contain dashes and quotes, and may look like a flag if it is quoted or follows --', () => {
     for (const value of ['-5', '--', '{"a":1}', "it's", 'l’été', 'a="b"'])
       expect(operation(`put k ${value}`)).toMatchObject({ value: bytes(value) })
     expect(operation('put k "--prev-kv"')).toMatchObject({ value: bytes('--prev-kv'), prevKv: false })
@@ -104,13 +117,14 @@ describe("etcdctl's form", () => {
     [String.raw`put k "\x4"`, String.raw`\x is not an escape`],
     [String.raw`put k "\U00110000"`, String.raw`\U00110000 is not an escape`],
     [String.raw`put k "\ud800"`, String.raw`"\ud800" has half a surrogate pair`],
-  ])('%s is refused', (line, says) => {
-    expect(refusal(`\n${line}\n`)).toContain(`line 2: ${line}: ${says}`)
+  ])('%s is refused', (line, message) => {
+    expect(refusal(`\n${line}\n`)).toContain(`line 2: ${line}: ${message}`)
   })
 
   test('escapes give the bytes that etcdctl stores, in comparisons too', () => {
     const word = String.raw`"a\x41\u00e9\r\000\xff\\z"`
     const stored = Uint8Array.of(97, 65, 0xc3, 0xa9, 13, 0, 0xff, 92, 122)
+
     expect(parseTxn(`value(${word}) = ${word}\n\nput ${word} '\\x41'\n`)).toMatchObject({
       compare: [{ key: stored, operand: { bytes: stored } }],
       success: [{ key: stored, value: bytes(String.raw`\x41`) }],
@@ -119,8 +133,10 @@ describe("etcdctl's form", () => {
 
   test('a comparison takes the same quotes as an operation, and simple words without quotes', () => {
     const expected = parseTxn('value("/a/b") != "x-1"\n')
+
     for (const line of ["value('/a/b') != 'x-1'", 'value(/a/b)!=x-1', 'value ( "/a/b" )\t!=  "x-1" '])
       expect(parseTxn(`${line}\n`)).toEqual(expected)
+
     expect(parseTxn(`value("a) = (b") = '= "c"'\n`).compare).toMatchObject([
       { key: bytes('a) = (b'), operand: { bytes: bytes('= "c"') } },
     ])
@@ -142,8 +158,8 @@ describe("etcdctl's form", () => {
     ['value("k") != a # the holder', 'expected one operand'],
     ['value("k") != a;', 'expected one operand'],
     ['value("k") != "a";', 'expected a space after "a", found ;'],
-  ])('the comparison %s is refused', (line, says) => {
-    expect(refusal(`${line}\n\nput k v\n`)).toContain(`line 1: ${line}: ${says}`)
+  ])('the comparison %s is refused', (line, message) => {
+    expect(refusal(`${line}\n\nput k v\n`)).toContain(`line 1: ${line}: ${message}`)
   })
 
   test('a lease is compared by its hexadecimal id', () => {
@@ -173,6 +189,7 @@ describe('the JSON form', () => {
       success: [{ put: { key: 'foo', value: 'done' } }, { get: { key: 'foo', prefix: true } }],
       failure: [{ del: { key: 'a', end: 'b' } }],
     }
+
     expect(parseTxn(JSON.stringify(json))).toEqual(
       parseTxn('value("foo") = "bar2"\nver("a") = "0"\n\nput foo done\nget foo --prefix\n\ndel a b\n'),
     )
@@ -180,6 +197,7 @@ describe('the JSON form', () => {
 
   test('a value or range end is literal, even if it looks like a flag', () => {
     const json = { success: [{ put: { key: 'a', value: '--prefix' } }, { get: { key: 'a', end: '--prefix' } }] }
+
     expect(parseTxn(JSON.stringify(json))).toMatchObject({
       success: [{ value: bytes('--prefix') }, { rangeEnd: bytes('--prefix') }],
     })
@@ -198,6 +216,7 @@ describe('the JSON form', () => {
       const { success } = parseTxn(`{"success":[{"put":{"key":${number},"value":${number}}}]}`)
       expect(success).toMatchObject([{ key: bytes(number), value: bytes(number) }])
     }
+
     const compare = (operand: string): string => `{"compare":[{"target":"mod","key":"a","operand":${operand}}]}`
     expect(refusal(compare('9007199254740993'))).toContain('9007199254740993: expected an integer')
     expect(parseTxn(compare('2.0'))).toEqual(parseTxn(compare('2')))
@@ -226,7 +245,7 @@ describe('the JSON form', () => {
   })
 })
 
-test('the end of a prefix', () => {
+test('the end of a prefix is the first key after all that begin with it', () => {
   expect(prefixEnd(bytes('a'))).toEqual(bytes('b'))
   expect(prefixEnd(Uint8Array.of(1, 0xff, 0xff))).toEqual(Uint8Array.of(2))
   expect(prefixEnd(Uint8Array.of(0xff))).toEqual(Uint8Array.of(0))

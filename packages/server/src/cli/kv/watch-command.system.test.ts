@@ -12,25 +12,29 @@ async function start(): Promise<OneNode> {
   return node
 }
 
-function watching(...args: readonly string[]): Running {
+function startWatch(...args: readonly string[]): Running {
   const running = synod(['watch', ...args])
   onTestFinished(async () => running.kill())
   return running
 }
 
-async function putAt(nodes: readonly OneNode[], ...words: readonly string[]): Promise<void> {
+async function runAtEach(nodes: readonly OneNode[], ...words: readonly string[]): Promise<void> {
   for (const { url } of nodes) expect((await runHere([...words, '--endpoints', url])).stderr).toBe('')
 }
 
 test('changes are printed as they happen, and from another member when the first one is lost', async () => {
-  const [first, second] = [await start(), await start()]
-  await putAt([first, second], 'put', 'k/1', 'a')
+  const first = await start()
+  const second = await start()
+  await runAtEach([first, second], 'put', 'k/1', 'a')
   const endpoints = ['--endpoints', `${first.url},${second.url}`]
-  const running = watching('k/', '--prefix', '--rev', '1', '--prev-kv', ...endpoints)
+
+  const running = startWatch('k/', '--prefix', '--rev', '1', '--prev-kv', ...endpoints)
   await running.said(/^PUT\nk\/1\na\n$/)
-  await putAt([first, second], 'put', 'k/1', 'b')
+  await runAtEach([first, second], 'put', 'k/1', 'b')
   await running.said(/PUT\nk\/1\na\nk\/1\nb\n$/)
-  await putAt([second], 'del', 'k/1')
+
+  // Only the second member has the deletion, so the watch must move there to see it.
+  await runAtEach([second], 'del', 'k/1')
   await first.stop()
   await running.said(/DELETE\nk\/1\nb\nk\/1\n\n$/)
   expect(running.stdout).toBe('PUT\nk/1\na\nPUT\nk/1\na\nk/1\nb\nDELETE\nk/1\nb\nk/1\n\n')
@@ -38,16 +42,14 @@ test('changes are printed as they happen, and from another member when the first
 
 test('with --json each change is an object on a line of its own', async () => {
   const node = await start()
-  await putAt([node], 'put', 'k', 'a')
-  await putAt([node], 'del', 'k')
-  const running = watching('k', '--rev', '1', '--json', '--endpoints', node.url)
+  await runAtEach([node], 'put', 'k', 'a')
+  await runAtEach([node], 'del', 'k')
+
+  const running = startWatch('k', '--rev', '1', '--json', '--endpoints', node.url)
   await running.said(/delete.*\n/)
-  expect(
-    running.stdout
-      .trim()
-      .split('\n')
-      .map((line) => JSON.parse(line) as unknown),
-  ).toEqual([
+
+  const lines = running.stdout.trim().split('\n')
+  expect(lines.map((line) => JSON.parse(line) as unknown)).toEqual([
     { type: 'put', key: 'k', value: 'a', createRevision: 2, modRevision: 2, version: 1 },
     { type: 'delete', key: 'k', value: '', createRevision: 0, modRevision: 3, version: 0 },
   ])
@@ -55,9 +57,10 @@ test('with --json each change is an object on a line of its own', async () => {
 
 test('a compacted revision is rejected, and the error names the oldest available one', async () => {
   const node = await start()
-  for (const value of ['a', 'b', 'c']) await putAt([node], 'put', 'k', value)
+  for (const value of ['a', 'b', 'c']) await runAtEach([node], 'put', 'k', value)
   const context = { applied: () => {}, readable: () => {}, failed: () => {} }
   node.etcd.member.submit({ type: 'compact', revision: 3, physical: false }, context)
+
   expect(await runHere(['watch', 'k', '--rev', '2', '--endpoints', node.url])).toMatchObject({
     code: 1,
     stderr: 'synod: revision 2 was compacted: the oldest that can be watched is 3 (--rev 3)\n',
@@ -67,17 +70,20 @@ test('a compacted revision is rejected, and the error names the oldest available
 test('--progress-notify prints the revision up to which nothing has changed', async () => {
   const node = await new OneNode({ watchProgressNotifyInterval: '100ms' }).start()
   onTestFinished(async () => node.stop())
-  await putAt([node], 'put', 'other', 'a')
-  const running = watching('k', '--progress-notify', '--endpoints', node.url)
+  await runAtEach([node], 'put', 'other', 'a')
+
+  const running = startWatch('k', '--progress-notify', '--endpoints', node.url)
   await running.said(/\n/)
+
   expect(running.stdout).toMatch(/^(progress notify: 2\n)+$/)
 })
 
 test('a watch without permission fails with the same message as other commands', async () => {
   const node = await start()
-  for (const name of ['root', 'guest']) await putAt([node], 'user', 'add', `${name}:secret`)
-  await putAt([node], 'user', 'grant-role', 'root', 'root')
-  await putAt([node], 'auth', 'enable')
+  for (const name of ['root', 'guest']) await runAtEach([node], 'user', 'add', `${name}:secret`)
+  await runAtEach([node], 'user', 'grant-role', 'root', 'root')
+  await runAtEach([node], 'auth', 'enable')
+
   expect(await runHere(['watch', 'k', '--user', 'guest:secret', '--endpoints', node.url])).toMatchObject({
     code: 1,
     stderr: 'synod: etcdserver: permission denied\n',

@@ -7,7 +7,7 @@ import { startedNode } from '../../../test/fixtures/started-node.ts'
 // Goal: only one process holds a lock or leadership, and it is released at once when that process stops. Method: run
 // the commands as processes, and stop them as Ctrl-C does.
 
-function started([command = '', ...words]: readonly string[], url: string): Running {
+function startCommand([command = '', ...words]: readonly string[], url: string): Running {
   const running = synod([command, '--endpoints', url, ...words])
   onTestFinished(async () => running.kill())
   return running
@@ -20,36 +20,44 @@ async function keysAt(url: string): Promise<string[]> {
 
 test("a lock is held until Ctrl-C, and the next holder's command gets its key and revision", async () => {
   const { url } = await startedNode()
-  const holder = started(['lock', 'L'], url)
+  const holder = startCommand(['lock', 'L'], url)
   const [, key = ''] = await holder.said(/^(L\/[0-9a-f]+)\n\n/)
-  const next = started(['lock', 'L', '--', 'sh', '-c', 'env; exit 7'], url)
+
+  const next = startCommand(['lock', 'L', '--', 'sh', '-c', 'env; exit 7'], url)
   while ((await keysAt(url)).length < 2) await new Promise(setImmediate)
+
   holder.signal('SIGINT')
   expect((await holder.ended()).code).toBe(0)
+
   const { code, stdout: environment } = await next.ended()
   expect(code).toBe(7)
   expect(environment).toMatch(/^ETCD_LOCK_KEY=L\/[0-9a-f]+$/m)
   expect(environment).not.toContain(key)
-  // The put of the first lock, that of the second, and the end of the first lease.
+  // An empty store has revision 1. Then came the first holder's key, the second one's key, and the first one's release.
   expect(environment).toMatch(/^ETCD_LOCK_REV=4$/m)
   expect(await keysAt(url)).toEqual([])
 })
 
 test('a process whose lease expired while it waited does not get the lock', async () => {
   const node = await startedNode()
-  const holder = started(['lock', 'L'], node.url)
+  const holder = startCommand(['lock', 'L'], node.url)
   await holder.said(/^L\/[0-9a-f]+\n\n/)
+
   const waiting = runHere(['lock', 'L', '--ttl', '600', '--endpoints', node.url, 'no-such-command'])
   const leases = () => [...node.etcd.member.store.leases.values()]
   while (leases().filter(({ keys }) => keys.size > 0).length < 2) await new Promise(setImmediate)
+
+  // Revoke the waiter's lease, and then release the lock.
   const ignored = { applied: () => {}, readable: () => {}, failed: () => {} }
   node.etcd.member.submit({ type: 'leaseRevoke', id: leases()[1]?.id ?? 0n }, ignored)
   holder.signal('SIGINT')
+
   expect(await waiting).toMatchObject({ code: 1, stderr: 'synod: the lease was lost: its key is gone\n' })
 })
 
 test('a command that cannot be started leaves no lock behind', async () => {
   const { url } = await startedNode()
+
   expect(await runHere(['lock', 'L', 'no-such-command', '--endpoints', url])).toMatchObject({
     code: 127,
     stderr: 'synod: no-such-command cannot be run: command not found\n',
@@ -59,12 +67,18 @@ test('a command that cannot be started leaves no lock behind', async () => {
 
 test('a command is terminated when its lock may have been lost', async () => {
   const { url } = await startedNode()
-  const under = started(['lock', 'L', '--ttl', '6', '--', 'sh', '-c', 'echo $ETCD_LOCK_KEY; exec sleep 60'], url)
-  const [, lease = ''] = await under.said(/^L\/([0-9a-f]+)\n/)
+  const lockHolder = startCommand(
+    ['lock', 'L', '--ttl', '6', '--', 'sh', '-c', 'echo $ETCD_LOCK_KEY; exec sleep 60'],
+    url,
+  )
+  const [, lease = ''] = await lockHolder.said(/^L\/([0-9a-f]+)\n/)
+
   await runHere(['lease', 'revoke', lease, '--endpoints', url])
-  const { code, stderr } = await under.ended()
+
+  const { code, stderr } = await lockHolder.ended()
   expect(stderr).toContain('synod: terminating the command: the lease was lost: ')
-  expect(code).toBe(128 + 15)
+  const terminatedBySigterm = 128 + 15
+  expect(code).toBe(terminatedBySigterm)
 })
 
 test('Ctrl-C interrupts a lock command when no member responds', async () => {
@@ -72,21 +86,25 @@ test('Ctrl-C interrupts a lock command when no member responds', async () => {
   const silent = createServer(() => connected.resolve())
   onTestFinished(() => void silent.close())
   await new Promise<void>((resolve) => void silent.listen(0, '127.0.0.1', resolve))
-  const waiting = started(['lock', 'L', '--command-timeout', '600s'], `127.0.0.1:${Object(silent.address()).port}`)
+  const waiting = startCommand(['lock', 'L', '--command-timeout', '600s'], `127.0.0.1:${Object(silent.address()).port}`)
   await connected.promise
+
   waiting.signal('SIGINT')
+
   expect((await waiting.ended()).code).toBe(130)
 })
 
 test('listeners see the elected candidate, and the next one when it stops', async () => {
   const { url } = await startedNode()
-  const first = started(['elect', 'E', 'one'], url)
+  const first = startCommand(['elect', 'E', 'one'], url)
   await first.said(/^E\/[0-9a-f]+\none\n$/)
-  const listener = started(['elect', '--listen', 'E'], url)
+
+  const listener = startCommand(['elect', '--listen', 'E'], url)
   await listener.said(/^E\/[0-9a-f]+\none\n$/)
-  const second = started(['elect', 'E', 'two'], url)
+  const second = startCommand(['elect', 'E', 'two'], url)
   while ((await keysAt(url)).length < 2) await new Promise(setImmediate)
   expect(second.stdout).toBe('')
+
   first.signal('SIGTERM')
   await second.said(/^E\/[0-9a-f]+\ntwo\n$/)
   await listener.said(/one\nE\/[0-9a-f]+\ntwo\n$/)

@@ -14,9 +14,9 @@ import { runHere, temporaryFolder, type Ended } from '../../../test/fixtures/pro
 type Options = ReplicateOptions<number, number, number, unknown>
 
 const machine = { initial: () => 0, apply: (sum: number, add: number) => sum + add }
-const patiently = { timeout: 30_000 }
+const longTimeout = { timeout: 30_000 }
 
-/** Up to five members, named a to e. A string of letters names several. */
+/** Up to five members, named a to e. A string of letters names several: `'ab'` means a and b. */
 class Cluster {
   private readonly folder = temporaryFolder()
   private readonly running: Replicated<number, number, number>[] = []
@@ -30,28 +30,35 @@ class Cluster {
     })
   }
 
+  /** A path in the cluster's folder. With `contents`, it also writes the file. */
   path(name: string, contents?: string): string {
     const path = join(this.folder.path, name)
     if (contents !== undefined) writeFileSync(path, contents)
     return path
   }
 
+  /** A member's peer address, or with an offset of 1 its client address. */
   address(node: string, offset = 0): string {
     return `127.0.0.1:${this.port + 2 * 'abcde'.indexOf(node) + offset}`
   }
 
-  options(node: string, among: string): Options {
-    const members = Object.fromEntries(among.split('').map((name) => [name, this.address(name)]))
+  options(node: string, initialMembers: string): Options {
+    const members = Object.fromEntries(initialMembers.split('').map((name) => [name, this.address(name)]))
     return { node, members, machine, data: this.path(node), clients: { listen: this.address(node, 1) } }
   }
 
-  async start(node: string, among: string, more: Partial<Options> = {}): Promise<Replicated<number, number, number>> {
-    const member = await replicate({ ...this.options(node, among), ...more })
+  async start(
+    node: string,
+    initialMembers: string,
+    more: Partial<Options> = {},
+  ): Promise<Replicated<number, number, number>> {
+    const member = await replicate({ ...this.options(node, initialMembers), ...more })
     this.running.push(member)
-    await vi.waitUntil(() => member.ready, patiently)
+    await vi.waitUntil(() => member.ready, longTimeout)
     return member
   }
 
+  /** Runs `synod replicate` with the members in `at` as its endpoints. */
   async run(at: string, ...args: string[]): Promise<Ended> {
     const endpoints = at.split('').map((node) => this.address(node, 1))
     return runHere(['replicate', ...args, `--endpoints=${endpoints.join(',')}`, '--dial-timeout=30s'])
@@ -62,18 +69,22 @@ function failure(code: number, text: string): object {
   return { code, stdout: '', stderr: expect.stringContaining(text) }
 }
 
-test('status, finalize and backup', async () => {
+test('an operator can see the status, finalize an upgrade, and save a backup that restores', async () => {
   const cluster = new Cluster(await freePorts(4))
   const a = await cluster.start('a', 'a', { holdUpgrade: true })
   await a.propose(7)
+
+  // Member b is not running, which only causes a warning.
   const { stdout, stderr } = await cluster.run('ba', 'status')
   expect(stdout).toMatch(/^a .* leader +healthy[^]*not finalized: `holdUpgrade` is set on a/m)
   expect(stderr).toContain('warning: cannot connect')
+
   expect(await cluster.run('a', 'finalize')).toMatchObject({ code: 0 })
   expect(JSON.parse((await cluster.run('a', 'status', '--json')).stdout)).toMatchObject({
     upgrade: { finalized: true },
   })
 
+  // A failed backup leaves no file behind, and does not replace a good one.
   const file = cluster.path('backup')
   expect(await cluster.run('a', 'backup', cluster.path('no/backup'))).toMatchObject(failure(1, 'does not exist'))
   expect(await cluster.run('a', 'backup', cluster.path('a'))).toMatchObject(failure(1, 'is a directory'))
@@ -85,6 +96,8 @@ test('status, finalize and backup', async () => {
 
   await restoreFromBackup(cluster.options('b', 'b'), file)
   expect(await (await cluster.start('b', 'b')).read()).toBe(7)
+
+  // Invalid changes are refused. The restored member belongs to a new cluster.
   expect(await cluster.run('ab', 'remove', 'a')).toMatchObject(failure(1, 'different clusters'))
   expect(await cluster.run('a', 'remove', 'x')).toMatchObject(failure(1, 'member x does not exist'))
   expect(await cluster.run('a', 'add', '', 'localhost:1')).toMatchObject(failure(1, 'name'))
@@ -95,6 +108,7 @@ test('status reports a failed migration', async () => {
   const a = await cluster.start('a', 'a')
   await a.propose(7)
   expect((await cluster.run('a', 'status')).stdout).not.toContain('switch')
+
   await a.close()
   const failing = versioned({
     ...machine,
@@ -105,13 +119,15 @@ test('status reports a failed migration', async () => {
     },
   })
   await cluster.start('a', 'a', { machine: failing })
+
   await expect
-    .poll(async () => (await cluster.run('a', 'status')).stdout, patiently)
+    .poll(async () => (await cluster.run('a', 'status')).stdout, longTimeout)
     .toContain('the switch to machine version 1 has failed: the sum is odd')
 })
 
 test('failed timers are shown, retried and dropped', async () => {
   const cluster = new Cluster(await freePorts(2))
+  // The command 0 sets two timers that each subtract 1, which fails until the sum has been raised.
   const withTimers = versioned({
     version: 1,
     initial: () => 0,
@@ -122,8 +138,10 @@ test('failed timers are shown, retried and dropped', async () => {
     },
   })
   const a = await cluster.start('a', 'a', { machine: withTimers })
+
   await a.propose(0)
-  await expect.poll(() => a.prometheusMetrics(), patiently).toContain('timers_failed 2')
+  await expect.poll(() => a.prometheusMetrics(), longTimeout).toContain('timers_failed 2')
+
   expect((await cluster.run('a', 'status')).stdout).toContain('timers: 2 failed, 0 waiting')
   expect((await cluster.run('a', 'timers')).stdout).toMatch(/^t +failed .* RangeError: the sum is negative$/m)
 
@@ -133,7 +151,7 @@ test('failed timers are shown, retried and dropped', async () => {
 
   expect(retried).toMatchObject({ code: 0, stdout: '1 timer retried\n' })
   expect(dropped).toMatchObject({ code: 1, stdout: '1 timer dropped\n', stderr: expect.stringContaining('named "x"') })
-  await expect.poll(async () => a.read(), patiently).toBe(4)
+  await expect.poll(async () => a.read(), longTimeout).toBe(4)
   expect(JSON.parse((await cluster.run('a', 'timers', '--json')).stdout)).toEqual({ timers: [] })
   expect(await cluster.run('a', 'drop-timers', '')).toMatchObject(failure(1, '1 to 256 characters'))
 })
@@ -153,27 +171,35 @@ test('the list of timers warns while failures are not kept', async () => {
 test('a member is added, promoted and removed', async () => {
   const cluster = new Cluster(await freePorts(4))
   const a = await cluster.start('a', 'a')
+
   const added = await cluster.run('a', 'add', 'b', cluster.address('b'), '--non-voting', '--json')
   const b = await cluster.start('b', '', JSON.parse(added.stdout) as Partial<Options>)
   expect((await cluster.run('b', 'status')).stdout).toMatch(/^b .* non-voter/m)
-  await expect.poll(async () => cluster.run('a', 'promote', 'b'), patiently).toMatchObject({ code: 0 })
-  await expect.poll(async () => cluster.run('ba', 'remove', 'b'), patiently).toMatchObject({ code: 0 })
-  expect([(await b.closed)?.code, a.members.length]).toEqual(['removed', 1])
+
+  await expect.poll(async () => cluster.run('a', 'promote', 'b'), longTimeout).toMatchObject({ code: 0 })
+
+  await expect.poll(async () => cluster.run('ba', 'remove', 'b'), longTimeout).toMatchObject({ code: 0 })
+  expect((await b.closed)?.code).toBe('removed')
+  expect(a.members).toHaveLength(1)
 })
 
 test("with TLS, only a member's certificate is accepted", async () => {
   const cluster = new Cluster(await freePorts(2))
   const authority = new TestAuthority()
-  const own = authority.issue({ members: ['a'] })
-  const flags = ({ certificate, key }: typeof own): string[] => [
+  const memberCertificate = authority.issue({ members: ['a'] })
+  const flags = ({ certificate, key }: typeof memberCertificate): string[] => [
     `--cacert=${cluster.path('ca', authority.pem)}`,
     `--cert=${cluster.path('cert', certificate)}`,
     `--key=${cluster.path('key', key)}`,
   ]
-  await cluster.start('a', 'a', { tls: { cert: own.certificate, key: own.key, ca: authority.pem } })
-  expect(await cluster.run('a', 'status', ...flags(own))).toMatchObject({ code: 0 })
-  expect(await cluster.run('a', 'status', ...flags(own).slice(1))).toMatchObject(failure(2, '--cacert'))
+  await cluster.start('a', 'a', {
+    tls: { cert: memberCertificate.certificate, key: memberCertificate.key, ca: authority.pem },
+  })
+
+  expect(await cluster.run('a', 'status', ...flags(memberCertificate))).toMatchObject({ code: 0 })
+  expect(await cluster.run('a', 'status', ...flags(memberCertificate).slice(1))).toMatchObject(failure(2, '--cacert'))
   expect(await cluster.run('a', 'status')).toMatchObject(failure(1, 'peer.crt and peer.key as --cacert'))
+
   const asWorker = await cluster.run('a', 'backup', cluster.path('backup'), ...flags(authority.issue({ members: [] })))
   expect(asWorker).toMatchObject(failure(1, "requires a member's certificate"))
 })
@@ -191,7 +217,9 @@ test('with PBFT, a request goes to all endpoints', async () => {
       cluster.start(node, 'abcd', { engine: 'pbft', signing: { key, publicKeys }, holdUpgrade: true }),
     ),
   )
+
   expect(await cluster.run('abc', 'finalize')).toMatchObject({ code: 0 })
+
   const key = cluster.path('e.pem', generateKeyPairSync('ed25519', pem).publicKey)
   expect(await cluster.run('abc', 'add', 'e', cluster.address('e'), '--public-key', key)).toMatchObject({ code: 0 })
 })

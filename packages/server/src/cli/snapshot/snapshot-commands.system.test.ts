@@ -22,6 +22,7 @@ function folder(): string {
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
 
+/** Saves a snapshot of 40 keys while they are being overwritten, and returns its path. */
 async function savedFile(): Promise<string> {
   const node = await startedNode()
   const client = new EtcdClient(node.port)
@@ -29,6 +30,7 @@ async function savedFile(): Promise<string> {
   const put = async (i: number): Promise<unknown> =>
     client.call('KV/Put', { key: base64(`key ${i}`), value: base64('v'.repeat(100)) })
   for (let i = 0; i < 40; i++) await put(i)
+
   const file = join(folder(), 'backup.db')
   const writes = Promise.all(Array.from({ length: 40 }, async (_, i) => put(i)))
   expect(await runHere(['snapshot', 'save', file, '--endpoints', node.url])).toMatchObject({
@@ -44,6 +46,7 @@ test('a directory that does not exist is named', async () => {
   const missing = join(folder(), 'missing')
   const file = join(missing, 'x.db')
   const { url } = await startedNode()
+
   expect(await runHere(['snapshot', 'save', file, '--endpoints', url])).toMatchObject({
     code: 1,
     stderr: `synod: ${file} cannot be written: there is no directory ${missing}\n`,
@@ -53,22 +56,31 @@ test('a directory that does not exist is named', async () => {
 test('Ctrl-C during a download removes the partial file', async () => {
   const node = await startedNode()
   await runHere(['put', 'large', 'v'.repeat(1_000_000), '--endpoints', node.url])
+
   // This proxy stops forwarding in the middle of the snapshot.
   const proxy = createServer((client) => {
     const server = connect(node.port, '127.0.0.1')
-    const close = (): void => void [client.destroy(), server.destroy()]
+    const close = (): void => {
+      client.destroy()
+      server.destroy()
+    }
     for (const socket of [client, server]) socket.on('error', close).on('close', close)
     client.pipe(server)
-    server.on('data', (bytes) => server.bytesRead < 500_000 && client.write(bytes))
+    server.on('data', (bytes) => {
+      if (server.bytesRead < 500_000) client.write(bytes)
+    })
   })
   const port = await freePorts(1)
   await once(proxy.listen(port, '127.0.0.1'), 'listening')
   onTestFinished(() => void proxy.close())
+
   const path = folder()
   const save = synod(['snapshot', 'save', join(path, 'x.db'), `--endpoints=127.0.0.1:${port}`, '--command-timeout=60s'])
   onTestFinished(async () => save.kill())
   await expect.poll(() => readdirSync(path)).toEqual(['x.db.part'])
+
   save.signal('SIGINT')
+
   expect(await save.ended()).toMatchObject({ code: 130, stderr: expect.stringContaining('nothing was saved') })
   expect(readdirSync(path)).toEqual([])
 })
@@ -76,22 +88,24 @@ test('Ctrl-C during a download removes the partial file', async () => {
 describe('a saved snapshot', () => {
   test.each(['raft', 'multi-paxos'] as const)('restores a cluster with %s', async (engine) => {
     const file = await savedFile()
-    const told = JSON.parse((await runHere(['snapshot', 'status', file, '--json'])).stdout) as { revision: number }
-    expect(told).toMatchObject({ keys: 40, compacted: 0, leases: 0, leftOut: [] })
+    const summary = JSON.parse((await runHere(['snapshot', 'status', file, '--json'])).stdout) as { revision: number }
+    expect(summary).toMatchObject({ keys: 40, compacted: 0, leases: 0, leftOut: [] })
+
     const dataDir = join(folder(), 'm1')
     const initialCluster = `m1=http://127.0.0.1:${await freePorts(1)}`
     const flags = ['--name', 'm1', '--data-dir', dataDir, '--initial-cluster', initialCluster, '--engine', engine]
     const restore = ['snapshot', 'restore', file, ...flags, '--initial-cluster-token', 'test']
+
     expect(await runHere(restore)).toMatchObject({
       code: 0,
-      stdout: `Restored 40 keys at revision ${told.revision} into ${dataDir}\n`,
+      stdout: `Restored 40 keys at revision ${summary.revision} into ${dataDir}\n`,
     })
     expect(await runHere(restore)).toMatchObject({ code: 1, stderr: expect.stringMatching(/has data .*identity/) })
 
     const port = await freePorts(1)
     const config = configFor('m1', { dataDir, initialCluster, engine, listenClientUrls: `http://127.0.0.1:${port}` })
-    // The second start continues from the first.
-    for (const revision of [told.revision + 1, told.revision + 2]) {
+    // Start the restored member twice. Each start makes one write, and the second continues from the first.
+    for (const revision of [summary.revision + 1, summary.revision + 2]) {
       const server = await despiteSpawns(async () => startServer(config, silent))
       const client = new EtcdClient(port)
       try {
@@ -127,15 +141,19 @@ describe('without a quorum', () => {
   test('a member refuses to send a snapshot, with a code that etcdctl does not retry', async () => {
     const client = new EtcdClient((await partitionedNode(1)).port)
     onTestFinished(() => client.close())
+
     const stream = client.stream('Maintenance/Snapshot')
     stream.send({})
+
     expect(await stream.next()).toMatchObject({ code: 9 })
   })
 
   test('save skips the partitioned endpoint and uses one that is current', async () => {
-    const [stale, current] = [await partitionedNode(1), await startedNode()]
+    const stale = await partitionedNode(1)
+    const current = await startedNode()
     for (const key of ['a', 'b']) await runHere(['put', key, 'v', '--endpoints', current.url])
     const file = join(folder(), 'backup.db')
+
     for (const flags of [[], ['--serializable']]) {
       const save = ['snapshot', 'save', file, '--endpoints', `${stale.url},${current.url}`, ...flags]
       expect(await runHere(save)).toMatchObject({ code: 0, stderr: '' })
@@ -144,12 +162,15 @@ describe('without a quorum', () => {
   })
 
   test('save fails, unless --serializable accepts the newest stale state with a warning', async () => {
-    const [older, newer] = [await partitionedNode(1), await partitionedNode(3)]
+    const older = await partitionedNode(1)
+    const newer = await partitionedNode(3)
     const path = folder()
     const file = join(path, 'backup.db')
     const save = ['snapshot', 'save', file, '--endpoints', `${older.url},${newer.url}`]
+
     expect(await runHere(save)).toMatchObject({ code: 1, stderr: expect.stringContaining('pass --serializable') })
     expect(readdirSync(path)).toEqual([])
+
     const saved = await runHere([...save, '--serializable', '--json'])
     expect(saved).toMatchObject({ code: 0, stderr: expect.stringMatching(/may be stale.* at revision 4/) })
     expect(JSON.parse(saved.stdout)).toMatchObject({ endpoint: newer.url, possiblyStale: true })
@@ -166,10 +187,12 @@ describe('without a quorum', () => {
     )
     const file = join(folder(), 'backup.db')
     const save = ['snapshot', 'save', file, '--endpoints', node.url, '--serializable']
+
     for (const user of [[], ['--user', 'root:wrong'], ['--user', 'web:pw']]) {
       expect(await runHere([...save, ...user])).toMatchObject({ code: 1 })
       expect(existsSync(file)).toBe(false)
     }
+
     expect(await runHere([...save, '--user', 'root:pw'])).toMatchObject({ code: 0 })
     expect(await keysIn(file)).toBe(1)
   })
@@ -182,6 +205,7 @@ describe('a restore', () => {
     writeFileSync(file, 'no snapshot')
     const restore = async (...flags: readonly string[]): Promise<unknown> =>
       runHere(['snapshot', 'restore', file, '--data-dir', dataDir, ...flags])
+
     expect(await restore()).toMatchObject({ code: 1, stderr: expect.stringContaining('is not a snapshot') })
     for (const alone of [['--mark-compacted'], ['--bump-revision', '5']])
       expect(await restore(...alone)).toMatchObject({
@@ -193,15 +217,18 @@ describe('a restore', () => {
     expect(existsSync(dataDir)).toBe(false)
   })
 
-  test('takes the member from --config-file, below the flags', async () => {
-    const [file, path] = [await savedFile(), folder()]
+  test('takes the member from --config-file, and flags override the file', async () => {
+    const file = await savedFile()
+    const path = folder()
     const config = join(path, 'synod.yaml')
     const cluster = 'initial-cluster: a=http://127.0.0.1:1,b=http://127.0.0.1:2'
     writeFileSync(config, `name: a\ndata-dir: ${path}/a\n${cluster}\nlog-level: warn\n`)
     const restore = ['snapshot', 'restore', file, '--config-file', config]
+
     expect((await runHere(restore)).stdout).toContain(`into ${path}/a\nRestore the same file for b too`)
     const other = await runHere([...restore, '--name', 'b', '--data-dir', `${path}/b`])
     expect(other.stdout).toContain(`into ${path}/b\nRestore the same file for a too`)
+
     writeFileSync(config, 'nmae: a\n')
     expect(await runHere(restore)).toMatchObject({
       code: 2,
@@ -214,6 +241,7 @@ describe('a restore', () => {
     const file = join(path, 'backup.db')
     const endpoints = ['--endpoints', `127.0.0.1:${await freePorts(1)}`, '--command-timeout', '1s']
     expect(await runHere(['snapshot', 'save', file, ...endpoints])).toMatchObject({ code: 1 })
+
     const node = await startedNode()
     const missing = join(path, 'missing', 'backup.db')
     expect(await runHere(['snapshot', 'save', missing, '--endpoints', node.url])).toMatchObject({

@@ -13,6 +13,7 @@ import { createLogger } from './logging.ts'
 // Goal: a command line and an environment that were written for etcd mean the same here. Method: compare the resulting
 // settings, and start kubeadm's command line through a link.
 
+/** The settings that `synod etcd` derives from a command line and an environment. */
 async function settings(line: string, environment: Readonly<Record<string, string>> = {}): Promise<StartOptions> {
   return etcdOptions(line.split(' ').filter(Boolean), environment, async (command) => {
     command.setOptionValue('ignored', takeEtcdFlags(command))
@@ -22,6 +23,9 @@ async function settings(line: string, environment: Readonly<Record<string, strin
 test("the defaults are etcd's", async () => {
   const expected = { dataDir: 'a.etcd', initialClusterToken: 'etcd-cluster', logFormat: 'json', ignored: [] }
   expect(await settings('--name a')).toMatchObject(expected)
+})
+
+test('--version and -h work as in etcd', async () => {
   expect((await runHere(['etcd', '--version'])).stdout).toMatch(/^etcd Version: 3\.\d+\.\d+\nSynod Version: /)
   expect(await runHere(['etcd', '-h'])).toMatchObject({ code: 0, stdout: expect.stringContaining('ETCD_*') })
 })
@@ -31,6 +35,7 @@ test("flags follow Go's rules", async () => {
     '-name a -client-cert-auth --force-new-cluster=false --cert-file=x --cert-file= --pre-vote -log-level=fatal ' +
       '--snapshot-count 0 --initial-cluster-token -t --max-wals 5',
   )
+
   expect(found).toMatchObject({ name: 'a', clientCertAuth: true, forceNewCluster: false, logLevel: 'error' })
   expect(found).toMatchObject({ snapshotCount: 100_000, initialClusterToken: '-t' })
   expect(found.certFile).toBeUndefined()
@@ -68,6 +73,7 @@ test("ETCD_* variables set etcd's flags, and SYNOD_* variables only the others",
     SYNOD_DATA_DIR: '/var/lib/synod',
     SYNOD_INSECURE_PEERS: 'true',
   })
+
   expect(found).toMatchObject({ dataDir: 'a.etcd', electionTimeout: 3000, clientCertAuth: false, maxLearners: 3 })
   expect(found.insecurePeers).toBe(true)
   expect(found.ignored).toEqual([
@@ -80,8 +86,11 @@ test("ETCD_* variables set etcd's flags, and SYNOD_* variables only the others",
 
 test("a configuration file replaces etcd's flags and variables", async () => {
   const found = await settings('--name a --insecure-peers', { ETCD_CONFIG_FILE: 'f', ETCD_DATA_DIR: 'd' })
+
   expect(found).toMatchObject({ configFile: 'f', dataDir: 'default.etcd', insecurePeers: true })
   expect(found.ignored).toEqual([expect.stringMatching(/^ignoring ETCD_DATA_DIR, --name: --config-file/)])
+
+  // The error shows that the name comes from the file, and not from the flag.
   using folder = temporaryFolder()
   const file = join(folder.path, 'etcd.yaml')
   writeFileSync(file, 'name: "a/b"')
@@ -91,7 +100,8 @@ test("a configuration file replaces etcd's flags and variables", async () => {
 
 test("the log has etcd's fields, and is appended to every file once", async () => {
   using folder = temporaryFolder()
-  const [first, second] = [join(folder.path, '1'), join(folder.path, '2')]
+  const first = join(folder.path, '1')
+  const second = join(folder.path, '2')
 
   const json = createLogger('info', 'json', { outputs: `${first},${second},${first}`, asEtcd: true })
   json.warn('late', { by: 2 })
@@ -105,7 +115,8 @@ test("the log has etcd's fields, and is appended to every file once", async () =
 })
 
 function kubeadmFlags(folder: string, port: number): string[] {
-  const [clients, peers] = [`https://127.0.0.1:${port}`, `https://127.0.0.1:${port + 1}`]
+  const clients = `https://127.0.0.1:${port}`
+  const peers = `https://127.0.0.1:${port + 1}`
   return `--advertise-client-urls=${clients} --cert-file=${folder}/server.crt --client-cert-auth=true
     --data-dir=${folder}/data --feature-gates=InitialCorruptCheck=true --initial-advertise-peer-urls=${peers}
     --initial-cluster=node1=${peers} --key-file=${folder}/server.key --listen-client-urls=${clients}
@@ -123,6 +134,7 @@ test("kubeadm's command line starts through a link named etcd, and passes kubead
     writePair(folder.path, file, authority.issue({ name: 'node1', hosts: ['node1', 'localhost', '127.0.0.1', '::1'] }))
   const link = join(folder.path, 'etcd')
   symlinkSync(main, link)
+
   const port = await freePorts(3)
   const member = await despiteSpawns(async () => {
     const started = new Running(process.execPath, [link, ...kubeadmFlags(folder.path, port)])
@@ -130,9 +142,11 @@ test("kubeadm's command line starts through a link named etcd, and passes kubead
     await started.said(/\{"level":"info","ts":.*"msg":"ready to serve client requests"\}/)
     return started
   })
+
   expect(member.stderr).not.toContain('has no effect')
   const probes = ['livez', 'readyz', 'health?exclude=NOSPACE&serializable=true']
   for (const path of probes) expect((await fetch(`http://127.0.0.1:${port + 2}/${path}`)).status).toBe(200)
+
   member.signal('SIGTERM')
   expect((await member.ended()).code).toBe(0)
 })

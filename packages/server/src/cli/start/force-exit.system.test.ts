@@ -18,7 +18,9 @@ test.runIf(process.platform === 'linux')('a process exits with its code although
     open(${JSON.stringify(fifo)}, 'r', () => {})
     exitAfter(10)
     process.exitCode = 7`
+
   const options = { timeout: 20_000, killSignal: 'SIGKILL', encoding: 'utf8' } as const
   const ended = spawnSync(process.execPath, ['--input-type=module', '-e', program], options)
+
   expect(ended).toMatchObject({ status: 7, stderr: '' })
 })

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest'
 import { growthPercent } from './heap-growth.ts'
 
+// `growthPercent` takes the milliseconds between the last two full garbage collections, and the live size of the heap.
+// It returns by how many percent the heap may grow before the next one.
+
 const mebibyte = 2 ** 20
 
 test('a small heap may grow further while full collections are frequent', () => {

@@ -4,6 +4,9 @@ import { expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../../test/fixtures/ports.ts'
 import { main, Running, temporaryFolder } from '../../../test/fixtures/processes.ts'
 
+// Goal: an upgrade may delete a running member's files. Method: start a member from a copy of the installation, delete
+// the copy, and then use the features whose files would otherwise be loaded at their first use.
+
 test('a member needs none of its installed files once it serves', async () => {
   const folder = temporaryFolder()
   onTestFinished(() => folder[Symbol.dispose]())
@@ -12,6 +15,7 @@ test('a member needs none of its installed files once it serves', async () => {
   cpSync(join(import.meta.dirname, '../../../package.json'), join(installed, 'package.json'))
   mkdirSync(join(installed, 'dist/console-page'))
   writeFileSync(join(installed, 'dist/console-page/console.html'), 'the console')
+
   const port = await freePorts(2)
   const url = `http://127.0.0.1:${port}`
   const flags = [
@@ -29,6 +33,8 @@ test('a member needs none of its installed files once it serves', async () => {
   await expect.poll(() => member.stderr, { timeout: 30_000 }).toContain('serves clients')
 
   rmSync(installed, { recursive: true })
+
+  // The metrics library, the web console, and the thread that hashes passwords.
   expect(await (await fetch(`${url}/metrics`)).text()).toContain('process_cpu_seconds_total')
   expect(await (await fetch(`${url}/console/`)).text()).toBe('the console')
   const body = JSON.stringify({ name: 'ann', password: 'secret' })

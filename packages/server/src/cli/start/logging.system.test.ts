@@ -8,7 +8,9 @@ import { createLogger, readableLine } from './logging.ts'
 
 test('untrusted text can neither start a log line nor control the terminal', () => {
   const from = 'x\n10:00:00.000 error forged\u001b]0;title\u0007'
+
   const line = readableLine(JSON.stringify({ level: 40, time: 0, msg: `refused ${from}`, from })) ?? ''
+
   const shown = 'x\\u000a10:00:00.000 error forged\\u001b]0;title\\u0007'
   expect(stripVTControlCharacters(line)).toBe(`00:00:00.000 warn  refused ${shown} from=${shown}`)
 })
@@ -16,13 +18,16 @@ test('untrusted text can neither start a log line nor control the terminal', () 
 test('the JSON log and the audit log shorten long text, and escape control characters', async () => {
   const file = join(folderWith({}), 'log')
   const fields = { user: `a${'x'.repeat(1_000_000)}z`, role: '\u009B\u202E\u2028' }
+
   const log = createLogger('info', 'json', { outputs: file })
   log.info('added', fields)
   await log.flush()
   const audit = new AuditFile(file, log)
   audit.append(fields)
   await audit.close()
+
   const text = readFileSync(file, 'utf8')
+  // Two short lines of printable ASCII, one from each log.
   expect(text).toMatch(/^(?:[ -~]{1,5000}\n){2}$/)
   for (const line of text.trimEnd().split('\n'))
     expect(JSON.parse(line)).toMatchObject({

@@ -13,11 +13,12 @@ function read(text: string): EtcdDeployment {
   return readEtcdDeployment(join(folderWith({ file: text }), 'file'), [])
 }
 
-function complaints({ findings }: EtcdDeployment): string[] {
+function warningsOf({ findings }: EtcdDeployment): string[] {
   return findings.flatMap(({ found, advice }) => (advice === undefined ? [] : `${found} -> ${advice}`))
 }
 
 test('a manifest gives flags and variables, with the paths of the host', () => {
+  // This has variables from the Pod's fields, an escaped `$`, many aliases, a merge key and an empty second document.
   const pod = read(`---
 kind: Pod
 metadata: { name: &name a, finalizers: [${'*name,'.repeat(150)}] }
@@ -36,6 +37,7 @@ spec:
       <<: { resources: { limits: { memory: 1.5Gi } } }
 ---
 `)
+
   expect(pod).toMatchObject({
     args: ['--name=a', '--initial-cluster-token=$(NAME)'],
     variables: { ETCD_KEY_FILE: 'a.key' },
@@ -48,6 +50,7 @@ spec:
 
 test('a shell script may have comments, quotes and continued lines', () => {
   const text = '# ETCD_NAME=x\nexport ETCD_NAME="a" # first\r\nETCD_INITIAL_CLUSTER=a=x,\\\nb=y\nETCD_DATA_DIR=$HOME\n'
+
   expect(read(text)).toMatchObject({
     variables: { ETCD_NAME: 'a', ETCD_INITIAL_CLUSTER: 'a=x,b=y' },
     unresolved: ['ETCD_DATA_DIR'],
@@ -56,12 +59,14 @@ test('a shell script may have comments, quotes and continued lines', () => {
 
 test('an environment file is read as systemd reads it, and no line is skipped silently', () => {
   const file = read(`${'\n'.repeat(100_000)}ETCD_A = a \nETCD_B\nETCD_C=c # note\nETCD_D="d\nETCD_E=e`)
+
   expect(file.variables).toEqual({ ETCD_A: 'a', ETCD_C: 'c # note', ETCD_D: 'd\nETCD_E=e' })
-  expect(complaints(file).join()).toMatch(/line 100002 is not.*line 100003 has a comment.*line 100004 opens a quote/)
+  expect(warningsOf(file).join()).toMatch(/line 100002 is not.*line 100003 has a comment.*line 100004 opens a quote/)
   expect(read('## only comments\n').variables).toEqual({})
 })
 
 test('a unit is read with its drop-ins and environment files, whichever of them is named', () => {
+  // The drop-in b.conf in etc hides the one in lib, and replaces the unit's command.
   const folder = folderWith({
     'lib/etcd.service': '[Service]\nEnvironment=ETCD_NAME=%H ETCD_A=unit\nExecStart=/usr/bin/etcd --replaced',
     'lib/etcd.service.d/b.conf': '[Service]\nEnvironment=ETCD_HIDDEN=yes',
@@ -70,23 +75,32 @@ test('a unit is read with its drop-ins and environment files, whichever of them 
   })
   const files = `[Service]\nEnvironmentFile=-${folder}/%p\nEnvironmentFile=-${folder}/missing`
   writeFileSync(join(folder, 'lib/etcd.service.d/a.conf'), files)
+
   for (const name of ['etcd', 'etcd.service', join(folder, 'lib/etcd.service'), join(folder, 'etcd')]) {
     const unit = readEtcdDeployment(name, [join(folder, 'etc'), join(folder, 'lib')])
     expect(unit).toMatchObject({ args: ['--a', '--b', '--c=--a --b'], unresolved: [], memoryBytes: 2 ** 30 })
     expect(unit.variables).toEqual({ ETCD_NAME: hostname(), ETCD_A: 'file' })
-    expect(complaints(unit).join()).toMatch(/b\.conf, line 4 is not.*etcd, line 3 is not/)
+    expect(warningsOf(unit).join()).toMatch(/b\.conf, line 4 is not.*etcd, line 3 is not/)
   }
-  expect(read('[Service]\nExecStart=etcd --name %m\nEnvironmentFile=-/a/*').unresolved).toEqual(['/a/*', '%m'])
+})
+
+test('wildcards and unknown specifiers in a unit are reported as unresolved', () => {
+  const unit = read('[Service]\nExecStart=etcd --name %m\nEnvironmentFile=-/a/*')
+
+  expect(unit.unresolved).toEqual(['/a/*', '%m'])
 })
 
 test('a unit under which Synod would not start gets the drop-in that it needs', () => {
   const unit = '[Service]\nType=notify\nExecStart=etcd\n'
-  expect(complaints(read(unit))).toEqual([])
-  expect(complaints(read(`${unit}MemoryDenyWriteExecute=true`)).join()).toContain('MemoryDenyWriteExecute=no to')
+
+  expect(warningsOf(read(unit))).toEqual([])
+  expect(warningsOf(read(`${unit}MemoryDenyWriteExecute=true`)).join()).toContain('MemoryDenyWriteExecute=no to')
+
+  // Without node:ffi, a helper process must report readiness.
   const olderNode = vi.spyOn(process, 'getBuiltinModule').mockReturnValue(undefined)
   onTestFinished(() => olderNode.mockRestore())
-  expect(complaints(read(unit)).join()).toContain('NotifyAccess=all to /etc/systemd/system/etcd.service.d/synod.conf')
-  expect(complaints(read(`${unit}NotifyAccess=all`))).toEqual([])
+  expect(warningsOf(read(unit)).join()).toContain('NotifyAccess=all to /etc/systemd/system/etcd.service.d/synod.conf')
+  expect(warningsOf(read(`${unit}NotifyAccess=all`))).toEqual([])
 })
 
 test('an unknown name is reported as neither a file nor a unit', () => {

@@ -15,7 +15,8 @@ function fileWith(text: string): string {
   return join(folderWith({ file: text }), 'file')
 }
 
-async function examined(text: string): Promise<{ code: number | null; checks: Finding[] }> {
+/** Runs `synod doctor --etcd` on a file with this text. */
+async function runDoctorOn(text: string): Promise<{ code: number | null; checks: Finding[] }> {
   const { code, stdout, stderr } = await runHere(['doctor', '--json', '--etcd', fileWith(text)])
   expect(stderr).toBe('')
   return { code, checks: (JSON.parse(stdout) as { checks: Finding[] }).checks }
@@ -28,9 +29,10 @@ test("a Pod's files are found on the host, and the default image's user is check
   const path = folderWith({ 'etcd.yaml': 'data-dir: /mounted\nelection-timeout: 1' })
   const container = { args: ['--config-file=/mounted/etcd.yaml'], volumeMounts: [{ name: 'a', mountPath: '/mounted' }] }
   const imageChecks = async (more: object): Promise<Finding[]> => {
-    const { checks } = await examined(pod({ ...container, ...more }, [{ name: 'a', hostPath: { path } }]))
+    const { checks } = await runDoctorOn(pod({ ...container, ...more }, [{ name: 'a', hostPath: { path } }]))
     return checks.filter(({ check }) => check === 'image')
   }
+
   expect(await imageChecks({})).toMatchObject([
     { found: expect.stringContaining(`65532, and would fail to open ${path}`) },
   ])
@@ -40,7 +42,11 @@ test("a Pod's files are found on the host, and the default image's user is check
 test("the capacity follows the unit's memory limit", async () => {
   const port = await freePorts(2)
   const urls = `--listen-client-urls=http://127.0.0.1:${port} --initial-advertise-peer-urls=http://127.0.0.1:${port + 1}`
-  const { checks } = await examined(`[Service]\nMemoryMax=300M\nExecStart=etcd --data-dir=${folderWith({})} ${urls}\n`)
+
+  const { checks } = await runDoctorOn(
+    `[Service]\nMemoryMax=300M\nExecStart=etcd --data-dir=${folderWith({})} ${urls}\n`,
+  )
+
   expect(checks.find(({ check }) => check === 'memory')?.found).toMatch(/^capacity for 100.0 MiB .*on this machine$/)
 })
 
@@ -48,8 +54,10 @@ test('an import that would not fit the quota or the memory is a problem', async 
   const directory = etcdDirectory(recorded('3.7-killed.db'), new Uint8Array(0))
   const options = { skipHashCheck: true, bumpRevision: 0, markCompacted: false }
   const { sizeBytes } = (await readSnapshot(join(directory, 'member/snap/db'), options)).machine.store
+  // The quota and the memory are given as multiples of the data's size.
   const statusWith = (quota: number, memory: number): string | undefined =>
     estimateImport(directory, quota * sizeBytes, { heapBytes: Infinity, machineBytes: memory * sizeBytes })[0]?.status
+
   expect([1, 1.1, 2].map((quota) => statusWith(quota, Infinity))).toEqual(['problem', 'warning', 'ok'])
   expect(statusWith(2, 2)).toBe('problem')
 })
@@ -61,7 +69,8 @@ test.each([
   ['a unit', '[Service]\nExecStart=etcd --heartbeat-interval soon \\\n  --discovery-srv=example.test\n'],
   ['a configuration file', 'heartbeat-interval: soon\ndiscovery-srv: example.test\n'],
 ])('every refused setting in %s is reported', async (_, text) => {
-  const { code, checks } = await examined(text)
+  const { code, checks } = await runDoctorOn(text)
+
   expect(code).toBe(1)
   expect(checks.map(({ found }) => found).join()).toMatch(/heartbeat.interval.*soon.*discovery-srv/is)
 })
@@ -70,10 +79,12 @@ test("etcd's data is not a problem, and the import is printed", async () => {
   const directory = etcdDirectory(new Uint8Array(0), new Uint8Array(0))
   const port = await freePorts(2)
   const peer = `http://127.0.0.1:${port + 1}`
-  const { checks } = await examined(
+
+  const { checks } = await runDoctorOn(
     `ETCD_NAME=a\nETCD_DATA_DIR=${directory}\nETCD_LISTEN_CLIENT_URLS=http://127.0.0.1:${port}\n` +
       `ETCD_LISTEN_PEER_URLS=${peer}\nETCD_INITIAL_ADVERTISE_PEER_URLS=${peer}\nETCD_CERT_FILE=\n`,
   )
+
   expect(checks.filter(({ check, status }) => status === 'problem' && !check.startsWith('disk'))).toEqual([])
   expect(checks.find(({ check }) => check === 'data')?.advice).toMatch(
     new RegExp(`snapshot restore ${directory} .*--name=a .*--initial-cluster-token=etcd-cluster`),
@@ -90,12 +101,13 @@ test("the import names the members in etcd's data if --initial-cluster is outdat
   const port = await freePorts(2)
   const peer = `http://127.0.0.1:${port + 1}`
   const checksWith = async (others: string): Promise<Finding[]> => {
-    const { checks } = await examined(
+    const { checks } = await runDoctorOn(
       `ETCD_NAME=${member?.name}\nETCD_DATA_DIR=${directory}\nETCD_LISTEN_CLIENT_URLS=http://127.0.0.1:${port}\n` +
         `ETCD_LISTEN_PEER_URLS=${peer}\nETCD_INITIAL_CLUSTER=${member?.name}=${peer}${others}\n`,
     )
     return checks.filter(({ check }) => check === 'members' || check === 'data')
   }
+
   expect(await checksWith('')).toMatchObject([{ status: 'ok' }, { advice: expect.stringContaining(peer) }])
   expect(await checksWith(`,removed=http://127.0.0.1:${port + 2}`)).toMatchObject([
     { status: 'warning', found: expect.stringContaining(`etcd's members are ${member?.name}, but`) },
