@@ -7,9 +7,6 @@ import { withTape, type Tape } from '../play/tape-format.ts'
 
 // Reads and writes the replay files of `synod simulate`, which hold the plan of a failed run.
 
-/** A replay file should be small enough for a bug report. A larger one is still written. */
-export const artefactBytes = 64_000
-
 /** Throws `UsageError` if the text is not a replay file. `checkPlan` validates its plan later. */
 export function artefactIn(file: string, text: string): Artefact {
   try {

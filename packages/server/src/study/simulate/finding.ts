@@ -2,7 +2,7 @@ import { counted, grouped } from 'synod/internal/simulator'
 import { sizeOf, type Plan } from 'synod/internal/simulator'
 import { CommandError } from '../../base/exit.ts'
 import { invocation, quoted } from '../../base/shell.ts'
-import { artefactBytes, writeArtefactFile } from './artefact-file.ts'
+import { writeArtefactFile } from './artefact-file.ts'
 import type { Finding } from './campaign.ts'
 import type { Interruption } from '../../terminal/interruption.ts'
 import type { ProgressLine } from '../../terminal/progress-line.ts'
@@ -136,7 +136,7 @@ export function replayCommand(
 export function savedFailureText(saved: SavedFailure, protocol: Protocol): string {
   const { plan, violation, place } = saved
   const run = `${headingText(plan)}${eventsText(plan, protocol)}${violationText(violation)}`
-  return `${shrinkingText(saved)}\n${run}\n\n${placeText(place, protocol)}\n`
+  return `${shrinkingText(saved)}\n${run}\n\n${placeText(place)}\n`
 }
 
 function shrinkingText({ shrunk, unshrunk }: SavedFailure): string {
@@ -150,13 +150,10 @@ function shrinkingText({ shrunk, unshrunk }: SavedFailure): string {
   return `${text} Shrinking ${reason}, so a smaller run may also fail.`
 }
 
-function placeText(place: SavedFailure['place'], protocol: Protocol): string {
+function placeText(place: SavedFailure['place']): string {
   if (place.file === undefined) return `Not written: ${place.why}`
 
-  // The target does not apply to a file with a recording.
-  const isLarge = protocol.record === undefined && place.bytes > artefactBytes
-  const remark = isLarge ? ` (above the target of ${grouped(artefactBytes)})` : ''
-  return `Written to ${place.file}, ${counted(place.bytes, 'byte')}${remark}.`
+  return `Written to ${place.file}, ${counted(place.bytes, 'byte')}.`
 }
 
 /** The JSON form of `savedFailureText`. */
