@@ -5,9 +5,15 @@ import type { Answer, SubjectRun } from './subject.ts'
 import type { World } from './world.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 
+/** An operation that awaits its response, identified by the node and the incarnation (`life`) that received it. */
+interface PendingOperation {
+  readonly node: NodeId
+  readonly life: number
+}
+
 /**
- * Submits a plan's admin operations. Each goes once to the first of its nodes that is up, and is never retried. Also
- * adds and starts the new machines that an operation needs.
+ * Submits a plan's admin operations, such as membership changes, during a simulated run. Each goes once to the first of
+ * its nodes that is up, and is never retried. Also adds and starts the new machines that an operation needs.
  */
 export class Administrator<Simulated extends SimulatedNode, Node> {
   readonly outcomes: OutcomeCounts = { ok: 0, rejected: 0, unknown: 0, unsent: 0 }
@@ -18,8 +24,7 @@ export class Administrator<Simulated extends SimulatedNode, Node> {
   private readonly deviations: Plan['deviations']
   /** When the faults and operations end. */
   private readonly end: Milliseconds
-  /** The operations that await a response, each with the node and incarnation that received it. */
-  private readonly open = new Set<{ readonly node: NodeId; readonly life: number }>()
+  private readonly pending = new Set<PendingOperation>()
 
   constructor(world: World<Simulated>, play: SubjectRun<Simulated, Node>, { duration, deviations }: Plan) {
     this.world = world
@@ -28,52 +33,60 @@ export class Administrator<Simulated extends SimulatedNode, Node> {
     this.end = duration
   }
 
+  /** Schedules an operation for its planned time. */
   expect(operation: AdminOperation): void {
     if (operation.at < this.end) this.world.schedule.at(operation.at, () => this.submit(operation))
   }
 
   /** Whether any operation may still get a response. */
   get isWaiting(): boolean {
-    for (const { node, life } of this.open) if (this.world.node(node).lives(life)) return true
+    for (const { node, life } of this.pending) if (this.world.node(node).lives(life)) return true
     return false
   }
 
   private submit(operation: AdminOperation): void {
     const { world, play } = this
     for (const { id, after } of operation.newcomers) this.addNode(id, after)
-    const id = operation.nodes.find((one) => world.isUp(one))
+
+    const id = operation.nodes.find((candidate) => world.isUp(candidate))
     if (id === undefined || play.administer === undefined) {
       this.outcomes.unsent++
       return
     }
-    const asked = { node: id, life: world.node(id).life }
-    this.open.add(asked)
+
+    const request = { node: id, life: world.node(id).life }
+    this.pending.add(request)
     // Counts as unknown until the response arrives.
     this.outcomes.unknown++
-    world.act(id, () => play.administer?.(id, operation.operation, (how) => this.answered(operation, asked, how)))
+
+    const onResponse = (outcome: Answer): void => this.recordOutcome(operation, request, outcome)
+    world.act(id, () => play.administer?.(id, operation.operation, onResponse))
   }
 
-  private answered(
-    { type }: AdminOperation,
-    asked: { readonly node: NodeId; readonly life: number },
-    how: Answer,
-  ): void {
-    if (!this.open.delete(asked)) return
+  private recordOutcome({ type }: AdminOperation, request: PendingOperation, outcome: Answer): void {
+    const wasPending = this.pending.delete(request)
+    if (!wasPending) return
+
     this.outcomes.unknown--
-    this.outcomes[how]++
-    if (how === 'ok') this.done.set(type, (this.done.get(type) ?? 0) + 1)
+    this.outcomes[outcome]++
+    if (outcome === 'ok') this.done.set(type, (this.done.get(type) ?? 0) + 1)
   }
 
+  /** Adds a machine, and starts it `after` milliseconds later. If that is null, it is never started. */
   private addNode(id: NodeId, after: Milliseconds | null): void {
     const { world } = this
     if (world.nodes.has(id)) return
+
     const node = world.add(id)
+    // The plan's faults for single messages could not be installed before these links existed.
     for (const { link, frame, fate } of this.deviations) {
       if (link.split('>').includes(id) && world.hasLink(link)) world.link(link).planned.set(frame, fate)
     }
+
     if (after === null || world.now + after >= this.end) return
     world.schedule.after(after, () => {
-      if (node.life === 0) world.start(id)
+      const hasNeverStarted = node.life === 0
+      if (hasNeverStarted) world.start(id)
     })
   }
 }

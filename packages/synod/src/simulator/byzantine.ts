@@ -51,12 +51,13 @@ export function drawByzantine<Message>(
   stream: RandomState,
   nodes: readonly NodeId[],
 ): ByzantineSettings['byzantine'] {
-  const most = faults.tolerates(nodes.length)
-  if (!Number.isInteger(most) || most < 0 || most >= nodes.length)
+  const tolerated = faults.tolerates(nodes.length)
+  if (!Number.isInteger(tolerated) || tolerated < 0 || tolerated >= nodes.length)
     throw new RangeError(
-      `byzantine.tolerates(${nodes.length}) must return an integer from 0 to ${nodes.length - 1}, not ${most}`,
+      `byzantine.tolerates(${nodes.length}) must return an integer from 0 to ${nodes.length - 1}, not ${tolerated}`,
     )
-  const count = chance(stream, 0.5) ? most : choose(stream, most + 1)
+
+  const count = chance(stream, 0.5) ? tolerated : choose(stream, tolerated + 1)
   const chosen = shuffled(stream, nodes).slice(0, count).toSorted()
   return Object.fromEntries(chosen.map((id) => [id, pick(stream, attacksOf(faults))]))
 }
@@ -65,8 +66,12 @@ export function drawByzantine<Message>(
 export function byzantineSettings<Message>(faults: ByzantineFaults<Message>, settings: unknown): ByzantineSettings {
   const { byzantine, protocol = null } = (settings ?? {}) as Partial<ByzantineSettings>
   const known = attacksOf(faults)
-  if (typeof byzantine === 'object' && Object.values(byzantine ?? [null]).every((attack) => known.includes(attack)))
-    return { byzantine, protocol }
+  const isValid =
+    typeof byzantine === 'object' &&
+    byzantine !== null &&
+    Object.values(byzantine).every((attack) => known.includes(attack))
+  if (isValid) return { byzantine, protocol }
+
   throw new TypeError(`settings.byzantine must map node names to one of the attacks ${known.join(', ')}`)
 }
 
@@ -75,6 +80,7 @@ export interface ByzantineParts<P, Message, Durable> {
   readonly attack: Attack
   readonly env: ParticipantEnvironment<Message, Durable> & Responds
   readonly nodes: readonly NodeId[]
+  /** Creates an honest instance of the protocol. */
   readonly make: (env: ParticipantEnvironment<Message, Durable> & Responds) => P
   readonly forge: ((message: Message) => Message) | undefined
   /** Generates an argument for each input method. */
@@ -91,12 +97,14 @@ export function byzantineNode<P extends Protocol<unknown, Message, Durable>, Mes
   return node as P
 }
 
+/** The prefix that keeps the twin's timers apart from those of the first instance. */
 const twinTimer = 'twin:'
 const rememberedMax = 100
 
 /** Runs the protocol honestly inside, and attacks at the boundary, so it needs no knowledge of the messages. */
 class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Durable> {
   private readonly parts: ByzantineParts<P, Message, Durable>
+  /** The instance that every attack has. */
   private readonly first: P
   /** The second instance of Twins (Bano et al. 2020). It persists nothing, so it forgets everything at a restart. */
   private readonly twin: P | undefined
@@ -104,21 +112,27 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
   private twinsPeers: readonly NodeId[] = []
   /** The twin's messages to itself. */
   private readonly inbox: Message[] = []
+  /** Old messages for the `replay` attack. */
   private readonly remembered: Message[] = []
 
   constructor(parts: ByzantineParts<P, Message, Durable>) {
     this.parts = parts
-    this.first = parts.make(this.environment(false))
-    this.twin = parts.attack === 'twins' ? parts.make(this.environment(true)) : undefined
-    for (const [method, draw] of parts.inputs) {
-      const call = (instance: P, argument: Json): void =>
-        Reflect.apply(Reflect.get(instance, method) as () => void, instance, [argument])
-      const input = (argument: Json): void => {
-        this.run(this.first, (first) => call(first, argument))
-        this.run(this.twin, (twin) => call(twin, draw(parts.stream)))
-      }
-      Object.assign(this, { [method]: input })
+    this.first = parts.make(this.createEnvironment(false))
+    this.twin = parts.attack === 'twins' ? parts.make(this.createEnvironment(true)) : undefined
+
+    for (const [method, drawArgument] of parts.inputs) this.addInputMethod(method, drawArgument)
+  }
+
+  /** Adds a method that passes a client's argument to the first instance, and a random one to the twin. */
+  private addInputMethod(method: string, drawArgument: (stream: RandomState) => Json): void {
+    const call = (instance: P, argument: Json): void =>
+      Reflect.apply(Reflect.get(instance, method) as () => void, instance, [argument])
+
+    const input = (argument: Json): void => {
+      this.run(this.first, (first) => call(first, argument))
+      this.run(this.twin, (twin) => call(twin, drawArgument(this.parts.stream)))
     }
+    Object.assign(this, { [method]: input })
   }
 
   get state(): unknown {
@@ -133,13 +147,16 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
     const { env, nodes, stream } = this.parts
     const others = nodes.filter((id) => id !== env.self)
     if (this.twin !== undefined) this.twinsPeers = shuffled(stream, others).slice(0, Math.ceil(others.length / 2))
+
     this.run(this.first, (first) => first.start())
     this.run(this.twin, (twin) => twin.start())
   }
 
   receive(message: Message, from: NodeId): void {
     this.remember(message)
-    this.run(this.twinsPeers.includes(from) ? this.twin : this.first, (instance) => instance.receive(message, from))
+
+    const receiver = this.twinsPeers.includes(from) ? this.twin : this.first
+    this.run(receiver, (instance) => instance.receive(message, from))
   }
 
   timeout(timer: TimerName): void {
@@ -150,6 +167,7 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
   /** A failed assertion ends only this handler: the responses to an attack may contradict what the instance knows. */
   private run(instance: P | undefined, handler: (instance: P) => void): void {
     if (instance === undefined) return
+
     try {
       handler(instance)
       for (let next = this.inbox.shift(); next !== undefined; next = this.inbox.shift())
@@ -161,12 +179,14 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
 
   private remember(message: Message): void {
     const { attack, stream } = this.parts
-    if (attack === 'replay' && this.remembered.push(message) > rememberedMax)
-      this.remembered.splice(choose(stream, rememberedMax), 1)
+    if (attack !== 'replay') return
+
+    this.remembered.push(message)
+    if (this.remembered.length > rememberedMax) this.remembered.splice(choose(stream, rememberedMax), 1)
   }
 
   /** Returns the message that is sent in place of an honest one, if any. */
-  private distorted(message: Message, to: NodeId, isTwin: boolean): readonly [Message] | readonly [] {
+  private distort(message: Message, to: NodeId, isTwin: boolean): readonly [Message] | readonly [] {
     const { attack, stream, forge } = this.parts
     switch (attack) {
       case 'silent':
@@ -184,14 +204,16 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
     }
   }
 
-  private environment(isTwin: boolean): ParticipantEnvironment<Message, Durable> & Responds {
+  /** Returns the environment of one instance. Its messages to other nodes pass through the attack. */
+  private createEnvironment(isTwin: boolean): ParticipantEnvironment<Message, Durable> & Responds {
     const { env } = this.parts
     const prefix = isTwin ? twinTimer : ''
     const send = (to: NodeId, message: Message): void => {
-      if (to !== env.self) for (const said of this.distorted(message, to, isTwin)) env.sendAhead(to, said)
+      if (to !== env.self) for (const distorted of this.distort(message, to, isTwin)) env.sendAhead(to, distorted)
       else if (isTwin) this.inbox.push(message)
       else env.send(to, message)
     }
+
     return {
       self: env.self,
       persist: (record) => (isTwin ? undefined : env.persist(record)),

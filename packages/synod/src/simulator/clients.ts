@@ -17,6 +17,7 @@ export interface ClientObserver {
   ended(operation: ClientOperation, how: keyof OutcomeCounts, response?: string): void
 }
 
+/** An operation that awaits its response. `life` is the incarnation of the node that received it. */
 interface InFlight {
   readonly operation: ClientOperation
   readonly client: string
@@ -24,13 +25,18 @@ interface InFlight {
   readonly life: number
 }
 
-/** Clients that each submit one operation at a time. A client gives up on a timeout, or when its node crashes. */
+/**
+ * The simulated clients of a run. They submit the plan's operations to the system under test (`play`), and count the
+ * outcomes. Each client has one operation in flight at a time, and gives up on a timeout, or when its node crashes.
+ */
 export class Clients<Simulated extends SimulatedNode, Node> {
   private readonly world: World<Simulated>
   private readonly play: SubjectRun<Simulated, Node>
   private readonly timeout: Milliseconds
   private readonly observer: Partial<ClientObserver>
+  /** The operation in flight, by client. */
   private readonly busy = new Map<string, InFlight>()
+  /** The operations that are due, but wait for their client to be free. */
   private readonly queues = new Map<string, ClientOperation[]>()
   readonly outcomes: OutcomeCounts = { ok: 0, rejected: 0, unknown: 0, unsent: 0 }
 
@@ -48,19 +54,18 @@ export class Clients<Simulated extends SimulatedNode, Node> {
 
   /** Submits each operation at its time, or when its client is free. */
   expect(operations: readonly ClientOperation[]): void {
-    this.expectFrom(
-      operations.toSorted((a, b) => a.at - b.at),
-      0,
-    )
+    const byTime = operations.toSorted((a, b) => a.at - b.at)
+    this.expectFrom(byTime, 0)
   }
 
   /** Schedules only the next operation, which keeps the event queue small. */
   private expectFrom(operations: readonly ClientOperation[], next: number): void {
     const operation = operations[next]
     if (operation === undefined) return
+
     this.world.schedule.at(operation.at, () => {
       this.expectFrom(operations, next + 1)
-      this.ask(operation)
+      this.sendOrQueue(operation)
     })
   }
 
@@ -69,8 +74,12 @@ export class Clients<Simulated extends SimulatedNode, Node> {
     if (!this.busy.has(operation.client)) this.send(operation)
   }
 
-  private ask(operation: ClientOperation): void {
-    if (!this.busy.has(operation.client)) return this.send(operation)
+  private sendOrQueue(operation: ClientOperation): void {
+    if (!this.busy.has(operation.client)) {
+      this.send(operation)
+      return
+    }
+
     const queue = this.queues.get(operation.client)
     if (queue === undefined) this.queues.set(operation.client, [operation])
     else queue.push(operation)
@@ -80,60 +89,65 @@ export class Clients<Simulated extends SimulatedNode, Node> {
     const { client, node: id, operation } = planned
     const { world } = this
     this.observer.asked?.(planned)
+
     const node = world.node(id)
     if (node.member === undefined || node.halted !== undefined) {
       this.outcomes.unsent++
       this.observer.ended?.(planned, 'unsent')
-      return this.askNext(client)
+      this.sendNext(client)
+      return
     }
+
     const { life } = node
     const inFlight = { operation: planned, client, node: id, life }
     this.busy.set(client, inFlight)
+
     let answered = false
+    const onResponse = (outcome: Answer, response = ''): void => {
+      if (this.busy.get(client) !== inFlight || answered) return
+      answered = true
+      world.trace.event(traced.answer, world.now, node.number, hashOf(`${outcome} ${response}`))
+      this.finish(client, outcome, response)
+    }
+
     world.enter(node, life, traced.operation, 0, () => {
       // The machine may have been paused for longer than the client's timeout.
       if (this.busy.get(client) !== inFlight) return
-      this.play.submit(id, client, operation, (how, response = '') => {
-        if (this.busy.get(client) !== inFlight || answered) return
-        answered = true
-        world.trace.event(traced.answer, world.now, node.number, hashOf(`${how} ${response}`))
-        this.finish(client, how, response)
-      })
+      this.play.submit(id, client, operation, onResponse)
     })
-    world.schedule.after(this.timeout, () => {
-      if (this.busy.get(client) === inFlight) this.abandon(client)
-    })
+    world.schedule.after(this.timeout, () => this.abandon(client, inFlight))
   }
 
   /** If the node has crashed, closes its clients' connections. */
   checkNode(node: VirtualNode<Simulated>): void {
     if (node.member !== undefined && node.halted === undefined) return
+
     for (const [client, inFlight] of this.busy) {
-      if (inFlight.node === node.id) this.world.schedule.after(1, () => this.lost(client, inFlight))
+      if (inFlight.node === node.id) this.world.schedule.after(1, () => this.abandon(client, inFlight))
     }
   }
 
-  private lost(client: string, inFlight: InFlight): void {
-    if (this.busy.get(client) === inFlight) this.abandon(client)
-  }
+  /** Gives up on an operation, unless it has ended already. */
+  private abandon(client: string, inFlight: InFlight): void {
+    if (this.busy.get(client) !== inFlight) return
 
-  private abandon(client: string): void {
     this.play.abandoned(client)
     this.finish(client, 'unknown')
   }
 
-  private finish(client: string, how: Answer, response?: string): void {
-    this.outcomes[how]++
+  private finish(client: string, outcome: Answer, response?: string): void {
+    this.outcomes[outcome]++
     const inFlight = this.busy.get(client)
-    if (inFlight !== undefined) this.observer.ended?.(inFlight.operation, how, response)
+    if (inFlight !== undefined) this.observer.ended?.(inFlight.operation, outcome, response)
     this.busy.delete(client)
-    this.askNext(client)
+
+    this.sendNext(client)
   }
 
-  private askNext(client: string): void {
+  private sendNext(client: string): void {
     const next = this.queues.get(client)?.shift()
     // Scheduled as a separate event, because a client is a separate process.
-    if (next !== undefined) this.world.schedule.after(0, () => this.ask(next))
+    if (next !== undefined) this.world.schedule.after(0, () => this.sendOrQueue(next))
   }
 }
 

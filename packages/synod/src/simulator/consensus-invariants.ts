@@ -4,17 +4,20 @@ import type { Decision, ParticipantNode } from './observed-participant.ts'
 
 type AnyNode = ParticipantNode<unknown>
 
-/** Calls `check` once for each decision of a run. */
+/**
+ * Builds the watch function of an invariant, which the simulator calls after every event. It passes each new decision
+ * of the node to `check`, which returns the message of a violation, or undefined.
+ */
 function eachDecision(
   check: (decision: Decision, node: AnyNode, nodes: readonly AnyNode[]) => string | undefined,
 ): ReturnType<Invariant<AnyNode>['watch']> {
-  const seen = new Map<NodeId, number>()
+  const checkedCounts = new Map<NodeId, number>()
   return (node, nodes) => {
-    for (let next = seen.get(node.id) ?? 0; next < node.decided.length; next++) {
-      seen.set(node.id, next + 1)
+    for (let next = checkedCounts.get(node.id) ?? 0; next < node.decided.length; next++) {
+      checkedCounts.set(node.id, next + 1)
       const decision = node.decided[next]
-      const broken = decision === undefined ? undefined : check(decision, node, nodes)
-      if (broken !== undefined) return broken
+      const violation = decision === undefined ? undefined : check(decision, node, nodes)
+      if (violation !== undefined) return violation
     }
     return undefined
   }
@@ -31,7 +34,8 @@ export const agreement: Invariant<AnyNode> = {
     return eachDecision(({ index, command }, { id }) => {
       const before = first.get(index)
       if (before === undefined) first.set(index, { id, command })
-      if (before === undefined || before.id === id || same(before.command, command)) return undefined
+      if (before === undefined || before.id === id || isSameCommand(before.command, command)) return undefined
+
       return `${before.id} decided ${commandText(before.command)}, and ${id} decided ${commandText(command)}${where(index)}`
     })
   },
@@ -41,15 +45,17 @@ export const agreement: Invariant<AnyNode> = {
 export const integrity: Invariant<AnyNode> = {
   name: 'integrity',
   watch: () => {
-    const own = new Map<NodeId, Map<Index, Decision>>()
+    const decisionsByNode = new Map<NodeId, Map<Index, Decision>>()
     return eachDecision((decision, { id }) => {
       const { index, command, incarnation } = decision
-      const decided = own.get(id) ?? new Map<Index, Decision>()
-      own.set(id, decided)
+      const decided = decisionsByNode.get(id) ?? new Map<Index, Decision>()
+      decisionsByNode.set(id, decided)
+
       const before = decided.get(index)
       decided.set(index, decision)
+
       if (before?.incarnation === incarnation) return `${id} decided twice without a restart${where(index)}`
-      if (before === undefined || same(before.command, command)) return undefined
+      if (before === undefined || isSameCommand(before.command, command)) return undefined
       return `${id} decided ${commandText(before.command)}, and after a restart ${commandText(command)}${where(index)}`
     })
   },
@@ -59,14 +65,17 @@ export const integrity: Invariant<AnyNode> = {
 export const validity: Invariant<AnyNode> = {
   name: 'validity',
   watch: () => {
+    // The JSON texts of all inputs so far, and how many of each node's inputs they include.
     const proposals = new Set<string>()
-    const seen = new Map<NodeId, number>()
+    const inputCounts = new Map<NodeId, number>()
     return eachDecision(({ index, command }, { id }, nodes) => {
       if (command === undefined) return undefined
+
       for (const node of nodes) {
-        for (const { argument } of node.inputs.slice(seen.get(node.id))) proposals.add(JSON.stringify(argument))
-        seen.set(node.id, node.inputs.length)
+        for (const { argument } of node.inputs.slice(inputCounts.get(node.id))) proposals.add(JSON.stringify(argument))
+        inputCounts.set(node.id, node.inputs.length)
       }
+
       const proposed = proposals.has(JSON.stringify(jsonOf(command)))
       return proposed ? undefined : `${id} decided ${commandText(command)}${where(index)}, which no process proposed`
     })
@@ -79,7 +88,7 @@ export const validity: Invariant<AnyNode> = {
  */
 export const consensusInvariants: readonly Invariant<AnyNode>[] = [agreement, integrity, validity]
 
-function same(a: Command | undefined, b: Command | undefined): boolean {
+function isSameCommand(a: Command | undefined, b: Command | undefined): boolean {
   if (a === undefined || b === undefined) return a === b
   return a.bytes.length === b.bytes.length && a.bytes.every((byte, i) => byte === b.bytes[i])
 }
@@ -89,6 +98,7 @@ function commandText(command: Command | undefined): string {
   return JSON.stringify(jsonOf(command)) ?? `${command.bytes.length} bytes with checksum ${command.checksum}`
 }
 
+/** Names the index in a message, except the first, which is the only one of a protocol that decides once. */
 function where(index: Index): string {
   return index === 1 ? '' : ` at ${index}`
 }

@@ -1,3 +1,4 @@
+/** The size of a shared buffer. */
 const pieceBytes = 64 * 1024
 /** Up to this length, V8 stores an array's bytes inline, which is even cheaper than sharing a buffer. */
 const smallBytes = 64
@@ -7,11 +8,14 @@ const smallBytes = 64
  * copying. A buffer stays alive as long as any of its copies does.
  */
 export class Copies {
+  /** The buffer that is being filled, and how many of its bytes are taken. */
   private piece = new Uint8Array(pieceBytes)
   private used = 0
 
+  /** Returns a copy of the bytes. */
   of(bytes: Uint8Array): Uint8Array {
     if (bytes.length <= smallBytes) return bytes.slice()
+
     const copy = this.allocate(bytes.length)
     copy.set(bytes)
     return copy
@@ -21,23 +25,28 @@ export class Copies {
   joined(parts: readonly Uint8Array[]): Uint8Array {
     const [first] = parts
     if (first !== undefined && parts.length === 1) return this.of(first)
+
     let length = 0
     for (const part of parts) length += part.length
-    const all = this.allocate(length)
+    const copy = this.allocate(length)
+
     let at = 0
     for (const part of parts) {
-      all.set(part, at)
+      copy.set(part, at)
       at += part.length
     }
-    return all
+    return copy
   }
 
   private allocate(length: number): Uint8Array {
-    if (length > pieceBytes / 8) return new Uint8Array(length)
+    const needsOwnBuffer = length > pieceBytes / 8
+    if (needsOwnBuffer) return new Uint8Array(length)
+
     if (this.used + length > pieceBytes) {
       this.piece = new Uint8Array(pieceBytes)
       this.used = 0
     }
+
     const from = this.used
     this.used = from + length
     return this.piece.subarray(from, from + length)

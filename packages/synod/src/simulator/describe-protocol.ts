@@ -11,7 +11,10 @@ import type { SimulatedParticipant } from './simulated-participant.ts'
 import type { RunContext, Subject } from './subject.ts'
 import { drawPlan } from './swarm.ts'
 
-/** Turns a protocol class into a `Subject`, which you can pass to `drawPlan`, `simulate` and `shrink`. */
+/**
+ * Turns a protocol class into a `Subject`, the simulator's view of a system under test. You can pass it to `drawPlan`,
+ * `simulate` and `shrink`.
+ */
 export function describeProtocol<P extends Protocol<unknown, Message, Durable>, Message, Durable>(
   description: ProtocolDescription<P, Message, Durable>,
 ): Subject<SimulatedParticipant<P, Message, Durable>, ParticipantNode<P['state']>> {
@@ -23,12 +26,15 @@ function subjectOf<P extends Protocol<unknown, Message, Durable>, Message, Durab
   description: ProtocolDescription<P, Message, Durable>,
 ): Subject<SimulatedParticipant<P, Message, Durable>, ParticipantNode<P['state']>> {
   const { byzantine } = description
+
+  // Finding out whether the protocol is a log takes a trial run, so it is done on demand, and once for all runs.
   let isLog: boolean | undefined
+  const checkIsLog = (): boolean => (isLog ??= decidesRepeatedly(description))
   const play = (
     plan: Plan,
     stage: RunContext<SimulatedParticipant<P, Message, Durable>>,
-  ): ParticipantRun<P, Message, Durable> =>
-    new ParticipantRun(description, plan, stage, () => (isLog ??= decidesRepeatedly(description)))
+  ): ParticipantRun<P, Message, Durable> => new ParticipantRun(description, plan, stage, checkIsLog)
+
   return {
     name: description.name,
     sizes: description.sizes ?? (byzantine === undefined ? [3, 3, 4, 5] : [4, 4, 5, 7]),
@@ -49,6 +55,7 @@ function subjectOf<P extends Protocol<unknown, Message, Durable>, Message, Durab
       },
     }),
     operation: (stream) => drawInput(description, stream),
+    // The description is attached for `descriptionOf`.
     play: Object.assign(play, { description }),
   }
 }
@@ -58,15 +65,21 @@ export function descriptionOf({ play }: Pick<Subject, 'play'>): AnyDescription |
   return (play as { readonly description?: AnyDescription }).description
 }
 
-/** Tries a short run without faults, because a run with faults may end before a log has decided its second entry. */
+/**
+ * Returns whether the protocol decides more than one index, which makes it a log. This tries a short run without
+ * faults, because a run with faults may end before a log has decided its second entry.
+ */
 function decidesRepeatedly<P extends Protocol<unknown, Message, Durable>, Message, Durable>(
   description: ProtocolDescription<P, Message, Durable>,
 ): boolean {
+  // This invariant fails, and so ends the run, at the first node that decides a second index.
   const secondIndex: Invariant<ParticipantNode<unknown>> = {
     name: 'one index',
     watch: () => (node) => (decidedIndexes([node]).size > 1 ? 'it is a log' : undefined),
   }
   const subject = subjectOf({ ...description, invariants: [secondIndex], situations: [] })
+
   const plan = drawPlan(subject, 1, { without: 'all', duration: 20 * subject.pace, load: 4000 / subject.pace })
-  return simulate(subject, { ...plan, patience: 0 }).violation?.invariant === secondIndex.name
+  const { violation } = simulate(subject, { ...plan, patience: 0 })
+  return violation?.invariant === secondIndex.name
 }

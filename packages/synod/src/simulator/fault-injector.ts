@@ -7,6 +7,7 @@ import type { VirtualNode } from './virtual/virtual-node.ts'
 import type { World } from './world.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 
+/** A fault that affects one node for a period. */
 type HeldOnNode = Extract<Fault, { readonly node: NodeId; readonly for: Milliseconds }>
 
 /** Milliseconds between attempts to bring down a node whose misdirected write no later write has revealed yet. */
@@ -16,7 +17,14 @@ const restartAfter = 100
 
 type RevertRule = Pick<SubjectRun<never, never>, 'diskCopied'>
 
-/** Injects the faults of a plan into a world, and ends each at its time. */
+/**
+ * Injects the faults of a plan into a world, and ends each at its time. A run schedules its planned faults here at the
+ * start, and strikes (faults that are triggered by events) call `begin` and `down` directly.
+ *
+ * Faults may overlap. A node stays down until the last fault that keeps it down is over, and of several faults of one
+ * type, the worst applies. A fault is postponed or skipped if it would lose data in a way that no protocol can detect:
+ * see `down`.
+ */
 export class FaultInjector<Simulated extends SimulatedNode> {
   private readonly world: World<Simulated>
   /** When the faults end. */
@@ -40,6 +48,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     return (this.downs.get(id) ?? 0) > 0
   }
 
+  /** Injects a fault at its planned time. */
   schedule(fault: Fault): void {
     if (fault.at < this.end) this.world.schedule.at(fault.at, () => this.begin(fault))
   }
@@ -50,8 +59,10 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     if ('node' in fault) {
       const node = world.nodes.get(fault.node)
       // A machine that was not added or not started yet has nothing to lose.
-      return node === undefined || node.life === 0 ? undefined : this.injectNodeFault(fault, node)
+      if (node !== undefined && node.life !== 0) this.injectNodeFault(fault, node)
+      return
     }
+
     switch (fault.type) {
       case 'partition':
         return this.impairLinks(fault, { cut: true })
@@ -72,12 +83,14 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     }
   }
 
+  /** Resets the connections of the fault's links, and repeats that until the fault ends. */
   private flap(fault: Extract<Fault, { type: 'flapping' }>): void {
     const { world } = this
     for (const name of fault.links) {
       const [from = '', to = ''] = name.split('>')
       if (world.hasLink(name)) world.resetLink(from, to)
     }
+
     if (world.now + fault.every < this.endOf(fault)) world.schedule.after(fault.every, () => this.flap(fault))
   }
 
@@ -86,7 +99,9 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     const { world } = this
     let isCounted = false
     for (const { id, life } of world.nodes.values()) {
-      if (life === 0) continue
+      const hasNeverStarted = life === 0
+      if (hasNeverStarted) continue
+
       this.down(id, fault, () => {
         if (!isCounted) world.count('blackout')
         isCounted = true
@@ -105,12 +120,16 @@ export class FaultInjector<Simulated extends SimulatedNode> {
         return node.clock.jump(fault.by)
       case 'drift':
         world.count('drift')
-        return this.hold(fault, (held) => node.clock.drift(mostExtremeRate(held.map(({ rate }) => rate))))
+        return this.hold(fault, (active) => node.clock.drift(mostExtremeRate(active.map(({ rate }) => rate))))
       case 'slow':
-        return this.hold(fault, (held) => (node.turnTime = Math.max(0, ...held.map(({ turn }) => turn))))
+        return this.hold(fault, (active) => {
+          node.turnTime = Math.max(0, ...active.map(({ turn }) => turn))
+        })
       case 'stall':
         node.busyUntil = Math.max(node.busyUntil, this.endOf(fault))
-        return this.hold(fault, (held) => (node.stalled = held.length > 0))
+        return this.hold(fault, (active) => {
+          node.stalled = active.length > 0
+        })
       case 'crash':
         return this.down(id, fault, () => {
           world.count('crash')
@@ -133,35 +152,49 @@ export class FaultInjector<Simulated extends SimulatedNode> {
       case 'bitFlip':
         return this.flipBits(node, fault.flips)
       case 'unreadable':
-        return this.spoil(node, fault.blocks)
+        return this.makeUnreadable(node, fault.blocks)
       case 'misdirectedWrite':
-        return this.hold({ ...fault, writes: 1, of: isData }, (held) => (disk.faults.misdirects = held))
-      case 'failingSync':
-        return this.hold(fault, ({ length }) => {
-          // A failed sync stops the process, so like a crash it waits until a misdirected write is detectable. See
-          // `down`.
-          disk.faults.failsSync = length > 0 ? (name) => isData(name) && disk.unwitnessed === undefined : undefined
-          if (length === 0) this.restartIfHalted(node)
+        return this.hold({ ...fault, writes: 1, of: isData }, (active) => {
+          disk.faults.misdirects = active
         })
+      case 'failingSync':
+        return this.failSyncs(fault, node)
       case 'noDescriptors':
         return this.refuseDescriptors(fault, node)
-      case 'fullDisk': {
-        let capacity = fault.spare
-        for (const { bytes } of disk.files.values()) capacity += bytes.length
-        return this.hold({ ...fault, capacity }, (held) => {
-          disk.faults.capacity = held.length > 0 ? Math.min(...held.map((each) => each.capacity)) : undefined
-        })
-      }
+      case 'fullDisk':
+        return this.limitCapacity(fault, node)
       case 'stalledDisk':
         node.diskStalledUntil = Math.max(node.diskStalledUntil, this.endOf(fault))
         return undefined
       case 'slowDisk':
-        return this.hold(fault, (held) => {
-          disk.faults.syncTime = held.length > 0 ? Math.max(...held.map(({ syncTime }) => syncTime)) : undefined
+        return this.hold(fault, (active) => {
+          disk.faults.syncTime = active.length > 0 ? Math.max(...active.map(({ syncTime }) => syncTime)) : undefined
         })
     }
   }
 
+  private failSyncs(fault: HeldOnNode, node: VirtualNode<Simulated>): void {
+    const { disk } = node
+    // A failed sync stops the process, so like a crash it waits until a misdirected write is detectable. See `down`.
+    const failsSync = (name: string): boolean => isData(name) && disk.unwitnessed === undefined
+
+    this.hold(fault, (active) => {
+      disk.faults.failsSync = active.length > 0 ? failsSync : undefined
+      if (active.length === 0) this.restartIfHalted(node)
+    })
+  }
+
+  /** Leaves the disk only `fault.spare` bytes more than its files take now. */
+  private limitCapacity(fault: Extract<Fault, { type: 'fullDisk' }>, { disk }: VirtualNode<Simulated>): void {
+    let capacity = fault.spare
+    for (const { bytes } of disk.files.values()) capacity += bytes.length
+
+    this.hold({ ...fault, capacity }, (active) => {
+      disk.faults.capacity = active.length > 0 ? Math.min(...active.map((each) => each.capacity)) : undefined
+    })
+  }
+
+  /** Cuts the power now, or after the fault's number of further disk operations, if they happen before it ends. */
   private cutPower(fault: Extract<Fault, { type: 'powerCut' }>, node: VirtualNode<Simulated>): void {
     const { world } = this
     const { id } = node
@@ -170,24 +203,33 @@ export class FaultInjector<Simulated extends SimulatedNode> {
         world.count('powerCut')
         world.powerCut(id)
       })
-    if (fault.operations === 0) return cut()
-    const arm = { operations: node.operations + fault.operations, cut }
-    this.armed.set(id, [...(this.armed.get(id) ?? []), arm])
-    this.after(fault, () =>
-      this.armed.set(
-        id,
-        (this.armed.get(id) ?? []).filter((other) => other !== arm),
-      ),
-    )
+    if (fault.operations === 0) {
+      cut()
+      return
+    }
+
+    const trigger = { operations: node.operations + fault.operations, cut }
+    this.armed.set(id, [...(this.armed.get(id) ?? []), trigger])
+
+    this.whenOver(fault, () => {
+      const others = (this.armed.get(id) ?? []).filter((other) => other !== trigger)
+      this.armed.set(id, others)
+    })
   }
 
+  /** Copies the disk now. Once the copy is old enough and the subject can tolerate it, restarts the node on it. */
   private revertLater(fault: Extract<Fault, { type: 'revert' }>, { id, disk }: VirtualNode<Simulated>): void {
     const { world } = this
     const copy = disk.copy()
     const isTolerated = this.subject.diskCopied?.(id) ?? (() => true)
+
     const attempt = (): void => {
       if (world.now >= this.end || disk.suffered.has('wipe')) return
-      if (disk.unwitnessed !== undefined || !isTolerated()) return world.schedule.after(restartAfter, attempt)
+      if (disk.unwitnessed !== undefined || !isTolerated()) {
+        world.schedule.after(restartAfter, attempt)
+        return
+      }
+
       this.down(id, { at: world.now, for: fault.for }, () => {
         world.kill(id)
         disk.revert(copy)
@@ -205,9 +247,9 @@ export class FaultInjector<Simulated extends SimulatedNode> {
   }
 
   private refuseDescriptors(fault: HeldOnNode, node: VirtualNode<Simulated>): void {
-    this.hold(fault, ({ length }) => {
-      node.disk.faults.noDescriptors = length > 0
-      if (length === 0) this.restartIfHalted(node)
+    this.hold(fault, (active) => {
+      node.disk.faults.noDescriptors = active.length > 0
+      if (active.length === 0) this.restartIfHalted(node)
     })
   }
 
@@ -219,9 +261,11 @@ export class FaultInjector<Simulated extends SimulatedNode> {
   /** Faults of one type may overlap on a node. Whenever one begins or ends, `change` is called with all active ones. */
   private hold<Held extends HeldOnNode>(fault: Held, change: (held: readonly Held[]) => void): void {
     const isSameKind = (other: HeldOnNode): other is Held => other.type === fault.type && other.node === fault.node
+
     this.held.add(fault)
     change([...this.held].filter(isSameKind))
-    this.after(fault, () => {
+
+    this.whenOver(fault, () => {
       this.held.delete(fault)
       change([...this.held].filter(isSameKind))
     })
@@ -230,7 +274,8 @@ export class FaultInjector<Simulated extends SimulatedNode> {
   private impairLinks(fault: Extract<Fault, { links: readonly string[] }>, impairment: LinkImpairment): void {
     const links = fault.links.filter((name) => this.world.hasLink(name)).map((name) => this.world.link(name))
     for (const link of links) link.impair(impairment)
-    this.after(fault, () => {
+
+    this.whenOver(fault, () => {
       for (const link of links) link.restore(impairment)
     })
   }
@@ -239,11 +284,11 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     return Math.min(this.end, fault.at + fault.for)
   }
 
-  private after(fault: { at: Milliseconds; for: Milliseconds }, then: () => void): void {
+  private whenOver(fault: { at: Milliseconds; for: Milliseconds }, then: () => void): void {
     this.world.schedule.at(this.endOf(fault), then)
   }
 
-  /** A node is down until the last fault that keeps it down is over. */
+  /** Calls `stop` to bring a node down, and restarts it when the last fault that keeps it down is over. */
   down(id: NodeId, fault: { at: Milliseconds; for: Milliseconds }, stop: () => void): void {
     const { world } = this
     if (world.node(id).disk.unwitnessed !== undefined && !this.isDown(id)) {
@@ -252,24 +297,27 @@ export class FaultInjector<Simulated extends SimulatedNode> {
       if (world.now < this.endOf(fault)) world.schedule.after(witnessAfter, () => this.down(id, fault, stop))
       return
     }
+
     this.downs.set(id, (this.downs.get(id) ?? 0) + 1)
     stop()
-    this.after(fault, () => {
+
+    this.whenOver(fault, () => {
       const left = present(this.downs.get(id), `${id} is down`) - 1
       this.downs.set(id, left)
       if (left === 0) this.world.start(id)
     })
   }
 
+  /** Fires the power cuts that were waiting for this disk operation. */
   private onDiskOperation(node: VirtualNode<Simulated>): void {
     const waiting = this.armed.get(node.id)
     if (waiting === undefined) return
+
     const due = waiting.filter(({ operations }) => operations <= node.operations)
     if (due.length === 0) return
-    this.armed.set(
-      node.id,
-      waiting.filter(({ operations }) => operations > node.operations),
-    )
+
+    const remaining = waiting.filter(({ operations }) => operations > node.operations)
+    this.armed.set(node.id, remaining)
     for (const { cut } of due) cut()
   }
 
@@ -277,15 +325,16 @@ export class FaultInjector<Simulated extends SimulatedNode> {
    * Makes blocks unreadable, choosing among those in use, because most of a file may be empty. The process notices only
    * when it reads them.
    */
-  private spoil({ disk }: VirtualNode<Simulated>, blocks: number): void {
+  private makeUnreadable({ disk }: VirtualNode<Simulated>, blocks: number): void {
     const { random } = disk.world
     const names = [...disk.files.keys()].filter(isData).toSorted()
     for (let block = 0; block < blocks && names.length > 0; block++) {
       const name = present(names[choose(random, names.length)], 'a file')
       const bytes = disk.files.get(name)?.bytes ?? new Uint8Array(0)
-      let end = bytes.length
-      while (end > 0 && bytes[end - 1] === 0) end--
-      disk.spoil(name, choose(random, end))
+
+      let usedLength = bytes.length
+      while (usedLength > 0 && bytes[usedLength - 1] === 0) usedLength--
+      disk.spoil(name, choose(random, usedLength))
     }
   }
 
@@ -294,22 +343,29 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     const { random } = disk.world
     const names = [...disk.files.keys()].filter((name) => /^(?:journal|snapshot|increment)-\d/.test(name)).toSorted()
     if (names.length === 0) return
-    const newest = choose(random, 2) === 0 ? names.filter((name) => name.startsWith('journal-')).at(-2) : undefined
+
+    const hitsNewest = choose(random, 2) === 0
+    const newest = hitsNewest ? names.filter((name) => name.startsWith('journal-')).at(-2) : undefined
     const name = newest ?? pick(random, names)
+
+    // The file is cut to nothing, at any byte, within its first quarter, or at the boundary of a block.
     const length = choose(random, 1 + (disk.files.get(name)?.bytes.length ?? 0))
     const kept = pick(random, [0, length, length >> 2, length - (length % 4096)])
-    disk.truncate(name, chance(random, 0.25) ? undefined : kept)
+    const isDeleted = chance(random, 0.25)
+    disk.truncate(name, isDeleted ? undefined : kept)
   }
 
   /** Flips bits of durable data. The process learns of it only when it reads them. */
   private flipBits(node: VirtualNode<Simulated>, flips: number): void {
     const { disk } = node
     const names = [...disk.files.keys()].filter(isData).toSorted()
-    for (let flipBits = 0; flipBits < flips && names.length > 0; flipBits++) {
+    for (let flip = 0; flip < flips && names.length > 0; flip++) {
       const name = present(names[choose(disk.world.random, names.length)], 'a file')
       const length = disk.files.get(name)?.bytes.length ?? 0
       if (length === 0) continue
+
       const at = choose(disk.world.random, length)
+      // Damage to the last few writes would look like a torn write.
       if (!disk.isWitnessed(name, at)) continue
       disk.corrupt(name, at, 1)
     }
@@ -318,8 +374,8 @@ export class FaultInjector<Simulated extends SimulatedNode> {
 
 /** Returns the clock rate farthest from 1. As with links, the worst fault of a type applies. */
 function mostExtremeRate(rates: readonly number[]): number {
-  const off = (rate: number): number => Math.max(rate, 1 / rate)
-  return rates.reduce((worst, rate) => (off(rate) > off(worst) ? rate : worst), 1)
+  const deviation = (rate: number): number => Math.max(rate, 1 / rate)
+  return rates.reduce((worst, rate) => (deviation(rate) > deviation(worst) ? rate : worst), 1)
 }
 
 /** Whether the file is a journal segment or a snapshot, rather than the directory's small metadata file. */

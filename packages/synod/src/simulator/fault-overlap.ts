@@ -8,34 +8,37 @@ import type { World } from './world.ts'
 export class FaultOverlap<Simulated extends SimulatedNode> {
   private readonly world: World<Simulated>
   /** The number of faults that had taken effect when the work began. Undefined until it does. */
-  private before: number | undefined
+  private faultsBeforeWork: number | undefined
   /** Whether a new decision has followed a fault. Undefined until the first decision. */
-  private isFound: boolean | undefined
+  private hasDecidedAfterFault: boolean | undefined
 
   constructor(world: World<Simulated>) {
     this.world = world
   }
 
-  /** A node that is down at this time counts as one more fault. */
+  /** Call this for every accepted input. A node that is down at the first one counts as a fault during the work. */
   inputAccepted(): void {
-    if (this.before !== undefined) return
+    if (this.faultsBeforeWork !== undefined) return
+
     const { world } = this
-    this.before = this.faults() - [...world.nodes.keys()].filter((id) => !world.isUp(id)).length
+    const downNodes = [...world.nodes.keys()].filter((id) => !world.isUp(id))
+    this.faultsBeforeWork = this.countFaults() - downNodes.length
   }
 
+  /** Call this when a node decides an index for the first time. */
   newDecision(): void {
     // A protocol that decides without an input has been working since its start.
-    this.before ??= 0
-    this.isFound ||= this.faults() > this.before
+    this.faultsBeforeWork ??= 0
+    this.hasDecidedAfterFault ||= this.countFaults() > this.faultsBeforeWork
   }
 
   /** Returns undefined if the protocol has finished without any decision, because its work cannot be observed. */
   overlapped(isUnfinished: boolean): boolean | undefined {
-    return isUnfinished ? this.faults() > (this.before ?? 0) : this.isFound
+    return isUnfinished ? this.countFaults() > (this.faultsBeforeWork ?? 0) : this.hasDecidedAfterFault
   }
 
   /** Clock skew is not counted, because it lasts for the whole run. */
-  private faults(): number {
+  private countFaults(): number {
     let count = 0
     for (const [name, times] of this.world.fired) if (name !== 'skew') count += times
     return count

@@ -24,12 +24,15 @@ export function jsonCodec<Message, Durable>(): Codec<Message, Durable> {
     out.u8(version)
     out.text(JSON.stringify(value))
   }
+
   const read: Codec<unknown, unknown>['readMessage'] = (input) => {
     const found = input.u8()
     if (found !== version)
       throw new Malformed(`the JSON encoding has version ${found}, but this release reads version ${version}`)
-    return parsed(input.text())
+
+    return parseJson(input.text())
   }
+
   return {
     protocol: 'json',
     message: write,
@@ -41,7 +44,7 @@ export function jsonCodec<Message, Durable>(): Codec<Message, Durable> {
   }
 }
 
-function parsed(text: string): unknown {
+function parseJson(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch (error) {
@@ -55,15 +58,19 @@ function assertPlain(value: unknown, path: string): void {
     case 'string':
     case 'boolean':
       return
-    case 'number':
-      return assert(
-        Number.isFinite(value) && !Object.is(value, -0),
-        `JSON cannot encode NaN, Infinity or -0${at(path)}`,
-      )
+    case 'number': {
+      const isEncodable = Number.isFinite(value) && !Object.is(value, -0)
+      assert(isEncodable, `JSON cannot encode NaN, Infinity or -0${pathText(path)}`)
+      return
+    }
     case 'object': {
       if (value === null) return
-      if (Array.isArray(value)) return value.forEach((item, i) => assertPlain(item, `${path}[${i}]`))
-      assert(isPlainObject(value), `JSON cannot encode the value${at(path)}: use a plain object or an array`)
+      if (Array.isArray(value)) {
+        value.forEach((item, i) => assertPlain(item, `${path}[${i}]`))
+        return
+      }
+
+      assert(isPlainObject(value), `JSON cannot encode the value${pathText(path)}: use a plain object or an array`)
       for (const [name, field] of Object.entries(value)) if (field !== undefined) assertPlain(field, `${path}.${name}`)
       return
     }
@@ -71,11 +78,11 @@ function assertPlain(value: unknown, path: string): void {
     case 'bigint':
     case 'symbol':
     case 'function':
-      assert(false, `JSON cannot encode a value of type ${typeof value}${at(path)}`)
+      assert(false, `JSON cannot encode a value of type ${typeof value}${pathText(path)}`)
   }
 }
 
-function at(path: string): string {
+function pathText(path: string): string {
   return path === '' ? '' : ` at ${path}`
 }
 

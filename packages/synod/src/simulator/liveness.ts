@@ -5,9 +5,12 @@ import type { LinkImpairment } from './virtual/virtual-link.ts'
 import type { World } from './world.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 
+/** What the liveness check needs from its run. */
 export interface ProgressCheck<Simulated extends SimulatedNode, Node> {
   readonly world: World<Simulated>
+  /** The system under test. */
   readonly play: SubjectRun<Simulated, Node>
+  /** The time limit for making progress. */
   readonly patience: Milliseconds
   readonly check: Check
   /** Whether an admin operation is still waiting for its response. */
@@ -26,6 +29,8 @@ export interface ProgressCheck<Simulated extends SimulatedNode, Node> {
  *
  * All links are cut until the core is chosen, so that the whole cluster cannot make the progress beforehand. A core
  * always exists, unless the plan itself has permanently removed too many nodes.
+ *
+ * Returns the core and the time that it took, or undefined if the check failed or there is no core.
  */
 export function checkProgress<Simulated extends SimulatedNode, Node>(
   context: ProgressCheck<Simulated, Node>,
@@ -35,44 +40,70 @@ export function checkProgress<Simulated extends SimulatedNode, Node>(
     if (node.halted?.code === 'disk') world.start(node.id)
   }
   world.bottlenecks.limitRoundTrips(play.roundTripMax ?? Infinity)
+
   const partition = new TotalPartition(world)
   // Nodes that have just started must read their disks before we know what they hold.
   context.advance(patience / 10, () => false)
-  // The core cannot be chosen while an admin operation may still change the membership.
-  if (context.isAdminPending()) {
-    if (!context.advance(patience, () => !context.isAdminPending())) {
-      context.check.fail(`a running node did not respond to an admin operation within ${patience} ms`)
-      return undefined
-    }
-    // Let the messages in flight arrive.
-    context.advance(patience / 40, () => false)
-  }
-  // A disk that was wiped never holds its old data again.
-  const lasting = [...world.nodes.values()].filter(({ disk }) => !disk.suffered.has('wipe'))
-  const candidates = lasting.filter(({ member, halted }) => member !== undefined && halted === undefined)
-  const core = play.core(candidates.map(({ id }) => id))
-  if (core === undefined) {
-    const missing = lasting.filter(({ id, life }) => life > 0 && !play.takesPart(id))
-    const waits = missing.filter(({ id }) => !play.mayBeMissing(id)).map(({ id }) => `${id} ${play.waitsFor(id)}`)
-    if (waits.length > 0)
-      context.check.fail(`no quorum can make progress ${patience / 10} ms after all faults ended: ${waits.join('; ')}`)
-    return undefined
-  }
+  if (!awaitAdminOperations(context)) return undefined
+  const core = chooseCore(context)
+  if (core === undefined) return undefined
+
   // Machines that were never started do not count.
-  const outside = [...world.nodes.values()].flatMap(({ id, life }) => (life === 0 || core.includes(id) ? [] : [id]))
+  const started = [...world.nodes.values()].filter(({ life }) => life !== 0)
+  const outside = started.map(({ id }) => id).filter((id) => !core.includes(id))
   const faults = outside.map((id) => `${id} ${keepFaulty(context, id, core)}`)
   partition.end()
+
   context.check.inForce()
   const began = world.now
   const bound = patience + (play.catchUpTime?.(core) ?? 0)
   // `settled` is checked only after events, so schedule at least one.
   world.schedule.after(0, () => undefined)
   if (context.advance(bound, () => play.settled(core))) return { core, took: world.now - began }
+
   const waits = core.map((id) => `${id} ${play.waitsFor(id)}`)
+  const otherNodes = outside.length === 0 ? '' : ` (other nodes: ${faults.join('; ')})`
   context.check.fail(
     `nodes ${core.join(', ')} made no progress within ${bound} ms, although all links between them are up` +
-      `${outside.length === 0 ? '' : ` (other nodes: ${faults.join('; ')})`}: ${waits.join('; ')}`,
+      `${otherNodes}: ${waits.join('; ')}`,
   )
+  return undefined
+}
+
+/**
+ * The core cannot be chosen while an admin operation may still change the membership. Fails the check and returns false
+ * if one gets no response.
+ */
+function awaitAdminOperations<Simulated extends SimulatedNode, Node>(context: ProgressCheck<Simulated, Node>): boolean {
+  const { patience } = context
+  if (!context.isAdminPending()) return true
+
+  const haveEnded = context.advance(patience, () => !context.isAdminPending())
+  if (!haveEnded) {
+    context.check.fail(`a running node did not respond to an admin operation within ${patience} ms`)
+    return false
+  }
+
+  // Let the messages in flight arrive.
+  context.advance(patience / 40, () => false)
+  return true
+}
+
+/** Returns undefined if there is no core. That fails the check, unless the plan itself has removed the missing nodes. */
+function chooseCore<Simulated extends SimulatedNode, Node>(
+  context: ProgressCheck<Simulated, Node>,
+): readonly NodeId[] | undefined {
+  const { world, play, patience } = context
+  // A disk that was wiped never holds its old data again.
+  const unwiped = [...world.nodes.values()].filter(({ disk }) => !disk.suffered.has('wipe'))
+  const candidates = unwiped.filter(({ member, halted }) => member !== undefined && halted === undefined)
+  const core = play.core(candidates.map(({ id }) => id))
+  if (core !== undefined) return core
+
+  const missing = unwiped.filter(({ id, life }) => life > 0 && !play.takesPart(id))
+  const waits = missing.filter(({ id }) => !play.mayBeMissing(id)).map(({ id }) => `${id} ${play.waitsFor(id)}`)
+  if (waits.length > 0)
+    context.check.fail(`no quorum can make progress ${patience / 10} ms after all faults ended: ${waits.join('; ')}`)
   return undefined
 }
 
@@ -108,11 +139,14 @@ function keepFaulty<Simulated extends SimulatedNode, Node>(
       context.onHeal(() => world.link(link).restore(impairment))
     }
   }
-  const [away, towards] = [core.map((other) => `${id}>${other}`), core.map((other) => `${other}>${id}`)]
+  const away = core.map((other) => `${id}>${other}`)
+  const towards = core.map((other) => `${other}>${id}`)
+
   if (context.play.isolatesCore?.() === true) {
     impose([...away, ...towards], { cut: true })
     return 'is cut off'
   }
+
   switch (choose(stream, 5)) {
     case 0:
       if (world.isUp(id)) context.onHeal(() => world.start(id))

@@ -7,8 +7,11 @@ type Node = ParticipantNode<unknown>
 
 interface LogProgressParts {
   readonly schedule: Schedule
+  /** The protocol's time scale, which is the initial interval between requests. */
   readonly pace: Milliseconds
+  /** All honest nodes. */
   readonly nodes: readonly Node[]
+  /** The healed nodes, which must make progress. */
   readonly core: readonly Node[]
   /** Submits a new request. `served` is called when it succeeds. */
   readonly ask: (id: NodeId, served: () => void) => void
@@ -20,6 +23,7 @@ interface LogProgressParts {
  */
 export class LogProgress {
   private readonly parts: LogProgressParts
+  /** The indexes that were decided before the check began. */
   private readonly oldIndexes: ReadonlySet<Index>
   /** The JSON texts of the inputs that came only before the check. */
   private readonly oldInputs: Set<string>
@@ -27,6 +31,7 @@ export class LogProgress {
   private readonly lagging: Map<Node, number>
   /** The number of each core node's inputs that were examined. */
   private readonly inputCounts: Map<Node, number>
+  /** Whether a new request has succeeded. */
   private isServed = false
 
   constructor(parts: LogProgressParts) {
@@ -39,34 +44,48 @@ export class LogProgress {
     schedule.after(0, () => this.askAll(0))
   }
 
+  /** Returns whether the condition holds. The liveness check calls this after every event. */
   isMade(): boolean {
+    // An input that is made again during the check no longer counts as old.
     for (const [node, count] of this.inputCounts) {
       for (const { argument } of node.inputs.slice(count)) this.oldInputs.delete(JSON.stringify(argument))
       this.inputCounts.set(node, node.inputs.length)
     }
+
     for (const [node, count] of this.lagging) {
       if (node.decided.slice(count).some((decision) => this.isNew(decision))) this.lagging.delete(node)
       else this.lagging.set(node, node.decided.length)
     }
+
     return this.isServed && this.lagging.size === 0
   }
 
   /** Describes what the node has yet to do. */
   status(node: Node): string {
     if (!this.lagging.has(node)) return `has decided a new request${this.isServed ? '' : ' but responded to none'}`
+
     const last = node.decided.at(-1)
-    return `has decided no new request${last === undefined ? '' : ` (its last decision has index ${last.index})`}`
+    const lastText = last === undefined ? '' : ` (its last decision has index ${last.index})`
+    return `has decided no new request${lastText}`
   }
 
   /** A command that equals no input, such as a batch, counts as new. */
   private isNew({ index, command }: Node['decided'][number]): boolean {
-    return command !== undefined && !this.oldIndexes.has(index) && !this.oldInputs.has(JSON.stringify(jsonOf(command)))
+    if (command === undefined || this.oldIndexes.has(index)) return false
+    return !this.oldInputs.has(JSON.stringify(jsonOf(command)))
   }
 
-  /** The interval grows in a long check, so that the requests do not outrun a node that is catching up. */
+  /**
+   * Sends a request to each node of the core, and schedules the next round. The interval grows in a long check, so that
+   * the requests do not outrun a node that is catching up.
+   */
   private askAll(elapsed: Milliseconds): void {
     const { core, ask, schedule, pace } = this.parts
-    for (const { id } of core) ask(id, () => void (this.isServed = true))
+    const onServed = (): void => {
+      this.isServed = true
+    }
+    for (const { id } of core) ask(id, onServed)
+
     const interval = Math.max(pace, elapsed / 20)
     schedule.after(interval, () => this.askAll(elapsed + interval))
   }

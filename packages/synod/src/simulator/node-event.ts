@@ -3,7 +3,11 @@ import type { SimulatedNode } from './simulated-node.ts'
 import { traced } from './trace.ts'
 import { NodeEvent, type NodeEventTarget, type VirtualNode } from './virtual/virtual-node.ts'
 
-/** An alarm, a completed disk operation, a handshake, or a client operation. */
+/**
+ * An event that runs a function on a simulated node: an alarm, a completed disk operation, a handshake, or a client
+ * operation. The world delivers it when the node is free, and drops it if the incarnation `life` has ended. `kind` and
+ * `detail` identify it in the trace.
+ */
 export class LocalEvent<Simulated extends SimulatedNode> extends NodeEvent<Simulated> {
   private readonly run: () => void
 
@@ -24,7 +28,7 @@ export class LocalEvent<Simulated extends SimulatedNode> extends NodeEvent<Simul
   }
 }
 
-/** The arrival of a frame. */
+/** The arrival of a frame, which is an encoded message, at the node's current incarnation. */
 export class FrameArrival<Simulated extends SimulatedNode> extends NodeEvent<Simulated> {
   private readonly from: NodeId
   private readonly frame: Uint8Array

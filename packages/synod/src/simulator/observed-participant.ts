@@ -46,12 +46,19 @@ export interface ParticipantNode<State> {
   readonly inputs: readonly Input[]
 }
 
+/** Receives the outputs that the run needs to know about. */
 interface Listener {
   decidesNewIndex(): void
   responds(id: number, result: unknown): void
 }
 
-/** Tracks one node's protocol across restarts, and which of its records are durable. */
+/**
+ * Tracks one node of a user's protocol across restarts, and is the `ParticipantNode` that invariants see. The node's
+ * `Participant` reports each record, sync and decision to it.
+ *
+ * To offer the `durable` state, it keeps a second instance of the protocol, which handles no events and only has the
+ * synced records passed to its `restore`.
+ */
 export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, Message, Durable>
   implements ParticipantNode<P['state']>, ParticipantObserver<P, Durable>
 {
@@ -68,10 +75,11 @@ export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, 
   private readonly copies = new Copies()
   private protocol: P
   /** Another instance, which knows only the durable records. */
-  private disk: P
-  /** Records of this incarnation that have not been applied to `disk`. The first one has the number `folded`. */
+  private durableInstance: P
+  /** The records of this incarnation that `durableInstance` has not restored yet. */
   private readonly records: Durable[] = []
-  private folded = 0
+  /** How many records of this incarnation were restored, and how many are durable. */
+  private restoredRecords = 0
   private durableRecords = 0
 
   constructor(
@@ -84,8 +92,8 @@ export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, 
     this.id = id
     this.make = make
     this.codec = codec
-    this.protocol = this.idle()
-    this.disk = this.protocol
+    this.protocol = this.createIdleInstance()
+    this.durableInstance = this.protocol
   }
 
   get state(): P['state'] {
@@ -93,19 +101,20 @@ export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, 
   }
 
   get durable(): P['state'] {
-    const ready = this.records.splice(0, this.durableRecords - this.folded)
-    for (const record of ready) this.disk.restore(record)
-    this.folded += ready.length
-    return this.disk.state
+    const ready = this.records.splice(0, this.durableRecords - this.restoredRecords)
+    for (const record of ready) this.durableInstance.restore(record)
+    this.restoredRecords += ready.length
+    return this.durableInstance.state
   }
 
   /** Begins an incarnation with the records that were read from disk, which are all durable by now. */
   begin(protocol: P, read: readonly Durable[]): void {
     this.protocol = protocol
-    this.disk = this.idle()
-    for (const record of read) this.disk.restore(this.copy(record))
+    this.durableInstance = this.createIdleInstance()
+    for (const record of read) this.durableInstance.restore(this.copy(record))
+
     this.records.length = 0
-    this.folded = 0
+    this.restoredRecords = 0
     this.durableRecords = 0
     this.incarnation++
   }
@@ -130,6 +139,7 @@ export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, 
     const value = command === undefined ? 'no-op' : (jsonOf(command) ?? `of ${command.bytes.length} bytes`)
     this.log?.debug('decides', { index, term, value })
     this.decided.push({ index, term, command, incarnation: this.incarnation })
+
     if (!this.decidedIndexes.has(index)) this.listener.decidesNewIndex()
     this.decidedIndexes.add(index)
   }
@@ -143,28 +153,32 @@ export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, 
   private copy(record: Durable): Durable {
     const out = new Writer()
     this.codec.record(record, out)
-    return this.codec.readRecord(new Reader(out.control.slice(0, out.length), this.copies.joined(out.payload)))
+    const control = out.control.slice(0, out.length)
+    const payload = this.copies.joined(out.payload)
+    return this.codec.readRecord(new Reader(control, payload))
   }
 
-  private idle(): P {
+  private createIdleInstance(): P {
     return this.make(idleEnvironment(this.id))
   }
 }
 
 /** Returns false if the protocol rejected the input. */
 export function callInput(protocol: object, { method, argument }: Input): boolean {
-  const input: unknown = Reflect.get(protocol, method)
-  if (typeof input !== 'function') {
+  const handler: unknown = Reflect.get(protocol, method)
+  if (typeof handler !== 'function') {
     const rule =
       method === 'request'
         ? 'clients call it with { id, operation }'
         : 'each key of `inputs` must name one of its methods'
     throw new TypeError(`the protocol has no method "${method}": ${rule}`)
   }
-  return notPromise<unknown>(Reflect.apply(input, protocol, [argument]), 'the input', method) !== false
+
+  const result = notPromise<unknown>(Reflect.apply(handler, protocol, [argument]), 'the input', method)
+  return result !== false
 }
 
-/** For an instance that is only built and restored. */
+/** Returns an environment whose every method throws, for an instance that is only built and restored. */
 function idleEnvironment(self: NodeId): ParticipantEnvironment<unknown, unknown> & Responds {
   const refuse = (): never => {
     throw new AssertionFailed('a protocol must not use its environment while it is being constructed or restored')

@@ -9,6 +9,7 @@ import type { World } from './world.ts'
 
 type OutageChecks = Readonly<Record<'progress' | 'health' | 'recovery', Check>>
 
+/** Declares the three checks of `runOutage`, which is a final phase of some simulated runs. */
 export function declareOutageChecks(context: CheckContext): OutageChecks {
   return {
     progress: declareCheck(context, 'a healthy majority makes progress'),
@@ -17,12 +18,18 @@ export function declareOutageChecks(context: CheckContext): OutageChecks {
   }
 }
 
+/** What the outage needs from its run. */
 export interface OutageContext<Simulated extends SimulatedNode> {
   readonly world: World<Simulated>
+  /** The system under test. */
   readonly play: Pick<SubjectRun<Simulated, unknown>, 'service' | 'catchUpTime' | 'waitsFor' | 'roundTripMax'>
+  /** The plan's usual message delay. */
   readonly latency: Duration
+  /** One fault for each member of the minority. */
   readonly faults: readonly LastingFault[]
+  /** The time scale, which is close to the election timeout. */
   readonly pace: Milliseconds
+  /** The time limit of the liveness check. The outage's limits derive from it. */
   readonly patience: Milliseconds
   /** Runs the world. Returns whether `done` returned true. */
   advance(duration: Milliseconds, done: () => boolean): boolean
@@ -44,17 +51,22 @@ export function runOutage<Simulated extends SimulatedNode>(context: OutageContex
   const { play, patience } = context
   // Members that were cut off or down reconnect first.
   context.advance(patience / 4, () => false)
+
   let service: Service | undefined
   const isReady = (): boolean => {
     service = play.service?.()
     if (service?.leader === undefined) return false
     if (service.spare < 1) return true
-    return new Set(service.members.map((id) => service?.applied(id))).size === 1
+    const appliedIndexes = new Set(service.members.map((id) => service?.applied(id)))
+    return appliedIndexes.size === 1
   }
-  if (!context.advance(patience / 2, isReady) || service === undefined || service.spare < 1) return []
+
+  const becameReady = context.advance(patience / 2, isReady)
+  if (!becameReady || service === undefined || service.spare < 1) return []
   return new Outage(context, service).run()
 }
 
+/** One outage: it injects the faults, checks the cluster while they last, removes them, and checks the recovery. */
 class Outage<Simulated extends SimulatedNode> {
   private readonly context: OutageContext<Simulated>
   private readonly service: Service
@@ -62,6 +74,7 @@ class Outage<Simulated extends SimulatedNode> {
   private readonly healthy: readonly NodeId[]
   /** The healthy members may follow a leader that only one of them can reach (Ongaro §9.6). Then only that one serves. */
   private readonly isPartial: boolean
+  /** When each healthy member last acknowledged a write. */
   private readonly acknowledgedAt = new Map<NodeId, Milliseconds>()
   /** The members whose last write was acknowledged within the longest supported round trip. */
   private readonly wroteLastPromptly = new Set<NodeId>()
@@ -74,12 +87,15 @@ class Outage<Simulated extends SimulatedNode> {
     this.context = context
     this.service = service
     const { members, leader, spare } = service
+
     const order = shuffled(context.world.draws.for('the minority'), members)
     for (const fault of context.faults.slice(0, spare)) {
       const free = order.filter((id) => !this.faulty.has(id))
-      const id = free.find((one) => (one === leader) === (fault.role === 'leader')) ?? free[0]
+      const wantsLeader = fault.role === 'leader'
+      const id = free.find((member) => (member === leader) === wantsLeader) ?? free[0]
       if (id !== undefined) this.faulty.set(id, fault)
     }
+
     this.healthy = order.filter((id) => !this.faulty.has(id))
     this.isPartial = [...this.faulty.values()].some(({ type }) => type === 'partial')
   }
@@ -124,10 +140,14 @@ class Outage<Simulated extends SimulatedNode> {
     switch (type) {
       case 'fullDisk':
         faults.capacity = 0
-        return () => (faults.capacity = undefined)
+        return () => {
+          faults.capacity = undefined
+        }
       case 'noDescriptors':
         faults.noDescriptors = true
-        return () => (faults.noDescriptors = false)
+        return () => {
+          faults.noDescriptors = false
+        }
       case 'stalledDisk':
         // Just after the end, so that the last reports are checked while the disk still hangs.
         node.diskStalledUntil = end + 1
@@ -141,6 +161,7 @@ class Outage<Simulated extends SimulatedNode> {
     }
   }
 
+  /** Cuts the links, which are written `from>to`. Returns a function that restores them. */
   private cut(names: readonly string[]): () => void {
     const links = names.map((name) => this.context.world.link(name))
     const impairment = { cut: true }
@@ -153,6 +174,7 @@ class Outage<Simulated extends SimulatedNode> {
   private keepWriting(id: NodeId): void {
     const { world, pace } = this.context
     if (!this.isWriting) return
+
     const sentAt = world.now
     world.act(id, () =>
       this.service.write(id, (isAcknowledged) => {
@@ -178,10 +200,12 @@ class Outage<Simulated extends SimulatedNode> {
   private demandWrites(duration: Milliseconds): boolean {
     const { world, patience, checks } = this.context
     const limit = patience / 2
-    const oldest = this.isPartial ? Math.max : Math.min
+    // In a partial partition, it is enough that one member serves. Otherwise all healthy members must.
+    const selectTime = this.isPartial ? Math.max : Math.min
     const afterEvent = (): boolean => {
       if (this.isLeaderCertain) for (const id of this.healthy) this.demandNoProblem(id)
-      return world.now - oldest(...this.acknowledgedAt.values()) > limit
+      const acknowledgedAt = selectTime(...this.acknowledgedAt.values())
+      return world.now - acknowledgedAt > limit
     }
 
     checks.progress.inForce()
@@ -218,6 +242,7 @@ class Outage<Simulated extends SimulatedNode> {
 
   private demandNoProblem(id: NodeId): void {
     if (!this.demandsHealth) return
+
     const { health } = this.context.checks
     health.inForce()
     if (this.service.problem(id) !== undefined) this.fail(health, 'a healthy member reports a problem', [id])
@@ -226,6 +251,7 @@ class Outage<Simulated extends SimulatedNode> {
   /** `earlier` is an index that the majority applied long enough ago for every member to have noticed. */
   private demandReports(earlier: number): void {
     const { service, context } = this
+
     const silent = [...this.faulty].flatMap(([id, { type }]) => {
       const cannotServe = type === 'deaf' || type === 'mute' || service.applied(id) < earlier
       return cannotServe && service.problem(id) === undefined && service.hasLeader(id) ? [id] : []
@@ -239,8 +265,10 @@ class Outage<Simulated extends SimulatedNode> {
     checks.recovery.inForce()
     const target = this.appliedByMajority
     const limit = patience + (play.catchUpTime?.(service.members) ?? 0)
+
     const hasRecovered = (id: NodeId): boolean => service.applied(id) >= target && service.problem(id) === undefined
     if (this.context.advance(limit, () => service.members.every(hasRecovered))) return
+
     const left = service.members.filter((id) => !hasRecovered(id))
     this.fail(checks.recovery, `a member has not recovered ${limit} ms after the faults were removed`, left)
   }

@@ -16,7 +16,15 @@ import { VirtualSignatures } from './virtual/virtual-signatures.ts'
 /** The journal is never compacted, because a protocol that decides once writes little. */
 const segmentBytes = 64 * 1024
 
-/** One run of a described protocol. */
+/**
+ * One simulated run of a protocol that a user has passed to `describeProtocol`. The simulator calls it to start nodes,
+ * to submit the clients' operations, and to run the liveness check and the final checks. `SubjectRun` documents those
+ * methods.
+ *
+ * In the liveness check, a quorum of healed nodes, the core, must make progress. If the protocol is a log, the core must
+ * decide a new request. Otherwise each of its nodes gets one more input, and must then decide or satisfy the
+ * description's `settled`.
+ */
 export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Message, Durable> implements SubjectRun<
   SimulatedParticipant<P, Message, Durable>,
   ParticipantNode<P['state']>
@@ -27,6 +35,7 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   private readonly plan: Plan
   private readonly stage: RunContext<SimulatedParticipant<P, Message, Durable>>
   private readonly codec: Codec<Message, Durable>
+  /** Each node that was ever started, with its history across restarts. */
   private readonly observed = new Map<NodeId, ObservedParticipant<P, Message, Durable>>()
   private checkedSettings: ByzantineSettings | undefined
   private readonly signatures = new VirtualSignatures()
@@ -61,23 +70,19 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   private get settings(): ByzantineSettings {
     const { byzantine } = this.description
     const { settings } = this.plan
-    return (this.checkedSettings ??=
-      byzantine === undefined ? { byzantine: {}, protocol: settings as Json } : byzantineSettings(byzantine, settings))
+    this.checkedSettings ??=
+      byzantine === undefined ? { byzantine: {}, protocol: settings as Json } : byzantineSettings(byzantine, settings)
+    return this.checkedSettings
   }
 
   member(id: NodeId, ports: Ports, diskId: string): SimulatedParticipant<P, Message, Durable> {
     const { codec, plan, description } = this
-    const make = (env: ParticipantEnvironment<Message, Durable> & Responds): P => this.make(env)
-    const known = this.observed.get(id)
-    const observed =
-      known ??
-      new ObservedParticipant(id, make, codec, {
-        decidesNewIndex: () => (this.isHonest(id) ? this.overlap.newDecision() : undefined),
-        responds: (request, result) =>
-          present(this.requests, 'env.respond needs `requests` in describeProtocol').respond(id, request, result),
-      })
+    const make = (env: ParticipantEnvironment<Message, Durable> & Responds): P => this.createProtocol(env)
+    const isRestart = this.observed.has(id)
+    const observed = this.observed.get(id) ?? this.createObserved(id, make)
     this.observed.set(id, observed)
     observed.log = ports.log
+
     const { world } = this.stage
     const node = world.node(id)
     const { life } = node
@@ -92,17 +97,35 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
       alive: () => node.lives(life),
       goOn: () => world.schedule.goOn(),
     }
-    const over = known !== undefined && description.recovers === false
-    return new SimulatedParticipant<P, Message, Durable>(parts, observed, over)
+    const hasCrashedForGood = isRestart && description.recovers === false
+    return new SimulatedParticipant<P, Message, Durable>(parts, observed, hasCrashedForGood)
   }
 
-  private make(env: ParticipantEnvironment<Message, Durable> & Responds): P {
+  private createObserved(
+    id: NodeId,
+    make: (env: ParticipantEnvironment<Message, Durable> & Responds) => P,
+  ): ObservedParticipant<P, Message, Durable> {
+    return new ObservedParticipant(id, make, this.codec, {
+      decidesNewIndex: () => {
+        if (this.isHonest(id)) this.overlap.newDecision()
+      },
+      responds: (requestId, result) => {
+        const requests = present(this.requests, 'env.respond needs `requests` in describeProtocol')
+        requests.respond(id, requestId, result)
+      },
+    })
+  }
+
+  /** Creates an instance of the protocol, or a Byzantine node around it if the plan gives this node an attack. */
+  private createProtocol(env: ParticipantEnvironment<Message, Durable> & Responds): P {
     const { description, plan, settings } = this
     const signer = this.signatures.port(env.self)
-    const make = (own: typeof env): P =>
-      withSynchronousHandlers(description.make(own, plan.nodes, settings.protocol, signer))
+    const make = (instanceEnv: typeof env): P =>
+      withSynchronousHandlers(description.make(instanceEnv, plan.nodes, settings.protocol, signer))
+
     const attack = settings.byzantine[env.self]
     if (attack === undefined) return make(env)
+
     const { world } = this.stage
     const stream = world.draws.for(`attack of ${env.self} in life ${world.node(env.self).life}`)
     const forge = description.byzantine?.forge
@@ -128,25 +151,30 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     return observed === undefined || observed.incarnation === 0 ? undefined : observed
   }
 
-  submit(id: NodeId, client: string, operation: Json, answer: (how: Answer, said?: string) => void): void {
+  submit(id: NodeId, client: string, operation: Json, answer: (outcome: Answer, response?: string) => void): void {
     const { member } = this.stage.world.node(id)
     const { request } = operation as { readonly request?: Json }
     if (this.requests !== undefined && request !== undefined) {
-      return this.requests.submit({ node: id, client, answer }, request, (argument) => {
+      this.requests.submit({ node: id, client, answer }, request, (argument) => {
         // A single faulty node's response would prove nothing.
-        const isTaken = this.isHonest(id) && member?.ask('request', argument) === true
-        if (isTaken) this.inputAccepted()
-        return isTaken
+        const isAccepted = this.isHonest(id) && member?.ask('request', argument) === true
+        if (isAccepted) this.inputAccepted()
+        return isAccepted
       })
+      return
     }
+
+    // Any other operation maps input methods to their arguments, such as `{ "propose": 7 }`.
     const inputs = inputsOf(this.description)
-    let taken = true
+    let areAllAccepted = true
     for (const [method, argument] of Object.entries(operation as Readonly<Record<string, Json>>)) {
       if (!inputs.has(method)) throw new TypeError(`${this.description.name} has no input ${method}`)
-      taken = member?.ask(method, argument) === true && taken
+      const isAccepted = member?.ask(method, argument) === true
+      if (!isAccepted) areAllAccepted = false
     }
-    if (taken && inputs.size > 0) this.inputAccepted()
-    answer(taken ? 'ok' : 'rejected')
+
+    if (areAllAccepted && inputs.size > 0) this.inputAccepted()
+    answer(areAllAccepted ? 'ok' : 'rejected')
   }
 
   private inputAccepted(): void {
@@ -178,13 +206,16 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
     const { nodes, seed } = this.plan
     const { byzantine } = this.description
-    const usual = byzantine === undefined ? majority : (all: number): number => all - byzantine.tolerates(all)
-    const { quorum = usual } = this.description
+    const defaultQuorum = byzantine === undefined ? majority : (all: number): number => all - byzantine.tolerates(all)
+    const { quorum = defaultQuorum } = this.description
     const working = candidates.filter((id) => this.takesPart(id) && this.isHonest(id))
     const size = quorum === 'all that work' ? working.length : quorum(nodes.length, this.settings.protocol)
+
     if (working.length < Math.max(1, size)) return undefined
+
     const first = seed % working.length
-    return [...working.slice(first), ...working.slice(0, first)].slice(0, size).toSorted()
+    const rotated = [...working.slice(first), ...working.slice(0, first)]
+    return rotated.slice(0, size).toSorted()
   }
 
   takesPart(id: NodeId): boolean {
@@ -204,18 +235,23 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   /** A simple log repairs one entry per heartbeat: first back to where the logs match, and then forward. */
   catchUpTime(core: readonly NodeId[]): Milliseconds {
     if (!this.isLog()) return 0
-    const least = Math.min(...core.map((id) => decidedIndexes([this.started(id)]).size))
-    return Math.max(0, this.acceptedInputs - least) * paceOf(this.description)
+    const fewestDecided = Math.min(...core.map((id) => decidedIndexes([this.started(id)]).size))
+    return Math.max(0, this.acceptedInputs - fewestDecided) * paceOf(this.description)
   }
 
   private isLog(): boolean {
     const { settled, decidesOnce, requests } = this.description
     if (settled !== undefined) return false
     if (decidesOnce !== undefined) return !decidesOnce
-    return (this.checksLog ??=
-      requests !== undefined ||
-      (inputsOf(this.description).size > 0 &&
-        (decidedIndexes(this.honestNodes()).size > 1 || this.decidesRepeatedly())))
+
+    this.checksLog ??= requests !== undefined || this.decidesManyInputs()
+    return this.checksLog
+  }
+
+  /** Whether the protocol takes inputs, and decides more than one index in this run or in a trial run. */
+  private decidesManyInputs(): boolean {
+    if (inputsOf(this.description).size === 0) return false
+    return decidedIndexes(this.honestNodes()).size > 1 || this.decidesRepeatedly()
   }
 
   private beginLogProgress(core: readonly NodeId[]): LogProgress {
@@ -230,13 +266,20 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
       ask: (id, served) => {
         const { requests } = description
         const operation = requests ? { request: requests.operation(stream) } : drawInput(description, stream)
-        world.act(id, () => this.submit(id, 'new client', operation, (how) => (how === 'ok' ? served() : undefined)))
+        const onResponse = (outcome: Answer): void => {
+          if (outcome === 'ok') served()
+        }
+        world.act(id, () => this.submit(id, 'new client', operation, onResponse))
       },
     })
   }
 
   settled(core: readonly NodeId[]): boolean {
-    if (this.isLog()) return (this.logProgress ??= this.beginLogProgress(core)).isMade()
+    if (this.isLog()) {
+      this.logProgress ??= this.beginLogProgress(core)
+      return this.logProgress.isMade()
+    }
+
     for (const id of core) if (!this.asked.has(id)) this.askOnceMore(id)
     return this.isSettled(core.map((id) => this.started(id)))
   }
@@ -270,7 +313,8 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
 /** The production code that calls these handlers ignores their results, so their declarations are checked instead. */
 function withSynchronousHandlers<P extends Protocol<unknown, never, never>>(protocol: P): P {
   for (const handler of ['restore', 'start', 'receive', 'timeout'] as const) {
-    if (Object.prototype.toString.call(protocol[handler]) === '[object AsyncFunction]')
+    const isAsync = Object.prototype.toString.call(protocol[handler]) === '[object AsyncFunction]'
+    if (isAsync)
       throw new TypeError(
         `the handler "${handler}" is async: it must be synchronous, so remove \`async\` and \`await\``,
       )

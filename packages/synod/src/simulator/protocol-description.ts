@@ -97,6 +97,7 @@ export interface ProtocolDescription<P extends Protocol<unknown, Message, Durabl
   readonly faults?: readonly FaultType[]
 }
 
+/** A description whose protocol, messages and records are of any type. */
 export type AnyDescription = ProtocolDescription<Protocol<unknown, unknown, unknown>, unknown, unknown>
 
 const rules: Rules<AnyDescription> = {
@@ -136,6 +137,7 @@ const requestRules: Rules<Requests> = {
 
 const byzantineRules: Rules<ByzantineFaults<unknown>> = { tolerates: aFunction, forge: aFunction }
 
+/** Throws an error that names the first invalid field. The compiler does not check callers in JavaScript. */
 export function checkDescription<P extends Protocol<unknown, Message, Durable>, Message, Durable>(
   description: ProtocolDescription<P, Message, Durable>,
 ): void {
@@ -148,12 +150,14 @@ export function checkDescription<P extends Protocol<unknown, Message, Durable>, 
     'byzantine',
   ])
   checkReleasedOptions('describeProtocol', description, rules, { properties: 'use `invariants`' })
+
   const { faults = [], invariants = [], situations = [], inputs = {}, requests, byzantine } = description
   for (const name of ['name', 'make'] as const)
     checkValue(`describeProtocol: \`${name}\``, description[name], rules[name])
   for (const fault of faults) checkValue('describeProtocol: each of `faults`', fault, oneOf(...faultTypes))
   for (const [method, draw] of Object.entries(inputs))
     checkValue(`describeProtocol: \`inputs.${method}\``, draw, aFunction)
+
   if (requests !== undefined) {
     checkOptions('`requests`', requests, requestRules)
     for (const name of ['model', 'operation'] as const)
@@ -161,22 +165,27 @@ export function checkDescription<P extends Protocol<unknown, Message, Durable>, 
     if ('request' in inputs)
       throw new TypeError('describeProtocol: remove `inputs.request`, because `requests` calls that method')
   }
+
   if (invariants.some((invariant) => Array.isArray(invariant)))
     throw new TypeError('describeProtocol: `invariants` contains an array: spread it, as in [...raftInvariants(view)]')
+
   if (byzantine !== undefined) {
     checkOptions('`byzantine`', byzantine, byzantineRules)
     checkValue('`byzantine`: `tolerates`', byzantine.tolerates, aFunction)
   }
+
   for (const { name, watch } of [...invariants, ...situations]) {
     if (typeof watch !== 'function')
       throw new TypeError(`"${name}" needs the function \`watch\`, as in \`watch: () => (node, nodes) => …\``)
   }
 }
 
+/** Returns the description's time scale, or the default. */
 export function paceOf({ pace = 1000 }: Pick<AnyDescription, 'pace'>): Milliseconds {
   return pace
 }
 
+/** Returns the description's invariants, or the default ones. */
 export function invariantsOf<P extends Protocol<unknown, Message, Durable>, Message, Durable>({
   invariants,
   byzantine,
@@ -187,6 +196,7 @@ export function invariantsOf<P extends Protocol<unknown, Message, Durable>, Mess
 
 type Draw = (stream: RandomState) => Json
 
+/** Returns each input method's name, with the function that generates its argument. */
 export function inputsOf<P extends Protocol<unknown, Message, Durable>, Message, Durable>(
   description: ProtocolDescription<P, Message, Durable>,
 ): ReadonlyMap<string, Draw> {
@@ -201,6 +211,7 @@ export function drawInput<P extends Protocol<unknown, Message, Durable>, Message
   const inputs = new Map(inputsOf(description))
   if (description.requests !== undefined) inputs.set('request', description.requests.operation)
   if (inputs.size === 0) return {}
-  const [method, argument] = pick(stream, [...inputs])
-  return { [method]: argument(stream) }
+
+  const [method, drawArgument] = pick(stream, [...inputs])
+  return { [method]: drawArgument(stream) }
 }

@@ -17,6 +17,7 @@ export interface RaftView {
 }
 
 type Entry = RaftView['log'][number]
+/** Examines a node after each of its events. Returns the message of a violation, or undefined. */
 type Check = (id: NodeId, view: RaftView, incarnation: number) => string | undefined
 
 /**
@@ -37,7 +38,7 @@ export function raftInvariants<State>(
     isStep: create === leaderAppendOnly,
     watch: () => {
       const check = create()
-      return ({ id, state, incarnation }) => check(id, validated(view(state)), incarnation)
+      return ({ id, state, incarnation }) => check(id, checkView(view(state)), incarnation)
     },
   }))
 }
@@ -50,42 +51,50 @@ const checks: Readonly<Record<string, () => Check>> = {
   'state machine safety': stateMachineSafety,
 }
 
-const count = anIntegerFrom(0)
+const aCount = anIntegerFrom(0)
 
-/** A missing field would make the properties hold vacuously. */
-function validated(view: RaftView): RaftView {
+/** Checks the user's view, because a missing field would make the properties hold vacuously. */
+function checkView(view: RaftView): RaftView {
   checkValue('raftInvariants: the view', view, anObject)
   checkValue('raftInvariants: `isLeader`', view.isLeader, aBoolean)
-  checkValue('raftInvariants: `currentTerm`', view.currentTerm, count)
-  checkValue('raftInvariants: `commitIndex`', view.commitIndex, count)
+  checkValue('raftInvariants: `currentTerm`', view.currentTerm, aCount)
+  checkValue('raftInvariants: `commitIndex`', view.commitIndex, aCount)
   checkValue('raftInvariants: `log`', view.log, anArray)
-  if (view.log.length > 0) checkValue('raftInvariants: the `term` of each entry', view.log.at(-1)?.term, count)
+  if (view.log.length > 0) checkValue('raftInvariants: the `term` of each entry', view.log.at(-1)?.term, aCount)
   return view
 }
 
+/** At most one leader is elected in each term. */
 function electionSafety(): Check {
   const leaders = new Map<Term, NodeId>()
   return (id, { isLeader, currentTerm }) => {
     if (!isLeader) return undefined
+
     const leader = leaders.get(currentTerm) ?? id
     leaders.set(currentTerm, leader)
     return leader === id ? undefined : `${leader} and ${id} were both elected in term ${currentTerm}`
   }
 }
 
+/** A leader never overwrites or deletes its own entries. */
 function leaderAppendOnly(): Check {
   const logs = new Logs()
   return (id, { isLeader, currentTerm, log }, incarnation) => {
     if (!isLeader) return undefined
     const { kept, removed } = logs.update(`${id} ${currentTerm} ${incarnation}`, log)
-    return removed && `${id}, the leader of term ${currentTerm}, removed its entry ${kept + 1} ${entryText(removed)}`
+    if (removed === undefined) return undefined
+    return `${id}, the leader of term ${currentTerm}, removed its entry ${kept + 1} ${entryText(removed)}`
   }
 }
 
-/** By induction, it suffices that an index and a term determine the entry, and the term of the entry before it. */
+/**
+ * If two logs have an entry with the same index and term, they are identical up to it. By induction, it suffices that
+ * an index and a term determine the entry, and the term of the entry before it (`before`).
+ */
 function logMatching(): Check {
   const logs = new Logs()
   const known = new Map<string, { readonly id: NodeId; readonly entry: Entry; readonly before: Term | undefined }>()
+
   return (id, { log }) => {
     const { kept } = logs.update(id, log)
     for (const [offset, entry] of log.slice(kept).entries()) {
@@ -94,6 +103,7 @@ function logMatching(): Check {
       const key = `${index} ${entry.term}`
       const first = known.get(key) ?? { id, entry, before }
       known.set(key, first)
+
       if (!isSameData(first.entry, entry))
         return `entry ${index} is ${entryText(first.entry)} at ${first.id}, but ${entryText(entry)} at ${id}`
       if (first.before !== before)
@@ -103,13 +113,16 @@ function logMatching(): Check {
   }
 }
 
+/** A committed entry is in the log of every leader of a later term. */
 function leaderCompleteness(): Check {
   const logs = new Logs()
   /** For each index, the node that committed it in the earliest term. */
   const commits: { readonly id: NodeId; readonly entry: Entry; readonly term: Term }[] = []
   /** The log with which each leader was first seen. A deposed leader may still commit an entry afterwards. */
   const leaders = new Map<Term, { readonly id: NodeId; readonly log: readonly Entry[] }>()
-  const missing = (term: Term, from: number, to: number): string | undefined => {
+
+  /** Checks the leader of `term` for the commits at the positions from `from` up to `to`, which is excluded. */
+  const findMissingEntry = (term: Term, from: number, to: number): string | undefined => {
     const leader = leaders.get(term)
     for (let i = from; i < to; i++) {
       const commit = commits[i]
@@ -118,34 +131,44 @@ function leaderCompleteness(): Check {
     }
     return undefined
   }
+
   return (id, { isLeader, currentTerm, log, commitIndex }) => {
+    // Check the node's newly committed entries against all leaders so far.
     const { kept } = logs.update(id, log, commitIndex)
     for (const [offset, entry] of log.slice(kept, commitIndex).entries()) {
       const i = kept + offset
       if ((commits[i]?.term ?? Infinity) <= currentTerm) continue
       commits[i] = { id, entry, term: currentTerm }
       for (const term of leaders.keys()) {
-        const broken = missing(term, i, i + 1)
-        if (broken !== undefined) return broken
+        const violation = findMissingEntry(term, i, i + 1)
+        if (violation !== undefined) return violation
       }
     }
+
+    // Check a new leader against all commits so far.
     if (!isLeader || leaders.has(currentTerm)) return undefined
     leaders.set(currentTerm, { id, log: [...log] })
-    return missing(currentTerm, 0, commits.length)
+    return findMissingEntry(currentTerm, 0, commits.length)
   }
 }
 
-/** A node may apply an entry as soon as it is committed, so committed entries count as applied. */
+/**
+ * No two nodes apply different entries at the same index. A node may apply an entry as soon as it is committed, so
+ * committed entries count as applied.
+ */
 function stateMachineSafety(): Check {
   const logs = new Logs()
   const commits: { readonly id: NodeId; readonly entry: Entry }[] = []
+
   return (id, { log, commitIndex }) => {
     if (commitIndex > log.length) return `${id} has commit index ${commitIndex}, but its log ends at ${log.length}`
     const { kept } = logs.update(id, log, commitIndex)
     for (const [offset, entry] of log.slice(kept, commitIndex).entries()) {
-      const first = (commits[kept + offset] ??= { id, entry })
+      const position = kept + offset
+      const first = commits[position] ?? { id, entry }
+      commits[position] = first
       if (!isSameData(first.entry, entry))
-        return `at index ${kept + offset + 1}, ${first.id} committed ${entryText(first.entry)}, and ${id} committed ${entryText(entry)}`
+        return `at index ${position + 1}, ${first.id} committed ${entryText(first.entry)}, and ${id} committed ${entryText(entry)}`
     }
     return undefined
   }
@@ -159,6 +182,7 @@ class Logs {
   update(key: string, log: readonly Entry[], length = log.length): { kept: number; removed: Entry | undefined } {
     const copy = this.copies.get(key) ?? []
     this.copies.set(key, copy)
+
     const common = Math.min(length, copy.length)
     let kept = 0
     for (; kept < common; kept++) {
@@ -168,6 +192,7 @@ class Logs {
       // After a restart, equal entries are new objects. Storing them keeps the next comparison cheap.
       copy[kept] = entry
     }
+
     const removed = copy[kept]
     copy.length = kept
     for (const entry of log.slice(kept, length)) copy.push(entry)

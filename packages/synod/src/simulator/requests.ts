@@ -18,13 +18,16 @@ export interface Requests {
   readonly operation: (stream: RandomState) => Json
 }
 
+/** A client that waits for the response to a request. */
 interface Waiting {
   readonly node: NodeId
   readonly client: string
-  readonly answer: (how: Answer, said?: string) => void
+  readonly answer: (how: Answer, response?: string) => void
 }
 
+/** The limit on the steps of the linearizability search. */
 const stepsMax = 2_000_000
+/** How many earlier and concurrent requests the message of a violation lists. */
 const callsShown = 4
 
 /** Matches one run's responses to its requests, and checks their history for linearizability. */
@@ -35,6 +38,7 @@ export class RequestHistory<Simulated extends SimulatedNode> {
   private readonly waiting = new Map<number, Waiting>()
   /** The JSON text of each request that has no outcome, by ID. */
   private readonly unknown = new Map<number, string>()
+  /** The JSON texts of all requests so far. */
   private readonly texts = new Set<string>()
 
   constructor(model: Requests['model'], stage: RunContext<Simulated>) {
@@ -48,11 +52,18 @@ export class RequestHistory<Simulated extends SimulatedNode> {
     const request = { id: this.texts.size + 1, operation }
     const { id } = request
     const text = JSON.stringify(request)
+
     this.texts.add(text)
     this.unknown.set(id, text)
     this.waiting.set(id, waiting)
     this.recorder.invoke(String(id), this.stage.now(), operation)
-    if (send(request) || !this.waiting.delete(id)) return
+
+    const isAccepted = send(request)
+    if (isAccepted) return
+    // The node may have responded during `send`.
+    const wasWaiting = this.waiting.delete(id)
+    if (!wasWaiting) return
+
     this.unknown.delete(id)
     this.recorder.rejected(String(id), this.stage.now(), 'rejected')
     waiting.answer('rejected')
@@ -63,18 +74,23 @@ export class RequestHistory<Simulated extends SimulatedNode> {
     checkRequestId(id, this.texts.size)
     const waiting = this.waiting.get(id)
     if (waiting?.node !== node) return
+
     this.waiting.delete(id)
     this.unknown.delete(id)
+
     const text = JSON.stringify(result ?? null)
     this.recorder.ok(String(id), this.stage.now(), JSON.parse(text))
     waiting.answer('ok', text)
   }
 
+  /** Ignores later responses to this client's requests. Their outcomes stay unknown. */
   abandon(client: string): void {
     for (const [id, waiting] of this.waiting) if (waiting.client === client) this.waiting.delete(id)
   }
 
   /**
+   * Reports a violation unless the history is linearizable.
+   *
    * Each request without a response multiplies the orders to try, and most of them were lost with a deposed leader. The
    * history is therefore checked without the undecided ones first. That verdict stands, unless a shorter search
    * finds a valid order for the whole history.
@@ -83,25 +99,37 @@ export class RequestHistory<Simulated extends SimulatedNode> {
     const whole = this.recorder.history()
     const lost = this.undecided(nodes)
     const events = whole.events.filter((event) => !('client' in event && lost.has(Number(event.client))))
+
     const verdict = this.check({ ...whole, events }, stepsMax)
     if (verdict.outcome === 'linearizable') return
     if (lost.size > 0 && this.check(whole, stepsMax / 100).outcome === 'linearizable') return
-    if (verdict.outcome === 'not-linearizable')
-      return this.stage.violation('linearizability', anomalyText(verdict, this.model))
+
+    if (verdict.outcome === 'not-linearizable') {
+      this.stage.violation('linearizability', anomalyText(verdict, this.model))
+      return
+    }
     this.stage.violation(
       'judged in time',
       `the linearizability check reached its limit on ${verdict.limit}: spread the operations over more keys, or lower the load`,
     )
   }
 
-  /** Returns no IDs unless every decision is a request, because a request could hide in a batch. */
+  /**
+   * Returns the IDs of the requests that have no outcome, and that no node has decided. Returns none unless every
+   * decision is a request, because a request could hide in a batch.
+   */
   private undecided(nodes: readonly ParticipantNode<unknown>[]): ReadonlySet<number> {
     const commands = new Map(nodes.flatMap(({ decided }) => decided.map(({ index, command }) => [index, command])))
-    const decided = new Set(
-      [...commands.values()].flatMap((command) => (command ? JSON.stringify(jsonOf(command)) : [])),
-    )
-    if (decided.size === 0 || [...decided].some((text) => !this.texts.has(text))) return new Set()
-    return new Set([...this.unknown].flatMap(([id, text]) => (decided.has(text) ? [] : id)))
+    const decided = new Set<string>()
+    for (const command of commands.values()) {
+      if (command !== undefined) decided.add(JSON.stringify(jsonOf(command)))
+    }
+
+    const areAllRequests = [...decided].every((text) => this.texts.has(text))
+    if (decided.size === 0 || !areAllRequests) return new Set()
+
+    const undecided = [...this.unknown].filter(([, text]) => !decided.has(text))
+    return new Set(undecided.map(([id]) => id))
   }
 
   private check(history: History, steps: number): Verdict {
@@ -127,11 +155,15 @@ export function anomalyText(
 ): string {
   const text = ({ client, operation, result }: Call): string =>
     `request ${client} (${model.describe(operation, result)}${result === undefined ? ', no response' : ''})`
-  const list = (some: readonly Call[]): string =>
-    `${some.length > callsShown ? '…, ' : ''}${some.slice(-callsShown).map(text).join(', ')}`
+  const list = (listed: readonly Call[]): string => {
+    const ellipsis = listed.length > callsShown ? '…, ' : ''
+    return ellipsis + listed.slice(-callsShown).map(text).join(', ')
+  }
+
   const others = calls.filter(({ client, invoked }) => client !== blocked.client && invoked <= blocked.returned)
   const earlier = others.filter(({ returned }) => returned < blocked.invoked)
   const concurrent = others.filter(({ returned }) => returned >= blocked.invoked)
+
   let message = `no order of the requests explains the result of ${text(blocked)}`
   if (earlier.length > 0) message += ` after ${list(earlier)}`
   if (concurrent.length > 0) message += `, concurrent with ${list(concurrent)}`

@@ -26,6 +26,9 @@ import type { VirtualNode } from './virtual/virtual-node.ts'
 import { World, type SentFrame } from './world.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 
+/** A client gives up on an operation after this multiple of the subject's time scale. */
+const clientTimeoutPaces = 20
+
 /** A failed invariant or check. */
 export interface Violation {
   /** The name of the invariant or check. */
@@ -130,7 +133,12 @@ export function beginRun<Simulated extends SimulatedNode, Node>(
   return new Run(subject, plan, options, observer)
 }
 
-/** A run that advances on request. The size of the steps does not affect the result. */
+/**
+ * A simulated run of one plan, which advances on request. The size of the steps does not affect the result.
+ *
+ * It connects the simulated machines (`world`) to the system under test (`play`), and to the parts that carry out the
+ * plan: the fault injector, the clients, the administrator, and the striker for faults that events trigger.
+ */
 export class Run<Simulated extends SimulatedNode, Node> {
   private readonly plan: Plan
   private readonly pace: Milliseconds
@@ -142,7 +150,9 @@ export class Run<Simulated extends SimulatedNode, Node> {
   private readonly striker: Striker<Simulated> | undefined
   private readonly clients: Clients<Simulated, Node>
   private readonly administrator: Administrator<Simulated, Node>
+  /** The enabled invariants, each with the function that checks it in this run. */
   private readonly watches: readonly { readonly name: string; readonly watch: Watch<Node> }[]
+  /** Every check by name, with whether it has been in force, so that it could have failed. */
   private readonly checks = new Map<string, boolean>()
   private readonly checkContext: CheckContext = {
     checks: this.checks,
@@ -154,9 +164,11 @@ export class Run<Simulated extends SimulatedNode, Node> {
   private readonly progressCheck: Check = declareCheck(this.checkContext, 'progress')
   /** The invariants whose preconditions have not held yet. */
   private dormant: readonly Invariant<Node>[]
+  /** The coverage goals that have not been reached yet. */
   private unreached: { readonly name: string; readonly watch: ReturnType<Situation<Node>['watch']> }[]
   private readonly reached: string[] = []
   private readonly deviations: Deviation[] = []
+  /** The invariants' view of each node that has one. */
   private readonly nodes: Node[] = []
   private readonly unjudged: boolean
   private readonly isEnabled: (check: string) => boolean
@@ -180,6 +192,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     this.unjudged = unjudged
     this.isEnabled = options.isCheckEnabled ?? (() => true)
     this.beat = options.beat
+
     this.world = new World<Simulated>({
       ...plan,
       skew: (id) => plan.skew[id] ?? 0,
@@ -195,6 +208,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
       ...this.checkContext,
       beat: () => this.beat?.(),
     })
+
     if (subject.outages === true) {
       declareOutageChecks(this.checkContext)
       declareSlowdownChecks(this.checkContext)
@@ -204,15 +218,18 @@ export class Run<Simulated extends SimulatedNode, Node> {
     this.dormant = invariants
     this.watches = invariants.map(({ name, watch }) => ({ name, watch: watch() }))
     this.unreached = this.play.situations.map(({ name, watch }) => ({ name, watch: watch() }))
+
     this.faultInjector = new FaultInjector(this.world, plan.duration, this.play)
-    this.clients = new Clients(this.world, this.play, subject.pace * 20, observer)
+    this.clients = new Clients(this.world, this.play, subject.pace * clientTimeoutPaces, observer)
     this.administrator = new Administrator(this.world, this.play, plan)
     this.striker = this.createStriker(subject)
-    this.world.onEvent = (node) => this.check(node)
+
+    this.world.onEvent = (node) => this.checkAfterEvent(node)
     if (observer.sent !== undefined) this.world.onSent = (frame) => observer.sent?.(frame)
     this.world.onDeviation = (deviation) => this.deviations.push(deviation)
     for (const { link, frame, fate } of plan.deviations)
       if (this.world.hasLink(link)) this.world.link(link).planned.set(frame, fate)
+
     this.begin()
   }
 
@@ -236,6 +253,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     this.guarded(() => {
       for (const id of plan.nodes) world.start(id)
     })
+
     for (const fault of plan.faults) this.faultInjector.schedule(fault)
     for (const strike of plan.strikes ?? []) this.striker?.expect(strike)
     for (const operation of plan.errands) this.administrator.expect(operation)
@@ -260,15 +278,23 @@ export class Run<Simulated extends SimulatedNode, Node> {
   outcome(): Outcome {
     const { world, plan } = this
     this.advance(plan.duration)
+
     // Copied first, because the faults that keep nodes out of the core are not part of the plan.
     const faults = new Map(world.fired)
-    const faultsOverlapped = this.overlap()
-    const progress = this.violation === undefined && plan.patience > 0 ? this.liveness() : undefined
-    const minority = progress === undefined ? [] : this.outage()
-    if (progress !== undefined) this.slowdown()
-    if (progress !== undefined) this.calm()
+    const faultsOverlapped = this.measureOverlap()
+
+    const checksLiveness = this.violation === undefined && plan.patience > 0
+    const progress = checksLiveness ? this.checkLiveness() : undefined
+    let minority: readonly NodeId[] = []
+    if (progress !== undefined) {
+      minority = this.checkOutage()
+      this.checkSlowdown()
+      this.runWithoutFaults()
+    }
+
     const judged = this.violation === undefined && !this.unjudged
     if (judged) this.guarded(() => this.play.judge())
+
     const fired = new Map<string, number>([...faults, ...(this.striker?.fired ?? []), ...this.administrator.done])
     const configured = new Set<string>([...plan.faults, ...plan.errands].map(({ type }) => type))
     return {
@@ -290,13 +316,17 @@ export class Run<Simulated extends SimulatedNode, Node> {
     }
   }
 
-  private overlap(): boolean | undefined {
+  private measureOverlap(): boolean | undefined {
+    if (this.plan.faults.length === 0) return undefined
+
     let overlapped: boolean | undefined
-    if (this.plan.faults.length > 0) this.guarded(() => void (overlapped = this.play.faultsOverlapped?.()))
+    this.guarded(() => {
+      overlapped = this.play.faultsOverlapped?.()
+    })
     return overlapped
   }
 
-  /** Runs until this time, a violation, or `done` returns true. */
+  /** Runs until this time, a violation, or `done` returns true. Returns whether `done` ended it. */
   private playUntil(until: Milliseconds, done?: () => boolean): boolean {
     let isDone = false
     this.guarded(() => {
@@ -309,7 +339,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     return isDone && !this.isOver
   }
 
-  private liveness(): Outcome['progress'] {
+  private checkLiveness(): Outcome['progress'] {
     const { world, play, administrator, plan } = this
     return checkProgress({
       world,
@@ -322,13 +352,15 @@ export class Run<Simulated extends SimulatedNode, Node> {
     })
   }
 
-  private outage(): readonly NodeId[] {
+  /** Runs the plan's outage, if it has one. Returns the members that it hit. */
+  private checkOutage(): readonly NodeId[] {
     const { world, play, plan, pace } = this
     const { outage: faults = [], patience } = plan
     if (faults.length === 0) return []
+
     let minority: readonly NodeId[] = []
     this.guarded(() => {
-      for (const heal of this.heals.splice(0)) heal()
+      this.healAll()
       minority = runOutage({
         world,
         play,
@@ -343,13 +375,13 @@ export class Run<Simulated extends SimulatedNode, Node> {
     return minority
   }
 
-  private slowdown(): void {
+  private checkSlowdown(): void {
     const { world, play, plan, pace } = this
     const { slowdown, patience } = plan
     if (slowdown === undefined || this.violation !== undefined) return
 
     this.guarded(() => {
-      for (const heal of this.heals.splice(0)) heal()
+      this.healAll()
       runSlowdown({
         world,
         play,
@@ -362,13 +394,17 @@ export class Run<Simulated extends SimulatedNode, Node> {
     })
   }
 
-  private calm(): void {
+  /** Continues the run without any fault, for the subject's properties that hold only then. */
+  private runWithoutFaults(): void {
     const { calmTime = 0 } = this.play
     if (calmTime === 0 || this.violation !== undefined) return
-    this.guarded(() => {
-      for (const remove of this.heals.splice(0)) remove()
-    })
+
+    this.guarded(() => this.healAll())
     this.playUntil(this.world.now + calmTime)
+  }
+
+  private healAll(): void {
+    for (const heal of this.heals.splice(0)) heal()
   }
 
   /** Reports an exception in a node, or an endless loop at one instant, as a violation. */
@@ -376,7 +412,11 @@ export class Run<Simulated extends SimulatedNode, Node> {
     try {
       step()
     } catch (error) {
-      if (error instanceof EndlessInstant) return this.fail('time goes on', error.message)
+      if (error instanceof EndlessInstant) {
+        this.fail('time goes on', error.message)
+        return
+      }
+
       const message = isError(error) ? error.message : String(error)
       // Run-specific details follow a colon or begin with a digit. Dropping them gives a name that survives shrinking.
       const [claim = message] = message.split(/[:\d]/, 1)
@@ -389,30 +429,43 @@ export class Run<Simulated extends SimulatedNode, Node> {
     this.violation ??= { invariant, message, at: world.now, event: world.trace.count }
   }
 
-  private check(at: VirtualNode<Simulated>): void {
-    const { id } = at
-    this.clients.checkNode(at)
-    const isUp = at.member !== undefined && at.halted === undefined
+  /** Runs after every event, for the machine that handled it. */
+  private checkAfterEvent(machine: VirtualNode<Simulated>): void {
+    const { id } = machine
+    this.clients.checkNode(machine)
+
+    // These cases return early below, but the observer must still learn of the change.
+    const isUp = machine.member !== undefined && machine.halted === undefined
     if (this.violation !== undefined || !isUp) this.observer.changed?.(id, isUp ? this.play.node(id) : undefined)
     if (this.violation !== undefined) return
+
     this.haltCheck.inForce()
-    if (at.halted !== undefined) {
-      const { code, message } = at.halted
+    if (machine.halted !== undefined) {
+      const { code, message } = machine.halted
       if (!this.play.mayHalt(id, code)) this.haltCheck.fail(`${id} stopped by itself: ${message}`)
-      if (code === 'reverted') this.faultInjector.supervise(at)
+      if (code === 'reverted') this.faultInjector.supervise(machine)
       return
     }
-    if (at.member === undefined) return
+    if (machine.member === undefined) return
     if (this.play.changed?.(id) === false) return
+
     const node = this.play.node(id)
     this.observer.changed?.(id, node)
-    if (node === undefined) return
+    if (node !== undefined) this.checkInvariantsAndGoals(node)
+  }
+
+  private checkInvariantsAndGoals(node: Node): void {
     if (!this.nodes.includes(node)) this.nodes.push(node)
     this.noteInvariantsInForce(node)
+
     for (const { name, watch } of this.watches) {
-      const broken = violationOf(watch(node, this.nodes), 'the invariant', name)
-      if (broken !== undefined) return this.fail(name, broken)
+      const message = violationOf(watch(node, this.nodes), 'the invariant', name)
+      if (message !== undefined) {
+        this.fail(name, message)
+        return
+      }
     }
+
     for (const situation of this.unreached) {
       if (!notPromise(situation.watch(node, this.nodes), 'the coverage goal', situation.name)) continue
       this.reached.push(situation.name)

@@ -9,6 +9,7 @@ import type { World } from './world.ts'
 
 type SlowdownChecks = Readonly<Record<'progress' | 'leader', Check>>
 
+/** Declares the two checks of `runSlowdown`, which is a final phase of some simulated runs. */
 export function declareSlowdownChecks(context: CheckContext): SlowdownChecks {
   return {
     progress: declareCheck(context, 'a cluster of slow disks serves'),
@@ -16,11 +17,15 @@ export function declareSlowdownChecks(context: CheckContext): SlowdownChecks {
   }
 }
 
+/** What the slowdown needs from its run. */
 export interface SlowdownContext<Simulated extends SimulatedNode> {
   readonly world: World<Simulated>
+  /** The system under test. */
   readonly play: Pick<SubjectRun<Simulated, unknown>, 'service' | 'waitsFor'>
   readonly slowdown: Slowdown
+  /** The time scale, which is close to the election timeout. */
   readonly pace: Milliseconds
+  /** The time limit of the liveness check. The slowdown's limits derive from it. */
   readonly patience: Milliseconds
   /** Runs the world. Returns whether `done` returned true. */
   advance(duration: Milliseconds, done: () => boolean): boolean
@@ -48,11 +53,13 @@ export function runSlowdown<Simulated extends SimulatedNode>(context: SlowdownCo
     service = play.service?.()
     return service !== undefined && isSettled(service)
   }
-  if (!context.advance(patience / 2, isReady) || service === undefined || service.hasTimeToSpare === false) return
+  const becameReady = context.advance(patience / 2, isReady)
+  if (!becameReady || service === undefined || service.hasTimeToSpare === false) return
 
   new SlowCluster(context, service).run()
 }
 
+/** Whether there is a leader and a quorum, and all members are healthy and have applied the same entries. */
 function isSettled(service: Service): boolean {
   const { members, leader, spare } = service
   if (leader === undefined || !members.includes(leader) || spare < 0) return false
@@ -66,6 +73,7 @@ class SlowCluster<Simulated extends SimulatedNode> {
   private readonly service: Service
   /** The members at which clients write. */
   private members: readonly NodeId[]
+  /** The number of writes that each member has acknowledged in the current phase. */
   private acknowledged = new Map<NodeId, number>()
   private isOver = false
 

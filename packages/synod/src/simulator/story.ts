@@ -20,28 +20,32 @@ export function storyOf<Simulated extends SimulatedNode, Node>(
     ...(plan.strikes ?? []).map((strike) => ({ at: strike.at, text: strikeText(strike) })),
     ...plan.errands.map((admin) => ({
       at: admin.at,
-      text: `administrator ${adminOperationText(admin, (operation) => described(subject.administration, operation))}`,
+      text: `administrator ${adminOperationText(admin, (operation) => describeOperation(subject.administration, operation))}`,
     })),
     ...plan.operations.map(({ at, client, node, operation }) => ({
       at,
       text: `${client} asks ${node}: ${valueText(operation)}`,
     })),
   ]
+
   const { violation, simulated } = simulate(subject, plan, {
     log: (at, id, _level, message, fields) => events.push({ at, text: `${id} ${logText(message, fields)}` }),
   })
   if (violation === undefined) events.push({ at: simulated, text: 'no violation' })
   else events.push({ at: violation.at, text: `"${violation.invariant}" is violated: ${violation.message}` })
+
+  // These have no time, so they come first.
   const conditions = [
     ...(plan.bottlenecks ?? []).map(bottleneckText),
     ...plan.deviations.map(deviationText),
     ...(plan.outage ?? []).map((fault) => `in the final outage, ${lastingFaultText(fault)}`),
   ]
+
   // A planned event comes before its effects at the same time.
   const lines = events.filter(({ at }) => at <= simulated).toSorted((a, b) => a.at - b.at)
   return [...conditions, ...lines.map(({ at, text }) => `${at.toFixed(1).padStart(9)} ms  ${text}`)]
 }
 
-function described(administration: Administration | undefined, operation: unknown): string {
+function describeOperation(administration: Administration | undefined, operation: unknown): string {
   return administration?.describe(operation) ?? valueText(operation)
 }

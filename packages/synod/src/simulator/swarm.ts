@@ -38,10 +38,10 @@ export interface SwarmOptions {
   readonly fastFailover?: boolean
 }
 
-const names = 'abcdefghijklmnopqrstuvwxyz'
+const nodeNames = 'abcdefghijklmnopqrstuvwxyz'
 
 /** Each fault type's typical frequency per minute at pace 1000, in runs that have this type. */
-const kinds: Readonly<Record<FaultType, number>> = {
+const faultFrequencies: Readonly<Record<FaultType, number>> = {
   partition: 12,
   loss: 4,
   duplication: 4,
@@ -70,14 +70,16 @@ const kinds: Readonly<Record<FaultType, number>> = {
   revert: 2,
 }
 
-export const faultTypes = Object.keys(kinds) as FaultType[]
+export const faultTypes = Object.keys(faultFrequencies) as FaultType[]
 
 /**
  * If a disk both loses unsynced data and corrupts synced data, the two cannot be told apart
  * (docs/concepts/guarantees.md). Each node therefore gets only one of these kinds of faults.
  */
 const needsPower: ReadonlySet<FaultType> = new Set(['powerCut'])
+/** The faults that only production members can handle. */
 const needsMembers: ReadonlySet<FaultType> = new Set(['flapping', 'truncation', 'revert'])
+/** The faults that are left out for a protocol without a disk. */
 const diskFaults: ReadonlySet<FaultType> = new Set([
   ...destructiveFaults,
   'powerCut',
@@ -93,6 +95,10 @@ const diskFaults: ReadonlySet<FaultType> = new Set([
  * Generates a run's plan from a seed. The seed also chooses which fault types occur at all, their frequency, the number
  * of nodes, the load and the latencies. This is swarm testing (Groce et al., ISSTA 2012): with one fixed mix, some
  * faults would hide the bugs that others reveal.
+ *
+ * A plan lists everything that the simulator will do to the system under test (`subject`). Besides faults at random
+ * times, it may have strikes, which are faults that events trigger, and errands, which are admin operations. Most times
+ * are multiples of the subject's `pace`, which is close to its timeouts.
  */
 export function drawPlan<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
@@ -102,10 +108,10 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   const draws = new Draws(seed)
   const shape = draws.for('swarm: the cluster')
   const size = options.nodes ?? pick(shape, subject.sizes)
-  const nodes = Array.from({ length: size }, (_, i) => names[i] ?? `n${i}`)
+  const nodes = Array.from({ length: size }, (_, i) => nodeNames[i] ?? `n${i}`)
   const { without = [] } = options
-  const isAimed = size > 1 && hasStrikes(subject, draws, without)
-  const paces = isAimed ? between(shape, 15, 45) : between(shape, 30, 120)
+  const withStrikes = size > 1 && hasStrikes(subject, draws, without)
+  const paces = withStrikes ? between(shape, 15, 45) : between(shape, 30, 120)
   const duration = options.duration ?? Math.round(subject.pace * paces)
 
   const settings = subject.settings(draws.for('swarm: settings'), nodes)
@@ -113,12 +119,13 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   const { runsMembers = false } = subject
 
   const mix = draws.for('swarm: mix of faults')
+  // The nodes that may lose durable data.
   const frail = shuffled(mix, nodes).slice(0, subject.frail(nodes.length))
   // Strikes need a cluster that works most of the time, so their runs have few other faults.
-  const typeShare = isAimed ? pick(shape, [0, 0.05, 0.15]) : 0.4
-  const drawn = without === 'all' ? [] : drawFaults(subject, draws, { mix, nodes, frail, duration, typeShare })
-  const aimed = isAimed ? drawStrikes(draws, { pace: subject.pace, duration, frail }) : undefined
-  const applicable = drawn.filter(
+  const typeShare = withStrikes ? pick(shape, [0, 0.05, 0.15]) : 0.4
+  const drawnFaults = without === 'all' ? [] : drawFaults(subject, draws, { mix, nodes, frail, duration, typeShare })
+  const drawnStrikes = withStrikes ? drawStrikes(draws, { pace: subject.pace, duration, frail }) : undefined
+  const applicable = drawnFaults.filter(
     ({ type }) => runsMembers || !needsMembers.has(type) || (type === 'flapping' && fastSettings !== undefined),
   )
 
@@ -126,7 +133,7 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   const errands =
     without === 'all' || without.includes('errands')
       ? []
-      : drawErrands(subject, draws, { nodes, duration, faults: applicable }, aimed)
+      : drawErrands(subject, draws, { nodes, duration, faults: applicable }, drawnStrikes)
   const addedNodes = addedNodesOf(errands)
   const faults = [
     ...applicable,
@@ -156,7 +163,7 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
     faults: byTime(
       faults.filter(({ type }) => !without.includes(type) && (subject.faults ?? faultTypes).includes(type)),
     ),
-    ...(aimed !== undefined && without !== 'all' && { strikes: strikesWithout(aimed.strikes, without) }),
+    ...(drawnStrikes !== undefined && without !== 'all' && { strikes: strikesWithout(drawnStrikes.strikes, without) }),
     errands,
     deviations: [],
     ...(hasBottlenecks && { bottlenecks: drawBottlenecks(draws, nodes, { added }) }),
@@ -165,13 +172,26 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
     ...(outage.length > 0 && { outage }),
     ...(slowdown !== undefined && { slowdown }),
   }
+
+  return aimAtWork(subject, draws, plan, without)
+}
+
+/** Moves a plan's operations and faults so that the faults hit the protocol at work, if the subject asks for that. */
+function aimAtWork<Simulated extends SimulatedNode, Node>(
+  subject: Subject<Simulated, Node>,
+  draws: Draws,
+  plan: Plan,
+  without: NonNullable<SwarmOptions['without']>,
+): Plan {
   const timed = subject.decidesOnce === true ? { ...plan, operations: closeToAFault(draws, plan, subject.pace) } : plan
   if (subject.aimFaults === undefined || without === 'all') return timed
 
   const aimedFaults = subject.aimFaults(draws.for('swarm: aimed faults'), timed)
-  return { ...timed, faults: byTime(aimedFaults.filter(({ type, at }) => !without.includes(type) && at < duration)) }
+  const wanted = aimedFaults.filter(({ type, at }) => !without.includes(type) && at < plan.duration)
+  return { ...timed, faults: byTime(wanted) }
 }
 
+/** Generates the usual delays of the network and the disks. In half of the runs, the clocks begin at different times. */
 function drawTimes(
   draws: Draws,
   nodes: readonly NodeId[],
@@ -210,11 +230,11 @@ function drawErrands<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   draws: Draws,
   { nodes, duration, faults }: Pick<Plan, 'nodes' | 'duration' | 'faults'>,
-  aimed: DrawnStrikes | undefined,
+  drawnStrikes: DrawnStrikes | undefined,
 ): readonly AdminOperation[] {
-  const lossy = frailNodesOf({ faults, strikes: aimed?.strikes ?? [] })
-  if (aimed === undefined) return drawAdminOperations(subject, draws, nodes, duration, lossy)
-  return drawAdminOperationsAt(subject, draws, nodes, aimed.adminTimes, lossy)
+  const lossy = frailNodesOf({ faults, strikes: drawnStrikes?.strikes ?? [] })
+  if (drawnStrikes === undefined) return drawAdminOperations(subject, draws, nodes, duration, lossy)
+  return drawAdminOperationsAt(subject, draws, nodes, drawnStrikes.adminTimes, lossy)
 }
 
 /**
@@ -227,25 +247,31 @@ function closeToAFault(draws: Draws, { operations, faults, duration }: Plan, pac
   const early = faults.filter(({ at }) => at < duration / 2)
   const [first] = operations
   if (first === undefined || early.length === 0) return operations
+
   const fault = pick(stream, early)
   const offset = 'for' in fault && chance(stream, 0.5) ? between(stream, 0, fault.for) : -between(stream, 0, pace / 25)
   const delay = Math.max(0, Math.round(fault.at + offset) - first.at)
-  return operations.map((operation) => ({ ...operation, at: operation.at + delay })).filter(({ at }) => at < duration)
+
+  const delayed = operations.map((operation) => ({ ...operation, at: operation.at + delay }))
+  return delayed.filter(({ at }) => at < duration)
 }
 
 /** One plan in four has an outage, with a fault for each member of the largest minority. Most hit the leader. */
 function drawOutage(draws: Draws, nodes: number, without: readonly string[]): LastingFault[] {
   const stream = draws.for('swarm: outage')
   if (!chance(stream, 0.25)) return []
+
   const hitsLeader = chance(stream, 0.7)
   const faults = Array.from({ length: Math.floor((nodes - 1) / 2) }, (_, i): LastingFault => ({
     type: pick(stream, lastingFaultTypes),
     role: i === 0 && hitsLeader ? 'leader' : 'follower',
   }))
-  return faults.filter(({ type }) => !without.includes(Object.hasOwn(kinds, type) ? type : 'partition'))
+
+  // The lasting faults of the network are no fault types of their own, and count as partitions.
+  return faults.filter(({ type }) => !without.includes(Object.hasOwn(faultFrequencies, type) ? type : 'partition'))
 }
 
-/** This share of the other plans ends with a slowdown. Syncs take up to three election timeouts. */
+/** Gives a plan a slowdown with the probability `share`. Its syncs take up to three election timeouts. */
 function drawSlowdown(draws: Draws, pace: Milliseconds, share: number): Slowdown | undefined {
   const stream = draws.for('swarm: slowdown')
   if (!chance(stream, share)) return undefined
@@ -268,10 +294,12 @@ function drawSharedSlowDisks(
   return nodes.map((node) => ({ type: 'slowDisk', node, at, for: lasts, syncTime }))
 }
 
+/** Rounds up to a tenth of a millisecond. */
 function rounded(time: Milliseconds): Milliseconds {
   return Math.ceil(time * 10) / 10
 }
 
+/** Generates the operations of one to six clients, each as a Poisson process. `load` is in operations per second. */
 function drawOperations<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   draws: Draws,
@@ -281,13 +309,20 @@ function drawOperations<Simulated extends SimulatedNode, Node>(
 ): ClientOperation[] {
   const stream = draws.for('swarm: load')
   const clients = within(stream, 1, 6)
-  const everyMs = (1000 * clients) / (load ?? between(stream, 0.5, 20) * (1000 / subject.pace))
+  const perSecond = load ?? between(stream, 0.5, 20) * (1000 / subject.pace)
+  const everyMs = (1000 * clients) / perSecond
+
   const operations: ClientOperation[] = []
   for (let i = 0; i < clients; i++) {
     const client = `client${i + 1}`
-    const own = draws.for(`swarm: ${client}`)
-    for (let at = exponential(own) * everyMs; at < duration; at += exponential(own) * everyMs) {
-      operations.push({ at: Math.round(at), client, node: pick(own, nodes), operation: subject.operation(own) })
+    const clientStream = draws.for(`swarm: ${client}`)
+    for (let at = exponential(clientStream) * everyMs; at < duration; at += exponential(clientStream) * everyMs) {
+      operations.push({
+        at: Math.round(at),
+        client,
+        node: pick(clientStream, nodes),
+        operation: subject.operation(clientStream),
+      })
     }
   }
   return operations
@@ -304,21 +339,28 @@ interface FaultMix {
   readonly typeShare: number
 }
 
+/** Chooses the run's fault types, and generates the faults of each type as a Poisson process. */
 function drawFaults<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   draws: Draws,
   { mix, nodes, frail, duration, typeShare }: FaultMix,
 ): Fault[] {
   const intensity = between(mix, 0.3, 2)
-  const others = nodes.filter((id) => !frail.includes(id))
+  const sound = nodes.filter((id) => !frail.includes(id))
+  const candidatesFor = (type: FaultType): readonly NodeId[] => {
+    if (destructiveFaults.has(type)) return frail
+    return needsPower.has(type) ? sound : nodes
+  }
+
   const faults: Fault[] = []
   for (const type of faultTypes) {
     // Drawn for each kind, even if there is no node that it could hit.
     const wanted = chance(mix, typeShare)
-    const candidates = destructiveFaults.has(type) ? frail : needsPower.has(type) ? others : nodes
+    const candidates = candidatesFor(type)
     if (!wanted || candidates.length === 0 || (diskFaults.has(type) && !subject.durable)) continue
+
     const stream = draws.for(`swarm: ${type}`)
-    const every = (60 * subject.pace) / (kinds[type] * intensity)
+    const every = (60 * subject.pace) / (faultFrequencies[type] * intensity)
     for (let at = exponential(stream) * every; at < duration; at += exponential(stream) * every) {
       faults.push(...drawFault(stream, type, Math.round(at), { nodes, candidates, frail, pace: subject.pace }))
     }
@@ -335,23 +377,19 @@ function drawFaultsOfAddedNodes(
   { pace, duration }: { readonly pace: Milliseconds; readonly duration: Milliseconds },
 ): Fault[] {
   const drawn: Fault[] = []
+
   if (addedNodes.length === 0) return drawn
   for (const type of new Set(faults.map((fault) => fault.type))) {
     // A blackout hits all nodes anyway.
     if (destructiveFaults.has(type) || type === 'blackout') continue
+
     const stream = draws.for(`swarm: ${type} with newcomers`)
-    const every = (60 * pace) / (kinds[type] * between(stream, 0.3, 2))
+    const every = (60 * pace) / (faultFrequencies[type] * between(stream, 0.3, 2))
     for (let at = exponential(stream) * every; at < duration; at += exponential(stream) * every) {
       const started = addedNodes.filter(({ from }) => from < at).map(({ id }) => id)
       if (started.length === 0) continue
-      drawn.push(
-        ...drawFault(stream, type, Math.round(at), {
-          nodes: [...nodes, ...started],
-          candidates: started,
-          frail: [],
-          pace,
-        }),
-      )
+      const context = { nodes: [...nodes, ...started], candidates: started, frail: [], pace }
+      drawn.push(...drawFault(stream, type, Math.round(at), context))
     }
   }
   return drawn
@@ -363,11 +401,13 @@ function byTime<Event extends { readonly at: Milliseconds }>(events: readonly Ev
 
 interface FaultContext {
   readonly nodes: readonly NodeId[]
+  /** The nodes that a fault of this type may hit. */
   readonly candidates: readonly NodeId[]
   readonly frail: readonly NodeId[]
   readonly pace: Milliseconds
 }
 
+/** Generates one fault of this type, or none if there is no link that it could hit. */
 function drawFault(
   stream: RandomState,
   type: FaultType,
@@ -381,6 +421,7 @@ function drawFault(
     const links = someLinks(stream, nodes)
     return links.length === 0 ? [] : [fault(links)]
   }
+
   switch (type) {
     case 'partition': {
       if (nodes.length < 2) return []
@@ -438,10 +479,11 @@ function drawFault(
 function someLinks(stream: RandomState, nodes: readonly NodeId[]): string[] {
   const all = nodes.flatMap((from) => nodes.filter((to) => to !== from).map((to) => `${from}>${to}`))
   if (all.length === 0) return []
+
   const node = pick(stream, nodes)
-  const one = pick(stream, all)
-  const near = all.filter((link) => link.startsWith(`${node}>`) || link.endsWith(`>${node}`))
-  return pick(stream, [[one], near, all])
+  const singleLink = pick(stream, all)
+  const linksOfNode = all.filter((link) => link.startsWith(`${node}>`) || link.endsWith(`>${node}`))
+  return pick(stream, [[singleLink], linksOfNode, all])
 }
 
 /** Returns all links between different groups. */
@@ -465,12 +507,14 @@ function drawLongPartition(draws: Draws, nodes: readonly NodeId[], duration: Mil
   return [{ type: 'partition', at, for: length, shape: 'halves', links }]
 }
 
+/** Returns a random shape, and the links that it cuts. `partitionShapes` describes the shapes. */
 function drawPartition(stream: RandomState, nodes: readonly NodeId[]): [PartitionShape, string[]] {
   const order = shuffled(stream, nodes)
-  const [one = '', ...rest] = order
+  const [chosen = '', ...rest] = order
   const half = within(stream, 1, Math.max(1, order.length - 1))
-  const away = rest.map((other) => `${one}>${other}`)
-  const towards = rest.map((other) => `${other}>${one}`)
+  const away = rest.map((other) => `${chosen}>${other}`)
+  const towards = rest.map((other) => `${other}>${chosen}`)
+
   const shape = pick<PartitionShape>(stream, partitionShapes)
   switch (shape) {
     case 'halves':
@@ -486,22 +530,26 @@ function drawPartition(stream: RandomState, nodes: readonly NodeId[]): [Partitio
       return [shape, linksBetween(rest.map((id) => [id]))]
     // The same, and the old leader, which may be any of the others, is cut off from that server, too.
     case 'constrained': {
-      const [old = '', ...others] = rest
-      return [shape, [...linksBetween([...others, old].map((id) => [id])), `${one}>${old}`, `${old}>${one}`]]
-    }
-    case 'chained':
+      const [oldLeader = '', ...others] = rest
       return [
         shape,
-        order.flatMap((from, i) => order.filter((_, j) => Math.abs(i - j) > 1).map((to) => `${from}>${to}`)),
+        [...linksBetween([...others, oldLeader].map((id) => [id])), `${chosen}>${oldLeader}`, `${oldLeader}>${chosen}`],
       ]
+    }
+    case 'chained': {
+      const links = order.flatMap((from, i) => {
+        const nonNeighbors = order.filter((_, j) => Math.abs(i - j) > 1)
+        return nonNeighbors.map((to) => `${from}>${to}`)
+      })
+      return [shape, links]
+    }
     case 'random': {
       const density = random(stream)
-      return [
-        shape,
-        nodes.flatMap((from) =>
-          nodes.filter((to) => to !== from && chance(stream, density)).map((to) => `${from}>${to}`),
-        ),
-      ]
+      const links = nodes.flatMap((from) => {
+        const unreachable = nodes.filter((to) => to !== from && chance(stream, density))
+        return unreachable.map((to) => `${from}>${to}`)
+      })
+      return [shape, links]
     }
   }
 }

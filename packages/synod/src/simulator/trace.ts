@@ -31,8 +31,10 @@ export interface TraceStep {
 export class Trace {
   /** The number of events so far. */
   count = 0
+  /** The two halves of the 64-bit hash. */
   private low = 0x811c9dc5
   private high = 0x2f0b4c47
+  /** `time` and `words` share a buffer, which turns a time into two 32-bit words. */
   private readonly time = new Float64Array(1)
   private readonly words: Uint32Array
   /** Every event, for `firstDifference`. Undefined unless `keepSteps` was set. */
@@ -43,12 +45,14 @@ export class Trace {
     this.steps = keepSteps ? [] : undefined
   }
 
+  /** Adds an event to the hash. `subject` is the node's position, and `TraceStep` describes the other values. */
   event(kind: number, now: number, subject: number, detail: number): void {
     this.time[0] = now
     this.mix(kind ^ (subject << 8))
     this.mix(this.words[0] ?? 0)
     this.mix(this.words[1] ?? 0)
     this.mix(detail)
+
     this.count++
     this.steps?.push({ kind, at: now, node: subject, detail, hash: this.low >>> 0 })
   }
@@ -80,11 +84,14 @@ export function firstDifference(
 ): string | undefined {
   const length = Math.max(a.length, b.length)
   for (let event = 0; event < length; event++) {
-    const [first, second] = [a[event], b[event]]
+    const first = a[event]
+    const second = b[event]
     if (first !== undefined && second !== undefined && first.hash === second.hash) continue
-    const [one, other] = [stepText(first, nodes), stepText(second, nodes)]
-    const same = one === other ? ', with different contents' : ''
-    return `event ${event + 1} differs: in the first run ${one}, in the second ${other}${same}`
+
+    const firstText = stepText(first, nodes)
+    const secondText = stepText(second, nodes)
+    const hint = firstText === secondText ? ', with different contents' : ''
+    return `event ${event + 1} differs: in the first run ${firstText}, in the second ${secondText}${hint}`
   }
   return undefined
 }
@@ -103,6 +110,9 @@ const kindTexts: Readonly<Record<number, string>> = {
 
 function stepText(step: TraceStep | undefined, nodes: readonly NodeId[]): string {
   if (step === undefined) return 'nothing more happens'
+
   const { kind, at, node } = step
-  return `${kindTexts[kind] ?? `an event of kind ${kind} happens at`} ${nodes[node] ?? `node ${node}`} at ${at} ms`
+  const kindText = kindTexts[kind] ?? `an event of kind ${kind} happens at`
+  const nodeName = nodes[node] ?? `node ${node}`
+  return `${kindText} ${nodeName} at ${at} ms`
 }

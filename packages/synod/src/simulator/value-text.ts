@@ -9,24 +9,30 @@ type Fields = Readonly<Record<string, unknown>>
  * and nested objects are in parentheses. The format is not meant to be parsed.
  */
 export function valueText(value: unknown): string {
-  return (hasFields(value) && fieldsText(value)) || nestedText(value)
+  // At the top level, the fields need no parentheses, unless there are none.
+  const text = hasFields(value) ? fieldsText(value) : ''
+  return text === '' ? nestedText(value) : text
 }
 
 /** Formats a log line. A protocol message or record among its fields comes last: `receives from=a: prepare round=1`. */
 export function logText(message: string, fields: object | undefined): string {
   const all = Object.entries<unknown>({ ...fields })
   const payload = all.find(([name, value]) => (name === 'message' || name === 'record') && hasFields(value))
-  const head = [message, ...pairs(all.filter((field) => field !== payload))].join(' ')
-  return payload === undefined ? head : `${head}: ${valueText(payload[1])}`
+  const otherFields = all.filter((field) => field !== payload)
+  const head = [message, ...pairs(otherFields)].join(' ')
+  if (payload === undefined) return head
+
+  const [, payloadValue] = payload
+  return `${head}: ${valueText(payloadValue)}`
 }
 
 function fieldsText(fields: Fields): string {
   const { type, ...others } = fields
-  const words =
-    typeof type === 'string' ? [stringText(type), ...pairs(Object.entries(others))] : pairs(Object.entries(fields))
-  return words.join(' ')
+  if (typeof type !== 'string') return pairs(Object.entries(fields)).join(' ')
+  return [stringText(type), ...pairs(Object.entries(others))].join(' ')
 }
 
+/** Formats each entry as `name=value`, and leaves out those that are undefined. */
 function pairs(entries: readonly (readonly [string, unknown])[]): string[] {
   return entries.flatMap(([name, value]) => (value === undefined ? [] : `${name}=${nestedText(value)}`))
 }
@@ -43,12 +49,14 @@ function nestedText(value: unknown): string {
 
 /** Only a single word goes without quotes, so that a string is not mistaken for a number, a boolean or more fields. */
 function stringText(text: string): string {
-  return /^(?!(true|false|null)$)[a-z][\w.:/-]*$/i.test(text) ? text : JSON.stringify(text)
+  const isPlainWord = /^(?!(true|false|null)$)[a-z][\w.:/-]*$/i.test(text)
+  return isPlainWord ? text : JSON.stringify(text)
 }
 
 function commandText(command: Command): string {
   const value = jsonOf(command)
   if (value !== undefined) return nestedText(value)
+
   const { sequence, bytes } = command
   return bytes.length === 0 ? `command#${sequence}` : `command#${sequence}:${nestedText(bytes)}`
 }

@@ -10,6 +10,7 @@ import {
   type NodeId,
   type Ports,
   type RandomState,
+  type Refusal,
 } from '../core/index.ts'
 import { Copies } from './copies.ts'
 import type { Bottleneck } from './plan/bottlenecks.ts'
@@ -47,7 +48,7 @@ export interface WorldOptions<Simulated extends SimulatedNode> {
   readonly trace?: Trace
 }
 
-const usual = {
+const defaults = {
   latency: { kind: 'uniform', min: 0.1, max: 1 },
   diskTime: { kind: 'uniform', min: 0.05, max: 0.3 },
   syncTime: { kind: 'uniform', min: 0.05, max: 0.3 },
@@ -72,6 +73,10 @@ const handshakeRetryAfter = 50
 /**
  * A simulated cluster. It runs production code on virtual disks, links and clocks, and the same seed always gives the
  * same run. It does not use real time or promises. Nodes are stopped until you call `start`.
+ *
+ * Each start of a node begins a new incarnation, whose number is called `life`. Events carry the life that they are
+ * meant for, and are dropped once it has ended. A frame is one encoded message, and a link is one direction between two
+ * nodes, written `from>to`. As in production, a node can send over a link only after a handshake.
  */
 export class World<Simulated extends SimulatedNode> {
   readonly schedule: Schedule = new Schedule()
@@ -108,21 +113,23 @@ export class World<Simulated extends SimulatedNode> {
 
   /** Adds a machine with an empty disk, without starting it. */
   add(id: NodeId): VirtualNode<Simulated> {
-    const disks = this.draws.for(`disk of ${id}`)
-    const idle = {
-      random: disks,
+    // `start` connects the disk to the schedule. Until then, no operation completes.
+    const idleDiskWorld = {
+      random: this.draws.for(`disk of ${id}`),
       alive: () => true,
       schedule: () => undefined,
       happened: () => undefined,
       fault: (name: FaultName) => this.count(name),
     }
-    const disk = new VirtualDisk(idle, this.options.disk?.(id))
+    const disk = new VirtualDisk(idleDiskWorld, this.options.disk?.(id))
+
     const skew = this.options.skew?.(id) ?? 0
     if (skew > 0) this.count('skew')
     const node: VirtualNode<Simulated> = new VirtualNode(id, this.nodes.size, disk, this.schedule, skew, () =>
       this.enter(node, node.life, traced.alarm, 0, () => node.member?.alarm()),
     )
     this.nodes.set(id, node)
+
     for (const other of this.nodes.keys()) {
       if (other === id) continue
       this.node(other).links.set(id, this.newLink(other, id))
@@ -132,14 +139,17 @@ export class World<Simulated extends SimulatedNode> {
   }
 
   private newLink(from: NodeId, to: NodeId): VirtualLink {
-    const link: VirtualLink = new VirtualLink(from, to, this.options.latency ?? usual.latency, this.draws, {
+    const link: VirtualLink = new VirtualLink(from, to, this.options.latency ?? defaults.latency, this.draws, {
       arrives: (at, frame) => {
         this.sending?.arrivals.push(at)
         this.schedule.add(at, new FrameArrival(this, this.node(to), from, frame, this.trace.count))
       },
       faultOccurred: (fault, fate) => {
         this.count(fault)
-        if (this.sending !== undefined) this.sending.fate = fault === 'partition' ? 'cut' : (fate ?? this.sending.fate)
+        if (this.sending !== undefined) {
+          if (fault === 'partition') this.sending.fate = 'cut'
+          else if (fate !== undefined) this.sending.fate = fate
+        }
         if (fate !== undefined) this.onDeviation?.({ link: link.name, frame: link.sent - 1, fate })
       },
     })
@@ -201,11 +211,13 @@ export class World<Simulated extends SimulatedNode> {
     // A member that halted was never killed, so its connections and queued events are discarded here.
     this.disconnect(node)
     node.waiting = []
+
     this.connectDisk(node, life)
     const diskId = this.diskIdOf(id, life)
     const member = this.options.member(id, this.ports(node, life), diskId)
     node.member = member
     this.trace.event(traced.start, this.now, node.number, life)
+
     member.open((opened) => {
       if (opened === undefined || !node.lives(life)) return
       for (const other of this.nodes.keys()) {
@@ -242,18 +254,22 @@ export class World<Simulated extends SimulatedNode> {
 
   /** Resets the connections from one node to another while both keep running. The sender then reconnects. */
   resetLink(from: NodeId, to: NodeId): void {
-    const [node, peer] = [this.node(from), this.node(to)]
+    const node = this.node(from)
+    const peer = this.node(to)
     if (!this.isUp(from) || !node.welcomedBy.has(to)) return
+
     this.count('flapping')
     this.linkBetween(node, to).resets++
     this.reportClosed(node, peer)
     this.requireHandshake(peer, from)
   }
 
+  /** Tells `peer` that the connection from `node` has closed, if it uses fast failover and the link is not cut. */
   private reportClosed(node: VirtualNode<Simulated>, peer: VirtualNode<Simulated>): void {
     const { member, life } = peer
     const link = this.linkBetween(node, peer.id)
     if (member?.options.fastFailover !== true || link.isCut || this.cut.has(link.name)) return
+
     const { handshakes } = link
     const report = new LocalEvent(this, peer, life, traced.closed, node.number, () => {
       // Like the real transport, ignore the end of a connection that a newer one has replaced.
@@ -283,31 +299,40 @@ export class World<Simulated extends SimulatedNode> {
     this.deliver(new LocalEvent(this, node, life, kind, detail, action))
   }
 
+  /** Runs an event now if its node is free, and otherwise queues it. Events of an ended incarnation are dropped. */
   deliver(visit: NodeEvent<Simulated>): void {
     const { node, life } = visit
     if (!node.lives(life)) return
-    if (node.busyUntil <= this.schedule.now && node.waiting.length === 0) return this.admit(visit)
+    const isFree = node.busyUntil <= this.schedule.now && node.waiting.length === 0
+    if (isFree) {
+      this.runEvent(visit)
+      return
+    }
+
     if (node.stalled || node.turnTime > 0) this.count(node.stalled ? 'stall' : 'slow')
-    if (node.waiting.push(visit) === 1) this.schedule.at(node.busyUntil, () => this.admitNext(node, life))
+    node.waiting.push(visit)
+    if (node.waiting.length === 1) this.schedule.at(node.busyUntil, () => this.runQueuedEvent(node, life))
   }
 
-  private admit(visit: NodeEvent<Simulated>): void {
-    const { node, life, kind, detail } = visit
+  private runEvent(event: NodeEvent<Simulated>): void {
+    const { node, life, kind, detail } = event
     const { now } = this.schedule
+
     if (node.turnTime > 0) node.busyUntil = now + node.turnTime
     this.trace.event(kind, now, node.number, detail)
-    visit.call()
+    event.call()
     this.endTurn(node, life)
   }
 
   /** Runs the first queued event of a busy node. The others wait until it has finished. */
-  private admitNext(node: VirtualNode<Simulated>, life: number): void {
+  private runQueuedEvent(node: VirtualNode<Simulated>, life: number): void {
     if (!node.lives(life)) return
     if (node.busyUntil <= this.schedule.now) {
       const next = node.waiting.shift()
-      if (next !== undefined) this.admit(next)
+      if (next !== undefined) this.runEvent(next)
     }
-    if (node.waiting.length > 0 && node.lives(life)) this.schedule.at(node.busyUntil, () => this.admitNext(node, life))
+    if (node.waiting.length > 0 && node.lives(life))
+      this.schedule.at(node.busyUntil, () => this.runQueuedEvent(node, life))
   }
 
   /** Runs `call` as an event on a node. Does nothing if the node is down. */
@@ -323,6 +348,7 @@ export class World<Simulated extends SimulatedNode> {
     node.busyUntil = Math.max(node.busyUntil, node.clock.worldTime)
   }
 
+  /** Ends an event: flushes the process as often as it has asked for, and then calls `onEvent`. */
   private endTurn(node: VirtualNode<Simulated>, life: number): void {
     while (node.turnAsked && node.lives(life)) {
       this.schedule.goOn()
@@ -334,9 +360,10 @@ export class World<Simulated extends SimulatedNode> {
 
   // Ports
 
+  /** Makes the disk's operations take simulated time, and complete only within this incarnation. */
   private connectDisk(node: VirtualNode<Simulated>, life: number): void {
     const { disk } = node
-    const { diskTime = usual.diskTime, syncTime = usual.syncTime } = this.options
+    const { diskTime = defaults.diskTime, syncTime = defaults.syncTime } = this.options
     const { random: stream } = disk.world
     disk.world = {
       random: stream,
@@ -348,6 +375,7 @@ export class World<Simulated extends SimulatedNode> {
           this.count('slowDisk')
         }
         if (operation === 'sync') time += this.bottlenecks.syncTime(node.id)
+
         const at = node.clock.worldTime + time
         if (at < node.diskStalledUntil) this.count('stalledDisk')
         this.schedule.add(Math.max(at, node.diskStalledUntil), new LocalEvent(this, node, life, traced.disk, 0, step))
@@ -362,6 +390,7 @@ export class World<Simulated extends SimulatedNode> {
     }
   }
 
+  /** Returns the interfaces through which one incarnation of a process reaches its machine. */
   private ports(node: VirtualNode<Simulated>, life: number): Ports {
     const { log } = this.options
     const logger = (level: string) => (message: string, fields?: object) => log?.(node.id, level, message, fields)
@@ -378,12 +407,14 @@ export class World<Simulated extends SimulatedNode> {
       links: {
         send: (to, channel, parts) => node.lives(life) && this.send(node, to, channel, parts),
         // Only bottlenecks are measured. To the member, random latency and faults look like jitter and loss.
-        roundTrip: (to) =>
-          node.welcomedBy.has(to)
-            ? significantRoundTrip(this.bottlenecks.roundTrip(this.linkBetween(node, to).name))
-            : 0,
-        backlog: (to) =>
-          node.welcomedBy.has(to) ? this.bottlenecks.backlog(this.linkBetween(node, to).name, node.clock.worldTime) : 0,
+        roundTrip: (to) => {
+          if (!node.welcomedBy.has(to)) return 0
+          return significantRoundTrip(this.bottlenecks.roundTrip(this.linkBetween(node, to).name))
+        },
+        backlog: (to) => {
+          if (!node.welcomedBy.has(to)) return 0
+          return this.bottlenecks.backlog(this.linkBetween(node, to).name, node.clock.worldTime)
+        },
         reconfigure: (contacts) => this.reconfigure(node, contacts),
         requireHandshake: (peer) => this.requireHandshake(node, peer),
         estrange: (peer) => this.requireHandshake(node, peer),
@@ -396,6 +427,7 @@ export class World<Simulated extends SimulatedNode> {
     }
   }
 
+  /** Replaces a node's peers: it drops the connections to those that have left, and connects to the new ones. */
   private reconfigure(node: VirtualNode<Simulated>, contacts: Readonly<Record<NodeId, string>>): void {
     const before = node.contacts ?? {}
     node.contacts = contacts
@@ -405,22 +437,26 @@ export class World<Simulated extends SimulatedNode> {
 
   /** Frames that the peer has already sent still arrive. It must then repeat the handshake. */
   private requireHandshake(node: VirtualNode<Simulated>, peer: NodeId): void {
-    if (this.nodes.get(peer)?.welcomedBy.delete(node.id) === true)
-      this.schedule.after(handshakeRetryAfter, () => this.connect(peer, node.id))
+    const wasConnected = this.nodes.get(peer)?.welcomedBy.delete(node.id) === true
+    if (wasConnected) this.schedule.after(handshakeRetryAfter, () => this.connect(peer, node.id))
   }
 
+  /** Returns false if there is no connection. A frame that the network drops counts as sent. */
   private send(node: VirtualNode<Simulated>, to: NodeId, channel: Channel, parts: readonly Uint8Array[]): boolean {
     if (!node.welcomedBy.has(to)) return false
+
     const frame = this.frames.joined(parts)
     const link = this.linkBetween(node, to)
     const passes = this.onFrame?.(node.id, to, frame) ?? true
     if (!passes || (this.cut.size > 0 && this.cut.has(link.name))) return true
+
     const sending = this.onSent && { arrivals: [], fate: undefined }
     this.sending = sending
     // On a link without a bottleneck, nothing queues, and all channels share one order.
     const connection = this.bottlenecks.limits(link.name) ? channel : 'urgent'
     link.send(this.transmit(node, link, frame.length, connection), frame, connection)
     this.sending = undefined
+
     if (sending !== undefined) this.onSent?.({ from: node.id, to, number: link.sent - 1, bytes: frame, ...sending })
     if (channel === 'bulk') this.bottlenecks.expectReceipt(link.name, node.clock.worldTime)
     return true
@@ -438,45 +474,62 @@ export class World<Simulated extends SimulatedNode> {
 
   /** Starts a handshake from `from` to `to`, and retries until it is accepted or permanently refused. */
   private connect(from: NodeId, to: NodeId): void {
-    const [node, peer] = [this.nodes.get(from), this.nodes.get(to)]
+    const node = this.nodes.get(from)
+    const peer = this.nodes.get(to)
     if (from === to || node === undefined || peer === undefined || node.welcomedBy.has(to)) return
-    const lives = [node.life, peer.life] as const
-    const current = (): boolean => node.lives(lives[0]) && peer.lives(lives[1])
+
+    // The handshake belongs to these two incarnations, and is dropped when either of them ends.
+    const nodeLife = node.life
+    const peerLife = peer.life
+    const bothLive = (): boolean => node.lives(nodeLife) && peer.lives(peerLife)
     const { member } = node
     const diskId = member?.diskId
     if (member === undefined || diskId === undefined || node.contacts?.[to] === undefined) return
-    if (peer.member === undefined || !current()) return
-    const [there, back] = [this.linkBetween(node, to), this.linkBetween(peer, from)]
-    const again = (): void =>
+    if (peer.member === undefined || !bothLive()) return
+
+    const there = this.linkBetween(node, to)
+    const back = this.linkBetween(peer, from)
+    const retryLater = (): void =>
       this.schedule.after(handshakeRetryAfter, () => {
-        if (current()) this.connect(from, to)
+        if (bothLive()) this.connect(from, to)
       })
-    if (there.isCut || back.isCut || this.cut.has(there.name) || this.cut.has(back.name)) return again()
+    if (there.isCut || back.isCut || this.cut.has(there.name) || this.cut.has(back.name)) {
+      retryLater()
+      return
+    }
+
     const { resets } = there
     const { cluster } = member.options
     const { protocol } = member.codec
     const contact = node.contacts[from] ?? ''
     const lastSeen = member.lastSeen?.(to)
     const hello = { cluster, from, to, diskId, protocol, contact: contact === '' ? '{"v":1}' : contact, lastSeen }
+
+    // The three steps follow in reverse order: the hello arrives, the peer responds, and the node handles the response.
+    const handleResponse = (refusal: Refusal | undefined): void => {
+      if (refusal !== undefined) {
+        node.member?.refused(to, refusal)
+        return
+      }
+      // A reset also ends the handshakes in flight, and begins a new one.
+      if (there.resets !== resets) return
+      // The peer may have ended while this node was paused, and its next process needs a new handshake.
+      if (bothLive()) node.welcomedBy.add(to)
+      node.member?.connected(to)
+    }
+
+    const respond = (refusal: Refusal | undefined): void => {
+      if (refusal === undefined && lastSeen !== undefined) there.handshakes++
+      this.schedule.at(this.transmit(peer, back, 0) + back.latency(), () => {
+        if (!bothLive()) return
+        if (refusal?.code === 'busy') retryLater()
+        this.enter(node, nodeLife, traced.start, peer.number, () => handleResponse(refusal))
+      })
+    }
+
     this.schedule.at(this.transmit(node, there, 0) + there.latency(), () => {
-      if (!current()) return
-      this.enter(peer, lives[1], traced.start, node.number, () =>
-        peer.member?.greeted(hello, (refusal) => {
-          if (refusal === undefined && lastSeen !== undefined) there.handshakes++
-          this.schedule.at(this.transmit(peer, back, 0) + back.latency(), () => {
-            if (!current()) return
-            if (refusal?.code === 'busy') again()
-            this.enter(node, lives[0], traced.start, peer.number, () => {
-              if (refusal !== undefined) return node.member?.refused(to, refusal)
-              // A reset also ends the handshakes in flight, and begins a new one.
-              if (there.resets !== resets) return undefined
-              // The peer may have ended while this node was paused, and its next process needs a new handshake.
-              if (current()) node.welcomedBy.add(to)
-              return node.member?.connected(to)
-            })
-          })
-        }),
-      )
+      if (!bothLive()) return
+      this.enter(peer, peerLife, traced.start, node.number, () => peer.member?.greeted(hello, respond))
     })
   }
 

@@ -88,6 +88,7 @@ export class ManualCapabilities
     return sha256(bytes)
   }
 
+  // Notifications that the world ignores.
   led(_by: NodeId | undefined, _term: Term): void {}
   readable(_id: ReadId, _index: Index): void {}
   unreadable(_id: ReadId): void {}

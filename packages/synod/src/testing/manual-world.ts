@@ -106,7 +106,8 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
   start(id: NodeId): void {
     const slot = this.slotOf(id)
     assert(slot.up === undefined, `node "${id}" is already running: crash it before you start it again`)
-    const protocol = this.make(this.environment(id, slot), this.ids)
+
+    const protocol = this.make(this.createEnvironment(id, slot), this.ids)
     for (const record of slot.durable) protocol.restore(record)
     slot.up = protocol
     this.act(id, () => protocol.start())
@@ -119,6 +120,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
     slot.unsynced = []
     slot.held = []
     slot.timers.clear()
+
     const rest = this.underWay.filter(({ from, to }) => from !== id || to !== id)
     this.underWay.splice(0, this.underWay.length, ...rest)
   }
@@ -155,7 +157,8 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
   /** Fires a timer. Throws if it is not set. */
   fire(id: NodeId, timer: TimerName): void {
     const { timers } = this.slotOf(id)
-    assert(timers.delete(timer), `node "${id}" has not set the timer "${timer}"`)
+    const wasSet = timers.delete(timer)
+    assert(wasSet, `node "${id}" has not set the timer "${timer}"`)
     this.act(id, () => this.node(id).timeout(timer))
   }
 
@@ -192,12 +195,14 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
     const groupOf = new Map<NodeId, number>()
     for (const [group, ids] of groups.entries()) {
       if (typeof ids === 'string') throw new TypeError(`partition takes arrays of nodes, as in partition(['a'], ['b'])`)
+
       for (const id of ids) {
         if (!this.slots.has(id)) throw this.unknownNode(id)
         if (groupOf.has(id)) throw new RangeError(`node "${id}" appears twice in the partition`)
         groupOf.set(id, group)
       }
     }
+
     this.partitionGroups = groupOf
   }
 
@@ -236,17 +241,18 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
   /** Handles events until the next one is later than `end`. Messages take no time, so they come before timers. */
   private runThrough(end: Milliseconds): void {
     let eventsInInstant = 0
-    const count = (event: () => string): void => {
-      if (++eventsInInstant <= eventsPerInstantMax) return
+    const countEvent = (describeEvent: () => string): void => {
+      eventsInInstant++
+      if (eventsInInstant <= eventsPerInstantMax) return
       throw new Error(
-        `the nodes are in a loop: ${eventsPerInstantMax} events took no time at ${this.now} ms, and the next is ${event()}`,
+        `the nodes are in a loop: ${eventsPerInstantMax} events took no time at ${this.now} ms, and the next is ${describeEvent()}`,
       )
     }
 
     for (;;) {
       const message = this.underWay[0]
       if (message !== undefined) {
-        count(() => `a message from "${message.from}" to "${message.to}"`)
+        countEvent(() => `a message from "${message.from}" to "${message.to}"`)
         this.deliver(message)
         continue
       }
@@ -257,7 +263,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
         this.now = next.due
         eventsInInstant = 0
       }
-      count(() => `the timer "${next.timer}" of "${next.id}"`)
+      countEvent(() => `the timer "${next.timer}" of "${next.id}"`)
       this.fire(next.id, next.timer)
     }
   }
@@ -281,14 +287,16 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
     return new AssertionFailed(`there is no node "${id}": the nodes are ${this.ids.join(', ')}`)
   }
 
-  private take(one: UnderWay<Message>): void {
-    const at = this.underWay.indexOf(one)
+  /** Removes a message from `underWay`. */
+  private take(sent: UnderWay<Message>): void {
+    const at = this.underWay.indexOf(sent)
     assert(at >= 0, 'the message is not in flight: pass an element of underWay')
     this.underWay.splice(at, 1)
   }
 
-  private act(id: NodeId, what: () => void): void {
-    what()
+  /** Runs one of a node's handlers, and then syncs its disk, unless the caller does that by hand. */
+  private act(id: NodeId, handler: () => void): void {
+    handler()
     if (this.options.disks !== 'by hand') this.sync(id)
   }
 
@@ -298,13 +306,14 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
     return slot
   }
 
-  private environment(id: NodeId, slot: NodeSlot<P, Message, Durable>): ManualEnvironment<Message, Durable> {
+  private createEnvironment(id: NodeId, slot: NodeSlot<P, Message, Durable>): ManualEnvironment<Message, Durable> {
     const basics: Environment<Message, Durable> & Decides = {
       self: id,
       persist: (record) => void slot.unsynced.push(record),
       send: (to, message) => {
-        const isHeld = slot.unsynced.length > 0
-        ;(isHeld ? slot.held : this.underWay).push({ from: id, to, message })
+        // A message waits until the records that were persisted before it are durable.
+        const queue = slot.unsynced.length > 0 ? slot.held : this.underWay
+        queue.push({ from: id, to, message })
       },
       sendAhead: (to, message) => void this.underWay.push({ from: id, to, message }),
       setTimer: (timer, min, max) => {
@@ -328,7 +337,10 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
       mine: (timer, _header, target) => {
         const hashRate = this.options.hashRate?.(self) ?? defaultHashRate
         if (!(hashRate >= 0)) throw new RangeError(`the hash rate of "${self}" must be 0 or more, not ${hashRate}`)
-        if (hashRate === 0) return basics.clearTimer(timer)
+        if (hashRate === 0) {
+          basics.clearTimer(timer)
+          return
+        }
 
         const hashes = hashesUntilFound(target, (alternatives) => choose(this.timingRandom, alternatives))
         const duration = (hashes / hashRate) * 1000
@@ -352,9 +364,11 @@ interface DueTimer {
 
 /** One node, whether it is up or down. */
 interface NodeSlot<P, Message, Durable> {
+  /** The running instance, or undefined while the node is down. */
   up: P | undefined
   readonly durable: Durable[]
   unsynced: Durable[]
+  /** The messages that wait for `unsynced` to become durable. */
   held: UnderWay<Message>[]
   readonly timers: Map<TimerName, { readonly wait: Wait; readonly due: Milliseconds }>
 }

@@ -62,21 +62,22 @@ export class MemberWorld<
     create = (given: MemberParts<Message, Durable, Context>): Running => new Member(given) as Running,
   ) {
     const { nodes } = options
+    // A node that is added later begins without a membership, and joins through the initial members.
     const asInitial = { membership: simpleMembership(nodes) }
     const asAdded = { membership: simpleMembership([]), introducers: Object.fromEntries(nodes.map((id) => [id, ''])) }
+
     super({
       ...options,
       member: (self, ports, diskId) => {
-        const own = { self, diskId, ...(nodes.includes(self) ? asInitial : asAdded) }
-        return create(
-          memberPartsOf({
-            engine: { codec: parts.codec, create: (env) => parts.engine(env) },
-            digests: parts.digests,
-            ports,
-            machine: options.machine(self),
-            settings: { ...smallMemberOptions, cluster: '00000000000000c1', ...options.options, ...own },
-          }),
-        )
+        const identity = { self, diskId, ...(nodes.includes(self) ? asInitial : asAdded) }
+        const memberParts = memberPartsOf({
+          engine: { codec: parts.codec, create: (env) => parts.engine(env) },
+          digests: parts.digests,
+          ports,
+          machine: options.machine(self),
+          settings: { ...smallMemberOptions, cluster: '00000000000000c1', ...options.options, ...identity },
+        })
+        return create(memberParts)
       },
     })
   }

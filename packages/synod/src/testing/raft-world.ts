@@ -17,6 +17,7 @@ export interface RaftWorldOptions<Context> extends MemberWorldOptions<Message, D
 
 export type RaftMember<Context> = Member<Message, Durable, Context>
 
+/** Short timeouts, so that simulated clusters elect a leader quickly. */
 export const fastRaftOptions: Partial<RaftOptions> = {
   electionTimeoutMin: 150,
   heartbeatInterval: 15,
@@ -24,7 +25,7 @@ export const fastRaftOptions: Partial<RaftOptions> = {
   maxMessageBytes: 4096,
 }
 
-/** Raft for a world of members, with a message size that fits into one of the small segments. */
+/** Returns the Raft engine and codec for a `MemberWorld`. `Engine` may be a subclass of `Raft`. */
 export function raftParts(
   options: Partial<RaftOptions> = {},
   Engine: typeof Raft = Raft,

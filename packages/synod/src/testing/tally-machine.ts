@@ -14,10 +14,16 @@ export interface TallyContext {
   failed(error: Failure): void
 }
 
-/** The smallest state machine that shows all effects: it keeps each operation, a number, in the order of application. */
+const operationsPerPiece = 64
+
+/**
+ * The smallest state machine for tests that shows all effects: it keeps each operation, a number, in the order of
+ * application.
+ */
 export class TallyMachine implements StateMachine<TallyContext> {
   operations: number[] = []
 
+  /** `operations` is a batch, in which each operation follows its length of four bytes. */
   apply(_index: Index, operations: Uint8Array, contexts: readonly TallyContext[] | undefined): void {
     const view = new DataView(operations.buffer, operations.byteOffset, operations.byteLength)
     for (let at = 0, i = 0; at < operations.length; i++) {
@@ -42,8 +48,9 @@ export class TallyMachine implements StateMachine<TallyContext> {
     return {
       next: () => {
         if (at >= operations.length) return undefined
-        const piece = operations.slice(at, at + 64)
-        at += 64
+        const piece = operations.slice(at, at + operationsPerPiece)
+        at += operationsPerPiece
+
         const bytes = new Uint8Array(4 * piece.length)
         const view = new DataView(bytes.buffer)
         for (const [i, operation] of piece.entries()) view.setUint32(4 * i, operation, true)

@@ -3,7 +3,14 @@ import type { Member, MemberParts, MembershipChanged } from '../member/index.ts'
 import { MemberWorld, type EngineParts, type MemberWorldOptions } from './member-world.ts'
 import { TallyMachine, tallyOperation, type TallyContext } from './tally-machine.ts'
 
-/** Members with a tally as state machine, and clients that wait for their responses. */
+/** How long a client waits for a response, in simulated milliseconds. */
+const timeoutMs = 20_000
+
+/**
+ * A simulated cluster for tests of members and engines. Its state machine is a tally, which is the list of the numbers
+ * that were put. Methods such as `put` and `read` act as a client: they run the world until the response arrives, and
+ * return undefined if none does.
+ */
 export class TallyWorld<
   Message,
   Durable,
@@ -11,6 +18,7 @@ export class TallyWorld<
 > extends MemberWorld<Message, Durable, TallyContext, Running> {
   readonly members: readonly NodeId[]
   readonly machines: Map<NodeId, TallyMachine>
+  /** The members' log lines, each as `id level message`. */
   readonly logs: string[]
 
   constructor(
@@ -21,7 +29,8 @@ export class TallyWorld<
   ) {
     const machines = new Map<NodeId, TallyMachine>()
     const logs: string[] = []
-    const made = {
+
+    const worldOptions = {
       seed: 3,
       nodes: members,
       machine: (id: NodeId): TallyMachine => {
@@ -32,56 +41,62 @@ export class TallyWorld<
       log: (id: NodeId, level: string, message: string) => void logs.push(`${id} ${level} ${message}`),
       ...options,
     }
-    super(made, parts, create)
+    super(worldOptions, parts, create)
+
     this.members = members
     this.machines = machines
     this.logs = logs
   }
 
+  /** Starts all members, and runs until one of them leads. */
   startAll(): void {
     for (const id of this.members) this.start(id)
-    if (!this.run(10_000, () => this.leader() !== undefined))
-      throw new Error('no member was elected within ten seconds')
+
+    const hasLeader = this.run(10_000, () => this.leader() !== undefined)
+    if (!hasLeader) throw new Error('no member was elected within ten seconds')
   }
 
-  /** Submits an operation, runs the world until it completes, and returns the result. */
-  put(id: NodeId, value: number, timeout = 20_000): number | Failure | undefined {
-    let answer: number | Failure | undefined
+  /** Submits a number at a member. Returns its position in the tally, or the failure. */
+  put(id: NodeId, value: number, timeout: number = timeoutMs): number | Failure | undefined {
+    let response: number | Failure | undefined
     this.present(id).submit(tallyOperation(value), {
-      applied: (position) => (answer = position),
-      failed: (error) => (answer = error),
+      applied: (position) => (response = position),
+      failed: (error) => (response = error),
       readable: () => undefined,
     })
-    this.run(timeout, () => answer !== undefined)
-    return answer
+    this.run(timeout, () => response !== undefined)
+    return response
   }
 
+  /** Puts the numbers from `from` to `to`, by default at the leader. Throws if one is not acknowledged. */
   puts(from: number, to: number, at = (): NodeId => this.leader() ?? 'a'): void {
     for (let value = from; value <= to; value++) {
-      const answer = this.put(at(), value)
-      if (typeof answer !== 'number') throw new Error(`put ${value} was not acknowledged`, { cause: answer })
+      const response = this.put(at(), value)
+      if (typeof response !== 'number') throw new Error(`put ${value} was not acknowledged`, { cause: response })
     }
   }
 
+  /** Reads the whole tally at a member. */
   read(id: NodeId): readonly number[] | Failure | undefined {
-    let answer: readonly number[] | Failure | undefined
+    let response: readonly number[] | Failure | undefined
     this.present(id).read({
       applied: () => undefined,
-      failed: (error) => (answer = error),
-      readable: (all) => (answer = [...all]),
+      failed: (error) => (response = error),
+      readable: (all) => (response = [...all]),
     })
-    this.run(20_000, () => answer !== undefined)
-    return answer
+    this.run(timeoutMs, () => response !== undefined)
+    return response
   }
 
   /** Changes the membership, runs the world until the change completes, and returns the result. */
   change(at: NodeId, ...changes: MembershipChange[]): MembershipChanged | Failure | undefined {
-    let answer: MembershipChanged | Failure | undefined
-    this.present(at).change(changes, (outcome) => (answer = outcome))
-    this.run(20_000, () => answer !== undefined)
-    return answer
+    let response: MembershipChanged | Failure | undefined
+    this.present(at).change(changes, (outcome) => (response = outcome))
+    this.run(timeoutMs, () => response !== undefined)
+    return response
   }
 
+  /** Returns the node's member. Throws if it was killed or has never started. */
   present(id: NodeId): Running {
     const member = this.member(id)
     if (member === undefined) throw new Error(`${id} is not running`)
@@ -92,6 +107,7 @@ export class TallyWorld<
     return this.members.filter((id) => id !== this.leader())
   }
 
+  /** Cuts all links to and from a member, until `heal`. */
   isolate(id: NodeId): void {
     for (const other of this.members) {
       this.cut.add(`${id}>${other}`)
@@ -99,19 +115,21 @@ export class TallyWorld<
     }
   }
 
+  /** Cuts the links from each side to all other members, until `heal`. */
   partition(...sides: readonly (readonly NodeId[])[]): void {
-    for (const side of sides)
-      for (const id of side) for (const other of this.members) if (!side.includes(other)) this.cut.add(`${id}>${other}`)
+    for (const side of sides) {
+      const outsiders = this.members.filter((id) => !side.includes(id))
+      for (const id of side) for (const other of outsiders) this.cut.add(`${id}>${other}`)
+    }
   }
 
   heal(): void {
     this.cut.clear()
   }
 
+  /** Runs until all members have the same tally. Returns false if they do not in time. */
   agree(): boolean {
-    return this.run(
-      20_000,
-      () => new Set(this.members.map((id) => this.machines.get(id)?.operations.join())).size === 1,
-    )
+    const tallies = (): (string | undefined)[] => this.members.map((id) => this.machines.get(id)?.operations.join())
+    return this.run(timeoutMs, () => new Set(tallies()).size === 1)
   }
 }

@@ -9,7 +9,7 @@ export interface VirtualMachine {
   readonly date: () => Milliseconds
 }
 
-const draws = 2 ** 32
+const randomRange = 2 ** 32
 
 /**
  * Simulates mining in virtual time. Each hash succeeds with the same small probability, so the time to find a block is
@@ -34,7 +34,9 @@ export function virtualMining(
 
 /** Draws the number of hashes that a search takes. */
 export function hashesUntilFound(target: bigint, choose: (alternatives: number) => number): number {
-  return -ln((choose(draws) + 1) / draws) * Number(workOf(target))
+  // The logarithm turns a uniform number in (0, 1] into an exponentially distributed one with mean 1.
+  const uniform = (choose(randomRange) + 1) / randomRange
+  return -ln(uniform) * Number(workOf(target))
 }
 
 /** Returns the lowest nonce that meets the target. */

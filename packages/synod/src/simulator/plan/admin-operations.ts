@@ -12,15 +12,20 @@ export interface AddedNode {
 
 /** Returns the nodes that a plan adds and starts, in the order in which they start. */
 export function addedNodesOf(errands: readonly AdminOperation[]): AddedNode[] {
-  return errands
-    .flatMap(({ at, newcomers }) =>
-      newcomers.map(({ id, after }) => ({ id, from: after === null ? Infinity : at + after })),
-    )
-    .filter(({ from }) => from < Infinity)
-    .toSorted((a, b) => a.from - b.from)
+  const started: AddedNode[] = []
+  for (const { at, newcomers } of errands) {
+    for (const { id, after } of newcomers) {
+      if (after !== null) started.push({ id, from: at + after })
+    }
+  }
+  return started.toSorted((a, b) => a.from - b.from)
 }
 
-/** Generates a run's admin operations from separate random streams. Half of the runs have none. */
+/**
+ * Generates a plan's admin operations (`errands`), such as membership changes. Half of the runs have none. This chooses
+ * their times, and the subject's `administration` chooses what they do. `lossy` are the nodes whose disks may lose
+ * durable data.
+ */
 export function drawAdminOperations<Simulated extends SimulatedNode, Node>(
   { administration, pace }: Subject<Simulated, Node>,
   draws: Draws,
@@ -30,20 +35,25 @@ export function drawAdminOperations<Simulated extends SimulatedNode, Node>(
 ): readonly AdminOperation[] {
   const mix = draws.for('swarm: mix of errands')
   if (administration === undefined || !chance(mix, 0.5)) return []
+
   const lasting = drawPermanentNodes(draws, nodes, lossy)
   const every = pace * between(mix, 2, 15)
   const stream = draws.for('swarm: times of errands')
   const times: Milliseconds[] = []
   // A third of the operations follow the previous one almost immediately.
-  const pause = (): Milliseconds =>
-    chance(stream, 1 / 3)
-      ? pace * between(stream, 0.001, chance(stream, 0.5) ? 0.03 : 0.5)
-      : exponential(stream) * every
+  const pause = (): Milliseconds => {
+    const isImmediate = chance(stream, 1 / 3)
+    if (!isImmediate) return exponential(stream) * every
+
+    const pacesMax = chance(stream, 0.5) ? 0.03 : 0.5
+    return pace * between(stream, 0.001, pacesMax)
+  }
   for (let at = exponential(stream) * every; at < duration; at += pause()) times.push(Math.round(at))
+
   return administration.draw(draws.for('swarm: errands'), times, { nodes, lasting, pace })
 }
 
-/** Generates the admin operations of a run with strikes, which determine their times. */
+/** Generates admin operations at the given times, for a run with strikes (scripted faults), which determine those times. */
 export function drawAdminOperationsAt<Simulated extends SimulatedNode, Node>(
   { administration, pace }: Subject<Simulated, Node>,
   draws: Draws,
@@ -62,11 +72,14 @@ export function drawAdminOperationsAt<Simulated extends SimulatedNode, Node>(
 function drawPermanentNodes(draws: Draws, nodes: readonly NodeId[], lossy: readonly NodeId[]): NodeId[] {
   if (lossy.length === 0) return []
   const stream = draws.for('swarm: who stays')
+
   const sound = nodes.filter((id) => !lossy.includes(id))
-  return shuffled(stream, sound).slice(0, within(stream, Math.min(lossy.length + 1, sound.length), sound.length))
+  const order = shuffled(stream, sound)
+  const countMin = Math.min(lossy.length + 1, sound.length)
+  return order.slice(0, within(stream, countMin, sound.length))
 }
 
-/** One more client, which sends its operations to the added nodes. */
+/** Generates the operations of one more client, which sends them to the added nodes that have started. */
 export function drawClientOfAddedNodes<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   draws: Draws,
@@ -75,12 +88,13 @@ export function drawClientOfAddedNodes<Simulated extends SimulatedNode, Node>(
 ): ClientOperation[] {
   const [first] = newcomers
   if (first === undefined) return []
+
   const stream = draws.for('swarm: guest')
   const every = subject.pace * between(stream, 0.3, 3)
   const operations: ClientOperation[] = []
   for (let at = first.from + exponential(stream) * every; at < duration; at += exponential(stream) * every) {
-    const there = newcomers.filter(({ from }) => from < at)
-    const node = there[within(stream, 0, there.length - 1)]?.id ?? first.id
+    const started = newcomers.filter(({ from }) => from < at)
+    const node = started[within(stream, 0, started.length - 1)]?.id ?? first.id
     operations.push({ at: Math.round(at), client: 'guest', node, operation: subject.operation(stream) })
   }
   return operations

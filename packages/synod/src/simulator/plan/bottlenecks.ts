@@ -19,20 +19,24 @@ export type Bottleneck =
 
 /** Returns the bottlenecks that involve no other nodes than these. */
 export function bottlenecksAmong(bottlenecks: readonly Bottleneck[], nodes: readonly NodeId[]): Bottleneck[] {
-  return bottlenecks.filter((one) => (one.type === 'link' ? one.between : [one.node]).every((id) => nodes.includes(id)))
+  return bottlenecks.filter((bottleneck) => {
+    const involved = bottleneck.type === 'link' ? bottleneck.between : [bottleneck.node]
+    return involved.every((id) => nodes.includes(id))
+  })
 }
 
 interface BottleneckOptions {
   /** Nodes that join later. They do not change the bottlenecks of the initial ones. */
   readonly added?: readonly NodeId[]
+  /** The longest times to generate. */
   readonly limits?: Partial<typeof defaultLimits>
 }
 
 const defaultLimits: Record<'apply' | 'sync' | 'roundTrip', Milliseconds> = { apply: 80, sync: 30, roundTrip: 300 }
 
 /**
- * Applying always takes time, and in one run in three it is slow at one member. Half of the runs have uneven disks, and
- * half span zones or regions.
+ * Generates the bottlenecks of a simulated run. Applying always takes time, and in one run in three it is slow at one
+ * member. Half of the runs have uneven disks, and half span zones or regions.
  */
 export function drawBottlenecks(
   draws: Draws,
@@ -41,16 +45,20 @@ export function drawBottlenecks(
 ): Bottleneck[] {
   const stream = draws.for('swarm: bottlenecks')
   const { apply, sync, roundTrip } = { ...defaultLimits, ...limits }
+
+  // First the limits of this run, and then a time up to each limit for every node and link.
   const slowMember = chance(stream, 1 / 3) ? pick(stream, initial) : undefined
   const applyMax = apply / pick(stream, [400, 40, 10])
   const syncMax = pick(stream, [0, 0, sync / 6, sync])
   const roundTripMax = pick(stream, [0, 0, 0, roundTrip / 30, roundTrip / 4, roundTrip])
   const upTo = (max: Milliseconds): Milliseconds => Math.ceil(100 * between(stream, 0, max)) / 100
+
   const nodes = [...initial, ...added]
   const drawn: Bottleneck[] = []
   for (const [i, node] of nodes.entries()) {
     drawn.push({ type: 'apply', node, time: upTo(node === slowMember ? apply : applyMax) })
     if (syncMax > 0) drawn.push({ type: 'sync', node, time: upTo(syncMax) })
+
     if (roundTripMax === 0) continue
     for (const peer of nodes.slice(0, i)) {
       const megabits = pick(stream, [10, 100, 1000])

@@ -5,6 +5,7 @@ import { StepGenerator } from './strike-steps.ts'
 import type { Step, Strike } from './strikes.ts'
 
 interface StrikeOptions {
+  /** The time scale, which is close to the election timeout. */
   readonly pace: Milliseconds
   readonly duration: Milliseconds
   /** The nodes that may lose durable data. */
@@ -18,14 +19,17 @@ export interface DrawnStrikes {
 }
 
 /**
- * Generates strikes that follow each other, so that most find a working cluster and reach their moments. Admin
+ * Generates the strikes of a plan. A strike is a scripted sequence of faults that events trigger (see strikes.ts), and
+ * is built from one of the `patterns`.
+ *
+ * The strikes follow each other, so that most find a working cluster and reach the events that they wait for. Admin
  * operations come between them, where they can take effect, or at the beginning of a strike that waits for a change.
  */
 export function drawStrikes(draws: Draws, { pace, duration, frail }: StrikeOptions): DrawnStrikes {
   const stream = draws.for('swarm: strikes')
   const generator = new StepGenerator(stream, pace)
 
-  // As with the types of faults, each run has only some of the patterns.
+  // As with the types of faults, each run has only some of the patterns. Some need membership changes or disk damage.
   const hasChanges = chance(stream, 0.6)
   const hasDamage = frail.length > 0 && chance(stream, 0.7)
   const possible = patterns.filter(({ damages, changes }) => (hasDamage || !damages) && (hasChanges || !changes))
@@ -56,6 +60,7 @@ export function strikesWithout(strikes: readonly Strike[], types: readonly strin
   return strikes.filter(({ steps }) => !steps.some(isLeftOut))
 }
 
+/** Returns the fault types, as `--without` names them, that a step may amount to. */
 function faultTypesOf(step: Step): readonly string[] {
   if (step.type === 'transfer') return ['errands']
   if (step.type === 'stalledApply') return ['stall']

@@ -1,8 +1,8 @@
 import { choose, present, random, seeded, type Milliseconds, type RandomState } from '../../core/index.ts'
 
 /**
- * Provides a separate random stream for each purpose, so that removing one fault or operation does not change the
- * random numbers of the others.
+ * The source of a simulated run's randomness. It provides a separate random stream for each purpose, so that removing
+ * one fault or operation does not change the random numbers of the others.
  */
 export class Draws {
   private readonly seed: number
@@ -41,6 +41,7 @@ export type Duration =
 
 const oneStragglerIn = 50
 
+/** Returns a random time from this distribution. */
 export function draw(stream: RandomState, duration: Duration): Milliseconds {
   switch (duration.kind) {
     case 'uniform':
@@ -55,49 +56,54 @@ export function draw(stream: RandomState, duration: Duration): Milliseconds {
 }
 
 /**
- * Exponentially distributed with mean 1, by comparisons alone (von Neumann 1951). A logarithm would differ between
- * platforms in its last bit, and with it the whole run.
+ * Returns an exponentially distributed number with mean 1, by comparisons alone (von Neumann 1951). A logarithm would
+ * differ between platforms in its last bit, and with it the whole run.
+ *
+ * Each attempt draws a fraction, and then more numbers for as long as they decrease. That run has an odd length with
+ * probability e^-fraction, and the fraction is then accepted. Each failed attempt adds 1 to the result.
  */
 export function exponential(stream: RandomState): number {
   for (let whole = 0; ; whole++) {
-    const first = random(stream)
-    let last = first
-    for (let length = 1; ; length++) {
-      const next = random(stream)
-      if (next < last) {
-        last = next
-        continue
-      }
-      // A decreasing run of odd length has probability e^-first.
-      if (length % 2 === 1) return whole + first
-      break
+    const fraction = random(stream)
+
+    let runLength = 1
+    let last = fraction
+    for (let next = random(stream); next < last; next = random(stream)) {
+      last = next
+      runLength++
     }
+
+    if (runLength % 2 === 1) return whole + fraction
   }
 }
 
-/** In [min, max). */
+/** Returns a random number in [min, max). */
 export function between(stream: RandomState, min: number, max: number): number {
   return min + (max - min) * random(stream)
 }
 
-/** An integer in [min, max]. */
+/** Returns a random integer in [min, max]. */
 export function within(stream: RandomState, min: number, max: number): number {
   return min + choose(stream, max - min + 1)
 }
 
+/** Returns true with this probability. */
 export function chance(stream: RandomState, probability: number): boolean {
   return random(stream) < probability
 }
 
+/** Returns a random item. */
 export function pick<T>(stream: RandomState, items: readonly T[]): T {
   return present(items[choose(stream, items.length)], 'the list to pick from must not be empty')
 }
 
+/** Returns a copy in random order (Fisher-Yates). */
 export function shuffled<T>(stream: RandomState, items: readonly T[]): T[] {
   const result = [...items]
   for (let i = result.length - 1; i > 0; i--) {
     const j = choose(stream, i + 1)
-    const [a, b] = [result[i], result[j]]
+    const a = result[i]
+    const b = result[j]
     if (a === undefined || b === undefined) continue
     result[i] = b
     result[j] = a

@@ -17,7 +17,7 @@ interface OnNode extends Period {
   readonly node: NodeId
 }
 
-/** A fault in a plan. It begins at `at` and, except for a clock jump, lasts `for` milliseconds. */
+/** A fault in a simulator's plan. It begins at `at` and, except for a clock jump, lasts `for` milliseconds. */
 export type Fault =
   // Links
   | (OnLinks & {
@@ -25,16 +25,20 @@ export type Fault =
       /** A descriptive name. Only `links` determines what is cut. */
       readonly shape: PartitionShape
     })
+  /** `share` is the fraction of the messages that is affected. */
   | (OnLinks & { readonly type: 'loss' | 'duplication' | 'corruption'; readonly share: number })
   | (OnLinks & { readonly type: 'reordering' })
   | (OnLinks & { readonly type: 'latency'; readonly latency: Duration })
   /** The links' connections are reset every `every` milliseconds, although no process has failed. */
   | (OnLinks & { readonly type: 'flapping'; readonly every: Milliseconds })
   // Clocks
+  /** The clock runs at `rate` times its normal speed. */
   | (OnNode & { readonly type: 'drift'; readonly rate: number })
   | { readonly type: 'jump'; readonly at: Milliseconds; readonly node: NodeId; readonly by: Milliseconds }
   // Processes
+  /** Each event takes `turn` milliseconds. */
   | (OnNode & { readonly type: 'slow'; readonly turn: Milliseconds })
+  /** The process is paused. */
   | (OnNode & { readonly type: 'stall' })
   | (OnNode & { readonly type: 'crash' })
   // Machines and disks
@@ -43,6 +47,7 @@ export type Fault =
       /** The number of further disk changes after which the power fails. With 0, it fails immediately. */
       readonly operations: number
     })
+  /** A power cut on all machines. */
   | (Period & {
       readonly type: 'blackout'
       /** Nodes that are only killed, and so keep their unsynced writes. */
@@ -52,6 +57,7 @@ export type Fault =
   | (OnNode & { readonly type: 'bitFlip'; readonly flips: number })
   | (OnNode & { readonly type: 'misdirectedWrite' })
   | (OnNode & { readonly type: 'failingSync' })
+  /** Only `spare` bytes are free. */
   | (OnNode & { readonly type: 'fullDisk'; readonly spare: number })
   | (OnNode & { readonly type: 'stalledDisk' })
   | (OnNode & { readonly type: 'slowDisk'; readonly syncTime: Milliseconds })
@@ -127,7 +133,9 @@ export const destructiveFaults: ReadonlySet<FaultType> = new Set([
 
 /** Returns the nodes on which these faults may destroy durable data. */
 export function lossyNodes(faults: readonly Fault[]): NodeId[] {
-  return [
-    ...new Set(faults.flatMap((fault) => ('node' in fault && destructiveFaults.has(fault.type) ? [fault.node] : []))),
-  ]
+  const nodes = new Set<NodeId>()
+  for (const fault of faults) {
+    if ('node' in fault && destructiveFaults.has(fault.type)) nodes.add(fault.node)
+  }
+  return [...nodes]
 }

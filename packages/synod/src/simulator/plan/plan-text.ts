@@ -3,60 +3,67 @@ import type { Duration } from './draws.ts'
 import type { Fault, LastingFault, Slowdown } from './faults.ts'
 import type { AdminOperation, Plan } from './plan.ts'
 
+// The wording of a plan's parts, for timelines and for the messages of violations.
+
 /** Describes a fault, without its time: `power cut at b, for 300 ms, after 4 disk operations`. */
 export function faultText(fault: Fault, nodes: Plan['nodes']): string {
-  const held = 'for' in fault ? `, for ${grouped(fault.for)} ms` : ''
+  const period = 'for' in fault ? `, for ${grouped(fault.for)} ms` : ''
+
   switch (fault.type) {
     case 'partition':
-      return `partition (${fault.shape}) of ${linksText(fault.links, nodes)}${held}`
+      return `partition (${fault.shape}) of ${linksText(fault.links, nodes)}${period}`
     case 'loss':
-      return `${percent(fault.share)} of messages lost on ${linksText(fault.links, nodes)}${held}`
+      return `${percent(fault.share)} of messages lost on ${linksText(fault.links, nodes)}${period}`
     case 'duplication':
-      return `${percent(fault.share)} of messages duplicated on ${linksText(fault.links, nodes)}${held}`
+      return `${percent(fault.share)} of messages duplicated on ${linksText(fault.links, nodes)}${period}`
     case 'corruption':
-      return `${percent(fault.share)} of messages corrupted on ${linksText(fault.links, nodes)}${held}`
+      return `${percent(fault.share)} of messages corrupted on ${linksText(fault.links, nodes)}${period}`
     case 'reordering':
-      return `messages reordered on ${linksText(fault.links, nodes)}${held}`
+      return `messages reordered on ${linksText(fault.links, nodes)}${period}`
     case 'latency':
-      return `messages take ${durationText(fault.latency)} on ${linksText(fault.links, nodes)}${held}`
+      return `messages take ${durationText(fault.latency)} on ${linksText(fault.links, nodes)}${period}`
     case 'flapping':
-      return `connections reset every ${grouped(fault.every)} ms on ${linksText(fault.links, nodes)}${held}`
+      return `connections reset every ${grouped(fault.every)} ms on ${linksText(fault.links, nodes)}${period}`
     case 'drift':
-      return `${fault.node}'s clock runs at ${fault.rate} times normal speed${held}`
+      return `${fault.node}'s clock runs at ${fault.rate} times normal speed${period}`
     case 'jump':
       return `${fault.node}'s clock jumps forward by ${grouped(fault.by)} ms`
     case 'slow':
-      return `${fault.node} is slow, ${fault.turn} ms per event${held}`
+      return `${fault.node} is slow, ${fault.turn} ms per event${period}`
     case 'stall':
-      return `${fault.node} is paused${held}`
+      return `${fault.node} is paused${period}`
     case 'crash':
-      return `crash of ${fault.node}${held}`
-    case 'powerCut':
-      return `power cut at ${fault.node}${held}${fault.operations === 0 ? '' : `, after ${counted(fault.operations, 'disk operation')}`}`
-    case 'blackout':
-      return `power cut everywhere${held}${fault.except.length === 0 ? '' : `; ${fault.except.join(', ')} stopped without losing data`}`
+      return `crash of ${fault.node}${period}`
+    case 'powerCut': {
+      const trigger = fault.operations === 0 ? '' : `, after ${counted(fault.operations, 'disk operation')}`
+      return `power cut at ${fault.node}${period}${trigger}`
+    }
+    case 'blackout': {
+      const spared = fault.except.length === 0 ? '' : `; ${fault.except.join(', ')} stopped without losing data`
+      return `power cut everywhere${period}${spared}`
+    }
     case 'wipe':
-      return `${fault.node}'s disk is replaced with an empty one${held}`
+      return `${fault.node}'s disk is replaced with an empty one${period}`
     case 'truncation':
-      return `crash of ${fault.node}${held}, and one of its files is truncated or deleted`
+      return `crash of ${fault.node}${period}, and one of its files is truncated or deleted`
     case 'revert':
-      return `${fault.node}'s disk is copied; after ${grouped(fault.age)} ms or more it crashes${held}, and starts on the copy`
+      return `${fault.node}'s disk is copied; after ${grouped(fault.age)} ms or more it crashes${period}, and starts on the copy`
     case 'bitFlip':
-      return `${counted(fault.flips, 'byte')} flipped on ${fault.node}'s disk${held}`
+      return `${counted(fault.flips, 'byte')} flipped on ${fault.node}'s disk${period}`
     case 'unreadable':
-      return `${counted(fault.blocks, 'block')} on ${fault.node}'s disk cannot be read${held}`
+      return `${counted(fault.blocks, 'block')} on ${fault.node}'s disk cannot be read${period}`
     case 'misdirectedWrite':
       return `${fault.node}'s next write within ${grouped(fault.for)} ms goes to the wrong sector`
     case 'failingSync':
-      return `syncs fail on ${fault.node}'s disk${held}`
+      return `syncs fail on ${fault.node}'s disk${period}`
     case 'fullDisk':
-      return `${fault.node}'s disk has only ${counted(fault.spare, 'byte')} free${held}`
+      return `${fault.node}'s disk has only ${counted(fault.spare, 'byte')} free${period}`
     case 'noDescriptors':
-      return `${fault.node} is out of file descriptors${held}`
+      return `${fault.node} is out of file descriptors${period}`
     case 'stalledDisk':
-      return `${fault.node}'s disk hangs${held}`
+      return `${fault.node}'s disk hangs${period}`
     case 'slowDisk':
-      return `syncs take ${fault.syncTime} ms on ${fault.node}'s disk${held}`
+      return `syncs take ${fault.syncTime} ms on ${fault.node}'s disk${period}`
   }
 }
 
@@ -80,14 +87,14 @@ export function slowdownText({ syncTime, crashesLeader }: Slowdown): string {
 }
 
 /** Describes a bottleneck: `a – b adds 80 ms to a round trip, and carries 10 Mbit/s`. */
-export function bottleneckText(one: Bottleneck): string {
-  switch (one.type) {
+export function bottleneckText(bottleneck: Bottleneck): string {
+  switch (bottleneck.type) {
     case 'link':
-      return `${one.between.join(' – ')} adds ${one.roundTrip} ms to a round trip, and carries ${one.megabits} Mbit/s`
+      return `${bottleneck.between.join(' – ')} adds ${bottleneck.roundTrip} ms to a round trip, and carries ${bottleneck.megabits} Mbit/s`
     case 'sync':
-      return `syncs take ${one.time} ms longer on ${one.node}'s disk`
+      return `syncs take ${bottleneck.time} ms longer on ${bottleneck.node}'s disk`
     case 'apply':
-      return `applying takes about ${one.time} ms per step at ${one.node}`
+      return `applying takes about ${bottleneck.time} ms per step at ${bottleneck.node}`
   }
 }
 
@@ -96,11 +103,12 @@ export function adminOperationText(
   { nodes, operation, newcomers }: AdminOperation,
   describe: (operation: unknown) => string,
 ): string {
-  const machines = newcomers.map(
-    ({ id, after }) =>
-      `; ${id} is a new machine, ${after === null ? 'never started' : `started ${grouped(after)} ms later`}`,
-  )
-  return `asks ${nodes.length === 1 ? nodes[0] : `the first of ${nodes.join(', ')} that is up`}: ${describe(operation)}${machines.join('')}`
+  const machines = newcomers.map(({ id, after }) => {
+    const start = after === null ? 'never started' : `started ${grouped(after)} ms later`
+    return `; ${id} is a new machine, ${start}`
+  })
+  const receiver = nodes.length === 1 ? nodes[0] : `the first of ${nodes.join(', ')} that is up`
+  return `asks ${receiver}: ${describe(operation)}${machines.join('')}`
 }
 
 /** Describes what happened to a single frame. */
@@ -125,13 +133,16 @@ export function durationText(duration: Duration): string {
 function linksText(links: readonly string[], nodes: Plan['nodes']): string {
   const all = new Set(links)
   if (all.size > 2 && all.size === nodes.length * (nodes.length - 1)) return 'all links'
-  return links
-    .flatMap((link) => {
-      const [from = '', to = ''] = link.split('>')
-      if (!all.has(`${to}>${from}`)) return `${from} → ${to}`
-      return from < to ? `${from} – ${to}` : []
-    })
-    .join(', ')
+
+  const texts: string[] = []
+  for (const link of links) {
+    const [from = '', to = ''] = link.split('>')
+    const isOneWay = !all.has(`${to}>${from}`)
+    if (isOneWay) texts.push(`${from} → ${to}`)
+    // Both directions are named together, and only once.
+    else if (from < to) texts.push(`${from} – ${to}`)
+  }
+  return texts.join(', ')
 }
 
 function percent(share: number): string {

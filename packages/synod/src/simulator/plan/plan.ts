@@ -33,8 +33,9 @@ export interface AdminOperation {
 }
 
 /**
- * A whole run as JSON data. It lists all operations and faults, and everything else derives from `seed`, with a
- * separate random stream for each purpose. A run can therefore be replayed, or shrunk by editing its plan.
+ * A whole simulated run as JSON data. It lists all operations and faults, and everything else derives from `seed`, with
+ * a separate random stream for each purpose. A run can therefore be replayed, or shrunk by editing its plan. `drawPlan`
+ * generates a plan for a subject, which is the system under test, and `simulate` runs it.
  */
 export interface Plan {
   /** The subject's name. */
@@ -105,21 +106,30 @@ export class ArtefactUnreadable extends Error {
 /** Returns the text of a replay file, which `readArtefact` reads. */
 export function writeArtefact(artefact: Omit<Artefact, 'synod' | 'version'>): string {
   const { plan, violation, trace } = artefact
-  const whole = { synod: 'artefact', version: artefactVersion, violation, trace, plan: { ...plan } }
-  const { operations, faults, errands, deviations, bottlenecks, strikes, ...rest } = whole.plan
-  // One event per line, for readers and for diff tools.
-  const lines = (items: readonly unknown[]): string =>
-    items.length === 0 ? '[]' : `[\n${items.map((item) => `    ${JSON.stringify(item)}`).join(',\n')}\n  ]`
-  const head = JSON.stringify({ synod: whole.synod, version: whole.version, violation, trace }).slice(1, -1)
-  const settings = JSON.stringify(rest).slice(1, -1)
-  const slow = bottlenecks === undefined ? '' : `\n  "bottlenecks":${lines(bottlenecks)},`
-  const aimed = strikes === undefined ? '' : `\n  "strikes":${lines(strikes)},`
-  return `{${head},"plan":{${settings},${slow}${aimed}
-  "faults":${lines(faults)},
-  "errands":${lines(errands)},
-  "operations":${lines(operations)},
-  "deviations":${lines(deviations)}
+  const { operations, faults, errands, deviations, bottlenecks, strikes, ...settings } = plan
+
+  const head = fieldsJson({ synod: 'artefact', version: artefactVersion, violation, trace })
+  const bottlenecksField = bottlenecks === undefined ? '' : `\n  "bottlenecks":${listJson(bottlenecks)},`
+  const strikesField = strikes === undefined ? '' : `\n  "strikes":${listJson(strikes)},`
+  return `{${head},"plan":{${fieldsJson(settings)},${bottlenecksField}${strikesField}
+  "faults":${listJson(faults)},
+  "errands":${listJson(errands)},
+  "operations":${listJson(operations)},
+  "deviations":${listJson(deviations)}
 }}\n`
+}
+
+/** Returns an object's JSON without its braces. */
+function fieldsJson(fields: object): string {
+  return JSON.stringify(fields).slice(1, -1)
+}
+
+/** Puts each item on a line of its own, for readers and for diff tools. */
+function listJson(items: readonly unknown[]): string {
+  if (items.length === 0) return '[]'
+
+  const lines = items.map((item) => `    ${JSON.stringify(item)}`)
+  return `[\n${lines.join(',\n')}\n  ]`
 }
 
 /** Parses a replay file. Throws `ArtefactUnreadable` if it is malformed or has an unsupported version. */
@@ -130,6 +140,7 @@ export function readArtefact(text: string): Artefact {
   } catch (error) {
     throw new ArtefactUnreadable(`not JSON: ${isError(error) ? error.message : String(error)}`)
   }
+
   const found = isRecord(artefact) ? artefact : {}
   if (found['synod'] !== 'artefact')
     throw new ArtefactUnreadable('not a replay file: it does not begin with {"synod":"artefact", …')
@@ -140,24 +151,28 @@ export function readArtefact(text: string): Artefact {
         'replay it with the release that wrote it',
     )
   }
+
   const { plan, violation, trace } = found
   const isValidViolation =
-    isRecord(violation) && [violation['invariant'], violation['message']].every((one) => typeof one === 'string')
+    isRecord(violation) && typeof violation['invariant'] === 'string' && typeof violation['message'] === 'string'
   if (violation !== undefined && !isValidViolation)
     throw new ArtefactUnreadable('violation should have an invariant and a message')
   if (typeof trace !== 'string') throw new ArtefactUnreadable('trace should be a string')
+
   if (!isRecord(plan)) throw new ArtefactUnreadable('the file has no plan')
-  for (const [name, kind] of Object.entries(shape)) {
+  for (const [name, expected] of Object.entries(planFieldTypes)) {
     const value = plan[name]
-    const is = Array.isArray(value) ? 'array' : typeof value
-    if (is !== kind) throw new ArtefactUnreadable(`plan.${name} should be of type ${kind}, not ${is}`)
+    const actual = Array.isArray(value) ? 'array' : typeof value
+    if (actual !== expected) throw new ArtefactUnreadable(`plan.${name} should be of type ${expected}, not ${actual}`)
   }
+
   const read = artefact as Artefact
   const hasOldBehavior = version === 2 || version === 3
   return hasOldBehavior ? { ...read, plan: { ...read.plan, fromVersion: version } } : read
 }
 
-const shape = {
+/** The type of each field that every plan has. */
+const planFieldTypes = {
   protocol: 'string',
   seed: 'number',
   nodes: 'array',

@@ -35,12 +35,16 @@ export class EndlessInstant extends Error {
   }
 }
 
-/** The event queue: a binary heap, ordered by time and then by the order of scheduling. */
+/**
+ * The simulator's event queue, which also keeps the simulated time. It is a binary heap, ordered by time and then by
+ * the order of scheduling.
+ */
 export class Schedule {
   now: Milliseconds = 0
   private readonly heap: ScheduledEvent[] = []
   /** The time of each event. Kept in an array of its own, because a number inside an object is slower to compare. */
   private readonly times: Milliseconds[] = []
+  /** How many events were ever scheduled. */
   private count = 0
   /** How many events have happened at this instant. */
   private atOnce = 0
@@ -53,23 +57,25 @@ export class Schedule {
     this.add(time, new Call(run))
   }
 
-  /** An event whose time has passed happens now. */
+  /** Schedules an event. One whose time has passed happens now. */
   add(time: Milliseconds, event: ScheduledEvent): void {
     const at = Math.max(time, this.now)
     event.order = this.count++
+
+    // Append the event, and sift it up.
     const { heap, times } = this
     let i = heap.length
     heap.push(event)
     times.push(at)
     while (i > 0) {
-      const parent = (i - 1) >> 1
-      const above = heap[parent]
-      const aboveAt = times[parent] ?? 0
+      const parentIndex = (i - 1) >> 1
+      const parent = heap[parentIndex]
+      const parentAt = times[parentIndex] ?? 0
       // The new event is the last one at its time.
-      if (above === undefined || at >= aboveAt) break
-      heap[i] = above
-      times[i] = aboveAt
-      i = parent
+      if (parent === undefined || at >= parentAt) break
+      heap[i] = parent
+      times[i] = parentAt
+      i = parentIndex
     }
     heap[i] = event
     times[i] = at
@@ -83,6 +89,7 @@ export class Schedule {
       this.now = Math.max(this.now, until)
       return false
     }
+
     this.pop()
     if (at > this.now) this.atOnce = 0
     this.now = at
@@ -96,12 +103,14 @@ export class Schedule {
     if (++this.atOnce > eventsPerInstantMax) throw new EndlessInstant(this.now)
   }
 
+  /** Removes the first event: the last one takes its place, and is sifted down. */
   private pop(): void {
     const { heap, times } = this
     const last = heap.pop()
     const lastAt = times.pop() ?? 0
     const { length } = heap
     if (last === undefined || length === 0) return
+
     let i = 0
     for (;;) {
       let child = 2 * i + 1
@@ -109,7 +118,10 @@ export class Schedule {
       if (child + 1 < length && this.isBefore(child + 1, child)) child++
       const least = heap[child]
       const leastAt = times[child] ?? 0
-      if (least === undefined || lastAt < leastAt || (lastAt === leastAt && last.order < least.order)) break
+      if (least === undefined) break
+      const isInPlace = lastAt < leastAt || (lastAt === leastAt && last.order < least.order)
+      if (isInPlace) break
+
       heap[i] = least
       times[i] = leastAt
       i = child
@@ -119,8 +131,9 @@ export class Schedule {
   }
 
   private isBefore(a: number, b: number): boolean {
-    const one = this.times[a] ?? 0
-    const other = this.times[b] ?? 0
-    return one < other || (one === other && (this.heap[a]?.order ?? 0) < (this.heap[b]?.order ?? 0))
+    const timeA = this.times[a] ?? 0
+    const timeB = this.times[b] ?? 0
+    if (timeA !== timeB) return timeA < timeB
+    return (this.heap[a]?.order ?? 0) < (this.heap[b]?.order ?? 0)
   }
 }

@@ -39,8 +39,8 @@ export function sizeOf(plan: Plan): number {
  *
  * - everything after the failure;
  * - whole types of faults and bottlenecks, clients and nodes;
- * - single events and bottlenecks, by delta debugging (Zeller and Hildebrandt 2002). The schedule is derived again for each attempt, as
- *   in DEMi (NSDI 2016).
+ * - single events and bottlenecks, by delta debugging (Zeller and Hildebrandt 2002). The schedule is derived again for
+ *   each attempt, as in DEMi (NSDI 2016).
  *
  * It also replaces random message faults with a short list of deviations, and rounds times.
  */
@@ -59,6 +59,13 @@ const lists = ['operations', 'faults', 'strikes', 'errands', 'deviations', 'bott
 const timed = ['operations', 'faults', 'strikes', 'errands'] as const
 type Timed = Pick<Plan, (typeof timed)[number]>
 
+/** The distance between the seeds with which one plan is tried. */
+const seedStride = 1_000_003
+
+/**
+ * Keeps the smallest failing plan so far, `best`. Each step proposes changes to it through `tryChange` or `tryPlan`,
+ * which simulate the result, and make it the new best plan if it still fails.
+ */
 class Shrinker<Simulated extends SimulatedNode, Node> {
   private readonly subject: Subject<Simulated, Node>
   private readonly invariant: string
@@ -74,30 +81,35 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
   }
 
   shrink(plan: Plan): Shrunk | undefined {
-    if (!this.fails(plan)) return undefined
+    if (!this.tryPlan(plan)) return undefined
+
     this.truncate()
     this.removeEvents()
     this.removeJitter()
     // Without jitter, more events may have become removable.
     this.removeEvents()
-    this.round()
+    this.roundEventTimes()
     return this.best && { ...this.best, stoppedEarly: this.stoppedEarly }
   }
 
+  /** Repeats all kinds of removal until a whole round has removed nothing. */
   private removeEvents(): void {
-    for (let before = Infinity; this.size < before && !this.enough();) {
-      before = this.size
-      this.withoutKinds()
-      this.withoutClients()
-      this.withoutNodes()
+    let sizeBefore = Infinity
+    while (this.size < sizeBefore && !this.shouldStop()) {
+      sizeBefore = this.size
+      this.removeKinds()
+      this.removeClients()
+      this.removeNodes()
+
       // Goes from coarse to fine over all lists together, because early removals make every later run cheaper.
-      for (let parts = 2; parts / 2 < this.size && !this.enough(); parts *= 2) {
-        this.slices(parts)
-        for (const name of lists) this.list(name, parts)
-        if (parts === 8) this.fixDeviations()
+      for (let parts = 2; parts / 2 < this.size && !this.shouldStop(); parts *= 2) {
+        this.removeTimeRanges(parts)
+        for (const name of lists) this.removeListParts(name, parts)
+        if (parts === 8) this.pinDeviations()
       }
-      this.fixDeviations()
-      this.withoutSteps()
+
+      this.pinDeviations()
+      this.removeSteps()
       this.closeGaps()
       this.truncate()
     }
@@ -112,23 +124,25 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
     return this.best.plan
   }
 
-  private enough(): boolean {
-    return (this.stoppedEarly ||= this.options.enough?.() ?? false)
+  private shouldStop(): boolean {
+    this.stoppedEarly ||= this.options.enough?.() ?? false
+    return this.stoppedEarly
   }
 
   /**
    * Whether this plan still violates the invariant. If so, it becomes the best plan. A removed event may have decided a
    * race that is now random, so short runs are tried with a few more seeds.
    */
-  private fails(smaller: Plan): boolean {
+  private tryPlan(smaller: Plan): boolean {
     const plan = this.best === undefined ? smaller : withoutOrphanedNodes(smaller, this.plan)
     // With fewer nodes, the same faulty nodes may exceed what the protocol tolerates. That failure would not be a bug.
     if (this.best !== undefined && !this.isSurvivable(plan) && this.isSurvivable(this.plan)) return false
-    const events = this.best?.outcome.trace.count ?? Infinity
-    const seeds = events < 3000 ? 8 : events < 16_000 ? 4 : 1
-    for (let more = 0; more < seeds; more++) {
-      if (this.best !== undefined && this.enough()) return false
-      if (this.violates(more === 0 ? plan : { ...plan, seed: plan.seed + more * 1_000_003 })) return true
+
+    const seeds = seedsToTry(this.best?.outcome.trace.count ?? Infinity)
+    for (let attempt = 0; attempt < seeds; attempt++) {
+      if (this.best !== undefined && this.shouldStop()) return false
+      const reseeded = attempt === 0 ? plan : { ...plan, seed: plan.seed + attempt * seedStride }
+      if (this.violates(reseeded)) return true
     }
     return false
   }
@@ -147,6 +161,7 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
     // If the failure came before the end, the checks at the end are not needed.
     const unjudged = this.best !== undefined && !this.best.outcome.judged
     const outcome = simulate(this.subject, plan, { unjudged, beat: this.options.beat })
+
     const { violation } = outcome
     if (violation?.invariant !== this.invariant) return false
     this.best = { plan, outcome: { ...outcome, violation }, runs: this.runs }
@@ -154,18 +169,19 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
     return true
   }
 
-  private with(change: Partial<Plan>): boolean {
-    return this.fails({ ...this.plan, ...change })
+  private tryChange(change: Partial<Plan>): boolean {
+    return this.tryPlan({ ...this.plan, ...change })
   }
 
   /** Removes everything after the failure. A safety violation needs no liveness check. */
   private truncate(): void {
     const { plan } = this
     const end = this.best?.outcome.violation.at ?? plan.duration
+
     if (end < plan.duration) {
       this.endAt(end)
     } else if (this.invariant !== 'progress') {
-      this.with({ patience: 0 })
+      this.tryChange({ patience: 0 })
       // A final check, such as linearizability, does not say when the run went wrong.
       while (this.best?.outcome.judged === true && this.plan.duration > this.subject.pace)
         if (!this.endAt(this.plan.duration / 2)) return
@@ -173,122 +189,138 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
   }
 
   private endAt(end: Milliseconds): boolean {
-    return this.with({ duration: Math.ceil(end), patience: 0, ...selectEvents(this.plan, ({ at }) => at <= end) })
+    return this.tryChange({ duration: Math.ceil(end), patience: 0, ...selectEvents(this.plan, ({ at }) => at <= end) })
   }
 
-  private withoutKinds(): void {
+  /** Removes all bottlenecks, faults or admin operations of one type at a time, and the slowdown and the outage. */
+  private removeKinds(): void {
     for (const kind of new Set(this.plan.bottlenecks?.map(({ type }) => type))) {
-      this.with({ bottlenecks: (this.plan.bottlenecks ?? []).filter(({ type }) => type !== kind) })
+      this.tryChange({ bottlenecks: (this.plan.bottlenecks ?? []).filter(({ type }) => type !== kind) })
     }
-    if (this.plan.slowdown !== undefined) this.with({ slowdown: undefined })
+    if (this.plan.slowdown !== undefined) this.tryChange({ slowdown: undefined })
     for (const fault of this.plan.outage ?? []) {
-      this.with({ outage: (this.plan.outage ?? []).filter((other) => other !== fault) })
+      this.tryChange({ outage: (this.plan.outage ?? []).filter((other) => other !== fault) })
     }
     for (const kind of new Set(this.plan.faults.map(({ type }) => type))) {
-      this.with({ faults: this.plan.faults.filter(({ type }) => type !== kind) })
+      this.tryChange({ faults: this.plan.faults.filter(({ type }) => type !== kind) })
     }
     for (const kind of new Set(this.plan.errands.map(({ type }) => type))) {
-      this.with({ errands: this.plan.errands.filter(({ type }) => type !== kind) })
+      this.tryChange({ errands: this.plan.errands.filter(({ type }) => type !== kind) })
     }
   }
 
-  private withoutClients(): void {
+  private removeClients(): void {
     for (const client of new Set(this.plan.operations.map((operation) => operation.client))) {
-      this.with({ operations: this.plan.operations.filter((operation) => operation.client !== client) })
+      this.tryChange({ operations: this.plan.operations.filter((operation) => operation.client !== client) })
     }
   }
 
-  private withoutNodes(): void {
+  private removeNodes(): void {
     const { nodes } = this.plan
-    for (const gone of addedNodeIds(this.plan).toReversed()) this.fails(withoutNode(this.plan, gone))
+    for (const gone of addedNodeIds(this.plan).toReversed()) this.tryPlan(withoutNode(this.plan, gone))
     for (const gone of nodes.toReversed()) {
       if (this.plan.nodes.length === 1) return
-      this.fails(withoutNode(this.plan, gone))
+      this.tryPlan(withoutNode(this.plan, gone))
     }
   }
 
   /** Removes all planned events in whole time ranges. */
-  private slices(parts: number): void {
+  private removeTimeRanges(parts: number): void {
     const length = this.plan.duration / parts
-    for (let part = 0; part < parts && !this.enough(); part++) {
-      const [from, to] = [part * length, (part + 1) * length]
-      const outside = ({ at }: { at: Milliseconds }): boolean => at < from || at >= to
-      const left = selectEvents(this.plan, outside)
-      if (timed.some((name) => (left[name]?.length ?? 0) < (this.plan[name]?.length ?? 0))) this.with(left)
+    for (let part = 0; part < parts && !this.shouldStop(); part++) {
+      const from = part * length
+      const to = (part + 1) * length
+      const kept = selectEvents(this.plan, ({ at }) => at < from || at >= to)
+      const isSmaller = timed.some((name) => (kept[name]?.length ?? 0) < (this.plan[name]?.length ?? 0))
+      if (isSmaller) this.tryChange(kept)
     }
   }
 
   /** Delta debugging: removes each of `parts` parts of one list in turn. */
-  private list(name: (typeof lists)[number], parts: number): void {
+  private removeListParts(name: (typeof lists)[number], parts: number): void {
     const all = (): readonly unknown[] => this.plan[name] ?? []
     const size = Math.ceil(all().length / parts)
     if (size === 0) return
     // Start from the end, because late events are the least likely to matter.
-    for (let end = all().length; end > 0 && !this.enough(); end = Math.min(end - size, all().length)) {
-      this.with({ [name]: [...all().slice(0, Math.max(0, end - size)), ...all().slice(end)] })
+    for (let end = all().length; end > 0 && !this.shouldStop(); end = Math.min(end - size, all().length)) {
+      const start = Math.max(0, end - size)
+      this.tryChange({ [name]: all().toSpliced(start, end - start) })
     }
   }
 
   /** Removes single steps from the strikes, the last first. */
-  private withoutSteps(): void {
-    for (const step of (this.plan.strikes ?? []).flatMap(({ steps }) => steps).toReversed()) {
+  private removeSteps(): void {
+    const allSteps = (this.plan.strikes ?? []).flatMap(({ steps }) => steps)
+    for (const step of allSteps.toReversed()) {
       const without = (strike: Strike): Strike => ({ ...strike, steps: strike.steps.filter((other) => other !== step) })
-      this.with({ strikes: (this.plan.strikes ?? []).map(without) })
+      this.tryChange({ strikes: (this.plan.strikes ?? []).map(without) })
     }
   }
 
   /** Shortens long gaps between planned events, the longest first. */
   private closeGaps(): void {
     const { pace } = this.subject
-    for (let tries = 0; tries < 20 && !this.enough(); tries++) {
+    for (let tries = 0; tries < 20 && !this.shouldStop(); tries++) {
       const { operations, faults, strikes, errands } = this.plan
       const events = [...operations, ...faults, ...(strikes ?? []), ...errands]
       const times = [0, ...events.map(({ at }) => at).toSorted((a, b) => a - b)]
       const gaps = times.slice(1).map((at, i) => ({ from: times[i] ?? 0, length: at - (times[i] ?? 0) }))
       const longest = gaps.toSorted((a, b) => b.length - a.length)[tries]
       if (longest === undefined || longest.length < 4 * pace) return
+
+      // Everything after the gap moves forward, so that the gap becomes two paces long.
       const by = Math.floor(longest.length - 2 * pace)
       const earlier = <E extends { at: Milliseconds }>(event: E): E =>
         event.at > longest.from ? { ...event, at: event.at - by } : event
       const duration = this.plan.duration - by
       const all = { operations: operations.map(earlier), faults: faults.map(earlier), errands: errands.map(earlier) }
-      this.with({ ...all, ...(strikes && { strikes: strikes.map(earlier) }), duration })
+      this.tryChange({ ...all, ...(strikes && { strikes: strikes.map(earlier) }), duration })
     }
   }
 
   /** Replaces random message faults with the individual deviations that they caused. */
-  private fixDeviations(): void {
-    const chances = new Set<Fault['type']>(['loss', 'duplication', 'corruption'])
+  private pinDeviations(): void {
+    const randomTypes = new Set<Fault['type']>(['loss', 'duplication', 'corruption'])
     const { faults } = this.plan
-    if (!faults.some(({ type }) => chances.has(type))) return
+    if (!faults.some(({ type }) => randomTypes.has(type))) return
+
     const deviations = [...this.plan.deviations, ...(this.best?.outcome.deviations ?? [])]
-    const unique = [...new Map(deviations.map((one) => [`${one.link} ${one.frame}`, one])).values()]
-    // Kept only if the plan becomes shorter to read.
+    const byFrame = new Map(deviations.map((deviation) => [`${deviation.link} ${deviation.frame}`, deviation]))
+
     const before = this.best
-    if (!this.with({ faults: faults.filter(({ type }) => !chances.has(type)), deviations: unique })) return
-    for (let parts = 2; parts / 2 < this.plan.deviations.length; parts *= 2) this.list('deviations', parts)
+    const otherFaults = faults.filter(({ type }) => !randomTypes.has(type))
+    if (!this.tryChange({ faults: otherFaults, deviations: [...byFrame.values()] })) return
+    for (let parts = 2; parts / 2 < this.plan.deviations.length; parts *= 2) this.removeListParts('deviations', parts)
+
+    // The replacement is undone if it has made the plan longer.
     if (before !== undefined && this.size > sizeOf(before.plan)) this.best = before
   }
 
   /** Removes clock skew and timing jitter, which makes the run easier to follow. */
   private removeJitter(): void {
-    if (Object.keys(this.plan.skew).length > 0) this.with({ skew: {} })
-    this.with({ latency: { kind: 'uniform', min: 1, max: 1 } })
-    this.with({ diskTime: { kind: 'uniform', min: 0.1, max: 0.1 } })
-    this.with({ syncTime: { kind: 'uniform', min: 1, max: 1 } })
+    if (Object.keys(this.plan.skew).length > 0) this.tryChange({ skew: {} })
+    this.tryChange({ latency: { kind: 'uniform', min: 1, max: 1 } })
+    this.tryChange({ diskTime: { kind: 'uniform', min: 0.1, max: 0.1 } })
+    this.tryChange({ syncTime: { kind: 'uniform', min: 1, max: 1 } })
   }
 
   /** Rounds times to tenths of a second if the run still fails. */
-  private round(): void {
+  private roundEventTimes(): void {
     for (const name of timed) {
-      for (let i = 0; i < (this.plan[name]?.length ?? 0) && !this.enough(); i++) {
+      for (let i = 0; i < (this.plan[name]?.length ?? 0) && !this.shouldStop(); i++) {
         const events: readonly { at: Milliseconds }[] = this.plan[name] ?? []
         const event = present(events[i], 'rounding removes no event')
         const rounded = events.with(i, { ...event, ...roundTimes(event) })
-        this.with({ [name]: rounded.toSorted((a, b) => a.at - b.at) })
+        this.tryChange({ [name]: rounded.toSorted((a, b) => a.at - b.at) })
       }
     }
   }
+}
+
+/** The fewer events a run has, the more seeds it is tried with. */
+function seedsToTry(events: number): number {
+  if (events < 3000) return 8
+  return events < 16_000 ? 4 : 1
 }
 
 function selectEvents(plan: Plan, wanted: (event: { readonly at: Milliseconds }) => boolean): Timed {
@@ -314,16 +346,19 @@ function addedNodeIds({ errands }: Plan): NodeId[] {
 
 /** Nodes that a removed operation would have added never exist, so their events are removed too. */
 function withoutOrphanedNodes(plan: Plan, before: Plan): Plan {
-  const left = addedNodeIds(plan)
-  const next = addedNodeIds(before)
-    .filter((id) => !left.includes(id))
-    .reduce(withoutNode, plan)
-  return addedNodeIds(next).length === left.length ? next : withoutOrphanedNodes(next, before)
+  const stillAdded = addedNodeIds(plan)
+  const orphans = addedNodeIds(before).filter((id) => !stillAdded.includes(id))
+  const next = orphans.reduce(withoutNode, plan)
+
+  // Removing a node may remove further admin operations, and so orphan more nodes.
+  return addedNodeIds(next).length === stillAdded.length ? next : withoutOrphanedNodes(next, before)
 }
 
+/** Returns the plan without this node, and without everything that involves it. */
 function withoutNode(plan: Plan, gone: NodeId): Plan {
   const others = [...plan.nodes, ...addedNodeIds(plan)].filter((id) => id !== gone)
   const touches = (link: string): boolean => link.split('>').includes(gone)
+
   const faults = plan.faults.flatMap((fault): Fault[] => {
     if ('node' in fault) return fault.node === gone ? [] : [fault]
     if ('except' in fault) return [{ ...fault, except: fault.except.filter((id) => id !== gone) }]
@@ -331,6 +366,7 @@ function withoutNode(plan: Plan, gone: NodeId): Plan {
     const links = fault.links.filter((link) => !touches(link))
     return links.length === 0 ? [] : [{ ...fault, links }]
   })
+
   return {
     ...plan,
     nodes: plan.nodes.filter((id) => id !== gone),
@@ -340,7 +376,8 @@ function withoutNode(plan: Plan, gone: NodeId): Plan {
     operations: plan.operations.filter(({ node }) => node !== gone),
     errands: plan.errands.flatMap((operation) => {
       const nodes = operation.nodes.filter((id) => id !== gone)
-      return nodes.length === 0 || operation.newcomers.some(({ id }) => id === gone) ? [] : [{ ...operation, nodes }]
+      const addsNode = operation.newcomers.some(({ id }) => id === gone)
+      return nodes.length === 0 || addsNode ? [] : [{ ...operation, nodes }]
     }),
     deviations: plan.deviations.filter(({ link }) => !touches(link)),
     ...(plan.bottlenecks && { bottlenecks: bottlenecksAmong(plan.bottlenecks, others) }),

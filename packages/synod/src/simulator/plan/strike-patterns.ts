@@ -2,7 +2,15 @@ import { chance, pick } from './draws.ts'
 import type { StepGenerator } from './strike-steps.ts'
 import type { Moment, Role, Step } from './strikes.ts'
 
-/** Generates the steps of one kind of strike. */
+/**
+ * Generates the steps of one kind of strike. A strike is a scripted sequence of faults in a simulated run, and
+ * `drawStrikes` builds each from one of the patterns in this file.
+ *
+ * A step first waits for the cluster event `on`, if it has one, and then for `after` milliseconds. So
+ * `{ on: 'elected', after: 5, type: 'crash', target: 'actor' }` crashes the next leader 5 ms after its election. Steps
+ * name members by role: `actor` is the member at which the awaited event happened, and `frail` is the one whose disk
+ * may be damaged. strikes.ts defines all events (moments), roles and actions.
+ */
 export type Pattern = (generator: StepGenerator) => Step[]
 
 /** Faults at one or two of these moments, each aimed at the member concerned or at the leader. */
@@ -16,6 +24,7 @@ function faultsAt(generator: StepGenerator, moments: readonly Moment[]): Step[] 
   return chance(stream, 0.5) ? [fault()] : [fault(), fault()]
 }
 
+/** Faults hit while the members campaign and vote. */
 const duringElection: Pattern = (generator) => [
   generator.requests('leader'),
   { after: generator.brief(), ...generator.election() },
@@ -23,12 +32,14 @@ const duringElection: Pattern = (generator) => [
   generator.requests('leader'),
 ]
 
+/** Faults hit while the leader transfers its leadership. */
 const duringHandover: Pattern = (generator) => [
   generator.requests(pick<Role>(generator.stream, ['leader', 'follower'])),
   { after: generator.brief(), type: 'transfer', target: 'follower' },
   ...faultsAt(generator, ['handover', 'campaign', 'deposed']),
 ]
 
+/** Faults hit while writes are stored, decided and acknowledged. */
 const duringWrites: Pattern = (generator) => [
   generator.requests(pick<Role>(generator.stream, ['leader', 'follower', 'learner'])),
   ...faultsAt(generator, ['stored', 'decided', 'acknowledged']),
@@ -197,6 +208,7 @@ const lateWitness: Pattern = (generator) => {
   ]
 }
 
+/** Faults hit while a membership change is logged or committed. */
 const duringChange: Pattern = (generator) => [
   ...faultsAt(generator, ['changeLogged', 'changeLogged', 'changeCommitted']),
   generator.requests('leader'),
@@ -215,6 +227,7 @@ const changeOfAFew: Pattern = (generator) => [
   ...faultsAt(generator, ['campaign', 'elected', 'changeCommitted']),
 ]
 
+/** The frail member loses data during a membership change, and faults then hit its repair. */
 const damageDuringChange: Pattern = (generator) => [
   {
     on: pick<Moment>(generator.stream, ['changeLogged', 'changeCommitted']),

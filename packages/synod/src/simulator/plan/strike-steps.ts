@@ -2,7 +2,10 @@ import type { Milliseconds, RandomState } from '../../core/index.ts'
 import { between, chance, pick, within } from './draws.ts'
 import type { Action, AimedLinks, Role, Step } from './strikes.ts'
 
-/** Generates the single steps from which strikes are built. */
+/**
+ * Generates the random times and single steps from which strike-patterns.ts builds strikes, the scripted fault sequences
+ * that strikes.ts defines. Times are multiples of `pace`, which is close to the election timeout.
+ */
 export class StepGenerator {
   readonly stream: RandomState
   readonly pace: Milliseconds
@@ -55,6 +58,7 @@ export class StepGenerator {
     return generate()
   }
 
+  /** A crash or a power cut, after which the member starts again. */
   restart(target: Role, downTime: Milliseconds): Action {
     return { type: pick(this.stream, ['crash', 'powerCut'] as const), target, for: downTime }
   }
@@ -71,10 +75,12 @@ export class StepGenerator {
     return { type: 'hold', ...links, window: this.time(0.1, 0.5), copies: chance(this.stream, 0.5), for: period }
   }
 
+  /** A crash in which the journal of the frail member (the one whose disk may be damaged) loses its last syncs. */
   truncation(): Action {
     return { type: 'truncation', syncs: pick(this.stream, [1, 1, 2, 3, 8]), for: this.brief() }
   }
 
+  /** A short burst of client requests to one member. */
   requests(target: Role): Action {
     const every = pick(this.stream, [this.time(0.001, 0.02), this.time(0.02, 0.2)])
     return { type: 'requests', target, count: within(this.stream, 3, 12), every }

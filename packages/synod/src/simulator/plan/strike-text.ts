@@ -22,7 +22,10 @@ export const momentTexts: Readonly<Record<Moment, string>> = {
 /** Returns the words for the member that has a role. */
 export type NameOf = (role: Role) => string
 
-/** Describes a strike, without its time: `strike: crash of the leader, for 9 ms; when a member is elected, …`. */
+/**
+ * Describes a strike (a scripted sequence of faults) for timelines, without its time:
+ * `strike: crash of the leader, for 9 ms; when a member is elected, …`.
+ */
 export function strikeText({ steps, frail = 'the frail member' }: Strike): string {
   const names: Readonly<Record<Role, string>> = {
     actor: 'that member',

@@ -1,6 +1,9 @@
 import type { Milliseconds, NodeId } from '../../core/index.ts'
 import { lossyNodes, type Fault } from './faults.ts'
 
+// The data types of strikes. A strike is a short script in a simulator's plan. Each of its steps may wait for a moment,
+// such as an election, and then performs an action on a member that it names by role, such as crashing the leader.
+
 /**
  * The events of a cluster for which a step can wait. Each happens at one member.
  *

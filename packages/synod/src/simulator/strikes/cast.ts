@@ -3,11 +3,15 @@ import { pick } from '../plan/draws.ts'
 import type { AimedLinks, Role } from '../plan/strikes.ts'
 import type { StrikeTarget } from './strike-target.ts'
 
-/** Determines which member has each role in one strike. */
+/**
+ * Determines which member has each role in one strike. A strike is a scripted sequence of faults that names members by
+ * role, such as `leader`, and waits for moments, such as an election. `roles` in ../plan/strikes.ts defines the roles.
+ */
 export class Cast {
   /** The member at which the strike's latest moment happened. */
   actor: NodeId | undefined
   private readonly target: Pick<StrikeTarget, 'roles'>
+  /** The member whose disk the strike may damage. */
   private readonly frail: NodeId | undefined
   private readonly firstLeader: NodeId | undefined
   private readonly follower: NodeId | undefined

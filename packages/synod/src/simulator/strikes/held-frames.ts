@@ -18,11 +18,15 @@ interface Hold {
   readonly links: ReadonlySet<string>
   /** Frames that are sent after this time pass. */
   readonly until: Milliseconds
+  /** If true, the frames also arrive on time, and only copies of them are held. */
   readonly copies: boolean
   readonly frames: HeldFrame[]
 }
 
-/** Takes frames off their links, and delivers them later. */
+/**
+ * Takes frames (encoded messages) off their simulated links, and delivers them later. The `hold` steps of strikes use
+ * it to make a member receive messages from the past.
+ */
 export class HeldFrames<Simulated extends SimulatedNode> {
   private readonly world: World<Simulated>
   private readonly holds = new Set<Hold>()
@@ -43,6 +47,7 @@ export class HeldFrames<Simulated extends SimulatedNode> {
     }
   }
 
+  /** Gives the frame to the holds that cover it. Returns whether it also travels over its link now. */
   private passes(from: NodeId, to: NodeId, bytes: Uint8Array): boolean {
     const { world } = this
     const link = `${from}>${to}`

@@ -25,6 +25,7 @@ export interface StrikeContext<Simulated extends SimulatedNode> {
 /** What the strikes of a run share. */
 interface Shared<Simulated extends SimulatedNode> {
   readonly heldFrames: HeldFrames<Simulated>
+  /** Until this time, every member gets a read after each moment. */
   readUntil(time: Milliseconds): void
 }
 
@@ -33,7 +34,10 @@ type ActionOf<Type extends Action['type']> = Action & { readonly type: Type }
 /** Each member has this many clients for the requests of strikes. */
 const clientsPerMember = 5
 
-/** Performs the actions of one strike. */
+/**
+ * Performs the actions of one strike, which is a scripted sequence of faults (see ../plan/strikes.ts). `Striker` calls
+ * `perform` when a step is due. Actions name members by role, and `cast` tells which member has that role now.
+ */
 export class StrikeActions<Simulated extends SimulatedNode> {
   readonly cast: Cast
   private readonly context: StrikeContext<Simulated>
@@ -42,6 +46,7 @@ export class StrikeActions<Simulated extends SimulatedNode> {
   /** The functions that end the strike's partitions and holds. Each may be called more than once. */
   private readonly heals: (() => void)[] = []
   private readonly releases: (() => void)[] = []
+  /** The frail member's disk, as the last `copy` action found it. */
   private copy: { readonly files: ReadonlyMap<string, Uint8Array>; readonly isTolerated: () => boolean } | undefined
 
   constructor(context: StrikeContext<Simulated>, strike: Strike, shared: Shared<Simulated>) {
@@ -94,12 +99,14 @@ export class StrikeActions<Simulated extends SimulatedNode> {
     if (node === undefined || !world.isUp(node)) return
 
     const onNode = { at: world.now, for: action.for, node }
-    if (action.type !== 'powerCut') return faultInjector.begin({ type: action.type, ...onNode })
+    if (action.type !== 'powerCut') {
+      faultInjector.begin({ type: action.type, ...onNode })
+      return
+    }
 
     // A torn write on a damaged disk can hide the damage, which no member is expected to survive.
-    faultInjector.begin(
-      frail.includes(node) ? { type: 'crash', ...onNode } : { type: 'powerCut', operations: 0, ...onNode },
-    )
+    if (frail.includes(node)) faultInjector.begin({ type: 'crash', ...onNode })
+    else faultInjector.begin({ type: 'powerCut', operations: 0, ...onNode })
   }
 
   private stallApply(action: ActionOf<'stalledApply'>): void {
@@ -107,7 +114,8 @@ export class StrikeActions<Simulated extends SimulatedNode> {
     const id = this.cast.memberOf(action.target)
     if (id === undefined || !world.isUp(id)) return
 
-    this.afterPeriod(action.for, target.stallApply(id))
+    const resume = target.stallApply(id)
+    this.afterPeriod(action.for, resume)
   }
 
   private partition(action: ActionOf<'partition'>): void {

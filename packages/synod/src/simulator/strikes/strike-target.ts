@@ -13,7 +13,10 @@ export interface CurrentRoles {
   readonly leaving: readonly NodeId[]
 }
 
-/** What strikes need from the system under test. */
+/**
+ * What strikes need from the system under test. A strike is a scripted sequence of faults that waits for moments, such
+ * as an election, and names members by role, such as `leader`.
+ */
 export interface StrikeTarget {
   /** Registers the function that is called at each moment. It must not call into a member. */
   onMoment(listener: (moment: Moment, id: NodeId) => void): void

@@ -12,7 +12,11 @@ interface Progress<Simulated extends SimulatedNode> {
   next: number
 }
 
-/** Carries out the strikes of a plan: it waits for each step's moment, and then performs its action. */
+/**
+ * Carries out the strikes of a plan during a simulated run. A strike is a scripted sequence of steps. A step may wait
+ * for a moment, which is an event of the cluster such as a vote or an election, and then performs its action, such as
+ * crashing the member that voted. See ../plan/strikes.ts.
+ */
 export class Striker<Simulated extends SimulatedNode> {
   /** How often a step was triggered at each moment, under names such as `strike: vote`. */
   readonly fired: Map<string, number> = new Map()
@@ -26,9 +30,10 @@ export class Striker<Simulated extends SimulatedNode> {
   constructor(context: StrikeContext<Simulated>) {
     this.context = context
     this.heldFrames = new HeldFrames(context.world)
-    context.target.onMoment((moment, id) => this.happened(moment, id))
+    context.target.onMoment((moment, id) => this.onMoment(moment, id))
   }
 
+  /** Schedules a strike for its planned time. */
   expect(strike: Strike): void {
     const { context, heldFrames } = this
     const readUntil = (time: Milliseconds): void => {
@@ -52,7 +57,8 @@ export class Striker<Simulated extends SimulatedNode> {
   }
 
   private perform(progress: Progress<Simulated>): void {
-    const step = progress.strike.steps[progress.next++]
+    const step = progress.strike.steps[progress.next]
+    progress.next++
     if (step === undefined || this.isOver(progress.strike)) return
 
     progress.actions.perform(step)
@@ -64,21 +70,28 @@ export class Striker<Simulated extends SimulatedNode> {
     return world.now >= Math.min(end, strike.at + strike.for)
   }
 
-  /** A member is in the middle of an event, so every action is scheduled as an event of its own. */
-  private happened(moment: Moment, id: NodeId): void {
+  /**
+   * Wakes the strikes that wait for this moment. The member is in the middle of an event, so every action is scheduled
+   * as an event of its own.
+   */
+  private onMoment(moment: Moment, id: NodeId): void {
     const { world } = this.context
     if (world.now < this.readsUntil && moment !== 'stored') world.schedule.after(0, () => this.readEverywhere())
 
     for (const progress of this.waiting) {
       const { strike, actions, next } = progress
       const step = strike.steps[next]
-      if (this.isOver(strike)) this.waiting.delete(progress)
-      else if (step?.on === moment && (step.of === undefined || actions.cast.memberOf(step.of) === id)) {
+      if (this.isOver(strike)) {
         this.waiting.delete(progress)
-        this.count(moment)
-        actions.cast.actor = id
-        world.schedule.after(step.after ?? 0, () => this.perform(progress))
+        continue
       }
+      if (step?.on !== moment) continue
+      if (step.of !== undefined && actions.cast.memberOf(step.of) !== id) continue
+
+      this.waiting.delete(progress)
+      this.count(moment)
+      actions.cast.actor = id
+      world.schedule.after(step.after ?? 0, () => this.perform(progress))
     }
   }
 

@@ -4,40 +4,63 @@ import { between, type Draws } from '../plan/draws.ts'
 
 /** One direction of a link. It transmits one message at a time. */
 interface Wire {
+  /** The one-way delay. */
   latency: Milliseconds
   readonly bytesPerMs: number
+  /** When the last queued message will have been transmitted. */
   busyUntil: Milliseconds
   /** When each bulk message was sent, and when its sender learns that it has arrived. */
   receipts: { readonly sent: Milliseconds; readonly due: Milliseconds }[]
 }
 
-/** Computes the delays that bottlenecks cause. Without a bottleneck, a delay is zero. */
+const bytesPerMsPerMegabit = 125
+
+/**
+ * Computes the delays that a simulated run's bottlenecks cause: slow links, disks and state machines. Without a
+ * bottleneck, a delay is zero. Links are named `from>to`.
+ */
 export class VirtualBottlenecks {
   private readonly wires = new Map<string, Wire>()
   private readonly syncTimes = new Map<NodeId, Milliseconds>()
   private readonly machines = new Map<NodeId, { readonly time: Milliseconds; readonly stream: RandomState }>()
 
   constructor(bottlenecks: readonly Bottleneck[], draws: Draws) {
-    for (const one of bottlenecks) {
-      if (one.type === 'link') {
-        for (const ends of [one.between, one.between.toReversed()])
-          this.wires.set(ends.join('>'), {
-            latency: one.roundTrip / 2,
-            bytesPerMs: 125 * one.megabits,
-            busyUntil: 0,
-            receipts: [],
-          })
-      } else if (one.type === 'sync') this.syncTimes.set(one.node, one.time)
-      else this.machines.set(one.node, { time: one.time, stream: draws.for(`apply time of ${one.node}`) })
+    for (const bottleneck of bottlenecks) {
+      if (bottleneck.type === 'link') {
+        this.addWires(bottleneck)
+      } else if (bottleneck.type === 'sync') {
+        this.syncTimes.set(bottleneck.node, bottleneck.time)
+      } else {
+        const stream = draws.for(`apply time of ${bottleneck.node}`)
+        this.machines.set(bottleneck.node, { time: bottleneck.time, stream })
+      }
     }
   }
 
-  /** Queues a message on the link `from>to`. Returns its delay, which includes the wait for earlier messages unless it `overtakes` them. */
+  /** Adds one wire for each direction. */
+  private addWires(link: Extract<Bottleneck, { type: 'link' }>): void {
+    for (const ends of [link.between, link.between.toReversed()]) {
+      this.wires.set(ends.join('>'), {
+        latency: link.roundTrip / 2,
+        bytesPerMs: bytesPerMsPerMegabit * link.megabits,
+        busyUntil: 0,
+        receipts: [],
+      })
+    }
+  }
+
+  /**
+   * Queues a message on the link `from>to`. Returns its delay, which includes the wait for earlier messages unless it
+   * `overtakes` them.
+   */
   transmit(link: string, now: Milliseconds, bytes: number, overtakes = false): Milliseconds {
     const wire = this.wires.get(link)
     if (wire === undefined) return 0
-    wire.busyUntil = Math.max(wire.busyUntil, now) + bytes / wire.bytesPerMs
-    return (overtakes ? bytes / wire.bytesPerMs : wire.busyUntil - now) + wire.latency
+
+    const transmissionTime = bytes / wire.bytesPerMs
+    wire.busyUntil = Math.max(wire.busyUntil, now) + transmissionTime
+    const untilTransmitted = overtakes ? transmissionTime : wire.busyUntil - now
+    return untilTransmitted + wire.latency
   }
 
   /** Counts the message that was just transmitted toward the link's backlog. */
@@ -46,14 +69,17 @@ export class VirtualBottlenecks {
     wire?.receipts.push({ sent: now, due: wire.busyUntil + 2 * wire.latency })
   }
 
-  /** See `LinkDelays.backlog`. */
+  /** Returns the age of the oldest bulk message whose receipt has not arrived, or 0 if there is none. */
   backlog(link: string, now: Milliseconds): Milliseconds {
     const wire = this.wires.get(link)
     if (wire === undefined) return 0
+
     wire.receipts = wire.receipts.filter(({ due }) => due > now)
-    return wire.receipts[0] === undefined ? 0 : Math.max(1, now - wire.receipts[0].sent)
+    const oldest = wire.receipts[0]
+    return oldest === undefined ? 0 : Math.max(1, now - oldest.sent)
   }
 
+  /** Returns whether the link has a bottleneck. */
   limits(link: string): boolean {
     return this.wires.has(link)
   }
@@ -71,6 +97,7 @@ export class VirtualBottlenecks {
     for (const wire of this.wires.values()) wire.latency = Math.min(wire.latency, roundTrip / 2)
   }
 
+  /** The time that is added to each of the node's disk syncs. */
   syncTime(node: NodeId): Milliseconds {
     return this.syncTimes.get(node) ?? 0
   }

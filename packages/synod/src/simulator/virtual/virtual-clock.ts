@@ -1,9 +1,11 @@
 import type { Clock, Milliseconds } from '../../core/index.ts'
 import type { Schedule } from '../plan/schedule.ts'
 
+const roundingErrorMax: Milliseconds = 1e-6
+
 /**
- * A machine's monotonic clock. It can start at any value, drift, and jump forward as after a suspend, but never goes
- * back.
+ * A simulated machine's monotonic clock, with one alarm. It can start at any value, drift, and jump forward as after a
+ * suspend, but never goes back. "World time" is the true time of the simulation, from which its readings derive.
  */
 export class VirtualClock implements Clock {
   private readonly schedule: Schedule
@@ -13,10 +15,11 @@ export class VirtualClock implements Clock {
   private since: Milliseconds = 0
   private shown: Milliseconds
   /** The alarm, in this clock's time. */
-  private wanted: Milliseconds | undefined
-  /** The world time of the next wake-up. `wakings` numbers the wake-ups, so that superseded ones are ignored. */
-  private waking: Milliseconds = Infinity
-  private wakings = 0
+  private alarmAt: Milliseconds | undefined
+  /** The world time of the next wake-up. `wakeUps` numbers the wake-ups, so that superseded ones are ignored. */
+  private nextWakeUp: Milliseconds = Infinity
+  private wakeUps = 0
+  /** The world time until which the machine is busy with its current event. */
   private computesUntil: Milliseconds = 0
 
   /** `skew` is the clock's initial reading. `onAlarm` is called when the alarm is due. */
@@ -41,15 +44,17 @@ export class VirtualClock implements Clock {
   }
 
   alarm(at: Milliseconds | undefined): void {
-    this.wanted = at
+    this.alarmAt = at
     if (at === undefined) return
-    const when = this.worldTime + Math.max(0, at - this.now()) / this.rate
+
+    const worldTimeDue = this.worldTime + Math.max(0, at - this.now()) / this.rate
     // An earlier wake-up checks the alarm again, so postponing the alarm at every message costs nothing.
-    if (when >= this.waking) return
-    this.waking = when
-    const waking = ++this.wakings
-    this.schedule.at(when, () => {
-      if (waking === this.wakings) this.wake()
+    if (worldTimeDue >= this.nextWakeUp) return
+
+    this.nextWakeUp = worldTimeDue
+    const wakeUp = ++this.wakeUps
+    this.schedule.at(worldTimeDue, () => {
+      if (wakeUp === this.wakeUps) this.wake()
     })
   }
 
@@ -57,18 +62,18 @@ export class VirtualClock implements Clock {
   drift(rate: number): void {
     this.rebase(this.now())
     this.rate = rate
-    this.reconsider()
+    this.rescheduleAlarm()
   }
 
   /** The clock jumps ahead. */
   jump(by: Milliseconds): void {
     this.rebase(this.now() + by)
-    this.reconsider()
+    this.rescheduleAlarm()
   }
 
   /** Cancels the alarm when the process ends. */
   disarm(): void {
-    this.wanted = undefined
+    this.alarmAt = undefined
   }
 
   private rebase(shown: Milliseconds): void {
@@ -76,20 +81,25 @@ export class VirtualClock implements Clock {
     this.shown = shown
   }
 
-  private reconsider(): void {
-    this.waking = Infinity
-    this.alarm(this.wanted)
+  private rescheduleAlarm(): void {
+    this.nextWakeUp = Infinity
+    this.alarm(this.alarmAt)
   }
 
   private wake(): void {
-    this.waking = Infinity
-    const { wanted } = this
-    if (wanted === undefined) return
-    const early = wanted - this.now()
-    // Ignores rounding errors.
-    if (early > 1e-6) return this.alarm(wanted)
-    if (early > 0) this.rebase(wanted)
-    this.wanted = undefined
+    this.nextWakeUp = Infinity
+    const { alarmAt } = this
+    if (alarmAt === undefined) return
+
+    const remaining = alarmAt - this.now()
+    if (remaining > roundingErrorMax) {
+      this.alarm(alarmAt)
+      return
+    }
+
+    // The clock must not read less than the alarm's time when the alarm fires.
+    if (remaining > 0) this.rebase(alarmAt)
+    this.alarmAt = undefined
     this.onAlarm()
   }
 }

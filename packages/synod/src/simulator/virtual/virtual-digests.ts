@@ -12,6 +12,7 @@ export const virtualDigests: Digests = {
   },
 }
 
+/** The 256 bits of a digest, of which only the first 64 are ever set. The array is reused. */
 const words = new Int32Array(8)
 
 /** FNV-1a. Unlike a CRC it is not linear, so the two hashes together give a full 64 bits. */

@@ -5,7 +5,10 @@ import { destructiveFaults, type FaultName } from '../plan/faults.ts'
 const sectorBytes = 512
 /** The unit that becomes unreadable: a page of the page cache, which is read as a whole before a part of it is written. */
 const blockBytes = 4096
-/** The first four writes after startup (a flush, a mark and two heads) reveal nothing about earlier writes. */
+/**
+ * How many of a file's last writes are protected from damage, which would look like a torn write there. The first four
+ * writes after startup (a flush, a mark and two heads) reveal nothing about earlier writes.
+ */
 const recentWrites = 4
 
 /** Written bytes and their offset. */
@@ -29,6 +32,7 @@ interface Inode {
   unreadable: Map<number, 'unnoticed' | 'noticed' | 'missed'>
 }
 
+/** A change to the directory. It is durable only after `syncDirectory`. */
 type NameChange =
   | { readonly type: 'link'; readonly name: string; readonly inode: Inode }
   | { readonly type: 'rename'; readonly from: string; readonly to: string }
@@ -87,6 +91,9 @@ export interface DiskFaults {
 /**
  * An in-memory disk that loses or tears unsynced writes at a power failure. Each sector then holds its synced contents,
  * or the result of any later write. Only a prefix of the directory changes since the last `syncDirectory` survives.
+ *
+ * The simulator can also make it fail as real disks do: see `DiskFaults`, and the methods from `loseData` on. A
+ * misdirected write is one that reports success, but lands on another sector of its file.
  */
 export class VirtualDisk implements Disk {
   readonly faults: DiskFaults
@@ -103,11 +110,12 @@ export class VirtualDisk implements Disk {
   hasRefusedMissed = false
   /** @internal The first refused allocation since a journal segment was last created or reused. */
   shortage: DiskError | undefined
+  /** The directory as the process sees it, as a power failure would leave it, and the changes between the two. */
   private names = new Map<string, Inode>()
   private syncedNames = new Map<string, Inode>()
   private changes: NameChange[] = []
   private readonly copies = new Copies()
-  private readonly missing = new Map<string, DiskError>()
+  private readonly notFoundErrors = new Map<string, DiskError>()
   /** The open files of the process that runs in this world. */
   private open: { readonly by: DiskWorld; readonly files: Set<Inode> } | undefined
 
@@ -128,23 +136,23 @@ export class VirtualDisk implements Disk {
     this.world.schedule('read', () => {
       const inode = this.names.get(name)
       if (inode === undefined) return done(this.notFound('read', name))
-      if (!this.opens(inode)) return done(noDescriptor('read', name))
+      if (!this.tryOpen(inode)) return done(noDescriptor('read', name))
+
       const bytes = inode.bytes.slice(offset, offset + length)
-      done(
-        this.notice(inode, offset, bytes.length)
-          ? new DiskError('unreadable', `read ${name}: input/output error`)
-          : bytes,
-      )
+      const isUnreadable = this.noticeBadBlocks(inode, offset, bytes.length)
+      done(isUnreadable ? new DiskError('unreadable', `read ${name}: input/output error`) : bytes)
     })
   }
 
   allocate(name: string, size: number, done: (error: DiskError | undefined) => void): void {
     this.world.schedule('allocate', () => {
-      if (!this.hasSpace(size - (this.names.get(name)?.bytes.length ?? 0))) {
+      const growth = size - (this.names.get(name)?.bytes.length ?? 0)
+      if (!this.hasSpace(growth)) {
         this.suffer('fullDisk')
         this.shortage ??= noSpace('allocate', name)
         return done(noSpace('allocate', name))
       }
+
       const inode: Inode = {
         bytes: new Uint8Array(size),
         synced: new Uint8Array(0),
@@ -152,7 +160,8 @@ export class VirtualDisk implements Disk {
         recent: [],
         unreadable: new Map(),
       }
-      if (!this.opens(inode)) return done(noDescriptor('allocate', name))
+      if (!this.tryOpen(inode)) return done(noDescriptor('allocate', name))
+
       this.link(name, inode)
       this.shortage = undefined
       this.world.happened('allocate')
@@ -162,53 +171,66 @@ export class VirtualDisk implements Disk {
 
   write(name: string, offset: number, bytes: Uint8Array): DiskError | undefined {
     if (!this.world.alive()) return undefined
+
     let inode = this.names.get(name)
     const growth = offset + bytes.length - (inode?.bytes.length ?? 0)
     if (growth > 0 && !this.hasSpace(growth)) {
       this.suffer('fullDisk')
       return noSpace('write', name)
     }
+
     const isNew = inode === undefined
     inode ??= durableInode(new Uint8Array(0))
-    if (!this.opens(inode)) return noDescriptor('write', name)
+    if (!this.tryOpen(inode)) return noDescriptor('write', name)
     if (isNew) this.link(name, inode)
+
     const copy = this.copies.of(bytes)
-    const place = this.place(name, inode, offset, bytes.length)
-    const written = { offset: place, bytes: copy }
-    // A misdirected write never fails, and a partial write does not make a block readable.
-    const healed = place === offset && heal(inode, offset, bytes.length)
-    if (healed === 'noticed' || healed === 'missed') {
-      if (healed === 'missed') this.hasRefusedMissed = true
-      return new DiskError('io', `write ${name}: input/output error`)
-    }
-    if (place !== offset) {
-      miss(inode, offset, bytes.length)
+    const actualOffset = this.chooseOffset(name, inode, offset, bytes.length)
+    const written = { offset: actualOffset, bytes: copy }
+
+    if (actualOffset === offset) {
+      const healed = heal(inode, offset, bytes.length)
+      if (healed === 'noticed' || healed === 'missed') {
+        if (healed === 'missed') this.hasRefusedMissed = true
+        return new DiskError('io', `write ${name}: input/output error`)
+      }
+      // A write over a bad block reveals nothing about earlier ones.
+      if (!healed) this.witnessEarlierWrites(name, inode, written)
+    } else {
+      // A misdirected write never fails.
+      markMissed(inode, offset, bytes.length)
       this.unwitnessed = { name, saved: false }
     }
-    // A write over a bad block reveals nothing about earlier ones.
-    else if (!healed) {
-      if (this.unwitnessed?.saved === true && kindOf(name) === kindOf(this.unwitnessed.name)) {
-        this.unwitnessed = undefined
-        // The write that reveals the misdirected one becomes durable at once. If a power failure lost it, no member
-        // could detect the misdirected write.
-        inode.synced = patched(inode.synced, place, copy)
-      }
-      inode.recent.push(written)
-      if (inode.recent.length > recentWrites) inode.recent.shift()
-    }
-    inode.bytes = patched(inode.bytes, place, copy)
+
+    inode.bytes = patch(inode.bytes, actualOffset, copy)
     inode.writes.push(written)
     this.world.happened('write', copy)
     return undefined
+  }
+
+  /** Records a write as evidence that the earlier ones happened. Recovery can then tell their damage from a torn write. */
+  private witnessEarlierWrites(name: string, inode: Inode, written: Written): void {
+    const revealsMisdirected = this.unwitnessed?.saved === true && kindOf(name) === kindOf(this.unwitnessed.name)
+    if (revealsMisdirected) {
+      this.unwitnessed = undefined
+      // The write that reveals the misdirected one becomes durable at once. If a power failure lost it, no member
+      // could detect the misdirected write.
+      inode.synced = patch(inode.synced, written.offset, written.bytes)
+    }
+
+    inode.recent.push(written)
+    if (inode.recent.length > recentWrites) inode.recent.shift()
   }
 
   sync(name: string, done: (error: DiskError | undefined) => void): void {
     const inode = this.names.get(name)
     const last = inode?.writes.at(-1)
     const misdirected = this.unwitnessed?.name === name ? this.unwitnessed : undefined
+
     this.world.schedule('sync', () => {
       if (inode === undefined) return done(this.notFound('sync', name))
-      if (!this.opens(inode)) return done(noDescriptor('sync', name))
+      if (!this.tryOpen(inode)) return done(noDescriptor('sync', name))
+
       if (this.faults.failsSync?.(name) === true) {
         this.suffer('failingSync')
         // As on Linux: the pages of a failed sync stay in the page cache, count as clean, and no later sync writes
@@ -216,16 +238,18 @@ export class VirtualDisk implements Disk {
         if (last !== undefined) inode.writes.splice(0, inode.writes.lastIndexOf(last) + 1)
         return done(new DiskError('io', `sync ${name}: input/output error`))
       }
+
       if (this.faults.ignoresSync?.(name) !== true) {
         // The writes before the sync began, unless another sync has made them durable.
         const count = last === undefined ? 0 : inode.writes.lastIndexOf(last) + 1
         for (let i = 0; i < count; i++) {
           const write = inode.writes[i]
-          if (write !== undefined) inode.synced = patched(inode.synced, write.offset, write.bytes)
+          if (write !== undefined) inode.synced = patch(inode.synced, write.offset, write.bytes)
         }
         if (count === inode.writes.length) inode.writes = []
         else inode.writes.splice(0, count)
       }
+
       if (misdirected !== undefined) misdirected.saved = true
       this.world.happened('sync')
       done(undefined)
@@ -265,17 +289,22 @@ export class VirtualDisk implements Disk {
   /** Simulates a power failure. Unsynced writes are lost, torn or kept at random. */
   loseData(): void {
     const { unsynced } = this.faults
-    const survivors = (rule: 'kept' | 'lost' | undefined, count: number): number =>
-      rule === undefined ? choose(this.world.random, count + 1) : rule === 'kept' ? count : 0
-    for (const change of this.changes.splice(0, survivors(unsynced?.names, this.changes.length)))
-      applyChange(this.syncedNames, change)
+    const countSurvivors = (rule: 'kept' | 'lost' | undefined, count: number): number => {
+      if (rule === undefined) return choose(this.world.random, count + 1)
+      return rule === 'kept' ? count : 0
+    }
+
+    const survivingChanges = this.changes.splice(0, countSurvivors(unsynced?.names, this.changes.length))
+    for (const change of survivingChanges) applyChange(this.syncedNames, change)
     if (this.changes.length > 0) this.suffer('lostWrite')
     this.changes = []
+
     this.names = new Map(this.syncedNames)
+
     for (const inode of new Set(this.names.values())) {
       tear(
         inode,
-        (writes) => survivors(unsynced?.bytes, writes),
+        (writes) => countSurvivors(unsynced?.bytes, writes),
         (fault) => this.suffer(fault),
       )
     }
@@ -294,8 +323,8 @@ export class VirtualDisk implements Disk {
   truncate(name: string, length: number | undefined): void {
     const inode = present(this.names.get(name), 'the file to truncate exists')
     this.suffer('truncation')
-    if (length === undefined) return this.change({ type: 'remove', name })
-    Object.assign(inode, durableInode(inode.bytes.subarray(0, length)))
+    if (length === undefined) this.change({ type: 'remove', name })
+    else Object.assign(inode, durableInode(inode.bytes.subarray(0, length)))
   }
 
   /** @internal Returns the contents of all files, for `revert`. */
@@ -326,6 +355,7 @@ export class VirtualDisk implements Disk {
     const inode = this.names.get(name)
     if (inode === undefined) throw this.notFound('spoil', name)
     if (offset >= inode.bytes.length) return false
+
     const block = Math.floor(offset / blockBytes)
     if (!inode.unreadable.has(block)) inode.unreadable.set(block, 'unnoticed')
     this.suffered.add('unreadable')
@@ -358,21 +388,23 @@ export class VirtualDisk implements Disk {
    * Returns the offset at which a write really lands. A misdirected write goes to any other sector of the file where it
    * fits without overwriting the last few writes.
    */
-  private place(name: string, inode: Inode, offset: number, length: number): number {
+  private chooseOffset(name: string, inode: Inode, offset: number, length: number): number {
     const misdirects = this.faults.misdirects?.find(({ writes, of }) => writes > 0 && of(name))
     if (misdirects === undefined) return offset
-    const within = offset % sectorBytes
+
+    const offsetInSector = offset % sectorBytes
     const places: number[] = []
-    for (let at = within; at + length <= inode.bytes.length; at += sectorBytes)
+    for (let at = offsetInSector; at + length <= inode.bytes.length; at += sectorBytes)
       if (at !== offset && isClear(inode, at, length)) places.push(at)
+
     if (places.length === 0) return offset
     misdirects.writes--
     this.suffer('misdirectedWrite')
     return present(places[choose(this.world.random, places.length)], 'the chosen offset must exist')
   }
 
-  /** Whether any of these bytes is in a block that cannot be read. */
-  private notice({ unreadable }: Inode, offset: number, length: number): boolean {
+  /** Returns whether any of these bytes is in a block that cannot be read, and marks such blocks as noticed. */
+  private noticeBadBlocks({ unreadable }: Inode, offset: number, length: number): boolean {
     let found = false
     for (const block of unreadable.keys()) {
       if (!overlaps(block, offset, length)) continue
@@ -389,20 +421,25 @@ export class VirtualDisk implements Disk {
    */
   private notFound(operation: DiskOperation | 'corrupt' | 'spoil', name: string): DiskError {
     const message = `${operation} ${name}: there is no such file`
-    let error = this.missing.get(message)
-    if (error === undefined) this.missing.set(message, (error = new DiskError('not-found', message)))
+    const cached = this.notFoundErrors.get(message)
+    if (cached !== undefined) return cached
+
+    const error = new DiskError('not-found', message)
+    this.notFoundErrors.set(message, error)
     return error
   }
 
   /** Whether the process can open the file. Files stay open once they have been opened. */
-  private opens(inode: Inode): boolean {
+  private tryOpen(inode: Inode): boolean {
     if (this.open?.by !== this.world) this.open = { by: this.world, files: new Set() }
+
     const { files } = this.open
     if (files.has(inode)) return true
     if (this.faults.noDescriptors === true) {
       this.suffer('noDescriptors')
       return false
     }
+
     files.add(inode)
     return true
   }
@@ -455,13 +492,17 @@ function covers(block: number, offset: number, length: number, fileBytes: number
 /**
  * A write makes the blocks that it fully covers readable again. A partly covered block must be read first: if it is
  * still in the page cache, the whole block is written. Otherwise the write fails, and the block's state is returned.
+ *
+ * If the write succeeds, this returns whether it repaired a block that the process knew to be bad.
  */
 function heal({ unreadable, bytes, synced }: Inode, offset: number, length: number): boolean | 'noticed' | 'missed' {
   if (unreadable.size === 0) return false
+
   let healed = false
   for (const [block, state] of unreadable) {
     if (!overlaps(block, offset, length)) continue
-    const [from, to] = [block * blockBytes, Math.min((block + 1) * blockBytes, bytes.length)]
+    const from = block * blockBytes
+    const to = Math.min((block + 1) * blockBytes, bytes.length)
     if (state !== 'unnoticed' && !covers(block, offset, length, bytes.length)) return state
     unreadable.delete(block)
     if (state === 'unnoticed') continue
@@ -473,7 +514,7 @@ function heal({ unreadable, bytes, synced }: Inode, offset: number, length: numb
 }
 
 /** Marks blocks that a misdirected write should have repaired. The process cannot know that it did not. */
-function miss({ unreadable, bytes }: Inode, offset: number, length: number): void {
+function markMissed({ unreadable, bytes }: Inode, offset: number, length: number): void {
   for (const [block, state] of unreadable)
     if (state === 'noticed' && covers(block, offset, length, bytes.length)) unreadable.set(block, 'missed')
 }
@@ -488,18 +529,23 @@ function isClear({ recent }: Inode, offset: number, length: number): boolean {
   return recent.every((last) => offset + length <= last.offset || offset >= last.offset + last.bytes.length)
 }
 
-function patched(bytes: Uint8Array, offset: number, patch: Uint8Array): Uint8Array {
-  const end = offset + patch.length
+/** Writes `data` into `bytes`. Returns `bytes`, or a longer array if the data extends beyond its end. */
+function patch(bytes: Uint8Array, offset: number, data: Uint8Array): Uint8Array {
+  const end = offset + data.length
   if (end <= bytes.length) {
-    bytes.set(patch, offset)
+    bytes.set(data, offset)
     return bytes
   }
+
   // A file's buffer is its own, and is zero beyond the file's end. Doubling it avoids a copy at every append.
   const fits = end <= bytes.buffer.byteLength
-  const longer = new Uint8Array(fits ? bytes.buffer : new ArrayBuffer(Math.max(end, 2 * bytes.length, 512)), 0, end)
+  const buffer = fits ? bytes.buffer : new ArrayBuffer(Math.max(end, 2 * bytes.length, 512))
+  const longer = new Uint8Array(buffer, 0, end)
   if (!fits) longer.set(bytes)
+
   // Copying the zeros of a new file would make the system commit all of its pages.
-  if (patch.buffer !== blank.buffer || offset < bytes.length) longer.set(patch, offset)
+  const onlyAppendsZeros = data.buffer === blank.buffer && offset >= bytes.length
+  if (!onlyAppendsZeros) longer.set(data, offset)
   return longer
 }
 
@@ -517,6 +563,7 @@ function touches({ offset, bytes }: { readonly offset: number; readonly bytes: U
 
 /**
  * Applies a power failure to a file. Each sector keeps its synced contents, or the result of one of the later writes.
+ * `surviving` chooses how many of the unsynced writes reach a sector, and `happened` is told of each loss.
  */
 function tear(inode: Inode, surviving: (writes: number) => number, happened: (fault: FaultName) => void): void {
   const sectors = new Set<number>()
@@ -524,17 +571,23 @@ function tear(inode: Inode, surviving: (writes: number) => number, happened: (fa
     for (let sector = Math.floor(offset / sectorBytes); sector * sectorBytes < offset + bytes.length; sector++)
       sectors.add(sector)
   }
+
   for (const sector of [...sectors].toSorted((a, b) => a - b)) {
-    const survivors = surviving(inode.writes.length)
-    const lost = inode.writes.slice(survivors).some((write) => touches(write, sector))
-    if (lost)
-      happened(inode.writes.slice(0, survivors).some((write) => touches(write, sector)) ? 'tornWrite' : 'lostWrite')
-    for (const { offset, bytes } of inode.writes.slice(0, survivors)) {
+    const survivorCount = surviving(inode.writes.length)
+    const survivors = inode.writes.slice(0, survivorCount)
+    const losesWrite = inode.writes.slice(survivorCount).some((write) => touches(write, sector))
+    if (losesWrite) {
+      const keepsWrite = survivors.some((write) => touches(write, sector))
+      happened(keepsWrite ? 'tornWrite' : 'lostWrite')
+    }
+
+    for (const { offset, bytes } of survivors) {
       const from = Math.max(offset, sector * sectorBytes)
       const to = Math.min(offset + bytes.length, (sector + 1) * sectorBytes)
-      if (from < to) inode.synced = patched(inode.synced, from, bytes.subarray(from - offset, to - offset))
+      if (from < to) inode.synced = patch(inode.synced, from, bytes.subarray(from - offset, to - offset))
     }
   }
+
   inode.writes = []
   // Reuses the buffer if the length is unchanged, as it is for most large files.
   if (inode.bytes.length === inode.synced.length) inode.bytes.set(inode.synced)

@@ -35,7 +35,10 @@ export interface LinkEnd {
 
 const healthy: LinkImpairment = {}
 
-/** One direction between two machines, with its own random streams and its own faults. */
+/**
+ * One direction of the simulated network between two machines. It decides when each frame (an encoded message) arrives,
+ * and its fate: whether it is lost, duplicated or corrupted. Each link has its own random streams and its own faults.
+ */
 export class VirtualLink {
   readonly name: string
   /** How many frames were sent over it. */
@@ -44,10 +47,11 @@ export class VirtualLink {
   handshakes = 0
   /** @internal How often its connections were reset. */
   resets = 0
-  private readonly usual: Duration
+  private readonly usualLatency: Duration
   private readonly end: LinkEnd
   private readonly times: RandomState
   private readonly fates: RandomState
+  /** The active faults, and their combined effect. */
   private readonly impairments = new Set<LinkImpairment>()
   private impairment: LinkImpairment = healthy
   /** When the last frame arrives on each connection. */
@@ -58,7 +62,7 @@ export class VirtualLink {
   constructor(from: NodeId, to: NodeId, usual: Duration, draws: Draws, end: LinkEnd) {
     this.end = end
     this.name = `${from}>${to}`
-    this.usual = usual
+    this.usualLatency = usual
     this.times = draws.for(`latency of ${this.name}`)
     this.fates = draws.for(`fates on ${this.name}`)
   }
@@ -83,7 +87,7 @@ export class VirtualLink {
 
   /** Draws one latency. Handshakes use it too, although they do not count as frames. */
   latency(): Milliseconds {
-    return draw(this.times, this.impairment.latency ?? this.usual)
+    return draw(this.times, this.impairment.latency ?? this.usualLatency)
   }
 
   /** Sends a frame at `now`, and tells the receiving end about each copy that will arrive. */
@@ -92,9 +96,18 @@ export class VirtualLink {
     const { impairment, end } = this
     // Drawn even for a lost frame, so that one frame's fate does not change the random numbers of the next.
     const time = this.latency()
-    const fate = (this.planned.size > 0 ? this.planned.get(number) : undefined) ?? this.fate()
-    if (impairment.cut === true) return end.faultOccurred('partition')
-    if (fate === 'lost') return end.faultOccurred('loss', fate)
+    const plannedFate = this.planned.size > 0 ? this.planned.get(number) : undefined
+    const fate = plannedFate ?? this.drawFate()
+
+    if (impairment.cut === true) {
+      end.faultOccurred('partition')
+      return
+    }
+    if (fate === 'lost') {
+      end.faultOccurred('loss', fate)
+      return
+    }
+
     if (impairment.latency !== undefined) end.faultOccurred('latency')
     if (fate === 'damaged') {
       end.faultOccurred('corruption', fate)
@@ -113,10 +126,11 @@ export class VirtualLink {
     return this.arrival(Math.max(now + this.latency(), bulk, snapshot), 'urgent')
   }
 
-  private fate(): Deviation['fate'] | undefined {
+  private drawFate(): Deviation['fate'] | undefined {
     if (this.impairment === healthy) return undefined
     const { loss = 0, duplication = 0, corruption = 0 } = this.impairment
     if (loss + duplication + corruption === 0) return undefined
+
     const drawn = random(this.fates)
     if (drawn < loss) return 'lost'
     if (drawn < loss + duplication) return 'doubled'
@@ -129,6 +143,7 @@ export class VirtualLink {
       if (at < this.lastArrivals[channel]) this.end.faultOccurred('reordering')
       return at
     }
+
     this.lastArrivals[channel] = Math.max(this.lastArrivals[channel], at)
     return this.lastArrivals[channel]
   }
@@ -144,8 +159,10 @@ export class VirtualLink {
   }
 }
 
+/** Returns the worst of each kind of fault. */
 function combined(impairments: ReadonlySet<LinkImpairment>): LinkImpairment {
   if (impairments.size === 0) return healthy
+
   let all: LinkImpairment = healthy
   for (const impairment of impairments) {
     const latency = impairment.latency ?? all.latency
@@ -164,7 +181,8 @@ function combined(impairments: ReadonlySet<LinkImpairment>): LinkImpairment {
 /** Flips one bit, which depends on the frame's number alone. */
 function damaged(frame: Uint8Array, number: number): Uint8Array {
   const copy = frame.slice()
-  const bit = choose({ x: number, y: 1, z: 2, w: frame.length | 1 }, 8 * copy.length)
+  const stream: RandomState = { x: number, y: 1, z: 2, w: frame.length | 1 }
+  const bit = choose(stream, 8 * copy.length)
   const at = bit >> 3
   copy[at] = (copy[at] ?? 0) ^ (1 << (bit & 7))
   return copy

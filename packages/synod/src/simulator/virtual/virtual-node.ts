@@ -5,7 +5,10 @@ import type { VirtualDisk } from './virtual-disk.ts'
 import type { VirtualLink } from './virtual-link.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 
-/** One simulated machine: a disk and a clock that survive restarts, and its outgoing links. */
+/**
+ * One simulated machine of a `World`: a disk and a clock that survive restarts, its outgoing links, and the process
+ * that runs on it. Each start of that process is a new incarnation, whose number is called `life`.
+ */
 export class VirtualNode<Simulated extends SimulatedNode> {
   readonly id: NodeId
   /** The machine's position in the world, from 0. */
@@ -44,6 +47,7 @@ export class VirtualNode<Simulated extends SimulatedNode> {
   /** No disk operation completes before this time. */
   diskStalledUntil: Milliseconds = 0
 
+  /** `skew` is the clock's initial reading, and `ring` is called when its alarm is due. */
   constructor(id: NodeId, number: number, disk: VirtualDisk, schedule: Schedule, skew: Milliseconds, ring: () => void) {
     this.id = id
     this.number = number
@@ -58,7 +62,9 @@ export class VirtualNode<Simulated extends SimulatedNode> {
   get mayFailByDisk(): boolean {
     const { suffered, hasRefusedMissed } = this.disk
     if (suffered.has('failingSync') || hasRefusedMissed) return true
-    return this.member?.diskId === undefined && (suffered.has('fullDisk') || suffered.has('noDescriptors'))
+
+    const isStarting = this.member?.diskId === undefined
+    return isStarting && (suffered.has('fullDisk') || suffered.has('noDescriptors'))
   }
 
   /** Returns whether this incarnation is still running. */
@@ -79,6 +85,7 @@ export abstract class NodeEvent<Simulated extends SimulatedNode> extends Schedul
   readonly life: number
   /** The kind of event in the trace. */
   readonly kind: number
+  /** The number that identifies the event's contents in the trace, such as a checksum. */
   readonly detail: number
 
   constructor(
@@ -100,5 +107,6 @@ export abstract class NodeEvent<Simulated extends SimulatedNode> extends Schedul
     this.target.deliver(this)
   }
 
+  /** Runs the event on its node. */
   abstract call(): void
 }

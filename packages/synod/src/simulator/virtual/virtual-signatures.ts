@@ -8,6 +8,7 @@ import { Copies } from '../copies.ts'
  * Use one instance per world. A Byzantine node has its own port, and can only repeat signatures that it has received.
  */
 export class VirtualSignatures {
+  /** The statements that each node has signed, by their checksum. */
   private readonly signed = new Map<NodeId, Map<number, Uint8Array[]>>()
   private readonly copies = new Copies()
 
@@ -21,16 +22,18 @@ export class VirtualSignatures {
 
   private sign(signer: NodeId, statement: Uint8Array): Signature {
     const checksum = crc32(statement) | 0
-    let all = this.signed.get(signer)
-    if (all === undefined) this.signed.set(signer, (all = new Map<number, Uint8Array[]>()))
-    const alike = all.get(checksum) ?? []
-    if (!includes(alike, statement)) all.set(checksum, [...alike, this.copies.of(statement)])
+    const byChecksum = this.signed.get(signer) ?? new Map<number, Uint8Array[]>()
+    this.signed.set(signer, byChecksum)
+
+    const statements = byChecksum.get(checksum) ?? []
+    if (!includes(statements, statement)) byChecksum.set(checksum, [...statements, this.copies.of(statement)])
     return bytesOf(checksum)
   }
 
   /** A statement is filed under its checksum, so finding it there also proves that the signature is that checksum. */
   private verify(signer: NodeId, statement: Uint8Array, signature: Signature): boolean {
     if (signature.length !== 4) return false
+
     let checksum = 0
     for (let i = 0; i < 4; i++) checksum = (checksum << 8) | (signature[i] ?? 0)
     return includes(this.signed.get(signer)?.get(checksum) ?? [], statement)
@@ -38,7 +41,7 @@ export class VirtualSignatures {
 }
 
 function includes(statements: readonly Uint8Array[], statement: Uint8Array): boolean {
-  return statements.some((one) => isSame(one, statement))
+  return statements.some((other) => isSame(other, statement))
 }
 
 function bytesOf(checksum: number): Signature {

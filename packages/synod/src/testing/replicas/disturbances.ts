@@ -1,5 +1,5 @@
 import { choose, random, type NodeId, type RandomState } from '../../core/index.ts'
-import type { SimulatedNode, World } from '../../simulator/index.ts'
+import { pick, type SimulatedNode, type World } from '../../simulator/index.ts'
 
 /** The processes of the simulated members. */
 export interface Processes {
@@ -11,14 +11,17 @@ export interface Processes {
 /** Frames are lost, arrive twice, or overtake others. */
 const poorLink = { loss: 0.3, duplication: 0.2, reordering: true }
 
+/** The kinds of fault, which are equally likely. */
+const kinds = ['powerCut', 'crash', 'pause', 'lossyLinks', 'partition', 'oneWayPartition'] as const
+
 /**
- * Injects a random fault into a member at intervals, for up to 1.5 seconds: a crash, a power failure, a pause, a
- * partition in one or both directions, or lossy links.
+ * The random faults of `simulateReplicas`. It injects one into a member at intervals, for up to 1.5 seconds: a crash, a
+ * power failure, a pause, a partition in one or both directions, or lossy links.
  */
 export class Disturbances<Simulated extends SimulatedNode> {
   private readonly world: World<Simulated>
   private readonly processes: Processes
-  private readonly dice: RandomState
+  private readonly stream: RandomState
   /** Functions that end the active faults. */
   private readonly endings = new Set<() => void>()
   private active = true
@@ -26,8 +29,8 @@ export class Disturbances<Simulated extends SimulatedNode> {
   constructor(world: World<Simulated>, processes: Processes) {
     this.world = world
     this.processes = processes
-    this.dice = world.draws.for('disturbances')
-    this.next()
+    this.stream = world.draws.for('disturbances')
+    this.scheduleNext()
   }
 
   /** Whether a fault is active. */
@@ -41,47 +44,56 @@ export class Disturbances<Simulated extends SimulatedNode> {
     for (const end of this.endings) end()
   }
 
-  private next(): void {
-    this.world.schedule.after(100 + 700 * random(this.dice), () => {
+  private scheduleNext(): void {
+    this.world.schedule.after(100 + 700 * random(this.stream), () => {
       if (!this.active) return
+
       const members = [...this.world.nodes.keys()]
-      const member = members[choose(this.dice, members.length)]
-      if (member !== undefined) this.hold(this.disturb(member))
-      this.next()
+      const member = members[choose(this.stream, members.length)]
+      if (member !== undefined) {
+        const restore = this.disturb(member)
+        this.scheduleEnd(restore)
+      }
+      this.scheduleNext()
     })
   }
 
-  private hold(restore: () => void): void {
+  /** Calls `restore` once: after a random time, which is usually short, or when all faults are ended. */
+  private scheduleEnd(restore: () => void): void {
     const end = (): void => {
       if (this.endings.delete(end)) restore()
     }
     this.endings.add(end)
-    this.world.schedule.after(50 + 1500 * random(this.dice) ** 2, end)
+    this.world.schedule.after(50 + 1500 * random(this.stream) ** 2, end)
   }
 
   /** Injects a fault, and returns a function that ends it. */
   private disturb(member: NodeId): () => void {
-    const { world, processes, dice } = this
-    const what = choose(dice, 6)
-    switch (what) {
-      case 0:
-      case 1:
-        processes.crash(member, what === 0)
+    const { world, processes, stream } = this
+    const kind = pick(stream, kinds)
+    switch (kind) {
+      case 'powerCut':
+      case 'crash':
+        processes.crash(member, kind === 'powerCut')
         return () => processes.start(member)
-      case 2: {
+      case 'pause': {
         const node = world.node(member)
-        node.busyUntil = Math.max(node.busyUntil, world.now + 1000 * random(dice))
+        node.busyUntil = Math.max(node.busyUntil, world.now + 1000 * random(stream))
         return () => undefined
       }
-      default: {
-        const trouble = what === 3 ? poorLink : { cut: true }
+      case 'lossyLinks':
+      case 'partition':
+      case 'oneWayPartition': {
         const others = [...world.nodes.keys()].filter((other) => other !== member)
-        const names = others.flatMap((other) => [`${member}>${other}`, `${other}>${member}`])
+        const bothWays = others.flatMap((other) => [`${member}>${other}`, `${other}>${member}`])
         // In a one-way partition, the member can send but not receive.
-        const links = names.filter((name) => what < 5 || name.endsWith(member)).map((name) => world.link(name))
-        for (const link of links) link.impair(trouble)
+        const names = kind === 'oneWayPartition' ? bothWays.filter((name) => name.endsWith(member)) : bothWays
+        const links = names.map((name) => world.link(name))
+
+        const impairment = kind === 'lossyLinks' ? poorLink : { cut: true }
+        for (const link of links) link.impair(impairment)
         return () => {
-          for (const link of links) link.restore(trouble)
+          for (const link of links) link.restore(impairment)
         }
       }
     }

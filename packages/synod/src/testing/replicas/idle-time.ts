@@ -20,17 +20,24 @@ const reviewEveryMs = 2
 const settleMs = 3000
 /** A cluster that gets nothing done for this long, as without a quorum, counts as idle. Any call has timed out by then. */
 const stalledMs = 35_000
-/** How long a scenario may wait without a call or a sleep: if nothing is scheduled, and in any case. */
+/** How long a scenario may wait without a call or a sleep, if the cluster has nothing scheduled. */
 const hopelessMs = 10_000
+/** How long it may do so in any case. */
 const unattendedMs = 60_000
 
-/** An alarm with at most this delay only makes a part look again, as the leader does while a timer is pending. */
+/** An alarm with at most this delay only polls, as the leader does while a timer is pending. It does not limit a skip. */
 const pollMs = 1000
 /** In the scenario's time. After this long, a scenario may sleep only `pollsMax` times while the cluster has no work. */
 const pollingMs = 600_000
 const pollsMax = 1000
 
-/** Skips the time in which a simulated cluster has nothing to do, and notices a scenario that would wait forever. */
+/**
+ * Skips the time in which a cluster of `simulateReplicas` has nothing to do, so that a scenario (the user's test
+ * function) can sleep for a month. It also notices a scenario that would wait forever.
+ *
+ * There are two clocks. The world's time drives engines, links and disks, and never skips. The scenario's `clock`
+ * drives sleeps, timeouts and the state machine's timers. When the cluster is idle, that clock jumps to the next of them.
+ */
 export class IdleTime {
   private readonly parts: IdleTimeParts
   private nextReview = 0
@@ -38,6 +45,7 @@ export class IdleTime {
   /** When the scenario last changed the cluster, and when one of its calls or sleeps last ended. */
   private changedAt = 0
   private attendedAt = 0
+  /** When a command was last applied, and when the cluster was last seen idle. */
   private appliedAt = 0
   private idleAt = 0
   /** Number of sleeps since the cluster last had work. */
@@ -49,7 +57,8 @@ export class IdleTime {
 
   /** The scenario has stopped or started a member, or set a clock. */
   changed(): void {
-    this.changedAt = this.attendedAt = this.parts.world.now
+    this.changedAt = this.parts.world.now
+    this.attendedAt = this.changedAt
   }
 
   /** A sleep has ended. */
@@ -66,19 +75,21 @@ export class IdleTime {
 
     const replicas = running()
     this.noteActivity(replicas)
-    this.checkAttended()
+    this.throwIfScenarioIsStuck()
     if (isDisturbed() || world.now - this.changedAt < settleMs) return
 
     const untilTimer = this.untilTimer(replicas)
-    if (untilTimer > 0 && isAtRest(replicas)) this.idleAt = world.now
-    else if (world.now - Math.max(this.idleAt, this.appliedAt, this.attendedAt) < stalledMs) return
+    const isIdle = untilTimer > 0 && isAtRest(replicas)
+    if (isIdle) this.idleAt = world.now
+    const isStalled = world.now - Math.max(this.idleAt, this.appliedAt, this.attendedAt) >= stalledMs
+    if (!isIdle && !isStalled) return
 
     // A timer that is still overdue cannot fire.
     const timerDue = untilTimer > 0 ? clock.now + untilTimer : Infinity
     const next = Math.min(timerDue, this.nextWakeUp(replicas))
     if (timerDue < Infinity) this.polls = 0
 
-    if (next === Infinity) this.checkHope()
+    if (next === Infinity) this.throwIfNothingCanHappen()
     else if (next > clock.now + reviewEveryMs) clock.skipTo(next)
   }
 
@@ -87,8 +98,8 @@ export class IdleTime {
     const before = this.counts
     this.counts = {
       applied: Math.max(before.applied, ...replicas.map(({ machine }) => machine.state.commands)),
-      proposed: sum(replicas.map(({ proposer }) => finishedIn(proposer.stats))),
-      read: sum(replicas.map(({ reads }) => finishedIn(reads.stats))),
+      proposed: sum(replicas.map(({ proposer }) => countFinishedCalls(proposer.stats))),
+      read: sum(replicas.map(({ reads }) => countFinishedCalls(reads.stats))),
     }
 
     if (this.counts.proposed > before.proposed) this.changed()
@@ -117,7 +128,7 @@ export class IdleTime {
     return awaited.reduce((earliest, { due }) => Math.min(earliest, due), Infinity)
   }
 
-  private checkAttended(): void {
+  private throwIfScenarioIsStuck(): void {
     const { world, clock } = this.parts
     if (this.polls > pollsMax && clock.now > pollingMs)
       throw new Error(
@@ -126,12 +137,13 @@ export class IdleTime {
       )
 
     if (world.now - this.attendedAt < unattendedMs) return
-    if (![...clock.timers].some(({ kind }) => kind === 'sleep')) throw hanging('has long made no call')
+    const isSleeping = [...clock.timers].some(({ kind }) => kind === 'sleep')
+    if (!isSleeping) throw hangError('has long made no call')
   }
 
-  private checkHope(): void {
+  private throwIfNothingCanHappen(): void {
     const quietMs = this.parts.world.now - Math.max(this.attendedAt, this.appliedAt)
-    if (quietMs >= hopelessMs) throw hanging('the cluster has nothing more that it can do')
+    if (quietMs >= hopelessMs) throw hangError('the cluster has nothing more that it can do')
   }
 }
 
@@ -144,7 +156,7 @@ function isAtRest(replicas: readonly Replica[]): boolean {
   )
 }
 
-function finishedIn({ durations, rejected, unknown }: CallStats): number {
+function countFinishedCalls({ durations, rejected, unknown }: CallStats): number {
   return sum(durations.counts) + sum(rejected.values()) + unknown
 }
 
@@ -154,7 +166,7 @@ function sum(numbers: Iterable<number>): number {
   return total
 }
 
-function hanging(finding: string): Error {
+function hangError(finding: string): Error {
   return new Error(
     `the scenario hangs: it is not in sleep(), and ${finding}. It may be waiting for an event that does not come, or ` +
       'for a real timer or I/O, which cannot finish in a simulation',

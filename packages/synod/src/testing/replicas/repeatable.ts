@@ -11,29 +11,48 @@ export interface Repeatable {
   readonly realRequests: readonly unknown[]
 }
 
-/** Splits a context into two that give the same random numbers, and refuse the same requests. */
+/**
+ * Splits a command's context into two, so that `simulateReplicas` can run the command twice and compare the results.
+ * Both give the same random numbers, and refuse the same requests (calls of `effect`, `schedule`, `cancel` and `emit`).
+ * Only the run that comes first reaches the original context. The other gets the recorded numbers and outcomes.
+ */
 export function repeatable(context: CommandContext<unknown>): Repeatable {
-  const drawn: number[] = []
-  /** The outcome of each request, which only the first run passes on. */
+  const randomNumbers: number[] = []
   const outcomes: { readonly error?: unknown }[] = []
+
+  /** Returns a context that appends each of its requests to `requests`, as its name and arguments. */
   const contextWith = (requests: unknown[]): CommandContext<unknown> => {
-    let next = 0
-    const recorded =
-      <Given extends unknown[]>(name: string, request: (...given: Given) => void) =>
-      (...given: Given): void => {
-        const outcome = (outcomes[requests.length] ??= outcomeOf(() => request(...given)))
-        requests.push('error' in outcome ? [name] : [name, ...given.slice(0, request.length)])
-        if ('error' in outcome) throw outcome.error
+    let drawCount = 0
+    const random = (): number => {
+      const position = drawCount++
+      randomNumbers[position] ??= context.random()
+      return randomNumbers[position]
+    }
+
+    const recorded = <Given extends unknown[]>(name: string, request: (...given: Given) => void) => {
+      return (...given: Given): void => {
+        const position = requests.length
+        const outcome = outcomes[position] ?? outcomeOf(() => request(...given))
+        outcomes[position] = outcome
+
+        if ('error' in outcome) {
+          requests.push([name])
+          throw outcome.error
+        }
+        requests.push([name, ...given.slice(0, request.length)])
       }
+    }
+
     return {
       ...context,
-      random: () => (drawn[next++] ??= context.random()),
+      random,
       effect: recorded('effect', context.effect),
       schedule: recorded('schedule', context.schedule),
       cancel: recorded('cancel', context.cancel),
       emit: recorded('emit', context.emit),
     }
   }
+
   const trialRequests: unknown[] = []
   const realRequests: unknown[] = []
   return { trial: contextWith(trialRequests), trialRequests, real: contextWith(realRequests), realRequests }

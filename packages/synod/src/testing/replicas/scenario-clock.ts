@@ -11,8 +11,9 @@ export interface ScenarioTimer {
 }
 
 /**
- * The time that a scenario, its state machine and the parts of its replicas see. It follows the world's time, but can
- * also skip ahead. Engines, links and disks do not notice a skip, so it costs no heartbeats and causes no election.
+ * The time that a `simulateReplicas` scenario, its state machine and its replicas see. It follows the simulated world's
+ * time, but can also skip ahead. Engines, links and disks do not notice a skip, so it costs no heartbeats and causes no
+ * election.
  */
 export class ScenarioClock {
   /** How far this clock is ahead of the world's. */
@@ -36,6 +37,7 @@ export class ScenarioClock {
     return () => this.timers.delete(timer)
   }
 
+  /** Jumps ahead to this time. */
   skipTo(time: number): void {
     this.skipped += time - this.now
     for (const timer of this.timers) this.ringAfter(timer.due - time, timer)

@@ -40,10 +40,13 @@ export async function simulateReplicas<
 ): Promise<void> {
   await refuseFakeMicrotasks()
 
-  const { seeds = 20, seed: only } = options
-  for (let seed = only ?? 1; seed <= (only ?? seeds); seed++) {
+  const firstSeed = options.seed ?? 1
+  const { seeds = 20 } = options
+  const lastSeed = options.seed ?? seeds
+  for (let seed = firstSeed; seed <= lastSeed; seed++) {
     try {
-      await new SimulatedReplicas<State, Command, Result, Piece, Effect, Api>(options, seed).play(scenario)
+      const replicas = new SimulatedReplicas<State, Command, Result, Piece, Effect, Api>(options, seed)
+      await replicas.play(scenario)
     } catch (error) {
       const message = isError(error) ? error.message : String(error)
       throw new Error(`${message}\n\nIt happens again with \`seed: ${seed}\`.`, { cause: error })
@@ -55,7 +58,9 @@ export async function simulateReplicas<
 async function refuseFakeMicrotasks(): Promise<void> {
   const probe = { hasRun: false }
 
-  queueMicrotask(() => (probe.hasRun = true))
+  queueMicrotask(() => {
+    probe.hasRun = true
+  })
   await Promise.resolve()
   if (probe.hasRun) return
 

@@ -54,7 +54,7 @@ type Deployed = Machine<unknown, never, unknown> | StorageMachine<unknown, never
 
 /** The simulation starts on 1 January 2030. */
 const epoch = 1_893_456_000_000
-/** How often the simulation looks whether the members have reached what it waits for. */
+/** How often the simulation checks whether the members have reached the state that it waits for. */
 const pollEveryMs = 20
 /** Slow links and disks, so that most faults hit commands in flight. */
 const slow = {
@@ -65,13 +65,13 @@ const slow = {
 const shortTimeout = { proposals: { ...defaultMemberOptions.proposals, patience: 200 } }
 /** How long the final comparison waits for lagging members. Without a quorum, they never catch up. */
 const catchUpMs = 10_000
-/** In the world's time, so it does not count the idle time that is skipped. */
+/** The limit on a scenario's duration. It is in the world's time, so it does not count the idle time that is skipped. */
 const longestScenario = 600_000
 /** The number of microtasks to run between events, so that code after an `await` continues immediately. */
 const ticksPerEvent = 20
 const timing = { electionTimeoutMin: 150, heartbeatInterval: 15, maxMessageBytes: 4096 }
-/** A scenario needs progress throughout. Its links are slowed only by the `slow` fault. */
-const slowest = { apply: 12, sync: 5, roundTrip: 0 }
+/** The limits on bottlenecks, which are low because a scenario needs progress throughout. Only `slow` delays its links. */
+const bottleneckLimits = { apply: 12, sync: 5, roundTrip: 0 }
 /** Byzantine agreement takes more rounds, each as long as the slowest member of a quorum. */
 const byzantineTiming = { electionTimeoutMin: 800, heartbeatInterval: 100 }
 
@@ -96,27 +96,31 @@ export class SimulatedReplicas<
   private readonly world: World<MachineMember>
   private readonly clock: ScenarioClock
   private readonly idleTime: IdleTime
+  /** Each member's latest incarnation: the handle that the scenario gets, and the replica behind it. */
   private readonly handles = new Map<NodeId, Replicated<State, Command, Result, Api>>()
   private readonly replicas = new Map<NodeId, Replica>()
+  /** The members that `deploy` has given other code. */
   private readonly deployed = new Map<NodeId, Deployed>()
   private readonly clockErrors = new Map<NodeId, number>()
   private failedMigration: Error | undefined
   private readonly disturbances: Disturbances<MachineMember> | undefined
-  private readonly dice: RandomState
+  private readonly stream: RandomState
   private readonly signatures = new VirtualSignatures()
 
   constructor(options: SimulatedReplicasOptions<State, Command, Result, Piece, Effect>, seed: number) {
     this.options = options
     wrapPlatform(nodeModules())
     this.members = options.members ?? ['a', 'b', 'c']
+
     this.world = new World({
       ...slow,
-      bottlenecks: drawBottlenecks(new Draws(seed), this.members, { limits: slowest }),
+      bottlenecks: drawBottlenecks(new Draws(seed), this.members, { limits: bottleneckLimits }),
       seed,
       nodes: this.members,
       member: (...parts) => this.makeMember(...parts),
     })
-    this.dice = this.world.draws.for('scenario')
+
+    this.stream = this.world.draws.for('scenario')
     this.clock = new ScenarioClock(this.world.schedule)
     this.idleTime = new IdleTime({
       clock: this.clock,
@@ -137,6 +141,7 @@ export class SimulatedReplicas<
   private makeMember(self: NodeId, ports: Ports, diskId: string): MachineMember {
     const { engine = defaultEngine, perform, effectTimeout, keyRetention } = this.options
     const machine = this.deployed.get(self) ?? this.options.upgradeFrom ?? this.options.machine
+
     const fault: Fault = (message, cause) => {
       if (this.fault !== undefined) return
       this.fault = `${self}: ${message}`
@@ -144,20 +149,22 @@ export class SimulatedReplicas<
     }
     const strict = strictMachine(machine, fault, () => this.world.spendApplyTime(self))
     const { isByzantine } = faultModels[engine]
+
     this.replicas.get(self)?.machine.close()
     const contacts = this.members.map((name) => [name, writeContact({ name })])
     const membership = simpleMembership(this.members, Object.fromEntries(contacts) as Record<NodeId, string>)
-    const own = { self, cluster: '00000000000000c1', membership, diskId }
-    const error = (message: string, fields: object = {}): void => {
+    const identity = { self, cluster: '00000000000000c1', membership, diskId }
+    const logError = (message: string, fields: object = {}): void => {
       // Only the report of a failed migration has a version.
       if ('version' in fields && 'error' in fields)
         this.failedMigration = new Error(`${message}\n${String(fields.error)}`, { cause: fields.error })
     }
+
     const replica = new Replica({
       engine,
       ports,
       code: new MachineCode(strict),
-      settings: { ...smallMemberOptions, ...shortTimeout, ...own },
+      settings: { ...smallMemberOptions, ...shortTimeout, ...identity },
       timing: isByzantine ? byzantineTiming : timing,
       ...(isByzantine && { signatures: this.signatures.port(self), digests: { digest: sha256 } }),
       description: { name: self, clientUrls: [] },
@@ -167,15 +174,16 @@ export class SimulatedReplicas<
       limits: this.options.limits,
       effectTimeout,
       keyRetention,
-      log: { debug: nothing, info: nothing, warn: nothing, error },
+      log: { debug: ignore, info: ignore, warn: ignore, error: logError },
       timeout: 30_000,
     })
+
     this.replicas.set(self, replica)
     this.handles.set(self, this.handleOf(self, replica))
     return replica.member
   }
 
-  /** Calls reach only the incarnation in which the member was created. */
+  /** Connects a replica to its simulated machine. Calls reach only the incarnation in which the member was created. */
   private hostOf(self: NodeId, ports: Ports): MemberHost {
     const { world, clock } = this
     const { life } = world.node(self)
@@ -229,9 +237,11 @@ export class SimulatedReplicas<
   /** Returns a member's replica. Without an argument, the seed chooses one of the running members. */
   replica(member?: NodeId): Replicated<State, Command, Result, Api> {
     if (member !== undefined) this.checkMember(member)
+
     const running = this.members.filter((each) => this.world.isUp(each))
-    const choices = member === undefined && running.length > 0 ? running : [member ?? this.members[0]]
-    const chosen = choices[choose(this.dice, choices.length)] ?? ''
+    const isFreeChoice = member === undefined && running.length > 0
+    const choices = isFreeChoice ? running : [member ?? this.members[0]]
+    const chosen = choices[choose(this.stream, choices.length)] ?? ''
     return present(this.handles.get(chosen), `there is a member ${chosen}`)
   }
 
@@ -242,7 +252,7 @@ export class SimulatedReplicas<
 
   /** Returns a random integer below `alternatives`, determined by the seed. */
   choose(alternatives: number): number {
-    return choose(this.dice, alternatives)
+    return choose(this.stream, alternatives)
   }
 
   /** Waits in simulated time. The time in which the cluster is idle is skipped, so a month costs little more than a minute. */
@@ -307,14 +317,15 @@ export class SimulatedReplicas<
       this.deploy(member)
       await this.sleep(200 + this.choose(800))
     }
-    while (
-      [...this.replicas.values()].some(({ machine, parts }) => machine.state.version !== parts.code.versions.at(-1))
-    ) {
+
+    const hasOldVersion = ({ machine, parts }: Replica): boolean => machine.state.version !== parts.code.versions.at(-1)
+    while ([...this.replicas.values()].some(hasOldVersion)) {
       if (this.failedMigration !== undefined) throw this.failedMigration
       await this.sleep(pollEveryMs)
     }
   }
 
+  /** A member that has stopped by itself is a fault of the run. */
   private noticeHalts(): void {
     for (const [member, replica] of this.replicas) {
       const { halted } = this.world.node(member)
@@ -329,6 +340,7 @@ export class SimulatedReplicas<
   async heal(): Promise<void> {
     this.disturbances?.end()
     for (const member of this.members) this.start(member)
+
     const counts = (): number[] => [...this.replicas.values()].map(({ machine }) => machine.state.commands)
     for (const replica of this.handles.values()) await replica.read()
     while (new Set(counts()).size > 1) await this.sleep(pollEveryMs)
@@ -344,14 +356,19 @@ export class SimulatedReplicas<
     }
   }
 
-  /** The scenario may have ended before the members' next comparison. Members that it has stopped stay down. */
+  /**
+   * Throws if two running members have different states after the same command. The members compare their states
+   * themselves, but the scenario may have ended before their next comparison. Members that it has stopped stay down.
+   */
   private async compareStates(): Promise<void> {
     this.disturbances?.end()
     const counts = (): number[] => this.running().map(([, { machine }]) => machine.state.commands)
+
     const until = this.world.now + catchUpMs
     // Unlike `sleep`, this wait does not count as polling by the scenario.
     while (this.world.now < until && new Set(counts()).size > 1)
       await new Promise<void>((resolve) => this.clock.start('sleep', pollEveryMs, resolve))
+
     const digests = this.running().flatMap(([member, { machine }]) => {
       if (machine.state.commands === 0) return []
       machine.digests.begin(0)
@@ -359,6 +376,7 @@ export class SimulatedReplicas<
       while (digest === undefined) digest = machine.digests.step()
       return { member, digest }
     })
+
     for (const { member, digest } of digests) {
       const other = digests.find((each) => each.digest.commands === digest.commands && !isSame(each.digest, digest))
       if (other === undefined) continue
@@ -369,12 +387,14 @@ export class SimulatedReplicas<
     }
   }
 
+  /** Starts the scenario, and handles one simulated event after another until it has ended or there is a `fault`. */
   private async run(scenario: (replicas: this) => Promise<void>, until = longestScenario): Promise<void> {
     let outcome: { readonly error?: unknown } | undefined
     scenario(this).then(
       () => (outcome = {}),
       (error: unknown) => (outcome = { error }),
     )
+
     const { schedule } = this.world
     for (;;) {
       this.noticeHalts()
@@ -382,16 +402,18 @@ export class SimulatedReplicas<
       if (outcome !== undefined || this.fault !== undefined) break
 
       this.idleTime.review()
-      if (!schedule.step(until))
+      const hasStepped = schedule.step(until)
+      if (!hasStepped)
         throw new Error(
           'the scenario has not ended after ten simulated minutes in which the cluster was busy: look for an endless ' +
             'loop, or sleep through fewer timers',
         )
     }
+
     const { fault, faultCause: cause } = this
     if (fault !== undefined) throw new Error(fault, cause && { cause })
     if (outcome !== undefined && 'error' in outcome) throw outcome.error
   }
 }
 
-function nothing(): void {}
+function ignore(): void {}

@@ -6,11 +6,12 @@ import { nondeterminism } from './nondeterminism.ts'
 import { repeatable, type Fault } from './repeatable.ts'
 import { strictStorageMachine } from './strict-storage.ts'
 
+/** The result or the exception of one run of a user's function, with a text by which two runs are compared. */
 type Attempt = { readonly text: string } & ({ readonly result: unknown } | { readonly error: unknown })
 
 /**
- * Wraps any kind of machine to report, through `fault`, bugs that members would notice only much later. It calls
- * `spendTime` once for each command.
+ * Wraps the machine of a `simulateReplicas` test to report, through `fault`, bugs that members would notice only much
+ * later. It calls `spendTime` once for each command.
  */
 export function strictMachine(
   given: AnyMachine<unknown, never, unknown, unknown, unknown>,
@@ -19,10 +20,9 @@ export function strictMachine(
 ): StorageMachine<unknown, unknown, unknown, unknown> {
   const machine = storageMachineOf(given)
   if (!(machine instanceof PlainMachine)) return strictStorageMachine(machine, fault, spendTime)
-  return new PlainMachine(
-    machine.definitions.map((definition) => new StrictDefinition(definition, fault, spendTime)),
-    machine.handlers,
-  )
+
+  const definitions = machine.definitions.map((definition) => new StrictDefinition(definition, fault, spendTime))
+  return new PlainMachine(definitions, machine.handlers)
 }
 
 /**
@@ -46,28 +46,31 @@ class StrictDefinition implements Definition {
     this.machine = machine
     this.fault = fault
     this.spendTime = spendTime
+
     if (machine.snapshot !== undefined) this.snapshot = (state) => machine.snapshot?.(state) ?? []
-    if (machine.restore !== undefined) this.restore = (pieces) => frozen(machine.restore?.(pieces))
+    if (machine.restore !== undefined) this.restore = (pieces) => deepFreeze(machine.restore?.(pieces))
   }
 
   initial(): unknown {
-    return frozen(this.machine.initial())
+    return deepFreeze(this.machine.initial())
   }
 
   apply(state: unknown, command: unknown, context: CommandContext<unknown>): unknown {
     this.spendTime()
     const at = `at the command ${encodeValue(command, 'command')}`
-    return this.twice('apply', at, context, (given) => this.machine.apply(state, command, given))
+    return this.runTwice('apply', at, context, (given) => this.machine.apply(state, command, given))
   }
 
   migrate(state: unknown, context: CommandContext<unknown>): unknown {
     const { machine } = this
     if (machine.migrate === undefined) return state
+
     const at = `in the migration to version ${this.version}`
-    return this.twice('migrate', at, context, (given) => machine.migrate?.(state, given))
+    return this.runTwice('migrate', at, context, (given) => machine.migrate?.(state, given))
   }
 
-  private twice(
+  /** Reports a fault if two runs differ, or throw a TypeError. `at` describes the occasion for those reports. */
+  private runTwice(
     name: string,
     at: string,
     context: CommandContext<unknown>,
@@ -77,15 +80,21 @@ class StrictDefinition implements Definition {
     const first = this.attempt(() => run(real))
     rewindCommand()
     const second = this.attempt(() => run(trial))
+
     if (first.text !== second.text) this.fault(nondeterminism(name, at, `gives ${first.text}, and then ${second.text}`))
-    const [requested, again] = [realRequests, trialRequests].map((requests) => encodeValue(requests, 'the requests'))
-    if (requested !== again) this.fault(nondeterminism(name, at, `requests ${requested}, and then ${again}`))
+    const requested = encodeValue(realRequests, 'the requests')
+    const requestedAgain = encodeValue(trialRequests, 'the requests')
+    if (requested !== requestedAgain)
+      this.fault(nondeterminism(name, at, `requests ${requested}, and then ${requestedAgain}`))
+
     if ('error' in first) {
       const { error } = first
       if (isInstance(error, TypeError)) this.fault(`\`${name}\` has thrown ${at}: ${error.message}`, error)
       throw error
     }
-    this.checkSnapshot(frozen(first.result instanceof Reply ? first.result.state : first.result), at)
+
+    const state = first.result instanceof Reply ? first.result.state : first.result
+    this.checkSnapshot(deepFreeze(state), at)
     return first.result
   }
 
@@ -93,8 +102,8 @@ class StrictDefinition implements Definition {
     try {
       const result = run()
       if (!(result instanceof Reply)) return { result, text: this.textOf(result) }
-      const said = encodeValue([result.answer ?? null, result.effects], 'the answer')
-      return { result, text: `${this.textOf(result.state)} ${said}` }
+      const answerText = encodeValue([result.answer ?? null, result.effects], 'the answer')
+      return { result, text: `${this.textOf(result.state)} ${answerText}` }
     } catch (error) {
       return { error, text: String(error) }
     }
@@ -113,16 +122,17 @@ class StrictDefinition implements Definition {
   private checkSnapshot(state: unknown, at: string): void {
     const { machine } = this
     if (machine.restore === undefined) return
+
     const pieces = this.piecesOf(state).map((piece) => JSON.parse(plainText(piece, 'a piece')) as unknown)
-    const [before, after] = [this.textOf(state), this.textOf(machine.restore(pieces))]
+    const before = this.textOf(state)
+    const after = this.textOf(machine.restore(pieces))
     if (before !== after) this.fault(`\`restore\` gives another state ${at}: ${after} instead of ${before}`)
   }
 }
 
-/** Freezes a value deeply. */
-function frozen<Value>(value: Value): Value {
+function deepFreeze<Value>(value: Value): Value {
   if (typeof value !== 'object' || value === null || Object.isFrozen(value)) return value
   Object.freeze(value)
-  for (const field of Object.values(value)) frozen(field)
+  for (const field of Object.values(value)) deepFreeze(field)
   return value
 }

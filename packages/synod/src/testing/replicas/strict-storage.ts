@@ -19,7 +19,7 @@ import { repeatable, type Fault } from './repeatable.ts'
 type AnyStorage = Storage<unknown, unknown, unknown, unknown>
 type AnyStorageMachine = StorageMachine<unknown, unknown, unknown, unknown>
 
-/** Wraps a machine with its own storage in a `StrictStorage`. */
+/** Wraps a machine that has its own storage, such as SQLite, so that `simulateReplicas` checks it with `StrictStorage`. */
 export function strictStorageMachine(
   machine: AnyStorageMachine,
   fault: Fault,
@@ -46,9 +46,11 @@ class StrictStorage implements AnyStorage, RecordingStorage {
   private readonly fault: Fault
   private readonly spendTime: () => void
   private readonly storage: AnyStorage
+  /** The state's version, and the version that it will have when the change in progress is committed. */
   private version: number
   private nextVersion: number
   private commits = 0
+  /** Whether the storage is running commands whose writes will be undone. */
   private isSpeculating = false
   /** Describes the change in progress. */
   private at = ''
@@ -59,7 +61,8 @@ class StrictStorage implements AnyStorage, RecordingStorage {
     this.fault = fault
     this.spendTime = spendTime
     this.storage = machine.open(options)
-    this.nextVersion = this.version = machine.versions[0] ?? 0
+    this.version = machine.versions[0] ?? 0
+    this.nextVersion = this.version
   }
 
   get state(): unknown {
@@ -78,7 +81,7 @@ class StrictStorage implements AnyStorage, RecordingStorage {
   }
 
   private speculate(recorder: WriteRecorder, work: () => void): void {
-    const before = sumOf(this.storage.digest())
+    const before = checksumOf(this.storage.digest())
 
     this.isSpeculating = true
     try {
@@ -87,7 +90,8 @@ class StrictStorage implements AnyStorage, RecordingStorage {
       this.isSpeculating = false
     }
 
-    if (sumOf(this.storage.digest()) !== before) this.fault('writes that are not committed have stayed in the state')
+    if (checksumOf(this.storage.digest()) !== before)
+      this.fault('writes that are not committed have stayed in the state')
   }
 
   private record(recorder: WriteRecorder, command: unknown, context: CommandContext<unknown>, writes: Writes): unknown {
@@ -120,29 +124,33 @@ class StrictStorage implements AnyStorage, RecordingStorage {
     this.at = `at the command ${encodeValue(command, 'command')}`
     this.nextVersion = this.version
     // Each run gets its own copy, since a storage may keep or freeze the command.
-    return this.twice('apply', context, (given) => this.storage.apply(copyOf(command), given))
+    return this.runTwice('apply', context, (given) => this.storage.apply(copyOf(command), given))
   }
 
   migrate(version: number, context: CommandContext<unknown>): void {
     this.at = `in the migration to version ${version}`
     this.nextVersion = version
-    this.twice('migrate', context, (given) => this.storage.migrate(version, given))
+    this.runTwice('migrate', context, (given) => this.storage.migrate(version, given))
   }
 
-  private twice(
+  /** Runs a change, rolls it back, and runs it again. Reports a fault if the two runs differ, or throw a TypeError. */
+  private runTwice(
     name: string,
     context: CommandContext<unknown>,
     run: (given: CommandContext<unknown>) => unknown,
   ): unknown {
     const { storage, at } = this
-    const before = sumOf(storage.digest())
+    const before = checksumOf(storage.digest())
     const contexts = repeatable(context)
+
     const first = attempt(() => run(contexts.trial), contexts.trialRequests)
     storage.rollback()
-    if (sumOf(storage.digest()) !== before) this.fault(`a rollback does not restore the state ${at}`)
+    if (checksumOf(storage.digest()) !== before) this.fault(`a rollback does not restore the state ${at}`)
+
     rewindCommand()
     const second = attempt(() => run(contexts.real), contexts.realRequests)
     if (first.text !== second.text) this.fault(nondeterminism(name, at, `gives ${first.text}, and then ${second.text}`))
+
     if ('result' in second) return second.result
     const { error } = second
     if (isInstance(error, TypeError)) this.fault(`\`${name}\` has thrown ${at}: ${error.message}`, error)
@@ -155,19 +163,27 @@ class StrictStorage implements AnyStorage, RecordingStorage {
 
     const isMigration = this.nextVersion !== this.version
     this.version = this.nextVersion
+
     // A snapshot costs as much as the whole state, so only the 1st, 2nd, 4th … command is followed by one.
-    if (isMigration || Number.isInteger(Math.log2(++this.commits))) this.checkSnapshot()
+    if (!isMigration) this.commits++
+    if (isMigration || Number.isInteger(Math.log2(this.commits))) this.checkSnapshot()
     return isChanged
   }
 
+  /** Installs a snapshot in a second storage, and compares the two states. */
   private checkSnapshot(): void {
     const copy = this.machine.open(this.options)
-    const [source, sink] = [this.storage.snapshot(), copy.install(this.version, { index: 0, records: new Map() })]
+    const source = this.storage.snapshot()
+    const sink = copy.install(this.version, { index: 0, records: new Map() })
+
     for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) sink.write(chunk)
     source.close()
-    while (sink.prepare?.() === true);
+    let hasMoreWork = true
+    while (hasMoreWork) hasMoreWork = sink.prepare?.() === true
     sink.finish()
-    if (sumOf(copy.digest()) !== sumOf(this.storage.digest())) this.fault(`a snapshot changes the state ${this.at}`)
+
+    if (checksumOf(copy.digest()) !== checksumOf(this.storage.digest()))
+      this.fault(`a snapshot changes the state ${this.at}`)
     copy.close()
   }
 
@@ -205,6 +221,7 @@ class StrictStorage implements AnyStorage, RecordingStorage {
   }
 }
 
+/** The result or the exception of one run of a change, with a text by which two runs are compared. */
 type Attempt = { readonly text: string } & ({ readonly result: unknown } | { readonly error: unknown })
 
 function attempt(run: () => unknown, requests: readonly unknown[]): Attempt {
@@ -221,7 +238,7 @@ function copyOf(command: unknown): unknown {
   return decodeValue(encodeValue(command, 'command'))
 }
 
-function sumOf(source: DigestSource): number {
+function checksumOf(source: DigestSource): number {
   let digest = source.step()
   while (digest === undefined) digest = source.step()
   source.close?.()
