@@ -1,3 +1,6 @@
+// Names that `synod/ben-or` exported in an earlier release, and that have since been renamed or retired. ../ben-or.ts
+// re-exports them, so that existing programs keep working.
+
 export { /** @deprecated Internal. `synod simulate` checks the invariants. */ benOrInvariants } from '../../protocols/ben-or/invariants.ts'
 export { /** @deprecated Internal. `synod simulate` checks the invariants. */ type BenOrNode } from '../../protocols/ben-or/invariants.ts'
 export { /** @deprecated Internal. `synod explore` checks the protocol. */ isIrrelevant } from '../../protocols/ben-or/irrelevant-messages.ts'

@@ -1,3 +1,6 @@
+// Names that `synod/bitcoin` exported in an earlier release, and that have since been renamed or retired. ../bitcoin.ts
+// re-exports them, so that existing programs keep working.
+
 export { /** @deprecated Use `ChainReader`. */ deobfuscate } from '../../chain/bitcoin/block-file.ts'
 export { /** @deprecated Use `ChainReader`. */ openBlockFile } from '../../chain/bitcoin/block-file.ts'
 export { /** @deprecated Use `ChainReader`. */ type BlockFile } from '../../chain/bitcoin/block-file.ts'

@@ -1,3 +1,6 @@
+// Names that `synod` exported in an earlier release, and that have since been renamed or retired. ../browser.ts re-
+// exports them, so that existing programs keep working.
+
 export { /** @deprecated Use `crc32` from `node:zlib`. */ crc32 } from '../../core/checksum.ts'
 export { /** @deprecated Use `EngineStatus`. */ type Standing } from './adapters/engine.ts'
 export { /** @deprecated Use `ByzantineEngine`. */ type Distrust } from './adapters/engine.ts'

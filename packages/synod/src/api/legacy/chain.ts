@@ -1,3 +1,6 @@
+// Names that `synod/chain` exported in an earlier release, and that have since been renamed or retired. ../chain.ts re-
+// exports them, so that existing programs keep working.
+
 export { /** @deprecated Internal, with no public replacement. */ BlockTree } from '../../chain/block-tree.ts'
 export { /** @deprecated Internal, with no public replacement. */ initialTree } from '../../chain/block-tree.ts'
 export { /** @deprecated Internal, with no public replacement. */ type BlockId } from '../../chain/block-tree.ts'

@@ -1,3 +1,6 @@
+// Names that `synod/chandra-toueg` exported in an earlier release, and that have since been renamed or retired.
+// ../chandra-toueg.ts re-exports them, so that existing programs keep working.
+
 export { /** @deprecated Internal. `synod simulate` checks the invariants. */ chandraTouegInvariants } from '../../protocols/chandra-toueg/invariants.ts'
 export { /** @deprecated Internal. `synod simulate` checks the invariants. */ type ChandraTouegNode } from '../../protocols/chandra-toueg/invariants.ts'
 export { /** @deprecated Internal. `synod explore` checks the protocol. */ isIrrelevant } from '../../protocols/chandra-toueg/irrelevant-messages.ts'

@@ -1,3 +1,6 @@
+// Names that `synod/delegated-proof-of-stake` exported in an earlier release, and that have since been renamed or
+// retired. ../delegated-proof-of-stake.ts re-exports them, so that existing programs keep working.
+
 export { /** @deprecated Internal, with no public replacement. */ delegatedProofOfStakeBlocks } from '../../protocols/delegated-proof-of-stake/block.ts'
 export { /** @deprecated Internal. Derive the type from `Message`. */ type Block } from '../../protocols/delegated-proof-of-stake/block.ts'
 export { /** @deprecated Internal, with no public replacement. */ type BlockContent } from '../../protocols/delegated-proof-of-stake/block.ts'

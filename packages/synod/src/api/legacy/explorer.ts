@@ -1,3 +1,6 @@
+// Names that `synod/explorer` exported in an earlier release, and that have since been renamed or retired.
+// ../explorer.ts re-exports them, so that existing programs keep working.
+
 export { /** @deprecated Use `NotIrrelevant`. */ NotIrrelevant as NotDead } from '../../explorer/actors/irrelevant-envelopes.ts'
 export { /** @deprecated Run `synod explore`. */ ExplorationUnreadable } from '../../explorer/exploration.ts'
 export { /** @deprecated Run `synod explore`. */ explorationVersion } from '../../explorer/exploration.ts'

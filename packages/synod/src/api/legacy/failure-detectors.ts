@@ -1,3 +1,6 @@
+// Names that `synod/failure-detectors` exported in an earlier release, and that have since been renamed or retired.
+// ../failure-detectors.ts re-exports them, so that existing programs keep working.
+
 export { /** @deprecated Internal, with no public replacement. */ readDetectorMessage } from '../../protocols/failure-detectors/codec.ts'
 export { /** @deprecated Internal, with no public replacement. */ writeDetectorMessage } from '../../protocols/failure-detectors/codec.ts'
 export { /** @deprecated Use `DetectorProcess`. */ DetectorProcess as Watchman } from '../../protocols/failure-detectors/detector-process.ts'

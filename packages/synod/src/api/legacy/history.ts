@@ -1,3 +1,6 @@
+// Names that `synod/history` exported in an earlier release, and that have since been renamed or retired. ../history.ts
+// re-exports them, so that existing programs keep working.
+
 export { /** @deprecated Use `explain`. */ draw } from '../../history/drawing.ts'
 export { /** @deprecated Use `explain`. */ type Drawing } from '../../history/drawing.ts'
 export { /** @deprecated Use `explain`. */ type DrawnCall } from '../../history/drawing.ts'

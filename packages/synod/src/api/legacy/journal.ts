@@ -1,3 +1,6 @@
+// Names that `synod/journal` exported in an earlier release, and that have since been renamed or retired. ../journal.ts
+// re-exports them, so that existing programs keep working.
+
 export { /** @deprecated Internal, with no public replacement. */ formatVersion } from '../../journal/format.ts'
 export { /** @deprecated Internal, with no public replacement. */ UnknownFormat } from '../../journal/format.ts'
 export { /** @deprecated Internal, with no public replacement. */ type SegmentFile } from '../../journal/format.ts'

@@ -1,3 +1,6 @@
+// Names that `synod/lock-step` exported in an earlier release, and that have since been renamed or retired. ../lock-
+// step.ts re-exports them, so that existing programs keep working.
+
 export { /** @deprecated Internal, with no public replacement. */ signedValueCodec } from '../../protocols/lock-step/codec.ts'
 export { /** @deprecated Internal, with no public replacement. */ interactiveConsistency } from '../../protocols/lock-step/invariants.ts'
 export { /** @deprecated Internal. `synod simulate` checks the invariants. */ lockStepInvariants } from '../../protocols/lock-step/invariants.ts'

@@ -1,3 +1,6 @@
+// Names that `synod/member` exported in an earlier release, and that have since been renamed or retired. ../member.ts
+// re-exports them, so that existing programs keep working.
+
 export { /** @deprecated Internal, with no public replacement. */ Directory } from '../../member/disk/directory.ts'
 export { /** @deprecated Internal, with no public replacement. */ DirectoryUnusable } from '../../member/disk/directory.ts'
 export { /** @deprecated Internal, with no public replacement. */ type Identity } from '../../member/disk/directory.ts'

@@ -1,3 +1,6 @@
+// Names that `synod/multi-paxos` exported in an earlier release, and that have since been renamed or retired. ../multi-
+// paxos.ts re-exports them, so that existing programs keep working.
+
 export { /** @deprecated Internal, with no public replacement. */ durablePart } from './adapters/multi-paxos.ts'
 export { /** @deprecated Internal, with no public replacement. */ restore } from '../../protocols/multi-paxos/durable.ts'
 export { /** @deprecated Internal. `synod simulate` checks the invariants. */ multiPaxosInvariants } from '../../protocols/multi-paxos/invariants.ts'

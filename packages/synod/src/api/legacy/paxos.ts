@@ -1,3 +1,6 @@
+// Names that `synod/paxos` exported in an earlier release, and that have since been renamed or retired. ../paxos.ts re-
+// exports them, so that existing programs keep working.
+
 export { /** @deprecated Internal. `synod simulate` checks the invariants. */ paxosInvariants } from '../../protocols/paxos/invariants.ts'
 export { /** @deprecated Internal. `synod simulate` checks the invariants. */ type PaxosNode } from '../../protocols/paxos/invariants.ts'
 export { /** @deprecated Internal. `synod explore` checks the protocol. */ isIrrelevant } from '../../protocols/paxos/irrelevant-messages.ts'

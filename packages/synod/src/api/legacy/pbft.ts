@@ -1,3 +1,6 @@
+// Names that `synod/pbft` exported in an earlier release, and that have since been renamed or retired. ../pbft.ts re-
+// exports them, so that existing programs keep working.
+
 export { /** @deprecated Run `synod audit`. */ Audit } from '../../protocols/pbft/audit.ts'
 export { /** @deprecated Run `synod audit`. */ type Auditor } from '../../protocols/pbft/audit.ts'
 export { /** @deprecated Run `synod audit`. */ type Contradiction } from '../../protocols/pbft/audit.ts'

@@ -1,3 +1,6 @@
+// Names that `synod/proof-of-work` exported in an earlier release, and that have since been renamed or retired.
+// ../proof-of-work.ts re-exports them, so that existing programs keep working.
+
 export { /** @deprecated Internal, with no public replacement. */ brokenDecisions } from '../../chain/chain-node.ts'
 export { /** @deprecated Internal, with no public replacement. */ blockOf } from '../../protocols/proof-of-work/block.ts'
 export { /** @deprecated Internal, with no public replacement. */ hashOf } from '../../protocols/proof-of-work/block.ts'

@@ -1,3 +1,6 @@
+// Names that `synod/raft` exported in an earlier release, and that have since been renamed or retired. ../raft.ts re-
+// exports them, so that existing programs keep working.
+
 export { /** @deprecated Internal, with no public replacement. */ durablePart } from './adapters/raft.ts'
 export { /** @deprecated Internal, with no public replacement. */ restore } from '../../protocols/raft/durable.ts'
 export { /** @deprecated Internal. `synod simulate` checks the invariants. */ raftInvariants } from '../../protocols/raft/invariants.ts'

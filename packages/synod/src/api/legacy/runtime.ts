@@ -1,3 +1,6 @@
+// Names that `synod/runtime` exported in an earlier release, and that have since been renamed or retired. ../runtime.ts
+// re-exports them, so that existing programs keep working.
+
 export { /** @deprecated Use `setInterval`. */ startInterval } from '../../platform/timeout.ts'
 export { /** @deprecated Use `setTimeout`. */ startTimeout } from '../../platform/timeout.ts'
 export { /** @deprecated Internal, with no public replacement. */ type DirectoryLock } from '../../runtime/disk/directory-lock.ts'

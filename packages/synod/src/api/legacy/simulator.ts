@@ -1,3 +1,6 @@
+// Names that `synod/simulator` exported in an earlier release, and that have since been renamed or retired.
+// ../simulator.ts re-exports them, so that existing programs keep working.
+
 export { /** @deprecated Internal, with no public replacement. */ type ClientObserver } from '../../simulator/clients.ts'
 export { /** @deprecated Internal, with no public replacement. */ Draws } from '../../simulator/plan/draws.ts'
 export { /** @deprecated Internal, with no public replacement. */ lossyNodes } from '../../simulator/plan/faults.ts'

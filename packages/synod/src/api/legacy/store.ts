@@ -1,3 +1,6 @@
+// Names that `synod/store` exported in an earlier release, and that have since been renamed or retired. ../store.ts re-
+// exports them, so that existing programs keep working.
+
 export { /** @deprecated Internal, with no public replacement. */ refuseCaller } from '../../store/auth/permissions.ts'
 export { /** @deprecated Internal, with no public replacement. */ refuseLeaseChange } from '../../store/auth/permissions.ts'
 export { /** @deprecated Internal, with no public replacement. */ refuseLeaseKeys } from '../../store/auth/permissions.ts'

@@ -1,3 +1,6 @@
+// Names that `synod/testing` exported in an earlier release, and that have since been renamed or retired. ../testing.ts
+// re-exports them, so that existing programs keep working.
+
 export { /** @deprecated Run `synod simulate`. */ mapOwnSubjects } from '../../lab/registry.ts'
 export { /** @deprecated Run `synod explore`. */ ownModels } from '../../lab/registry.ts'
 export { /** @deprecated Run `synod explore`. */ explorableBenOr } from '../../lab/ben-or/ben-or-model.ts'

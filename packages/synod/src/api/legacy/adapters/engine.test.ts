@@ -4,6 +4,8 @@ import { defaultPbftOptions } from '../../../protocols/pbft/index.ts'
 import { currentEngine, type Distrust, type LogEngine } from './engine.ts'
 import { Pbft } from './pbft.ts'
 
+// Checks how `currentEngine` adapts engines of earlier releases, in which the field `distrust` marked a Byzantine engine.
+
 type AnyEngine = LogEngine<unknown, unknown, unknown>
 
 const newPbft = (): Pbft => new Pbft({ self: 'a' } as Pbft['env'], defaultPbftOptions)

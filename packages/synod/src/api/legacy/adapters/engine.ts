@@ -2,6 +2,11 @@ import { overlay } from '../../../core/overlay.ts'
 import * as current from '../../../core/index.ts'
 import type { EngineStatus, FaultModel, Index, Membership, NodeId, SnapshotId, WithLater } from '../../../core/index.ts'
 
+// Keeps consensus engines that were written for an earlier release working, and lets older programs read current ones.
+// Two things have changed: `standing` became `status`, and the separate object `distrust` of a Byzantine engine became
+// `faultModel` and the methods of `ByzantineEngine`. `currentEngine` converts from old to new, and `standingOf` and
+// `distrustOf` from new to old.
+
 export interface Standing extends Omit<EngineStatus, 'removedPeers' | 'unrepairable'> {
   /** @deprecated Use `removedPeers` of `EngineStatus`. */
   readonly parting: readonly NodeId[]
@@ -42,7 +47,7 @@ export function standingOf(status: EngineStatus): Standing {
 
 type WithStatus<State, Message, Durable> = LogEngine<State, Message, Durable> & { readonly status: EngineStatus }
 
-/** The same object. It gets a `status` if it has only `standing`; any other engine is left as it is. */
+/** Returns the same object, after adding a `status` if it has only `standing`. */
 export function withStatus<State, Message, Durable>(
   engine: GivenEngine<State, Message, Durable>,
 ): WithStatus<State, Message, Durable> {
@@ -56,7 +61,7 @@ export function withStatus<State, Message, Durable>(
   return engine as WithStatus<State, Message, Durable>
 }
 
-/** A view and no copy, since the fields of a status change. */
+/** Returns a view in which each key of `names` reads the field that it maps to. A copy would miss later changes. */
 function renamed(fields: object, names: Readonly<Record<PropertyKey, string>>): object {
   return new Proxy(fields, {
     get: (_, name): unknown => Reflect.get(fields, Object.hasOwn(names, name) ? (names[name] ?? name) : name),
@@ -119,7 +124,7 @@ const byzantineMembers: readonly (keyof ByzantineMembers)[] = [
   'publishContact',
 ]
 
-/** Keeps the identity of the user's engine, unless it is frozen or already uses one of the names. */
+/** Adds members to the user's engine. The result is the same object, unless it is frozen or already uses one of the names. */
 function extended<Engine extends object, Added extends object>(
   engine: Engine,
   added: Added,

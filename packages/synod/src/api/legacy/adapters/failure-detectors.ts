@@ -6,6 +6,8 @@ import * as heartbeat from '../../../protocols/failure-detectors/heartbeat.ts'
 import * as perfect from '../../../protocols/failure-detectors/perfect.ts'
 import { isInstance } from './instances.ts'
 
+// The failure detectors as the package exports them: the current classes, with the method names of an earlier release.
+
 // A subclass may override `beat` and `hear`, so the current methods call them. The three classes repeat this because
 // the declaration of a mixin cannot have protected methods.
 

@@ -3,6 +3,8 @@ import { World } from '../../../simulator/index.ts'
 import { withFetchLimit } from './fetch-limit.ts'
 import { fetchingFile } from '../../../member/snapshots/snapshot-fetcher.ts'
 
+// The disk of a simulated node is limited to 10 bytes of a fetched snapshot. Of 100 bytes, the rest must be dropped,
+// while another file may grow beyond the limit.
 test('a peer that sends an endless snapshot does not fill the disk', () => {
   let stored: readonly number[] = []
   const world = new World({

@@ -17,7 +17,9 @@ import { MultiPaxos, releasedMultiPaxos } from './multi-paxos.ts'
 import { Pbft } from './pbft.ts'
 import { Raft, releasedRaft } from './raft.ts'
 
-// The subjects and models create their own members and engines, which a program's own checks may read.
+// The built-in simulator subjects and model checker systems, as the package exports them. They create their own members
+// and engines, which a program's checks may read, so these wrappers give those objects the field and method names of
+// earlier releases.
 
 type ReleasedSubject<Current> =
   Current extends Subject<StoreMember<infer Message, infer Durable>, infer Node>

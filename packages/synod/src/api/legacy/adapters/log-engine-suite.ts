@@ -4,6 +4,9 @@ import * as suite from '../../../lab/log-engine/suite/log-engine-suite.ts'
 import * as random from '../../../lab/log-engine/suite/random-world.ts'
 import { currentEngine, type GivenEngine } from './engine.ts'
 
+// The test suite for log engines, as the package exports it. It also accepts an engine that was written for an earlier
+// release, which it passes through `currentEngine`.
+
 type Environment<Message, Durable> = Parameters<world.LogEngineParts<unknown, Message, Durable, unknown>['create']>[0]
 
 export interface LogEngineParts<State, Message, Durable, Node> extends Omit<

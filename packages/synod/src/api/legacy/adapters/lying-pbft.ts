@@ -4,6 +4,9 @@ import { distrustOf, type Distrust } from './engine.ts'
 import type { Pbft } from './pbft.ts'
 import { isInstance } from './instances.ts'
 
+// The Byzantine PBFT replica for simulations, as the package exports it: the current class, with the `distrust` field
+// of earlier releases.
+
 export class LyingPbft extends current.LyingPbft {
   static override [Symbol.hasInstance](value: unknown): boolean {
     return isInstance(value, this, LyingPbft)

@@ -35,6 +35,10 @@ import type { Journal } from './journal.ts'
 import { trustPolicyOf, type TrustPolicy } from './trust-policy.ts'
 import { isInstance } from './instances.ts'
 
+// `Member` as the package exports it: the current class, with the fields and methods of earlier releases. Each old name
+// forwards to the part of the member that now has the job. The constructor also accepts an engine and ports that were
+// written for an earlier release.
+
 /** For each part of a member, the names that its fields and methods had in the first release. */
 const renamed = {
   news: { due: 'sendDue' },

@@ -7,6 +7,9 @@ import { formerNames } from './former-names.ts'
 import { progressAliases, type WithParting } from './progress.ts'
 import { isInstance } from './instances.ts'
 
+// Multi-Paxos as the package exports it: the current engine, with the field names of earlier releases as aliases. A
+// leader creates its progress records while it handles events, so the handlers add their aliases afterwards.
+
 interface FormerProgressNames {
   /** @deprecated Use `toldDecided`. */
   told: state.Progress['toldDecided']

@@ -1,5 +1,8 @@
 import { formerNames } from './former-names.ts'
 
+// The Raft and Multi-Paxos adapters share this. It gives a leader's progress records the field names of earlier
+// releases: `parting` for `removedPeer`, and `left` for `timeoutsLeft`.
+
 /** What the leaders of Raft and Multi-Paxos both record about a peer. */
 interface Progress {
   removedPeer?: { timeoutsLeft: number } | undefined
@@ -24,7 +27,7 @@ export function progressAliases(
 ): (state: { readonly progress: Readonly<Record<string, Progress>> }) => void {
   const alias = formerNames({ ...renamed, parting: 'removedPeer' }) as (progress: object) => void
   return (state) => {
-    // A clone has no aliases, and the model checker should not pay for them.
+    // `heard` is one of the state's own aliases. A clone has none, and the model checker should not pay for them.
     if (!Object.hasOwn(state, 'heard')) return
     for (const progress of Object.values(state.progress)) {
       const { removedPeer } = progress

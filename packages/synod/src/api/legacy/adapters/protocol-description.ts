@@ -3,7 +3,8 @@ import type * as participant from '../../../participant/index.ts'
 import type { Json } from '../../../simulator/index.ts'
 import type * as current from '../../../simulator/protocol-description.ts'
 
-// An environment that a program has built for an earlier release lacks `respond`.
+// The types of `describeProtocol` as the package exports them. `respond` is optional here, because an environment that
+// a program has built for an earlier release lacks it.
 
 export interface Responds extends WithLater<participant.Responds, 'respond'> {}
 

@@ -4,6 +4,8 @@ import type { KeyValue, RangeRequest } from '../../../wire/requests.ts'
 import type { LogReader } from '../../../store/mvcc/revisions.ts'
 import type { Store } from '../../../store/store.ts'
 
+// This class is kept for programs that were written for an earlier release.
+
 /** How many index entries a call may visit per requested key. Deleted keys cost a visit too. */
 const looksPerKey = 4
 

@@ -1,7 +1,8 @@
 import type { NodeId, Protocol, WithLater } from '../../../core/index.ts'
 import type * as current from '../../../runtime/run-participant.ts'
 
-// An environment that a program has built for an earlier release lacks `respond`.
+// The types of `runParticipant` as the package exports them. `respond` is optional here, because an environment that a
+// program has built for an earlier release lacks it.
 
 export type MachineEnvironment<Message, Durable> = WithLater<current.MachineEnvironment<Message, Durable>, 'respond'>
 

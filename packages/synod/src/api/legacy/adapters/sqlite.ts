@@ -2,7 +2,8 @@ import type { WithLater } from '../../../core/index.ts'
 import type { CommandContext, Synchronous } from '../../../machine/index.ts'
 import type * as current from '../../../sqlite/index.ts'
 
-// A test double that was written for an earlier release has only `prepare`.
+// The SQLite types as the package exports them. The later members are optional here, because a test double that was
+// written for an earlier release has only `prepare`.
 
 export interface ReadonlyDatabase extends WithLater<current.ReadonlyDatabase, 'version'> {}
 

@@ -5,6 +5,9 @@ import { messageTypes, type PeerMessage } from '../../../member/peer-messages.ts
 import { StateDigest } from '../../../member/snapshots/state-digest.ts'
 import type { Distrust } from './engine.ts'
 
+// Supplies the deprecated field `trust` of a `Member`, for programs that were written for an earlier release. Every
+// value derives from the engine's fault model.
+
 /** The type of `member.trust`, which lists the consequences of the engine's fault model. */
 export interface TrustPolicy {
   readonly forwardsToLeader: boolean

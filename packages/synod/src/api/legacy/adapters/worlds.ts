@@ -7,6 +7,9 @@ import { Member, type MemberParts } from './member.ts'
 import { Raft } from './raft.ts'
 import { isInstance } from './instances.ts'
 
+// The simulated clusters as the package exports them. They build the adapted `Member` and `Raft`, which also have the
+// field and method names of earlier releases.
+
 export interface EngineParts<Message, Durable> extends Omit<current.EngineParts<Message, Durable>, 'engine'> {
   readonly engine: MemberParts<Message, Durable, unknown>['engine']
 }
