@@ -20,6 +20,7 @@ interface Message {
 }
 type Env = ParticipantEnvironment<Message, never>
 
+/** Node a sends a value, each node echoes it to all, and a node decides a value that a quorum has echoed. */
 class Echo {
   state = { hasSent: false, hasEchoed: false, hasDecided: false, echoes: {} as Record<NodeId, number> }
   private readonly env: Env
@@ -49,7 +50,9 @@ class Echo {
       state.hasEchoed = true
       for (const id of this.nodes) env.send(id, { type: 'echo', value })
     }
-    if (state.hasDecided || Object.values(state.echoes).filter((one) => one === value).length < this.quorum) return
+
+    const echoCount = Object.values(state.echoes).filter((echoed) => echoed === value).length
+    if (state.hasDecided || echoCount < this.quorum) return
     state.hasDecided = true
     env.decide(1, 0, jsonCommand(value))
   }
@@ -70,6 +73,7 @@ function echo(quorum: number, Protocol = Echo, byzantine = faults) {
   })
 }
 
+/** Four nodes with these attacks, as in `{ a: 'silent' }`, and no other faults. Node a broadcasts 1000. */
 function planOf(byzantine: unknown, seed = 1): Plan {
   return {
     ...drawPlan(echo(3), seed, { nodes: 4, duration: 500, without: 'all' }),
@@ -79,14 +83,14 @@ function planOf(byzantine: unknown, seed = 1): Plan {
   }
 }
 
-/** The messages that the other nodes receive from a, in a few runs. */
+/** The messages that the other nodes receive from a, in each of four runs, as `receiver type value`. */
 function heardFromA(attack: string): string[][] {
   return [1, 2, 3, 4].map((seed) => {
     const heard: string[] = []
     const { violation } = simulate(echo(3), planOf({ a: attack }, seed), {
-      log: (_at, id, _level, what, fields) => {
+      log: (_at, id, _level, event, fields) => {
         const { from, message } = fields as { from?: NodeId; message: Message }
-        if (what === 'receives' && from === 'a' && id !== 'a') heard.push(`${id} ${message.type} ${message.value}`)
+        if (event === 'receives' && from === 'a' && id !== 'a') heard.push(`${id} ${message.type} ${message.value}`)
       },
     })
     expect(violation).toBeUndefined()
@@ -94,7 +98,7 @@ function heardFromA(attack: string): string[][] {
   })
 }
 
-const honest = ['b', 'c', 'd'].flatMap((id) => [`${id} echo 1000`, `${id} send 1000`])
+const honestMessages = ['b', 'c', 'd'].flatMap((id) => [`${id} echo 1000`, `${id} send 1000`])
 
 describe('a Byzantine node', () => {
   test('that is silent sends nothing', () => {
@@ -103,13 +107,17 @@ describe('a Byzantine node', () => {
 
   test('that omits sends only some of its messages', () => {
     const heard = heardFromA('omit').flat()
-    expect(honest).toEqual(expect.arrayContaining(heard))
+
+    expect(honestMessages).toEqual(expect.arrayContaining(heard))
     expect(heard.length).toBeGreaterThan(0)
-    expect(heard.length).toBeLessThan(4 * honest.length)
+    expect(heard.length).toBeLessThan(4 * honestMessages.length)
   })
 
   test('that replays sends an old message again', () => {
-    expect(heardFromA('replay').some((heard) => new Set(heard).size < heard.length)).toBe(true)
+    const runs = heardFromA('replay')
+
+    const hasDuplicate = (heard: string[]): boolean => new Set(heard).size < heard.length
+    expect(runs.some(hasDuplicate)).toBe(true)
   })
 
   test('that forges sends what `forge` returns', () => {
@@ -118,9 +126,12 @@ describe('a Byzantine node', () => {
 
   test('with a twin sends each node one of two values, consistently', () => {
     for (const heard of heardFromA('twins')) {
-      expect(heard).toHaveLength(honest.length)
-      expect(new Set(heard.map((line) => line.split(' ')[2])).size).toBe(2)
-      expect(new Set(heard.map((line) => line.replace(/ \w+/, ''))).size).toBe(3)
+      const values = new Set(heard.map((line) => line.split(' ')[2]))
+      const receiversWithValues = new Set(heard.map((line) => line.replace(/ \w+/, '')))
+
+      expect(heard).toHaveLength(honestMessages.length)
+      expect(values.size).toBe(2)
+      expect(receiversWithValues.size).toBe(3)
     }
   })
 
@@ -130,6 +141,7 @@ describe('a Byzantine node', () => {
         assert(false, 'nobody broadcasts')
       }
     }
+
     expect(simulate(echo(3, Fussy), planOf({ a: 'omit' })).violation).toBeUndefined()
     expect(simulate(echo(3, Fussy), planOf({ b: 'omit' })).violation?.message).toContain('nobody broadcasts')
   })
@@ -147,26 +159,30 @@ describe('a Byzantine node', () => {
       invariants: [{ name: 'seen', watch: () => (node) => void seen.add(node.id) }],
       byzantine: faults,
     })
+
     const { progress } = simulate(subject, { ...planOf({ b: 'silent' }), patience: 1000 })
-    expect([[...seen].toSorted(), progress?.core]).toEqual([
-      ['a', 'c', 'd'],
-      ['a', 'c', 'd'],
-    ])
+
+    expect([...seen].toSorted()).toEqual(['a', 'c', 'd'])
+    expect(progress?.core).toEqual(['a', 'c', 'd'])
+
     const statement = encodeUtf8('a has sent 1')
     const signature = present(signers.get('b'), 'b has started').sign(statement)
-    expect(['a', 'b'].map((id) => signers.get('c')?.verify(id, statement, signature))).toEqual([false, true])
+    expect(signers.get('c')?.verify('a', statement, signature)).toBe(false)
+    expect(signers.get('c')?.verify('b', statement, signature)).toBe(true)
   })
 })
 
 test('twins break a quorum that is too small, and shrinking keeps enough nodes to tolerate them', () => {
   const plan = planOf({ a: 'twins' })
-  const inQuorum = (quorum: number) => simulate(echo(quorum), plan).violation?.invariant
-  expect([inQuorum(1), inQuorum(3)]).toEqual(['agreement', undefined])
+  const violationWith = (quorum: number) => simulate(echo(quorum), plan).violation?.invariant
+
+  expect(violationWith(1)).toBe('agreement')
+  expect(violationWith(3)).toBeUndefined()
   expect(shrink(echo(1), plan, 'agreement')?.plan.nodes).toEqual(['a', 'b', 'c', 'd'])
 })
 
 test('seeds choose every attack, and never more Byzantine nodes than are tolerated', () => {
-  const drawn = (byzantine: ByzantineFaults<Message>): string[] => {
+  const attacksDrawn = (byzantine: ByzantineFaults<Message>): string[] => {
     const all = Array.from({ length: 50 }, (_, seed) => {
       const { nodes, settings } = drawPlan(echo(3, Echo, byzantine), seed, { duration: 1 })
       const attacks = Object.values((settings as ByzantineSettings).byzantine)
@@ -175,9 +191,10 @@ test('seeds choose every attack, and never more Byzantine nodes than are tolerat
     })
     return [...new Set(all.flat())].toSorted()
   }
-  expect(drawn(faults)).toEqual(['forge', 'omit', 'replay', 'silent', 'twins'])
-  expect(drawn({ tolerates: faults.tolerates })).toEqual(['omit', 'replay', 'silent', 'twins'])
-  expect(() => drawn({ tolerates: () => 0.5 })).toThrow(/tolerates\(\d\) must return an integer/)
+
+  expect(attacksDrawn(faults)).toEqual(['forge', 'omit', 'replay', 'silent', 'twins'])
+  expect(attacksDrawn({ tolerates: faults.tolerates })).toEqual(['omit', 'replay', 'silent', 'twins'])
+  expect(() => attacksDrawn({ tolerates: () => 0.5 })).toThrow(/tolerates\(\d\) must return an integer/)
 })
 
 test.each([{ a: 'rude' }, null, undefined, 'a'])('the settings %j are reported', (byzantine) => {

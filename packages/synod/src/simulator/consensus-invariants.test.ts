@@ -24,7 +24,7 @@ class FakeNode implements ParticipantNode<undefined> {
 }
 
 /** What the invariant reports after each step; a step returns the node at which it happened. */
-function watched(
+function reportsOf(
   invariant: Invariant<ParticipantNode<unknown>>,
   nodes: FakeNode[],
   steps: (() => FakeNode)[],
@@ -35,22 +35,30 @@ function watched(
 
 describe('agreement', () => {
   test('holds if all nodes decide the same value at each index', () => {
-    const [a, b] = [new FakeNode('a'), new FakeNode('b')]
+    const a = new FakeNode('a')
+    const b = new FakeNode('b')
     const steps = [() => a.decide('x'), () => b.decide('x'), () => b.decide('y', 2), () => a.decide('y', 2)]
-    expect(watched(agreement, [a, b], steps)).toEqual([undefined, undefined, undefined, undefined])
+
+    expect(reportsOf(agreement, [a, b], steps)).toEqual([undefined, undefined, undefined, undefined])
   })
 
   test('is violated by a different value, or by a no-op in place of a value', () => {
     for (const other of ['y', undefined]) {
-      const [a, b] = [new FakeNode('a'), new FakeNode('b')]
-      const [, violation] = watched(agreement, [a, b], [() => a.decide('x'), () => b.decide(other)])
+      const a = new FakeNode('a')
+      const b = new FakeNode('b')
+
+      const [, violation] = reportsOf(agreement, [a, b], [() => a.decide('x'), () => b.decide(other)])
+
       expect(violation).toBe(`a decided "x", and b decided ${other === undefined ? 'a no-op' : '"y"'}`)
     }
   })
 
   test('includes the decisions of nodes that have since crashed', () => {
-    const [a, b] = [new FakeNode('a'), new FakeNode('b')]
-    const [, violation] = watched(agreement, [b], [() => a.decide('x'), () => b.decide('y')])
+    const a = new FakeNode('a')
+    const b = new FakeNode('b')
+
+    const [, violation] = reportsOf(agreement, [b], [() => a.decide('x'), () => b.decide('y')])
+
     expect(violation).toBe('a decided "x", and b decided "y"')
   })
 })
@@ -58,16 +66,18 @@ describe('agreement', () => {
 describe('integrity', () => {
   test('is violated by deciding twice without a restart, even the same value', () => {
     const a = new FakeNode('a')
-    expect(watched(integrity, [a], [() => a.decide('x').decide('x')])).toEqual(['a decided twice without a restart'])
+
+    expect(reportsOf(integrity, [a], [() => a.decide('x').decide('x')])).toEqual(['a decided twice without a restart'])
   })
 
   test('allows only the same decision after a restart', () => {
     const a = new FakeNode('a')
-    const again = (value: Json) => () => {
+    const restartAndDecide = (value: Json) => () => {
       a.incarnation++
       return a.decide(value)
     }
-    expect(watched(integrity, [a], [() => a.decide('x'), again('x'), again('y')])).toEqual([
+
+    expect(reportsOf(integrity, [a], [() => a.decide('x'), restartAndDecide('x'), restartAndDecide('y')])).toEqual([
       undefined,
       undefined,
       'a decided "x", and after a restart "y"',
@@ -77,17 +87,20 @@ describe('integrity', () => {
 
 describe('validity', () => {
   test('holds for a value that a client proposed, whichever node decides it', () => {
-    const [a, b] = [new FakeNode('a'), new FakeNode('b')]
+    const a = new FakeNode('a')
+    const b = new FakeNode('b')
     a.inputs.push({ method: 'propose', argument: { color: 'red' } })
-    expect(watched(validity, [a, b], [() => b.decide({ color: 'red' }), () => b.decide(undefined, 2)])).toEqual([
-      undefined,
-      undefined,
-    ])
+    const steps = [() => b.decide({ color: 'red' }), () => b.decide(undefined, 2)]
+
+    expect(reportsOf(validity, [a, b], steps)).toEqual([undefined, undefined])
   })
 
   test('is violated by a value that nobody proposed', () => {
     const a = new FakeNode('a')
     a.inputs.push({ method: 'propose', argument: 'x' })
-    expect(watched(validity, [a], [() => a.decide('z', 3)])).toEqual(['a decided "z" at 3, which no process proposed'])
+
+    expect(reportsOf(validity, [a], [() => a.decide('z', 3)])).toEqual([
+      'a decided "z" at 3, which no process proposed',
+    ])
   })
 })

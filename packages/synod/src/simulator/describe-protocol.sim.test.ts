@@ -1,21 +1,23 @@
 import { expect, test, vi } from 'vitest'
 import { describeProtocol, drawPlan, simulate } from './index.ts'
 
-// Goal: a mistake that only a type check would catch is named, instead of passing or looking like a protocol bug.
+// Checks that a mistake in the argument of `describeProtocol`, which only a type check would catch, is reported by name.
+// It must neither pass nor look like a bug in the protocol.
 
+/** Describes a protocol that does nothing. `change` overrides fields of the description, and `handlers` its methods. */
 function described(change: object, handlers: object = {}) {
   const nothing = (): void => undefined
   const make = () => ({ state: {}, restore: nothing, start: nothing, receive: nothing, timeout: nothing, ...handlers })
   return describeProtocol({ name: 'idle', make, sizes: [1], pace: 10, ...change })
 }
 
-const later = async (): Promise<boolean> => false
+const anAsyncFunction = async (): Promise<boolean> => false
 const inputs = { propose: () => 1 }
 
 test.each<[object, string]>([
   [{ invariant: [] }, 'describeProtocol has no option `invariant`: did you mean `invariants`?'],
   [{ faults: ['power-failure'] }, 'each of `faults` must be one of "partition", "loss",'],
-  [{ invariants: [{ name: 'p', broken: later }] }, '"p" needs the function `watch`'],
+  [{ invariants: [{ name: 'p', broken: anAsyncFunction }] }, '"p" needs the function `watch`'],
   [{ sizes: 3 }, 'describeProtocol: `sizes` must be an array of cluster sizes, such as [3, 5], but got 3'],
   [{ sizes: [] }, '`sizes` must be an array of cluster sizes'],
   [{ sizes: [3, '5'] }, 'but got [3, "5"]'],
@@ -24,14 +26,16 @@ test.each<[object, string]>([
   [{ inputs: { propose: 7 } }, '`inputs.propose` must be a function, but got 7'],
   [{ byzantine: 1 }, '`byzantine` must be an object such as { tolerates:'],
   [{ byzantine: {} }, '`tolerates` must be a function'],
-  [{ byzantine: { tolerates: () => 1, froge: later } }, '`byzantine` has no option `froge`'],
+  [{ byzantine: { tolerates: () => 1, froge: anAsyncFunction } }, '`byzantine` has no option `froge`'],
 ])('a description with %j is refused', (change, message) => {
   expect(() => described(change)).toThrow(message)
 })
 
 test('any other unknown option causes a warning', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+
   described({ invariants: [], invariant: [], recover: false })
+
   expect(warn.mock.calls.map(([warning]) => warning)).toEqual([
     'describeProtocol has no option `invariant`: did you mean `invariants`?',
     'describeProtocol has no option `recover`: did you mean `recovers`?',
@@ -40,13 +44,16 @@ test('any other unknown option causes a warning', () => {
 
 test.each<[string, object, object?]>([
   ['the protocol has no method "propose"', { inputs }],
-  ['the input "propose" returned a promise', { inputs }, { propose: later }],
-  ['the handler "receive" is async', {}, { receive: later }],
+  ['the input "propose" returned a promise', { inputs }, { propose: anAsyncFunction }],
+  ['the handler "receive" is async', {}, { receive: anAsyncFunction }],
   ['the invariant "p" returned false', { invariants: [{ name: 'p', watch: () => () => false }] }],
-  ['the invariant "p" returned a promise', { invariants: [{ name: 'p', watch: () => later }] }],
-  ['the coverage goal "p" returned a promise', { situations: [{ name: 'p', watch: () => later }] }],
-  ['the function "settled" returned a promise', { settled: later }],
+  ['the invariant "p" returned a promise', { invariants: [{ name: 'p', watch: () => anAsyncFunction }] }],
+  ['the coverage goal "p" returned a promise', { situations: [{ name: 'p', watch: () => anAsyncFunction }] }],
+  ['the function "settled" returned a promise', { settled: anAsyncFunction }],
 ])('a run fails because %s', (message, change, handlers) => {
   const subject = described(change, handlers)
-  expect(simulate(subject, drawPlan(subject, 1, { without: 'all' })).violation?.message).toContain(message)
+
+  const { violation } = simulate(subject, drawPlan(subject, 1, { without: 'all' }))
+
+  expect(violation?.message).toContain(message)
 })

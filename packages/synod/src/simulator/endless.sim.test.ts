@@ -19,6 +19,7 @@ interface Message {
 }
 type Env = ParticipantEnvironment<Message, never>
 
+/** A protocol whose every event calls `round`. A client starts it with `begin`. */
 abstract class Loop {
   state: { rounds: number } = { rounds: 0 }
   readonly env: Env
@@ -88,21 +89,25 @@ test.each([
   })
   const drawn = drawPlan(subject, 1, { nodes: 2, duration: 2000, load: 5 })
   const plan = { ...drawn, latency: { kind: 'uniform', min: 0, max: 0 } as const }
+
   const { violation } = simulate(subject, plan)
   expect(violation).toMatchObject({
     invariant: 'time goes on',
     message: expect.stringMatching(/^more than 100,000 events occur at [\d.,]+ ms: /),
   })
-  const small = shrink(subject, plan, 'time goes on', { enough: enough(8) })
+
+  const small = shrink(subject, plan, 'time goes on', { enough: stopAfter(8) })
   if (small === undefined) throw new Error('it did not fail again')
   expect(sizeOf(small.plan)).toBeLessThan(sizeOf(plan))
+
+  // The replay file of the shrunk plan gives the same run.
   const { trace, violation: found } = small.outcome
   const artefact = readArtefact(writeArtefact({ plan: small.plan, violation: found, trace: trace.hash }))
   expect(simulate(subject, artefact.plan)).toMatchObject({ violation: found, trace: { hash: trace.hash } })
 })
 
 /** Stops shrinking after this many runs. */
-function enough(runs: number): () => boolean {
+function stopAfter(runs: number): () => boolean {
   let left = runs
   return () => left-- <= 0
 }

@@ -21,21 +21,24 @@ const idle: SimulatedNode = {
 }
 
 // Goal: a node is not brought down while its last write is misdirected and no later write reveals that, because
-// acknowledged data would be lost undetectably. Method: a disk in that state, temporarily or permanently.
+// acknowledged data would be lost undetectably. Method: a disk in that state (`unwitnessed`), temporarily or permanently.
+// A node's `life` is 1 after its first start, and 3 after a crash and a restart.
 test.each([
   ['goes down after a later write reveals it', 60, 3],
   ['stays up if no write reveals it before the fault ends', Infinity, 1],
-])('a node with an undetectable misdirected write %s', (_, until, lives) => {
+])('a node with an undetectable misdirected write %s', (_, revealedAt, expectedLife) => {
   const world = new World({ seed: 1, nodes: ['a'], member: () => idle })
   const injector = new FaultInjector(world, 1000)
   world.start('a')
   const node = world.node('a')
   node.disk.unwitnessed = { name: 'journal-0000000001', saved: false }
-  if (until < Infinity) world.schedule.at(until, () => (node.disk.unwitnessed = undefined))
+  if (revealedAt < Infinity) world.schedule.at(revealedAt, () => (node.disk.unwitnessed = undefined))
+
   injector.schedule({ type: 'crash', at: 10, for: 200, node: 'a' })
   world.run(500)
+
   expect(node.member).toBe(idle)
-  expect(node.life).toBe(lives)
+  expect(node.life).toBe(expectedLife)
 })
 
 test('no sync fails while a misdirected write is undetectable, because that would also stop the process', () => {
@@ -43,8 +46,10 @@ test('no sync fails while a misdirected write is undetectable, because that woul
   world.start('a')
   const { disk } = world.node('a')
   new FaultInjector(world, 1000).schedule({ type: 'failingSync', at: 10, for: 200, node: 'a' })
+
   world.run(50)
   expect(disk.faults.failsSync?.('journal-0000000001')).toBe(true)
+
   disk.unwitnessed = { name: 'journal-0000000001', saved: false }
   expect(disk.faults.failsSync?.('journal-0000000001')).toBe(false)
 })
@@ -54,7 +59,7 @@ test('no sync fails while a misdirected write is undetectable, because that woul
 test.each([
   ['that never goes down', Infinity, 0],
   ['that goes down later', 60, 1],
-])('a fault that should bring down a node %s is counted only if it did', (_, until, times) => {
+])('a fault that should bring down a node %s is counted only if it did', (_, revealedAt, expectedCount) => {
   const crashes = [
     { type: 'crash', node: 'a' },
     { type: 'powerCut', node: 'a', operations: 0 },
@@ -67,11 +72,13 @@ test.each([
     world.start('a')
     const { disk } = world.node('a')
     disk.unwitnessed = { name: 'journal-0000000001', saved: false }
-    if (until < Infinity) world.schedule.at(until, () => (disk.unwitnessed = undefined))
+    if (revealedAt < Infinity) world.schedule.at(revealedAt, () => (disk.unwitnessed = undefined))
+
     injector.schedule({ ...crash, at: 10, for: 200 })
     world.run(500)
-    expect(world.fired.get(crash.type) ?? 0, crash.type).toBe(times)
-    expect(disk.suffered.has('wipe')).toBe(times === 1 && crash.type === 'wipe')
+
+    expect(world.fired.get(crash.type) ?? 0, crash.type).toBe(expectedCount)
+    expect(disk.suffered.has('wipe')).toBe(expectedCount === 1 && crash.type === 'wipe')
   }
 })
 
@@ -83,14 +90,17 @@ test('an unreadable block is placed in written data, and counts when it is read'
   disk.write('journal-1', 0, new Uint8Array(100_000))
   disk.write('journal-1', 8191, Uint8Array.of(1))
   disk.write('identity', 0, Uint8Array.of(1))
+
   injector.schedule({ type: 'unreadable', at: 10, for: 1, node: 'a', blocks: 20 })
   world.run(500)
   expect(world.fired.get('unreadable')).toBeUndefined()
+
   const outcomes = new Map<string, unknown>()
   const reads = { identity: ['identity', 0], written: ['journal-1', 4096], empty: ['journal-1', 8192] } as const
   for (const [what, [name, offset]] of Object.entries(reads))
     disk.read(name, offset, 92_000, (outcome) => outcomes.set(what, outcome))
   world.run(100)
+
   expect(outcomes.get('identity')).toEqual(Uint8Array.of(1))
   expect(outcomes.get('written')).toMatchObject({ code: 'unreadable' })
   expect(outcomes.get('empty')).toHaveLength(91_808)
@@ -101,23 +111,23 @@ test('a blackout counts once', () => {
   const world = new World({ seed: 1, nodes: ['a', 'b', 'c'], member: () => idle })
   const injector = new FaultInjector(world, 1000)
   for (const id of ['a', 'b', 'c']) world.start(id)
+
   injector.schedule({ type: 'blackout', at: 10, for: 200, except: ['b'] })
   world.run(500)
+
   expect(world.fired.get('blackout')).toBe(1)
 })
 
 // Goal: overlapping faults of one type each last as long as planned, and the worse one applies while both are active.
 // Method: observe the node before, during the first, during both, during the second, and afterwards.
 describe('with two overlapping faults of type', () => {
-  const [first, second] = [
-    { at: 10, for: 50, node: 'a' },
-    { at: 30, for: 170, node: 'a' },
-  ]
+  const first = { at: 10, for: 50, node: 'a' }
+  const second = { at: 30, for: 170, node: 'a' }
   const cases: {
     name: string
     overlapping: readonly [Fault, Fault]
-    see: (node: VirtualNode<SimulatedNode>) => unknown
-    seen: unknown[]
+    observe: (node: VirtualNode<SimulatedNode>) => unknown
+    expected: unknown[]
   }[] = [
     {
       name: 'slow, the slower one counts',
@@ -125,8 +135,8 @@ describe('with two overlapping faults of type', () => {
         { type: 'slow', ...first, turn: 5 },
         { type: 'slow', ...second, turn: 3 },
       ],
-      see: ({ turnTime }) => turnTime,
-      seen: [0, 5, 5, 3, 0],
+      observe: ({ turnTime }) => turnTime,
+      expected: [0, 5, 5, 3, 0],
     },
     {
       name: 'stall, neither ends the other',
@@ -134,8 +144,8 @@ describe('with two overlapping faults of type', () => {
         { type: 'stall', ...first },
         { type: 'stall', ...second },
       ],
-      see: ({ stalled }) => stalled,
-      seen: [false, true, true, true, false],
+      observe: ({ stalled }) => stalled,
+      expected: [false, true, true, true, false],
     },
     {
       name: 'failingSync, neither ends the other',
@@ -143,8 +153,8 @@ describe('with two overlapping faults of type', () => {
         { type: 'failingSync', ...first },
         { type: 'failingSync', ...second },
       ],
-      see: ({ disk }) => disk.faults.failsSync?.('journal-1'),
-      seen: [undefined, true, true, true, undefined],
+      observe: ({ disk }) => disk.faults.failsSync?.('journal-1'),
+      expected: [undefined, true, true, true, undefined],
     },
     {
       name: 'fullDisk, the smaller one counts',
@@ -152,8 +162,8 @@ describe('with two overlapping faults of type', () => {
         { type: 'fullDisk', ...first, spare: 100 },
         { type: 'fullDisk', ...second, spare: 200 },
       ],
-      see: ({ disk }) => disk.faults.capacity,
-      seen: [undefined, 100, 100, 200, undefined],
+      observe: ({ disk }) => disk.faults.capacity,
+      expected: [undefined, 100, 100, 200, undefined],
     },
     {
       name: 'noDescriptors',
@@ -161,8 +171,8 @@ describe('with two overlapping faults of type', () => {
         { type: 'noDescriptors', ...first },
         { type: 'noDescriptors', ...second },
       ],
-      see: ({ disk }) => disk.faults.noDescriptors,
-      seen: [undefined, true, true, true, false],
+      observe: ({ disk }) => disk.faults.noDescriptors,
+      expected: [undefined, true, true, true, false],
     },
     {
       name: 'slowDisk, the slower one counts',
@@ -170,8 +180,8 @@ describe('with two overlapping faults of type', () => {
         { type: 'slowDisk', ...first, syncTime: 70 },
         { type: 'slowDisk', ...second, syncTime: 20 },
       ],
-      see: ({ disk }) => disk.faults.syncTime,
-      seen: [undefined, 70, 70, 20, undefined],
+      observe: ({ disk }) => disk.faults.syncTime,
+      expected: [undefined, 70, 70, 20, undefined],
     },
     {
       name: 'stalledDisk, the later end counts',
@@ -179,8 +189,8 @@ describe('with two overlapping faults of type', () => {
         { type: 'stalledDisk', ...first },
         { type: 'stalledDisk', ...second },
       ],
-      see: ({ diskStalledUntil }) => diskStalledUntil,
-      seen: [0, 60, 200, 200, 200],
+      observe: ({ diskStalledUntil }) => diskStalledUntil,
+      expected: [0, 60, 200, 200, 200],
     },
     {
       name: 'misdirectedWrite, each has a write of its own',
@@ -188,20 +198,22 @@ describe('with two overlapping faults of type', () => {
         { type: 'misdirectedWrite', ...first },
         { type: 'misdirectedWrite', ...second },
       ],
-      see: ({ disk }) => disk.faults.misdirects?.reduce((sum, { writes }) => sum + writes, 0),
-      seen: [undefined, 1, 2, 1, 0],
+      observe: ({ disk }) => disk.faults.misdirects?.reduce((sum, { writes }) => sum + writes, 0),
+      expected: [undefined, 1, 2, 1, 0],
     },
   ]
-  test.each(cases)('$name', ({ overlapping, see, seen }) => {
+  test.each(cases)('$name', ({ overlapping, observe, expected }) => {
     const world = new World({ seed: 1, nodes: ['a'], member: () => idle })
     const injector = new FaultInjector(world, 1000)
     world.start('a')
     for (const fault of overlapping) injector.schedule(fault)
+
     const found = [5, 20, 40, 100, 250].map((at) => {
       world.run(at - world.now)
-      return see(world.node('a'))
+      return observe(world.node('a'))
     })
-    expect(found).toEqual(seen)
+
+    expect(found).toEqual(expected)
   })
 
   test('drift, the clock that is farther off counts', () => {
@@ -211,12 +223,14 @@ describe('with two overlapping faults of type', () => {
     injector.schedule({ type: 'drift', ...first, rate: 0.5 })
     injector.schedule({ type: 'drift', ...second, rate: 1.25 })
     const { clock } = world.node('a')
+
     const rates = [5, 20, 40, 100, 250].map((at) => {
       world.run(at - world.now)
       const before = clock.now()
       world.run(4)
       return (clock.now() - before) / 4
     })
+
     expect(rates).toEqual([1, 0.5, 0.5, 1.25, 1])
   })
 })

@@ -15,6 +15,7 @@ import {
 
 type Env = ParticipantEnvironment<never, number>
 
+/** Decides 500 ms after each input. */
 class Slow {
   state = { asked: 0 }
   private readonly env: Env
@@ -50,6 +51,7 @@ const subject = describeProtocol({
   settled: (core) => core.every(({ state, decided }) => state.asked === 0 || decided.length > 0),
 })
 
+/** Two nodes with these faults. Node a gets an input at each of the times in `inputs`. */
 function planOf(faults: readonly Fault[], inputs: readonly number[] = [1000]): Plan {
   const operations = inputs.map((at) => ({ at, client: 'client', node: 'a', operation: { ask: null } }))
   const quiet = drawPlan(subject, 1, { nodes: 2, duration: 4000, without: 'all' })
@@ -74,9 +76,14 @@ test.each<[string, Plan, boolean | undefined]>([
 test('with decidesOnce, the first input comes during a fault or just before one', () => {
   const aimed = describeProtocol({ name: 'slow', make: (env: Env) => new Slow(env), decidesOnce: true })
   for (let seed = 1; seed <= 10; seed++) {
-    const [usual, { operations, faults }] = [drawPlan(subject, seed), drawPlan(aimed, seed)]
-    const at = operations[0]?.at ?? NaN
-    const isClose = (fault: Fault): boolean => fault.at - 40 <= at && at <= fault.at + ('for' in fault ? fault.for : 0)
+    const usual = drawPlan(subject, seed)
+    const { operations, faults } = drawPlan(aimed, seed)
+
+    const firstInputAt = operations[0]?.at ?? NaN
+    const isClose = (fault: Fault): boolean => {
+      const end = fault.at + ('for' in fault ? fault.for : 0)
+      return fault.at - 40 <= firstInputAt && firstInputAt <= end
+    }
     expect(faults).toEqual(usual.faults)
     expect(faults.some(isClose)).toBe(true)
   }
@@ -90,5 +97,7 @@ test('shrinking tells whether it was stopped early', () => {
     invariants: [{ name: 'idle', watch: () => (node) => (node.state.asked > 0 ? 'it was asked' : undefined) }],
   })
   const stopped = (isEnough: boolean) => shrink(failing, planOf([]), 'idle', { enough: () => isEnough })?.stoppedEarly
-  expect([stopped(true), stopped(false)]).toEqual([true, false])
+
+  expect(stopped(true)).toBe(true)
+  expect(stopped(false)).toBe(false)
 })

@@ -43,16 +43,14 @@ describe('JSON as a codec', () => {
     expect(() => bytesOf(value)).toThrow(`at ${place}`)
   })
 
-  test('reports invalid bytes and other versions as malformed', () => {
-    const bytes = bytesOf({ a: 1 })
-    for (const [at, value] of [
-      [0, 2],
-      [5, 0],
-    ] as const) {
-      const damaged = bytes.slice()
-      damaged[at] = value
-      expect(() => codec.readMessage(new Reader(damaged))).toThrow(Malformed)
-    }
+  test.each([
+    { damage: 'another version', offset: 0, byte: 2 },
+    { damage: 'invalid JSON', offset: 5, byte: 0 },
+  ])('reports $damage as malformed', ({ offset, byte }) => {
+    const damaged = bytesOf({ a: 1 })
+    damaged[offset] = byte
+
+    expect(() => codec.readMessage(new Reader(damaged))).toThrow(Malformed)
   })
 
   test('creates equal commands for equal values, and reads them back', () => {

@@ -14,7 +14,8 @@ import {
 } from './index.ts'
 
 // Goal: the simulator reports exactly the protocols that make no progress. Method: protocols that need a response from
-// all nodes or from a majority, in runs where one node is down until the core is chosen.
+// all nodes or from a majority, in runs where one node is down until the core is chosen. The core is the quorum that
+// the liveness check heals, and that must then make progress.
 
 interface Message {
   readonly type: 'ask' | 'yes' | 'done'
@@ -22,6 +23,7 @@ interface Message {
 type Durable = { readonly written: string }
 type Env = ParticipantEnvironment<Message, Durable>
 
+/** Asks all nodes again and again, and decides once `needed()` of them have said yes, or another node is done. */
 class Asker {
   state: { asks: boolean; yes: NodeId[]; done: boolean } = { asks: false, yes: [], done: false }
   readonly env: Env
@@ -61,9 +63,15 @@ class Asker {
 
   receive({ type }: Message, from: NodeId): void {
     const { state, env } = this
-    if (type === 'ask') return env.send(from, { type: state.done ? 'done' : 'yes' })
+    if (type === 'ask') {
+      env.send(from, { type: state.done ? 'done' : 'yes' })
+      return
+    }
+
     if (type === 'yes' && !state.yes.includes(from)) state.yes.push(from)
-    if (state.done || (type === 'yes' && (!state.asks || state.yes.length < this.needed()))) return
+    const needsMoreYeses = type === 'yes' && (!state.asks || state.yes.length < this.needed())
+    if (state.done || needsMoreYeses) return
+
     state.done = true
     for (const id of this.nodes) env.send(id, { type: 'done' })
     env.decide(1, 0, jsonCommand('enough said yes'))
@@ -99,8 +107,10 @@ const seeds = Array.from({ length: 20 }, (_, i) => i + 1)
 
 test('a protocol that any one node can block fails, even if all nodes were briefly up', () => {
   const subject = described(Asker)
-  const broken = seeds.map((seed) => simulate(subject, planOf(subject, seed)).violation)
-  const found = broken.filter((violation) => violation !== undefined)
+
+  const violations = seeds.map((seed) => simulate(subject, planOf(subject, seed)).violation)
+  const found = violations.filter((violation) => violation !== undefined)
+
   // In these runs, c is outside the core, and none of its messages ever arrive.
   expect(found.length).toBeGreaterThan(3)
   for (const { invariant, message } of found) {
@@ -120,18 +130,20 @@ test('a protocol that needs only a majority passes in the same runs', () => {
 
 test('having no working node is a violation, unless the plan removed too many', () => {
   const subject = described(MajorityAsker)
-  const without = (mayBeMissing: boolean): Described => ({
+  const withoutWorkingNodes = (mayBeMissing: boolean): Described => ({
     ...subject,
     play: (plan, stage) =>
       Object.assign(subject.play(plan, stage), { takesPart: () => false, mayBeMissing: () => mayBeMissing }),
   })
-  expect(simulate(without(false), planOf(subject, 1)).violation).toMatchObject({
+
+  expect(simulate(withoutWorkingNodes(false), planOf(subject, 1)).violation).toMatchObject({
     invariant: 'progress',
     message: expect.stringMatching(
       /^no quorum can make progress 800 ms after all faults ended: a has .*; b has .*; c has/,
     ),
   })
-  const excused = simulate(without(true), planOf(subject, 1))
+
+  const excused = simulate(withoutWorkingNodes(true), planOf(subject, 1))
   expect(excused.violation).toBe(undefined)
   expect(excused.progress).toBe(undefined)
 })
@@ -139,12 +151,16 @@ test('having no working node is a violation, unless the plan removed too many', 
 test('faults that keep nodes out of the core are not counted as planned faults', () => {
   const subject = described(MajorityAsker)
   const period = { at: 1, for: 4999 }
-  const idle: Fault[] = [
+  const harmless: Fault[] = [
     { type: 'partition', shape: 'random', ...period, links: [] },
     { type: 'loss', ...period, links: ['a>b'], share: 0 },
   ]
+
   for (const seed of seeds) {
-    const { progress, silent, violation } = simulate(subject, planOf(subject, seed, { faults: idle, operations: [] }))
+    const { progress, silent, violation } = simulate(
+      subject,
+      planOf(subject, seed, { faults: harmless, operations: [] }),
+    )
     expect(violation).toBeUndefined()
     expect(progress).toBeDefined()
     expect(silent).toEqual(['partition', 'loss'])
@@ -164,7 +180,9 @@ test("a client's next operation does not wait for a node that is down", () => {
     { type: 'stall', at: 400, for: 500, node: 'a' },
   ]
   const operations = [ask('a'), ask('c'), ask('b')]
+
   const { answers } = simulate(subject, planOf(subject, 1, { operations, faults, patience: 0 }))
+
   expect(answers).toEqual({ ok: 2, rejected: 0, unknown: 0, unsent: 1 })
 })
 
@@ -176,8 +194,10 @@ test('runs that differ only in their disk writes have different traces', () => {
     }
   }
   const subject = described(Writer)
+
   const first = simulate(subject, planOf(subject, 1))
   expect(simulate(subject, planOf(subject, 1)).trace.hash).toBe(first.trace.hash)
+
   written = 'two'
   expect(simulate(subject, planOf(subject, 1)).trace.hash).not.toBe(first.trace.hash)
 })

@@ -6,9 +6,13 @@ import { shrink } from './plan/shrink.ts'
 import { simulate } from './run.ts'
 import { drawPlan } from './swarm.ts'
 
+// Checks the liveness check of a replicated log, which must decide a request that is made after the faults have ended.
+// Each test runs a single node that decides by a simple rule.
+
 /** Returns the value to decide for the latest of these inputs, null for a no-op, or undefined to decide nothing. */
 type Rule = (inputs: readonly number[]) => number | null | undefined
 
+/** Runs a log that gets `earlierInputs` inputs before the liveness check begins. Returns the violation, if any. */
 function violationOf(rule: Rule, earlierInputs: number, options: { decidesOnce?: boolean } = {}): string | undefined {
   const subject = describeProtocol({
     name: 'log',
@@ -17,7 +21,9 @@ function violationOf(rule: Rule, earlierInputs: number, options: { decidesOnce?:
       const propose = (input: number): void => {
         state.inputs.push(input)
         const value = rule(state.inputs)
-        if (value !== undefined) env.decide(++state.length, 1, value === null ? undefined : jsonCommand(value))
+        if (value === undefined) return
+        state.length++
+        env.decide(state.length, 1, value === null ? undefined : jsonCommand(value))
       }
       return { state, propose, restore() {}, start() {}, timeout() {}, receive() {} }
     },
@@ -25,12 +31,14 @@ function violationOf(rule: Rule, earlierInputs: number, options: { decidesOnce?:
     inputs: { propose: (stream) => choose(stream, 1e9) },
     ...options,
   })
+
   const operations = Array.from({ length: earlierInputs }, (_, i) => ({
     at: 100 + i,
     client: 'c',
     node: 'a',
     operation: { propose: i },
   }))
+
   const { violation } = simulate(subject, { ...drawPlan(subject, 1, { without: 'all', duration: 200 }), operations })
   return violation && `${violation.invariant}: ${violation.message}`
 }
@@ -44,14 +52,16 @@ test.each<[string, Rule]>([
 })
 
 test.each([0, 20])('a log may lose some requests, after %i earlier ones', (earlier) => {
-  expect(violationOf((inputs) => (inputs.length % 5 === 0 ? inputs.at(-1) : undefined), earlier)).toBeUndefined()
+  const decidesEveryFifth: Rule = (inputs) => (inputs.length % 5 === 0 ? inputs.at(-1) : undefined)
+
+  expect(violationOf(decidesEveryFifth, earlier)).toBeUndefined()
 })
 
-const once: Rule = (inputs) => (inputs.length === 1 ? inputs[0] : undefined)
+const decidesOnlyFirst: Rule = (inputs) => (inputs.length === 1 ? inputs[0] : undefined)
 
 test('one decision is enough, unless the protocol is declared to be a log', () => {
-  expect(violationOf(once, 5)).toBeUndefined()
-  expect(violationOf(once, 5, { decidesOnce: false })).toMatch(/^progress/)
+  expect(violationOf(decidesOnlyFirst, 5)).toBeUndefined()
+  expect(violationOf(decidesOnlyFirst, 5, { decidesOnce: false })).toMatch(/^progress/)
 })
 
 test('a lack of progress is not shrunk below the smallest cluster size', () => {
@@ -60,5 +70,6 @@ test('a lack of progress is not shrunk below the smallest cluster size', () => {
     make: () => ({ state: {}, restore() {}, start() {}, timeout() {}, receive() {} }),
   })
   const plan = drawPlan(subject, 1, { nodes: 5, without: 'all', duration: 100 })
+
   expect(shrink(subject, plan, 'progress')?.plan.nodes).toHaveLength(3)
 })

@@ -23,16 +23,18 @@ function idleWorld(): World<SimulatedNode> {
   return world
 }
 
-/** Schedules an event for each of these times, and returns which ones ran, and when. */
+/** Schedules an event for each of these times. The result fills with each event's position and the time that it ran. */
 function scheduleEvents(
   world: World<SimulatedNode>,
   times: readonly number[],
-): (readonly [what: number, at: number])[] {
+): (readonly [position: number, at: number])[] {
   const node = world.node('a')
   const { life } = node
   const happened: (readonly [number, number])[] = []
-  times.forEach((at, what) =>
-    world.schedule.at(at, () => world.enter(node, life, traced.operation, 0, () => happened.push([what, world.now]))),
+  times.forEach((at, position) =>
+    world.schedule.at(at, () =>
+      world.enter(node, life, traced.operation, 0, () => happened.push([position, world.now])),
+    ),
   )
   return happened
 }
@@ -41,7 +43,9 @@ test('a slow node handles events one at a time, in order of arrival', () => {
   const world = idleWorld()
   world.node('a').turnTime = 10
   const happened = scheduleEvents(world, [1, 2, 3, 11, 40])
+
   world.run(100)
+
   expect(happened).toEqual([
     [0, 1],
     [1, 11],
@@ -59,7 +63,9 @@ test('a paused node handles queued events when it resumes, even if the pause was
   node.stalled = true
   node.busyUntil = 30
   world.schedule.at(20, () => (node.busyUntil = 50))
+
   world.run(100)
+
   expect(happened).toEqual([
     [0, 50],
     [1, 50],
@@ -73,9 +79,11 @@ test('events queued at a killed node are dropped, even after a restart', () => {
   world.node('a').busyUntil = 30
   const happened = scheduleEvents(world, [1, 2])
   world.run(10)
+
   world.kill('a')
   world.start('a')
   world.run(100)
+
   expect(happened).toEqual([])
 })
 
@@ -84,8 +92,10 @@ test('events queued at a halted node do not block it after a restart', () => {
   world.node('a').busyUntil = 30
   scheduleEvents(world, [1])
   world.run(10)
+
   world.start('a')
   const happened = scheduleEvents(world, [12])
   world.run(100)
+
   expect(happened).toEqual([[0, 30]])
 })

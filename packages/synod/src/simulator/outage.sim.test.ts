@@ -6,8 +6,9 @@ import { drawPlan, lastingFaultTypes, readArtefact, simulate, writeArtefact } fr
 import type { LastingFault, SimulatedNode, Subject } from './index.ts'
 
 // Goal: a healthy majority makes progress whatever state the minority is in, and the minority reports its state.
-// Method: plans whose only faults are those of the final outage.
+// Method: plans whose only faults are those of the final outage, in which a minority gets faults that do not go away.
 
+/** Runs the outage in an otherwise healthy cluster. Every fault must hit a member, and no check may fail. */
 function expectSurvival<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   nodes: number,
@@ -16,7 +17,9 @@ function expectSurvival<Simulated extends SimulatedNode, Node>(
 ): void {
   const drawn = drawPlan(subject, seed, { nodes, duration: 2000, without: 'all' })
   const settings = { ...Object(drawn.settings), liars: {} }
+
   const { violation, minority } = simulate(subject, { ...drawn, settings, outage })
+
   expect(violation).toBeUndefined()
   expect(minority).toHaveLength(outage.length)
 }
@@ -64,6 +67,7 @@ test('a leader that depends on a follower with a full disk is replaced', () => {
     { type: 'partial', role: 'leader' },
     { type: 'fullDisk', role: 'follower' },
   ] as const
+
   expectSurvival(raftSubject, 5, outage)
   expectSurvival(multiPaxosSubject, 5, outage)
 })
@@ -83,6 +87,7 @@ for (let seed = 1; seed <= 40; seed++)
 test('a bare majority with delayed messages may report a problem briefly', () => {
   const outage = (['leader', 'follower', 'follower'] as const).map((role) => ({ type: 'stalledDisk', role }) as const)
   const latency = { kind: 'stragglers', min: 0.1, max: 5, straggle: 200 } as const
+
   for (const seed of [253, 267]) {
     const drawn = drawPlan(multiPaxosSubject, seed, { nodes: 7, duration: 2000, without: 'all' })
     expect(simulate(multiPaxosSubject, { ...drawn, outage, latency }).violation).toBeUndefined()
@@ -97,7 +102,9 @@ test('members with a spare voter may report a problem briefly if delays exceed t
   ] as const
   const latency = { kind: 'stragglers', min: 0.1, max: 5, straggle: 250 } as const
   const drawn = drawPlan(raftSubject, 2, { nodes: 7, duration: 2000, without: 'all' })
+
   const { violation, minority } = simulate(raftSubject, { ...drawn, outage, latency })
+
   expect(violation).toBeUndefined()
   expect(minority).toHaveLength(2)
 })
@@ -106,7 +113,9 @@ test('members with a spare voter may report a problem briefly if delays exceed t
 test('a distant member gets its writes through to an overloaded leader', () => {
   const drawn = drawPlan(raftSubject, 1_930_000_838)
   const plan = { ...drawn, seed: 16, faults: [], errands: [], operations: [], duration: 2000 }
+
   const { violation, minority } = simulate(raftSubject, plan)
+
   expect(violation).toBeUndefined()
   expect(minority).toHaveLength(3)
 })
@@ -117,6 +126,7 @@ test('some plans have an outage, unless its faults are left out', () => {
     const plans = Array.from({ length: 60 }, (_, seed) => drawPlan(raftSubject, seed, options))
     return new Set(plans.flatMap(({ outage = [] }) => outage.map(({ type }) => type)))
   }
+
   expect(outages()).toEqual(new Set(lastingFaultTypes))
   expect(outages(['fullDisk', 'partition'])).toEqual(new Set(['stalledDisk', 'noDescriptors']))
   expect(outages('all').size).toBe(0)
@@ -127,6 +137,7 @@ test('a replay file keeps the outage, and one of version 2 is read without it', 
   const outage = [{ type: 'mute', role: 'leader' }] as const
   const written = writeArtefact({ plan: { ...plan, outage }, violation: undefined, trace: '' })
   expect(readArtefact(written).plan.outage).toEqual(outage)
+
   const released = writeArtefact({ plan, violation: undefined, trace: '' }).replace(/"version":\d+/, '"version":2')
   expect(readArtefact(released)).toMatchObject({ version: 2, plan })
 })

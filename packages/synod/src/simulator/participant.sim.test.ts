@@ -22,18 +22,19 @@ import {
 // broadcasts it, so that any value received must still be known to its sender. Subclasses break each guarantee on
 // purpose.
 
-interface Said {
+interface Word {
   readonly text: string
 }
 interface State {
-  said: string[]
+  spoken: string[]
   heard: (readonly [NodeId, string])[]
 }
-type Env = ParticipantEnvironment<Said, Said>
+type Env = ParticipantEnvironment<Word, Word>
 type Node = ParticipantNode<State>
 
+/** Persists each word that a client gives it, broadcasts it, and repeats the last one on a timer. */
 class Gossip {
-  state: State = { said: [], heard: [] }
+  state: State = { spoken: [], heard: [] }
   readonly env: Env
   readonly nodes: readonly NodeId[]
 
@@ -42,8 +43,8 @@ class Gossip {
     this.nodes = nodes
   }
 
-  restore({ text }: Said): void {
-    this.state.said.push(text)
+  restore({ text }: Word): void {
+    this.state.spoken.push(text)
   }
 
   start(): void {
@@ -51,24 +52,24 @@ class Gossip {
   }
 
   say(text: string): boolean {
-    if (this.state.said.includes(text)) return false
-    this.state.said.push(text)
+    if (this.state.spoken.includes(text)) return false
+    this.state.spoken.push(text)
     this.env.persist({ text })
-    this.tell(text)
+    this.broadcast(text)
     return true
   }
 
-  tell(text: string): void {
+  broadcast(text: string): void {
     for (const id of this.nodes) this.env.send(id, { text })
   }
 
   timeout(): void {
-    const last = this.state.said.at(-1)
-    if (last !== undefined) this.tell(last)
+    const last = this.state.spoken.at(-1)
+    if (last !== undefined) this.broadcast(last)
     this.start()
   }
 
-  receive({ text }: Said, from: NodeId): void {
+  receive({ text }: Word, from: NodeId): void {
     this.state.heard.push([from, text])
     if (this.state.heard.length === 1) this.env.decide(1, 0, jsonCommand('heard something'))
   }
@@ -76,64 +77,67 @@ class Gossip {
 
 class Forgetful extends Gossip {
   override restore(): void {
-    this.state.said = []
+    this.state.spoken = []
   }
 }
 
-type Play = Subject<Participant<Gossip, Said, Said>, Node>
+type GossipSubject = Subject<Participant<Gossip, Word, Word>, Node>
 
-function remembered(of: (node: Node) => State): (node: Node, nodes: readonly Node[]) => string | undefined {
+/** Checks that every word which any node has heard from `node` is in that node's state, as `stateOf` selects it. */
+function knowsItsWords(stateOf: (node: Node) => State): (node: Node, nodes: readonly Node[]) => string | undefined {
   return (node, nodes) => {
     for (const { id, state } of nodes) {
       for (const [from, text] of state.heard) {
-        const speaker = from === node.id ? node : undefined
-        if (speaker !== undefined && !of(speaker).said.includes(text)) return `${id} heard ${text} of ${from}`
+        if (from === node.id && !stateOf(node).spoken.includes(text)) return `${id} heard ${text} of ${from}`
       }
     }
     return undefined
   }
 }
 
-const isRemembered = { name: 'what was heard is remembered', watch: () => remembered(({ state }) => state) }
-const isDurable = { name: 'what was heard is durable', watch: () => remembered(({ durable }) => durable) }
+const isRemembered = { name: 'what was heard is remembered', watch: () => knowsItsWords(({ state }) => state) }
+const isDurable = { name: 'what was heard is durable', watch: () => knowsItsWords(({ durable }) => durable) }
 
-interface Rest {
+interface Overrides {
   readonly recovers?: boolean
   readonly invariants?: readonly Invariant<Node>[]
 }
 
-function gossip(Protocol: typeof Gossip = Gossip, rest: Rest = {}): Play {
+function gossip(Protocol: typeof Gossip = Gossip, overrides: Overrides = {}): GossipSubject {
   return describeProtocol({
     name: 'gossip',
     make: (env: Env, nodes) => new Protocol(env, nodes),
     pace: 200,
     inputs: { say: (stream) => `word ${choose(stream, 1000)}` },
     invariants: [isRemembered, isDurable],
-    ...rest,
+    ...overrides,
   })
 }
 
 /** A world of these participants that is driven by hand. */
-function worldOf(subject: Play, nodes: readonly NodeId[] = ['a', 'b', 'c']) {
+function worldOf(subject: GossipSubject, nodes: readonly NodeId[] = ['a', 'b', 'c']) {
   const plan: Plan = { ...drawPlan(subject, 1, { without: 'all' }), nodes }
-  const world: World<Participant<Gossip, Said, Said>> = new World({
+  const world: World<Participant<Gossip, Word, Word>> = new World({
     seed: 1,
     nodes,
     member: (id, ports, diskId) => play.member(id, ports, diskId),
   })
   const play = subject.play(plan, { world, now: () => world.now, violation: () => undefined, beat: () => undefined })
+
   for (const id of nodes) world.start(id)
   world.run(200)
+
   const ask = (id: NodeId, operation: Json): string | undefined => {
-    let how: string | undefined
-    world.act(id, () => play.submit(id, 'client', operation, (answer) => (how = answer)))
-    return how
+    let outcome: string | undefined
+    world.act(id, () => play.submit(id, 'client', operation, (answer) => (outcome = answer)))
+    return outcome
   }
-  const stateOf = (id: NodeId): State => play.node(id)?.state ?? { said: [], heard: [] }
+  const stateOf = (id: NodeId): State => play.node(id)?.state ?? { spoken: [], heard: [] }
   return { world, ask, stateOf, node: (id: NodeId) => play.node(id) }
 }
 
-function firstBroken(subject: Play, seeds: number): string | undefined {
+/** Runs random plans with faults, and returns the name of the first invariant that fails. */
+function firstViolation(subject: GossipSubject, seeds: number): string | undefined {
   for (let seed = 1; seed <= seeds; seed++) {
     const { violation } = simulate(subject, drawPlan(subject, seed, { duration: 3000 }))
     if (violation !== undefined) return violation.invariant
@@ -143,46 +147,51 @@ function firstBroken(subject: Play, seeds: number): string | undefined {
 
 describe("a participant's message", () => {
   test('is durable before it is sent, under every fault that the subject allows', () => {
-    expect(firstBroken(gossip(), 30)).toBe(undefined)
+    expect(firstViolation(gossip(), 30)).toBe(undefined)
   })
 
   test('causes a violation if it is sent earlier', () => {
     class Hasty extends Gossip {
-      override tell(text: string): void {
+      override broadcast(text: string): void {
         for (const id of this.nodes) this.env.sendAhead(id, { text })
       }
     }
-    expect(firstBroken(gossip(Hasty), 60)).toBe('what was heard is durable')
+
+    expect(firstViolation(gossip(Hasty), 60)).toBe('what was heard is durable')
   })
 
   test('causes a violation if a restart forgets it', () => {
-    expect(firstBroken(gossip(Forgetful, { invariants: [isRemembered] }), 60)).toBe(isRemembered.name)
+    expect(firstViolation(gossip(Forgetful, { invariants: [isRemembered] }), 60)).toBe(isRemembered.name)
   })
 
   test('appears in the durable state as a recovery would restore it', () => {
-    expect(firstBroken(gossip(Forgetful, { invariants: [isDurable] }), 60)).toBe(isDurable.name)
+    expect(firstViolation(gossip(Forgetful, { invariants: [isDurable] }), 60)).toBe(isDurable.name)
   })
 
   test("becomes durable with its own sync, not with an earlier record's", () => {
     const { world, ask, node } = worldOf(gossip())
     world.node('a').disk.faults.syncTime = 20
     const durable: (readonly string[] | undefined)[] = []
-    const lookAfter = (duration: number): void => {
+    const recordAfter = (duration: number): void => {
       world.run(duration)
-      durable.push([...(node('a')?.durable.said ?? [])])
+      durable.push([...(node('a')?.durable.spoken ?? [])])
     }
+
     ask('a', { say: 'one' })
-    lookAfter(5)
+    recordAfter(5)
     ask('a', { say: 'two' })
-    lookAfter(18)
-    lookAfter(20)
+    recordAfter(18)
+    recordAfter(20)
+
     expect(durable).toEqual([[], ['one'], ['one', 'two']])
   })
 
   test('reaches the sender and all others, over links that connect automatically', () => {
     const { world, ask, stateOf } = worldOf(gossip())
+
     expect(ask('a', { say: 'hello' })).toBe('ok')
     world.run(50)
+
     for (const id of ['a', 'b', 'c']) expect(stateOf(id).heard).toContainEqual(['a', 'hello'])
   })
 })
@@ -195,12 +204,14 @@ describe('a restarted participant', () => {
       ask('a', { say: word })
       world.run(20)
     }
+
     world.powerCut('a')
     world.start('a')
     world.run(200)
+
     expect(world.node('a').disk.files.size).toBeGreaterThan(3)
     expect(node('a')?.incarnation).toBe(2)
-    expect(stateOf('a').said).toEqual(words)
+    expect(stateOf('a').spoken).toEqual(words)
     expect(stateOf('a').heard).not.toEqual([])
   })
 
@@ -210,10 +221,12 @@ describe('a restarted participant', () => {
       ask('a', { say: word })
       world.run(50)
     }
+
     world.kill('a')
     world.node('a').disk.corrupt('journal-0000000001', 4096 + 60)
     world.start('a')
     world.run(200)
+
     expect(world.node('a').halted).toMatchObject({ code: 'corrupt' })
   })
 
@@ -225,21 +238,25 @@ describe('a restarted participant', () => {
       synced = true
       world.powerCut('a')
     }
+
     ask('a', { say: 'hello' })
     world.run(50)
     expect(synced).toBe(true)
     expect(node('a')?.decided).toEqual([])
+
     world.start('a')
     world.run(500)
-    expect(node('a')?.state.said).toEqual(['hello'])
+    expect(node('a')?.state.spoken).toEqual(['hello'])
     expect(node('a')?.decided).toHaveLength(1)
   })
 
   test('stays down if its protocol is crash-stop', () => {
     const { world, ask, node } = worldOf(gossip(Gossip, { recovers: false }))
+
     world.kill('a')
     world.start('a')
     world.run(500)
+
     expect(node('a')?.incarnation).toBe(1)
     expect(ask('a', { say: 'hello' })).toBe('rejected')
   })
@@ -248,11 +265,13 @@ describe('a restarted participant', () => {
     const { world, ask, stateOf } = worldOf(gossip())
     world.node('a').disk.faults.capacity = 1
     const words = Array.from({ length: 40 }, (_, i) => `${i} ${'x'.repeat(4000)}`)
+
     for (const word of words) {
       ask('a', { say: word })
       world.run(20)
     }
     expect(stateOf('b').heard).not.toContainEqual(['a', words.at(-1)])
+
     world.node('a').disk.faults.capacity = undefined
     world.run(3000)
     expect(stateOf('b').heard).toContainEqual(['a', words.at(-1)])
@@ -268,14 +287,18 @@ describe('a described protocol', () => {
       }
     }
     const subject = gossip(Mute)
+
     const { violation } = simulate(subject, drawPlan(subject, 1, { duration: 1000, without: 'all' }))
+
     expect(violation).toMatchObject({ invariant: 'progress' })
-    expect(violation?.message).toMatch(/\bb has not decided, its state is \{"said":\["word/)
+    expect(violation?.message).toMatch(/\bb has not decided, its state is \{"spoken":\["word/)
   })
 
   test('makes progress with a core of its own quorum size', () => {
     const subject = { ...gossip(), sizes: [5] }
+
     const { progress } = simulate(subject, drawPlan(subject, 1, { duration: 1000 }))
+
     expect(progress?.core).toHaveLength(3)
   })
 
@@ -291,6 +314,7 @@ describe('a described protocol', () => {
         env.persist({ text: 'too early' })
       }
     }
+
     expect(() => worldOf(gossip(Early))).toThrow('must not use its environment')
   })
 
@@ -298,11 +322,13 @@ describe('a described protocol', () => {
     const subject = gossip(Forgetful, { invariants: [isRemembered] })
     const plans = Array.from({ length: 60 }, (_, i) => drawPlan(subject, i + 1, { duration: 3000 }))
     const plan = present(
-      plans.find((one) => simulate(subject, one).violation !== undefined),
+      plans.find((candidate) => simulate(subject, candidate).violation !== undefined),
       'one of these runs breaks',
     )
+
     const shrunk = shrink(subject, plan, isRemembered.name)
     expect(shrunk === undefined ? Infinity : sizeOf(shrunk.plan)).toBeLessThanOrEqual(4)
+
     const story = storyOf(subject, shrunk?.plan ?? plan).join('\n')
     expect(story).toMatch(/ms {2}client\d asks (\w): say="word \d+"\n.* ms {2}\1 is asked say="word/)
     expect(story).toMatch(/ms {2}fault: /)

@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest'
 import { raftInvariants, type RaftView } from './raft-invariants.ts'
 
-/** Reads `a leads 2 [1x 2y] 1`: a node, its role, term, entries and commit index. Returns the violated properties. */
+/**
+ * Shows each invariant a sequence of node states, and returns the names of those that are violated. A state is written
+ * as `a leads 2 [1x 2y] 1`: node a leads in term 2, has the entries x of term 1 and y of term 2, and commit index 1.
+ */
 function violated(lines: readonly string[]): string[] {
   const nodes = lines.map((line) => {
     const [, id = '', role, term, entries = '', commit] = /(\w) (\w+) (\d) \[(.*)\] (\d)/.exec(line) ?? []
@@ -9,9 +12,10 @@ function violated(lines: readonly string[]): string[] {
     const state = { isLeader: role === 'leads', currentTerm: Number(term), log, commitIndex: Number(commit) }
     return { id, incarnation: 1, state }
   })
+
   return raftInvariants((state: RaftView) => state).flatMap(({ name, watch }) => {
-    const see = watch()
-    return nodes.some((node) => see(node, nodes) !== undefined) ? name : []
+    const check = watch()
+    return nodes.some((node) => check(node, nodes) !== undefined) ? name : []
   })
 }
 
@@ -40,5 +44,6 @@ test.each([
 
 test('a view that lacks a field is an error', () => {
   const [first] = raftInvariants(() => ({ currentTerm: 1, log: [], commitIndex: 0 }) as unknown as RaftView)
+
   expect(() => first?.watch()({ id: 'a', incarnation: 1, state: null }, [])).toThrow('`isLeader`')
 })

@@ -6,6 +6,9 @@ import { anomalyText, type ClientRequest, type Requests } from './requests.ts'
 import { simulate } from './run.ts'
 import { drawPlan } from './swarm.ts'
 
+// Checks how the simulator reports a result that is not linearizable. The protocol under test responds to every request
+// with null, although the key-value model expects "" for a missing key.
+
 const model: Requests['model'] = keyValue()
 const get = { type: 'get', key: 'k' }
 
@@ -34,13 +37,16 @@ test('shrinking removes the idle time after a wrong result', () => {
 
 test('a report tells earlier requests from concurrent ones', () => {
   const recorder = new Recorder<unknown, unknown>(model.name)
+  // Request 2 misses the append of request 1, which ended before it began. Request 3 runs during it.
   recorder.invoke('1', 1, { type: 'append', key: 'k', value: 'x' })
   recorder.ok('1', 2, null)
   recorder.invoke('2', 3, get)
   recorder.invoke('3', 4, { type: 'append', key: 'k', value: 'y' })
   recorder.ok('3', 5, null)
   recorder.ok('2', 6, '')
+
   const verdict = check(recorder.history(), model)
+
   expect(verdict.outcome === 'not-linearizable' && anomalyText(verdict, model)).toMatch(
     /request 2 \(.*\) after request 1 \(.*\), concurrent with request 3/,
   )

@@ -17,21 +17,28 @@ test('advancing in steps with an observer gives the same run', () => {
     {},
     {
       sent: (frame) => frames.push(frame),
-      ended: (_operation, how) => ended.push(how),
+      ended: (_operation, outcome) => ended.push(outcome),
     },
   )
+
   for (let until = 0; run.now < plan.duration; until += 333.3) run.advance(until)
+
   expect(run.trace.hash).toBe(whole.trace.hash)
   expect(run.outcome()).toEqual(whole)
 
-  for (const how of ['ok', 'rejected', 'unknown', 'unsent'] as const)
-    expect(ended.filter((one) => one === how)).toHaveLength(whole.answers[how])
-  const [cut, lost] = ['cut', 'lost'].map((fate) => frames.filter((frame) => frame.fate === fate))
-  expect(cut?.length).toBeGreaterThan(0)
-  for (const { arrivals } of [...(cut ?? []), ...(lost ?? [])]) expect(arrivals).toEqual([])
-  const fates = frames.flatMap(({ from, to, number, fate }) =>
-    fate === undefined || fate === 'cut' ? [] : [{ link: `${from}>${to}`, frame: number, fate }],
-  )
+  // The observer has seen every operation's outcome.
+  for (const outcome of ['ok', 'rejected', 'unknown', 'unsent'] as const)
+    expect(ended.filter((seen) => seen === outcome)).toHaveLength(whole.answers[outcome])
+
+  // It has seen that dropped frames never arrive.
+  const cut = frames.filter(({ fate }) => fate === 'cut')
+  const lost = frames.filter(({ fate }) => fate === 'lost')
+  expect(cut.length).toBeGreaterThan(0)
+  for (const { arrivals } of [...cut, ...lost]) expect(arrivals).toEqual([])
+
+  // It has seen every frame that was randomly lost, duplicated or corrupted.
+  const deviating = frames.filter(({ fate }) => fate !== undefined && fate !== 'cut')
+  const fates = deviating.map(({ from, to, number, fate }) => ({ link: `${from}>${to}`, frame: number, fate }))
   expect(fates).toEqual(whole.deviations)
 })
 
@@ -44,13 +51,16 @@ test('an observer sees a node go down and come back', () => {
     {},
     {
       changed: (id, node) => {
-        const now = node === undefined ? 'down' : 'up'
-        if (id === 'b' && seen.at(-1) !== now) seen.push(now)
+        const state = node === undefined ? 'down' : 'up'
+        if (id === 'b' && seen.at(-1) !== state) seen.push(state)
       },
     },
   )
+
   run.advance(2000)
+  // A node also counts as down while it reads its disk at the first start.
   expect(seen).toEqual(['down', 'up', 'down'])
+
   run.advance(plan.duration)
   expect(seen).toEqual(['down', 'up', 'down', 'up'])
 })

@@ -6,6 +6,7 @@ import { traced } from './trace.ts'
 
 const nodes = ['a', 'b']
 
+/** Builds a trace from events, each written as `[kind, time, node, detail]`. */
 function steps(...events: Parameters<Trace['event']>[]): readonly TraceStep[] {
   const trace = new Trace(true)
   for (const event of events) trace.event(...event)
@@ -14,6 +15,7 @@ function steps(...events: Parameters<Trace['event']>[]): readonly TraceStep[] {
 
 test('equal traces have no difference', () => {
   const run = () => steps([traced.start, 0, 0, 1], [traced.frame, 2.5, 1, 77])
+
   expect(firstDifference(run(), run(), nodes)).toBe(undefined)
 })
 
@@ -29,6 +31,7 @@ test.each([
 ] as const)('%s is named', (_, other, expected) => {
   const first = steps([traced.start, 0, 0, 1], [traced.frame, 2.5, 1, 77], [traced.end, 3, 1, 2])
   const second = steps([traced.start, 0, 0, 1], [...other], [traced.end, 3, 1, 2])
+
   expect(firstDifference(first, second, nodes)).toBe(
     `event 2 differs: in the first run a message arrives at b at 2.5 ms, ${expected}`,
   )
@@ -37,6 +40,7 @@ test.each([
 test('a shorter run differs where it ends', () => {
   const first = steps([traced.start, 0, 0, 1])
   const second = steps([traced.start, 0, 0, 1], [traced.answer, 4, 1, 0])
+
   expect(firstDifference(first, second, nodes)).toBe(
     'event 2 differs: in the first run nothing more happens, in the second a client gets a response from b at 4 ms',
   )

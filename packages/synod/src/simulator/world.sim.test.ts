@@ -3,6 +3,9 @@ import { TallyCluster } from '../../test/fixtures/member/tally-cluster.ts'
 import { World } from './world.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 
+// Checks the simulated handshakes, after which a node may send to a peer. A node's `welcomedBy` holds the peers that
+// have accepted its handshake.
+
 test('both sides repeat the handshake after a halted node restarts', () => {
   const greetings = new Set<string>()
   const world = new World<SimulatedNode>({
@@ -28,13 +31,16 @@ test('both sides repeat the handshake after a halted node restarts', () => {
       introduce: () => undefined,
     }),
   })
+
   world.start('a')
   world.start('b')
   world.run(100)
   expect(greetings).toEqual(new Set(['a to b', 'b to a']))
+
   greetings.clear()
   world.start('b')
   world.run(100)
+
   expect(greetings).toEqual(new Set(['a to b', 'b to a']))
 })
 
@@ -42,11 +48,14 @@ test('a handshake does not survive the end of the peer while the node is paused'
   const cluster = new TallyCluster({ engine: 'raft' })
   cluster.startAll()
   cluster.run(1000)
+
+  // While c is paused, it repeats its handshake with a, which responds and then loses power.
   cluster.node('c').busyUntil = cluster.now + 1000
   cluster.resetLink('c', 'a')
   cluster.run(500)
   cluster.powerCut('a')
   cluster.run(1000)
+
   expect([...cluster.node('c').welcomedBy]).toEqual(['b'])
 })
 
@@ -54,6 +63,8 @@ test('a reset also ends a second handshake that is still in flight', () => {
   const cluster = new TallyCluster({ engine: 'raft', options: { watermarks: true, fastFailover: true } })
   cluster.startAll()
   cluster.run(1000)
+
+  // Two handshakes from c are in flight, because a's responses are slow. The run stops when the first has completed.
   const { links } = cluster.present('c').ports
   const { contacts = {}, welcomedBy } = cluster.node('c')
   cluster.link('a>c').impair({ latency: { kind: 'uniform', min: 50, max: 50 } })

@@ -45,6 +45,7 @@ describe('plan events are described in words', () => {
       ],
       operation: 7,
     }
+
     expect(adminOperationText(admin, (operation) => `add ${String(operation)}`)).toBe(
       'asks the first of a, b that is up: add 7; d is a new machine, started 1,200 ms later; e is a new machine, never started',
     )

@@ -5,9 +5,12 @@ test('the limit on events applies per instant, not per run', () => {
   const schedule = new Schedule()
   let left = 150_000
   const next = (): void => {
-    if (--left > 0) schedule.after(1, next)
+    left--
+    if (left > 0) schedule.after(1, next)
   }
+
   next()
   while (schedule.step(Infinity)) continue
+
   expect(left).toBe(0)
 })

@@ -5,52 +5,63 @@ import { VirtualDisk } from './virtual-disk.ts'
 // Goal: a disk keeps synced data, and may lose the rest. Method: one disk without a world, whose pending operations the
 // test completes by hand.
 
-function diskOf(): { disk: VirtualDisk; later: (() => void)[]; fired: FaultName[] } {
-  const later: (() => void)[] = []
+/**
+ * A disk with one byte in `file`, which is not synced. `pending` holds its unfinished operations, each of which completes
+ * when it is called. `fired` lists the faults that took effect.
+ */
+function createDisk(): { disk: VirtualDisk; pending: (() => void)[]; fired: FaultName[] } {
+  const pending: (() => void)[] = []
   const fired: FaultName[] = []
   const disk = new VirtualDisk({
     alive: () => true,
-    schedule: (_, step) => void later.push(step),
+    schedule: (_, step) => void pending.push(step),
     happened: () => undefined,
     fault: (name) => void fired.push(name),
     random: { x: 1, y: 2, z: 3, w: 4 },
   })
+
   disk.write('file', 0, Uint8Array.of(1))
   disk.syncDirectory(() => undefined)
-  later.shift()?.()
-  return { disk, later, fired }
+  pending.shift()?.()
+  return { disk, pending, fired }
 }
 
+/** The contents of `file` that would survive a power failure. */
 function synced(disk: VirtualDisk): Uint8Array | undefined {
   return (disk.files.get('file') as { readonly synced?: Uint8Array } | undefined)?.synced
 }
 
 describe('a sync', () => {
   test('makes only the writes before its start durable, even if another sync completes meanwhile', () => {
-    const { disk, later } = diskOf()
+    const { disk, pending } = createDisk()
     disk.sync('file', () => undefined)
     disk.write('file', 1, Uint8Array.of(2))
     disk.sync('file', () => undefined)
     disk.write('file', 2, Uint8Array.of(3))
-    later.shift()?.()
+
+    pending.shift()?.()
     expect(synced(disk)).toEqual(Uint8Array.of(1))
-    later.shift()?.()
+
+    pending.shift()?.()
     expect(synced(disk)).toEqual(Uint8Array.of(1, 2))
   })
 })
 
 test('a failed sync marks its pages clean, so no later sync writes them, as on Linux', () => {
-  const { disk, later } = diskOf()
+  const { disk, pending } = createDisk()
   const sync = (fails: boolean): void => {
     disk.faults.failsSync = () => fails
     disk.sync('file', () => undefined)
-    later.shift()?.()
+    pending.shift()?.()
   }
+
   disk.write('file', 1, Uint8Array.of(2))
   sync(true)
   sync(false)
+
   expect(disk.files.get('file')?.bytes).toEqual(Uint8Array.of(1, 2))
   expect(synced(disk)).toEqual(new Uint8Array(0))
+
   disk.write('file', 0, Uint8Array.of(1, 2))
   sync(false)
   expect(synced(disk)).toEqual(Uint8Array.of(1, 2))
@@ -59,29 +70,34 @@ test('a failed sync marks its pages clean, so no later sync writes them, as on L
 describe('an unreadable block', () => {
   const block = 4096
 
-  /** A file of three blocks whose second is unreadable. If `met` is true, a read has already hit that block. */
-  function spoiled(met: boolean): ReturnType<typeof diskOf> & { read: (offset: number, length: number) => unknown } {
-    const made = diskOf()
-    const { disk, later } = made
+  /** A file of three blocks whose second is unreadable. If `wasRead` is true, a read has already hit that block. */
+  function withBadBlock(
+    wasRead: boolean,
+  ): ReturnType<typeof createDisk> & { read: (offset: number, length: number) => unknown } {
+    const made = createDisk()
+    const { disk, pending } = made
     disk.write('journal-1', 0, new Uint8Array(3 * block).fill(1))
     disk.sync('journal-1', () => undefined)
     disk.syncDirectory(() => undefined)
-    for (const step of later.splice(0)) step()
+    for (const step of pending.splice(0)) step()
     expect(disk.spoil('journal-1', block + 7)).toBe(true)
+
     const read = (offset: number, length: number): unknown => {
       let outcome: unknown
       disk.read('journal-1', offset, length, (found) => (outcome = found))
-      later.shift()?.()
+      pending.shift()?.()
       return outcome
     }
-    if (met) read(block, 1)
+    if (wasRead) read(block, 1)
     return { ...made, read }
   }
 
   test('fails every read that touches it, counts as one fault, and does not affect other blocks', () => {
-    const { read, fired, disk } = spoiled(false)
+    const { read, fired, disk } = withBadBlock(false)
+
     expect(disk.isDamaged).toBe(true)
     expect(fired).toEqual([])
+
     expect(read(0, 3 * block)).toMatchObject({ code: 'unreadable' })
     expect(read(2 * block - 1, 1)).toMatchObject({ code: 'unreadable' })
     expect(read(0, block)).toHaveLength(block)
@@ -90,48 +106,59 @@ describe('an unreadable block', () => {
   })
 
   test('becomes readable after a full overwrite, but not after a partial one', () => {
-    const { read, disk } = spoiled(true)
+    const { read, disk } = withBadBlock(true)
+
     expect(disk.write('journal-1', block + 1, new Uint8Array(block))).toMatchObject({ code: 'io' })
     expect(read(block, 1)).toMatchObject({ code: 'unreadable' })
+
     expect(disk.write('journal-1', block - 1, new Uint8Array(block + 1).fill(2))).toBeUndefined()
     expect(read(block, 1)).toEqual(Uint8Array.of(2))
   })
 
   test('loses its old contents even if a power failure loses the overwrite', () => {
-    const { read, disk } = spoiled(true)
+    const { read, disk } = withBadBlock(true)
+
     disk.write('journal-1', block, new Uint8Array(block).fill(2))
     disk.loseData()
+
     expect([0, 2]).toContain((read(block, 1) as Uint8Array)[0])
   })
 
   test('is unchanged by a misdirected partial write, which does not fail', () => {
-    const { read, disk } = spoiled(true)
+    const { read, disk } = withBadBlock(true)
     // Keep the recent writes in the first sector, so that a misdirected write can land in any other.
     for (let i = 0; i < 5; i++) disk.write('journal-1', 0, Uint8Array.of(1))
+
     disk.faults.misdirects = [{ writes: 50, of: () => true }]
     for (let i = 0; i < 50; i++) expect(disk.write('journal-1', 0, Uint8Array.of(2))).toBeUndefined()
+
     expect(disk.faults.misdirects[0]?.writes).toBe(0)
     expect(read(block, 1)).toMatchObject({ code: 'unreadable' })
   })
 
   test('fails the next partial write if the full overwrite was misdirected, and records that', () => {
-    const { read, disk } = spoiled(true)
-    const part = (): unknown => disk.write('journal-1', block + 1, Uint8Array.of(1))
-    expect(part()).toMatchObject({ code: 'io' })
+    const { read, disk } = withBadBlock(true)
+    const writePart = (): unknown => disk.write('journal-1', block + 1, Uint8Array.of(1))
+    expect(writePart()).toMatchObject({ code: 'io' })
     // The process has not tried a full overwrite yet, so this failure is its own fault.
     expect(disk.hasRefusedMissed).toBe(false)
+
     for (let i = 0; i < 5; i++) disk.write('journal-1', 0, Uint8Array.of(1))
     disk.faults.misdirects = [{ writes: 1, of: () => true }]
     expect(disk.write('journal-1', block, new Uint8Array(block))).toBeUndefined()
-    expect(part()).toMatchObject({ code: 'io' })
+
+    expect(writePart()).toMatchObject({ code: 'io' })
     expect(disk.hasRefusedMissed).toBe(true)
     expect(read(block, 1)).toMatchObject({ code: 'unreadable' })
+
+    // A full overwrite that lands in its place repairs the block.
     expect(disk.write('journal-1', block, new Uint8Array(block))).toBeUndefined()
-    expect(part()).toBeUndefined()
+    expect(writePart()).toBeUndefined()
   })
 
   test('is repaired from the page cache by a partial write, if no read has hit it', () => {
-    const { read, disk } = spoiled(false)
+    const { read, disk } = withBadBlock(false)
+
     expect(disk.write('journal-1', block + 1, Uint8Array.of(2))).toBeUndefined()
     expect(read(block, 3)).toEqual(Uint8Array.of(1, 2, 1))
   })
@@ -142,14 +169,15 @@ describe('a misdirected write', () => {
 
   /** Returns the sectors in which a write meant for `sector` lands, over many random trials. */
   function landings(sector: number, length: number): Set<number> {
-    const { disk, later } = diskOf()
+    const { disk, pending } = createDisk()
     const found = new Set<number>()
     for (let round = 0; round < 100; round++) {
       const name = `file ${round}`
       disk.allocate(name, 512 * sectors, () => undefined)
-      later.shift()?.()
-      disk.faults.misdirects = [{ writes: 1, of: (one) => one === name }]
+      pending.shift()?.()
+      disk.faults.misdirects = [{ writes: 1, of: (written) => written === name }]
       disk.write(name, 512 * sector + 5, new Uint8Array(length).fill(1))
+
       const bytes = disk.files.get(name)?.bytes ?? new Uint8Array(0)
       expect(bytes).toHaveLength(512 * sectors)
       found.add((bytes.indexOf(1) - 5) / 512)
@@ -167,58 +195,69 @@ describe('a misdirected write', () => {
   })
 
   test('never overwrites the latest writes, whose loss would be undetectable', () => {
-    const { disk, later } = diskOf()
+    const { disk, pending } = createDisk()
     for (let round = 0; round < 20; round++) {
       const name = `file ${round}`
       disk.allocate(name, 512 * 4, () => undefined)
-      later.shift()?.()
+      pending.shift()?.()
       disk.faults.misdirects = []
       for (const sector of [0, 1]) disk.write(name, 512 * sector, Uint8Array.of(1))
+
       disk.faults.misdirects = [{ writes: 1, of: () => true }]
       disk.write(name, 512 * 2, Uint8Array.of(7))
+
       expect(disk.files.get(name)?.bytes.indexOf(7)).toBe(512 * 3)
     }
   })
 
   test('becomes detectable after a sync and a later write to a file of the same kind', () => {
-    const { disk, later } = diskOf()
-    const saved = (): void => {
+    const { disk, pending } = createDisk()
+    const syncJournal = (): void => {
       disk.sync('journal-1', () => undefined)
-      later.shift()?.()
+      pending.shift()?.()
     }
     const write = (name = 'journal-1', misdirected = 0): void => {
       disk.faults.misdirects = [{ writes: misdirected, of: () => true }]
       disk.write(name, 0, Uint8Array.of(1))
     }
+
     disk.allocate('journal-1', 1024, () => undefined)
-    later.shift()?.()
+    pending.shift()?.()
+
     write('journal-1', 1)
     write()
     expect(disk.unwitnessed).toEqual({ name: 'journal-1', saved: false })
-    saved()
+
+    syncJournal()
     write('snapshot-1')
     expect(disk.unwitnessed).toEqual({ name: 'journal-1', saved: true })
+
     write('journal-2')
     expect(disk.unwitnessed).toBeUndefined()
   })
 
   test('is postponed if the file has only one sector', () => {
-    const { disk, fired } = diskOf()
+    const { disk, fired } = createDisk()
     const misdirects = { writes: 1, of: () => true }
     disk.faults.misdirects = [misdirects]
+
     disk.write('short', 0, Uint8Array.of(1))
+
     expect(disk.files.get('short')?.bytes).toEqual(Uint8Array.of(1))
-    expect([misdirects.writes, fired]).toEqual([1, []])
+    expect(misdirects.writes).toBe(1)
+    expect(fired).toEqual([])
   })
 })
 
 describe('a power failure', () => {
   test('counts lost and torn writes only for sectors that were written', () => {
-    const { disk, later, fired } = diskOf()
+    const { disk, pending, fired } = createDisk()
     disk.sync('file', () => undefined)
-    later.shift()?.()
+    pending.shift()?.()
+
     disk.loseData()
     expect(fired).toEqual([])
+
     for (let i = 0; i < 20; i++) disk.write('file', 512 * i, new Uint8Array(512).fill(i))
     disk.loseData()
     expect(fired.length).toBeGreaterThan(0)

@@ -13,7 +13,10 @@ interface Sent {
   readonly damaged: boolean
 }
 
-/** Sends `count` frames, one per millisecond. */
+/**
+ * Sends `count` frames over a new link, one per millisecond. Returns those that arrived, how often each fault took effect
+ * (`fired`), and the frames that were lost, duplicated or corrupted (`deviations`).
+ */
 function send(count: number, impairment: LinkImpairment | undefined, planned: readonly Deviation[] = []) {
   const arrived: Sent[] = []
   const fired = new Map<FaultName, number>()
@@ -28,6 +31,7 @@ function send(count: number, impairment: LinkImpairment | undefined, planned: re
   })
   if (impairment !== undefined) link.impair(impairment)
   for (const deviation of planned) link.planned.set(deviation.frame, deviation.fate)
+
   for (; number < count; number++) link.send(number, frame.slice())
   return { arrived, fired, deviations, link }
 }
@@ -39,6 +43,7 @@ function inOrder(arrived: readonly Sent[]): boolean {
 describe('a link', () => {
   test('without faults delivers each frame once, in order, within its latency', () => {
     const { arrived, fired } = send(500, undefined)
+
     expect(arrived).toHaveLength(500)
     expect(inOrder(arrived)).toBe(true)
     expect(fired.size).toBe(0)
@@ -46,11 +51,14 @@ describe('a link', () => {
 
   test('that is cut delivers nothing, and counts it', () => {
     const { arrived, fired } = send(10, { cut: true })
-    expect([arrived.length, fired.get('partition')]).toEqual([0, 10])
+
+    expect(arrived).toHaveLength(0)
+    expect(fired.get('partition')).toBe(10)
   })
 
   test('loses, duplicates and corrupts about the given fraction of frames, and corruption always breaks the checksum', () => {
     const { arrived, fired } = send(2000, { loss: 0.2, duplication: 0.1, corruption: 0.1 })
+
     expect(fired.get('loss')).toBeGreaterThan(300)
     expect(fired.get('loss')).toBeLessThan(500)
     expect(arrived).toHaveLength(2000 - (fired.get('loss') ?? 0) + (fired.get('duplication') ?? 0))
@@ -64,27 +72,32 @@ describe('a link', () => {
   test("uses a fault's latency, and its own again afterwards", () => {
     const slow: LinkImpairment = { latency: { kind: 'uniform', min: 1000, max: 1001 } }
     const { link, arrived, fired } = send(10, slow)
+
     expect(arrived.every(({ at }) => at >= 1000)).toBe(true)
     expect(fired.get('latency')).toBe(10)
+
     link.restore(slow)
     expect(link.latency()).toBeLessThan(9)
   })
 
   test('with two faults applies the worse of each kind until both end', () => {
     const { link } = send(0, undefined)
-    const [one, other]: LinkImpairment[] = [{ cut: true }, { cut: true, loss: 1 }]
-    if (one === undefined || other === undefined) throw new TypeError('two impairments')
-    link.impair(one)
-    link.impair(other)
-    link.restore(one)
+    const first: LinkImpairment = { cut: true }
+    const second: LinkImpairment = { cut: true, loss: 1 }
+    link.impair(first)
+    link.impair(second)
+
+    link.restore(first)
     expect(link.isCut).toBe(true)
-    link.restore(other)
+
+    link.restore(second)
     expect(link.isCut).toBe(false)
   })
 
   test('replaying recorded deviations gives the same run as the random faults', () => {
-    const chance = send(1000, { loss: 0.05, duplication: 0.05, corruption: 0.05 })
-    const written = send(1000, undefined, chance.deviations)
-    expect(written.arrived).toEqual(chance.arrived)
+    const random = send(1000, { loss: 0.05, duplication: 0.05, corruption: 0.05 })
+    const replayed = send(1000, undefined, random.deviations)
+
+    expect(replayed.arrived).toEqual(random.arrived)
   })
 })

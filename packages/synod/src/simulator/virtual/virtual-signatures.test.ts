@@ -9,8 +9,11 @@ const statement = Uint8Array.of(1, 2, 3)
 
 test('a statement that a node has not signed never verifies', () => {
   const signatures = new VirtualSignatures()
-  const [a, b] = [signatures.port('a'), signatures.port('b')]
+  const a = signatures.port('a')
+  const b = signatures.port('b')
+
   const signature = a.sign(statement)
+
   expect(b.verify('a', statement, signature)).toBe(true)
   expect(b.verify('b', statement, signature)).toBe(false)
   expect(b.verify('a', Uint8Array.of(1, 2, 4), signature)).toBe(false)
@@ -22,9 +25,12 @@ test('two statements with the same checksum are distinguished', () => {
   const signatures = new VirtualSignatures()
   const a = signatures.port('a')
   // They differ by the polynomial of CRC-32.
-  const [one, other] = [new Uint8Array(5), Uint8Array.of(0x41, 0x06, 0x71, 0xdb, 0x01)]
-  expect(crc32(one)).toBe(crc32(other))
-  const signature = a.sign(one)
+  const signed = new Uint8Array(5)
+  const other = Uint8Array.of(0x41, 0x06, 0x71, 0xdb, 0x01)
+  expect(crc32(signed)).toBe(crc32(other))
+
+  const signature = a.sign(signed)
+
   expect(a.verify('a', other, signature)).toBe(false)
-  expect(a.verify('a', one, signature)).toBe(true)
+  expect(a.verify('a', signed, signature)).toBe(true)
 })

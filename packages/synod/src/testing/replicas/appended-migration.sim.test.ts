@@ -12,7 +12,11 @@ const schema = 'CREATE TABLE t (v)'
 
 /** A negative number is inserted by a timer, a minute later. */
 function apply(db: Database, v: number, { now, schedule, effect }: CommandContext<number>): void {
-  if (v < 0) return schedule('later', now + 60_000, -v)
+  if (v < 0) {
+    schedule('later', now + 60_000, -v)
+    return
+  }
+
   db.prepare('INSERT INTO t (v) VALUES (?)').run(v)
   effect(v)
 }

@@ -26,8 +26,8 @@ test.each([
   { engine: 'raft', members: ['a'] },
   { engine: 'raft', members: ['a', 'b', 'c'] },
   { engine: 'multi-paxos', members: ['a', 'b', 'c'] },
-] as const)('$engine members $members keep their state when they are closed and get other code', async (on) => {
-  await simulateReplicas({ ...calm, ...on, machine: plain(1) }, async (replicas) => {
+] as const)('$engine members $members keep their state when they are closed and get other code', async (setting) => {
+  await simulateReplicas({ ...calm, ...setting, machine: plain(1) }, async (replicas) => {
     for (let count = 0; count < 3; count++) await replicas.replica().propose(1)
 
     await Promise.all(replicas.members.map(async (member) => replicas.replica(member).close()))

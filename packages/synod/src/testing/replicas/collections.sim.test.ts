@@ -37,12 +37,14 @@ const machine = collections(
 const raft = { engine: 'raft', seeds: 3 } as const
 const pbft = { engine: 'pbft', members: ['a', 'b', 'c', 'd'], seeds: 1 } as const
 
-test.each([raft, pbft])('an upgrade to tables applies each command once: $engine', async (on) => {
-  await simulateReplicas({ machine, upgradeFrom: previous, ...on }, async (replicas) => {
+test.each([raft, pbft])('an upgrade to tables applies each command once: $engine', async (setting) => {
+  await simulateReplicas({ machine, upgradeFrom: previous, ...setting }, async (replicas) => {
+    // The count that each command must end with: 1, or undefined if it was rejected. Unknown outcomes are left out.
     const expected = new Map<number, bigint | undefined>()
-    const waiting = [...replicas.members]
+    const notUpgraded = [...replicas.members]
+
     for (let id = 1; id <= 60; id++) {
-      const member = id % 8 === 0 ? waiting.shift() : undefined
+      const member = id % 8 === 0 ? notUpgraded.shift() : undefined
       if (member !== undefined) replicas.deploy(member)
       try {
         await replicas.replica().propose({ id, add: 1n })
@@ -52,6 +54,7 @@ test.each([raft, pbft])('an upgrade to tables applies each command once: $engine
         else if (!(error instanceof Unknown)) throw error
       }
     }
+
     await replicas.heal()
     for (const member of replicas.members) {
       const counts = await replicas.replica(member).read((state) => new Map('counts' in state ? state.counts : []))

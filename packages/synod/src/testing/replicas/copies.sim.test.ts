@@ -7,7 +7,7 @@ import type { SimulatedReplicas } from './simulated-replicas.ts'
 // Goal: a member that has installed a snapshot does not count as confirming that state. Method: a and b compute
 // different states while c is down for so long that it needs a snapshot from one of them.
 
-/** The command 0 adds `local`. */
+/** A sum of its commands. The command 0 adds `local` instead, so members with different values of it diverge. */
 const adding = (local: number) => ({ initial: () => 0, apply: (total: number, add: number) => total + (add || local) })
 
 type Cluster = SimulatedReplicas<number, number, number>
@@ -18,6 +18,7 @@ function internalsOf(replicas: Cluster, member: string): Replica {
   return present(replicas['replicas'].get(member), `${member} has started`)
 }
 
+/** Stops c, and writes so much that it will need a snapshot. */
 async function leaveCBehind(replicas: Cluster): Promise<void> {
   await replicas.replica('c').propose(1)
   replicas.crash('c')
@@ -48,8 +49,8 @@ function readiness(replicas: Cluster): boolean[] {
   return replicas.members.map((member) => replicas.replica(member).ready)
 }
 
-test.each(engines)('a copy of a disputed state stops nobody, also after its restart: $engine', async (on) => {
-  await simulateReplicas({ ...calm, ...on }, async (replicas) => {
+test.each(engines)('a copy of a disputed state stops nobody, also after its restart: $engine', async (setting) => {
+  await simulateReplicas({ ...calm, ...setting }, async (replicas) => {
     await dispute(replicas)
 
     replicas.start('c')
@@ -65,25 +66,28 @@ test.each(engines)('a copy of a disputed state stops nobody, also after its rest
   })
 })
 
-test.each(engines)('a dispute ends when the member that differs from the others is removed: $engine', async (on) => {
-  await simulateReplicas({ ...calm, ...on }, async (replicas) => {
-    await dispute(replicas)
-    replicas.start('c')
-    await replicas.sleep(2000)
-    const source = totalAt(replicas, 'c') === totalAt(replicas, 'a') ? 'a' : 'b'
-    const other = source === 'a' ? 'b' : 'a'
+test.each(engines)(
+  'a dispute ends when the member that differs from the others is removed: $engine',
+  async (setting) => {
+    await simulateReplicas({ ...calm, ...setting }, async (replicas) => {
+      await dispute(replicas)
+      replicas.start('c')
+      await replicas.sleep(2000)
+      const source = totalAt(replicas, 'c') === totalAt(replicas, 'a') ? 'a' : 'b'
+      const other = source === 'a' ? 'b' : 'a'
 
-    replicas.crash(other)
-    await replicas.sleep(2000)
-    expect(readiness(replicas)).toEqual([false, false, false])
-    await replicas.replica(source).removeMember(other)
+      replicas.crash(other)
+      await replicas.sleep(2000)
+      expect(readiness(replicas)).toEqual([false, false, false])
+      await replicas.replica(source).removeMember(other)
 
-    expect(await replicas.replica('c').read()).toBe(await replicas.replica(source).read())
-  })
-})
+      expect(await replicas.replica('c').read()).toBe(await replicas.replica(source).read())
+    })
+  },
+)
 
-test.each(engines)('a copy from before the dispute lets its member decide: $engine', async (on) => {
-  await simulateReplicas({ ...calm, ...on }, async (replicas) => {
+test.each(engines)('a copy from before the dispute lets its member decide: $engine', async (setting) => {
+  await simulateReplicas({ ...calm, ...setting }, async (replicas) => {
     replicas.deploy('b', adding(2))
     await leaveCBehind(replicas)
     await replicas.sleep(2000)
@@ -97,8 +101,8 @@ test.each(engines)('a copy from before the dispute lets its member decide: $engi
   })
 })
 
-test.each(engines)('a copy of an undisputed state makes a quorum with its source: $engine', async (on) => {
-  await simulateReplicas({ ...calm, ...on }, async (replicas) => {
+test.each(engines)('a copy of an undisputed state makes a quorum with its source: $engine', async (setting) => {
+  await simulateReplicas({ ...calm, ...setting }, async (replicas) => {
     await leaveCBehind(replicas)
     replicas.crash('b')
 

@@ -27,8 +27,8 @@ const correct = ['a', 'b', 'c']
 
 type Cluster = SimulatedReplicas<string[], string, string[]>
 
-/** One call, and what its caller was told. */
-interface Story {
+/** One call, and the response that its caller got. */
+interface CallRecord {
   readonly command: string
   readonly client: ClientCall | undefined
   readonly key: string | undefined
@@ -45,7 +45,7 @@ function pick<Item>(cluster: Cluster, items: readonly Item[]): Item {
   return items[cluster.choose(items.length)] as Item
 }
 
-async function attempt(replica: Replica, command: string, { client, key }: Partial<Story>): Promise<unknown> {
+async function attempt(replica: Replica, command: string, { client, key }: Partial<CallRecord>): Promise<unknown> {
   return replica.proposer.propose(command, { client, key }).catch(asResponse)
 }
 
@@ -55,12 +55,12 @@ function asResponse(error: unknown): Failure {
 }
 
 /** Repeats a client's call as `connect` does. The faulty member strikes first, or after a lost response. */
-async function callAsClient(cluster: Cluster, story: Story, client: ClientCall): Promise<unknown> {
-  const send = async (): Promise<unknown> => attempt(replicaOf(cluster, pick(cluster, correct)), story.command, story)
+async function callAsClient(cluster: Cluster, record: CallRecord, client: ClientCall): Promise<unknown> {
+  const send = async (): Promise<unknown> => attempt(replicaOf(cluster, pick(cluster, correct)), record.command, record)
 
   let isInDoubt = cluster.choose(2) === 0
   if (isInDoubt) await send()
-  await forgeForClient(cluster, story, client)
+  await forgeForClient(cluster, record, client)
 
   for (;;) {
     const response = await send()
@@ -73,10 +73,10 @@ async function callAsClient(cluster: Cluster, story: Story, client: ClientCall):
 }
 
 /** A member repeats its own call itself. */
-async function callAsMember(cluster: Cluster, story: Story): Promise<unknown> {
+async function callAsMember(cluster: Cluster, record: CallRecord): Promise<unknown> {
   const member = pick(cluster, correct)
-  await forgeForMember(cluster, story, member)
-  return attempt(replicaOf(cluster, member), story.command, story)
+  await forgeForMember(cluster, record, member)
+  return attempt(replicaOf(cluster, member), record.command, record)
 }
 
 function asSeenByCaller(failure: Failure, isInDoubt: boolean): Failure {
@@ -84,12 +84,12 @@ function asSeenByCaller(failure: Failure, isInDoubt: boolean): Failure {
 }
 
 /** Makes one of the faulty member's moves against a client's call. */
-async function forgeForClient(cluster: Cluster, story: Story, client: ClientCall): Promise<void> {
+async function forgeForClient(cluster: Cluster, record: CallRecord, client: ClientCall): Promise<void> {
   const faulty = replicaOf(cluster, 'd')
-  const { command, key } = story
+  const { command, key } = record
 
   // An exact copy is the call itself.
-  if (cluster.choose(2) === 0) await attempt(faulty, command, story)
+  if (cluster.choose(2) === 0) await attempt(faulty, command, record)
 
   switch (pick(cluster, ['nothing', 'replace', 'raise lowest', 'evict', 'record a rejection'] as const)) {
     case 'nothing':
@@ -109,7 +109,7 @@ async function forgeForClient(cluster: Cluster, story: Story, client: ClientCall
       await attempt(faulty, 'close', {})
       const since = faulty.machine.state.commands
       const response = await attempt(faulty, command, { key, client: { ...client, since } })
-      if (!(response instanceof Rejected)) story.copies++
+      if (!(response instanceof Rejected)) record.copies++
       await attempt(faulty, 'open', {})
     }
   }
@@ -122,34 +122,36 @@ async function evict(faulty: Replica): Promise<void> {
 }
 
 /** Proposes another command with the call's key and fingerprint, and then under the member's next number. */
-async function forgeForMember(cluster: Cluster, { command, key }: Story, member: string): Promise<void> {
+async function forgeForMember(cluster: Cluster, { command, key }: CallRecord, member: string): Promise<void> {
   const { proposer, local, machine: replicated } = replicaOf(cluster, 'd')
 
   if (key !== undefined)
     await proposer.propose('forged', { key, unvalidated: encodeValue(command, 'command') }).catch(asResponse)
 
-  const session = replicated.state.sessions.write().findLast((one) => one.member === member)
+  const session = replicated.state.sessions.write().findLast((entry) => entry.member === member)
   if (session === undefined) return
+
   const sequence = Math.max(session.lowest - 1, ...session.outcomes.map(([used]) => used)) + 1
   const text = encodeValue('forged', 'command')
   await local.submit(commandWith({ session: session.number, sequence, lowest: sequence, text }))
 }
 
-function checkStory({ command, response, copies }: Story, applied: readonly string[]): void {
-  const times = applied.filter((one) => one === command).length
+function checkRecord({ command, response, copies }: CallRecord, applied: readonly string[]): void {
+  const times = applied.filter((entry) => entry === command).length
 
   if (!isFailure(response)) {
     const result = response as readonly string[]
     expect(result.at(-1), `the result of ${command}`).toBe(command)
     expect(applied.slice(0, result.length), `the result of ${command}`).toEqual(result)
   }
+
   const timesMax = response instanceof Rejected ? copies : copies + 1
   expect(times, `applications of ${command}, which got ${String(response)}`).toBeLessThanOrEqual(timesMax)
 }
 
 /** Returns the callers' responses. */
 async function scenario(cluster: Cluster, calls: number): Promise<unknown[]> {
-  const stories: Story[] = []
+  const records: CallRecord[] = []
   for (let number = 1; number <= calls; number++) {
     const since = replicaOf(cluster, 'a').machine.state.commands
     // The odd numbers are left for d, so that one forged `lowest` does not end the client's later calls too.
@@ -157,15 +159,17 @@ async function scenario(cluster: Cluster, calls: number): Promise<unknown[]> {
     const client = cluster.choose(4) > 0 ? { id: 'client', sequence, lowest: sequence, since } : undefined
     const key = cluster.choose(3) === 0 ? `key ${number}` : undefined
 
-    const story: Story = { command: `command ${number}`, client, key, copies: 0 }
-    story.response = await (client === undefined ? callAsMember(cluster, story) : callAsClient(cluster, story, client))
-    stories.push(story)
+    const record: CallRecord = { command: `command ${number}`, client, key, copies: 0 }
+    record.response = await (client === undefined
+      ? callAsMember(cluster, record)
+      : callAsClient(cluster, record, client))
+    records.push(record)
   }
 
   await cluster.heal()
   const applied = await cluster.replica('a').read()
-  for (const story of stories) checkStory(story, applied)
-  return stories.map(({ response }) => response)
+  for (const record of records) checkRecord(record, applied)
+  return records.map(({ response }) => response)
 }
 
 async function expectTrueOutcomes(seeds: number, calls: number, disturbances: boolean): Promise<void> {
@@ -173,7 +177,10 @@ async function expectTrueOutcomes(seeds: number, calls: number, disturbances: bo
   const options = { machine, engine: 'pbft', members: ['a', 'b', 'c', 'd'], limits, seeds, disturbances } as const
   const responses: unknown[] = []
 
-  await simulateReplicas(options, async (cluster) => void responses.push(...(await scenario(cluster, calls))))
+  await simulateReplicas(options, async (cluster) => {
+    const responsesOfRun = await scenario(cluster, calls)
+    responses.push(...responsesOfRun)
+  })
 
   // Members that always respond with `Unknown` would pass every other check.
   expect(responses.some((response) => !isFailure(response))).toBe(true)

@@ -23,12 +23,13 @@ const runs = settings.flatMap(({ engine, members, seeds: length }) =>
 
 test.each(runs)('over $engine, a command is applied exactly once, with seed $seed', async (setting) => {
   await simulateReplicas({ machine, ...setting }, async (replicas) => {
-    const answered = new Map<number, readonly number[]>()
+    const results = new Map<number, readonly number[]>()
     const rejected: number[] = []
+
     const client = async (first: number): Promise<void> => {
       for (let item = first; item < first + 25; item++) {
         try {
-          answered.set(item, await replicas.replica().propose(item))
+          results.set(item, await replicas.replica().propose(item))
         } catch (error) {
           if (error instanceof Rejected) rejected.push(item)
           else if (!(error instanceof Unknown)) throw error
@@ -36,12 +37,15 @@ test.each(runs)('over $engine, a command is applied exactly once, with seed $see
         await replicas.sleep(replicas.choose(40))
       }
     }
+
     await Promise.all([client(100), client(200), client(300)])
     await replicas.heal()
     const list = await replicas.replica().read()
+
     expect(new Set(list).size).toBe(list.length)
-    expect(list).toEqual(expect.arrayContaining([...answered.keys()]))
+    expect(list).toEqual(expect.arrayContaining([...results.keys()]))
     expect(rejected.filter((item) => list.includes(item))).toEqual([])
-    for (const [item, answer] of answered) expect(answer).toEqual(list.slice(0, list.indexOf(item) + 1))
+    // Each result is the list as it was just after that command.
+    for (const [item, result] of results) expect(result).toEqual(list.slice(0, list.indexOf(item) + 1))
   })
 })

@@ -14,18 +14,23 @@ const counter = {
 
 type Setting = Partial<SimulateReplicasOptions<unknown, unknown, unknown, unknown>>
 
+/** Sends 30 hits under faults. The counter must include all acknowledged ones, and may include the unknown ones. */
 async function expectSound(setting: Pick<Setting, 'engine' | 'members' | 'seeds'>): Promise<void> {
   await simulateReplicas({ machine: counter, ...setting }, async (replicas) => {
-    let [answered, unknown] = [0, 0]
+    let answered = 0
+    let unknown = 0
     for (let i = 0; i < 30; i++) {
       await replicas
         .replica()
         .propose({ add: 1 })
         .then(
           () => answered++,
-          (error) => error instanceof Unknown && unknown++,
+          (error) => {
+            if (error instanceof Unknown) unknown++
+          },
         )
     }
+
     await replicas.heal()
     const hits = await replicas.replica().read((state) => state.hits)
     expect(hits).toBeGreaterThanOrEqual(answered)
@@ -39,6 +44,7 @@ test('a correct counter loses no hit and counts none twice with PBFT', async () 
   expectSound({ engine: 'pbft', members: ['a', 'b', 'c', 'd'], seeds: 5 }))
 
 test('the same seed gives the same run, and an error names its seed', async () => {
+  // The scenario reports all its results in the message of an error.
   const run = async (): Promise<unknown> =>
     simulateReplicas({ machine: counter, seed: 7 }, async (replicas) => {
       const seen: unknown[] = []
@@ -49,6 +55,7 @@ test('the same seed gives the same run, and an error names its seed', async () =
       }
       throw new Error(JSON.stringify(seen))
     }).catch((error) => error.message)
+
   const first = await run()
   expect(first).toMatch(/"hits":.*\n\nIt happens again with `seed: 7`\.$/)
   expect(await run()).toBe(first)
@@ -89,6 +96,7 @@ test.each<[string, Mistake, RegExp]>([
   const run = simulateReplicas({ machine, seeds: 1 }, async (replicas) => {
     await replicas.replica().propose(5)
   })
+
   await expect(run).rejects.toThrow(message)
 })
 
@@ -96,6 +104,7 @@ test('the error of a simulation has the line at which `apply` threw', async () =
   const apply = function misspelled(state: { hits: number }): { hits: number } {
     return (state as never as { add: () => { hits: number } }).add()
   }
+
   const run = simulateReplicas({ machine: { initial: () => ({ hits: 0 }), apply }, seeds: 1 }, async (replicas) => {
     await replicas.replica().propose(5)
   })
@@ -103,7 +112,11 @@ test('the error of a simulation has the line at which `apply` threw', async () =
     () => new Error('nothing was found'),
     (thrown) => thrown,
   )
-  expect(((error.cause as Error).cause as Error).stack).toContain('misspelled')
+
+  // The simulation's error wraps that of the run, which wraps the one from `apply`.
+  const runError = error.cause as Error
+  const applyError = runError.cause as Error
+  expect(applyError.stack).toContain('misspelled')
 })
 
 // Goal: pitfall G9 is detected if only one member's code is wrong, which repeating a command cannot reveal. Method: the
@@ -118,12 +131,14 @@ test('pitfall G9: the member whose state differs from the majority stops, and sa
     disturbances: false,
     seeds: 1,
   }
+
   const run = simulateReplicas(options, async (replicas) => {
     for (let i = 0; i < 50; i++) {
       await replicas.replica('a').propose({ add: 1 })
       await replicas.sleep(20)
     }
   })
+
   await expect(run).rejects.toThrow(/^c has stopped: its state at index \d+ differs from the majority’s/)
 })
 
@@ -134,15 +149,16 @@ test('effects are performed by the leader, and none is lost with it', async () =
     initial: () => 0,
     apply: (count: number, to: string) => reply(count + 1, count, [{ to }]),
   }
-  let postTravels = async (): Promise<void> => undefined
+  let waitForDelivery = async (): Promise<void> => undefined
   const perform = async ({ to }: { to: string }, { id, signal }: EffectDetails): Promise<void> => {
-    await postTravels()
+    await waitForDelivery()
     signal.throwIfAborted()
     expect(sent.get(id) ?? to).toBe(to)
     sent.set(id, to)
   }
+
   await simulateReplicas({ machine, perform, seeds: 1 }, async (replicas) => {
-    postTravels = async () => replicas.sleep(100)
+    waitForDelivery = async () => replicas.sleep(100)
     const accepted: string[] = []
     for (let i = 0; i < 40; i++) {
       const position = await replicas
@@ -156,6 +172,7 @@ test('effects are performed by the leader, and none is lost with it', async () =
       if (position !== undefined) accepted.push(`m${i}`)
       await replicas.sleep(20)
     }
+
     await replicas.heal()
     while (replicas.replica().metrics().waitingEffects > 0) await replicas.sleep(100)
     expect([...sent.values()]).toEqual(expect.arrayContaining(accepted))

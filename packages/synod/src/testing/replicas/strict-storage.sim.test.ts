@@ -42,7 +42,8 @@ class Sum implements Storage<{ readonly sum: number }, number, number, string> {
   install() {
     const bytes: number[] = []
     const finish = (): void => {
-      this.committed = this.state.sum = Buffer.from(bytes).readUInt32LE()
+      this.state.sum = Buffer.from(bytes).readUInt32LE()
+      this.committed = this.state.sum
     }
     return { write: (chunk: Uint8Array) => void bytes.push(...chunk), finish }
   }
@@ -58,12 +59,15 @@ function machineOf(Kind: typeof Sum, versions = [1]): StorageMachine<{ readonly 
 test('a storage is upgraded, rolls back rejected commands, and has its effects performed', async () => {
   const performed = new Set<string>()
   const options = { machine: machineOf(Sum, [1, 2]), upgradeFrom: machineOf(Sum), seeds: 1, disturbances: false }
+
   await simulateReplicas({ ...options, perform: (effect) => performed.add(effect) }, async (replicas) => {
     await replicas.replica().propose(2)
     await expect(replicas.replica().propose(-1)).rejects.toThrow('less than nothing')
+
     await replicas.upgrade()
     await replicas.replica().propose(3)
     await replicas.sleep(1000)
+
     for (const member of replicas.members) expect(await replicas.replica(member).read()).toEqual({ sum: 203 })
     expect([...performed]).toEqual(['added 2', 'added 3'])
   })
@@ -95,5 +99,6 @@ test.each([
   const run = simulateReplicas({ machine: machineOf(Kind), seeds: 1, disturbances: false }, async (replicas) => {
     await replicas.replica().propose(5)
   })
+
   await expect(run).rejects.toThrow(message)
 })

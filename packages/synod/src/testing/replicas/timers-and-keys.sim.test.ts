@@ -17,6 +17,10 @@ const schema = { jobs: table<number, number>() }
 type State = Tables<typeof schema>
 type Context = CommandContext<never, string>
 
+/**
+ * `add` emits an event, and with a `delay` schedules `count` timers that call `run`. It is rejected if the ID ends in 7,
+ * and `run` is rejected if the ID is negative.
+ */
 const machine = collections(schema, {
   commands: {
     add({ jobs }: State, { id, delay, count = 1 }: Job, { now, schedule, emit }: Context) {
@@ -48,21 +52,21 @@ function isTransient(error: unknown): boolean {
 }
 
 /** Repeats a call until it has an outcome. */
-async function persistently<Result>(replicas: Pacing, call: () => Promise<Result>): Promise<Result> {
+async function untilOutcome<Result>(replicas: Pacing, call: () => Promise<Result>): Promise<Result> {
   await replicas.sleep(replicas.choose(200))
   try {
     return await call()
   } catch (error) {
     if (!isTransient(error)) throw error
-    return persistently(replicas, call)
+    return untilOutcome(replicas, call)
   }
 }
 
 /** Reads until the value is as expected. It gives up after a simulated minute or so, long before the simulation does. */
 async function eventually(replicas: Pacing, read: () => Promise<unknown>, expected: unknown): Promise<void> {
-  let value = await persistently(replicas, read)
+  let value = await untilOutcome(replicas, read)
   for (let reads = 0; reads < 200 && !isDeepStrictEqual(value, expected); reads++)
-    value = await persistently(replicas, read)
+    value = await untilOutcome(replicas, read)
   expect(value).toEqual(expected)
 }
 
@@ -75,26 +79,35 @@ const settings = [
 test.each(settings)('each command, timer and event happens once despite faults: $engine', async (setting) => {
   await simulateReplicas({ machine, ...setting }, async (replicas) => {
     const hasTimers = setting.engine !== 'pbft'
-    const retried = async <Result>(call: () => Promise<Result>): Promise<Result> => persistently(replicas, call)
+    const retried = async <Result>(call: () => Promise<Result>): Promise<Result> => untilOutcome(replicas, call)
+
     // With PBFT, a member cannot verify that an outcome from a snapshot belongs to the client's command.
     const unverified = Symbol('unverified')
     const tolerateUnverified = (error: unknown): symbol => {
       if (setting.engine === 'pbft' && error instanceof Unknown && error.detail.code === 'forgotten') return unverified
       throw error
     }
+
     const ids = Array.from({ length: 20 }, (_, id) => id)
     const expected = ids
       .filter((id) => id % 10 !== 7)
       .flatMap((id) => (hasTimers ? [`added ${id}`, `ran ${id}`] : `added ${id}`))
+
+    // The subscriber reconnects to a random member after every sixth event.
     const first = await retried(async () => replicas.replica().read((_, { position }) => position))
     const seen: { position: string; event: string }[] = []
     const listen = async (): Promise<void> => {
-      for await (const item of replicas.replica().subscribe({ after: seen.at(-1)?.position ?? first }))
-        if (seen.push(item) % 6 === 0) break
+      const after = seen.at(-1)?.position ?? first
+      for await (const item of replicas.replica().subscribe({ after })) {
+        seen.push(item)
+        if (seen.length % 6 === 0) break
+      }
     }
     const follow = async (): Promise<void> => {
       while (seen.length < expected.length) await retried(listen)
     }
+
+    // Each job is added twice at once, under one key or one client sequence number. Both calls must have one outcome.
     const addTwice = async (id: number): Promise<void> => {
       await replicas.sleep(100 * id)
       const job = { id, ...(hasTimers && { delay: replicas.choose(1500) }) }
@@ -104,14 +117,19 @@ test.each(settings)('each command, timer and event happens once despite faults: 
       const outcomes = await Promise.all([add(), add()])
       expect(new Set(outcomes.filter((outcome) => outcome !== unverified)).size).toBeLessThan(2)
     }
+
     await Promise.all([follow(), ...ids.map(addTwice)])
     await replicas.heal()
     await replicas.sleep(300)
+
     expect(seen.map(({ event }) => event).toSorted()).toEqual(expected.toSorted())
     expect(seen.toSorted((a, b) => (a.position < b.position ? -1 : 1))).toEqual(seen)
     expect(await replicas.replica().read((_, { position }) => position)).toBe(seen.at(-1)?.position)
   })
 })
+
+// The next tests use a diary, which counts how often each name was written. `plan` schedules a command, and `fragile`
+// fails until "fixed" has been written. The command `old` exists only in some versions.
 
 const diary = { entries: table<string, number>() }
 type Diary = Tables<typeof diary>
@@ -142,16 +160,16 @@ test.each(settings.slice(0, 2))(
       const failures = async () => (await replicas.replica().failedTimers()).map(({ name }) => name).toSorted()
       for (const name of 'pqrs') {
         const plan = { name, command: 'fragile', delay: replicas.choose(500) }
-        await persistently(replicas, async () => replicas.replica().commands.plan(plan, { key: name }))
+        await untilOutcome(replicas, async () => replicas.replica().commands.plan(plan, { key: name }))
       }
       await eventually(replicas, failures, ['p', 'q', 'r', 's'])
 
       // This retry fails again.
-      await persistently(replicas, async () => replicas.replica().retryTimers(['p']))
+      await untilOutcome(replicas, async () => replicas.replica().retryTimers(['p']))
       await eventually(replicas, failures, ['p', 'q', 'r', 's'])
-      await persistently(replicas, async () => replicas.replica().dropTimers(['q']))
-      await persistently(replicas, async () => replicas.replica().commands.write('fixed', { key: 'fix' }))
-      const retry = async () => persistently(replicas, async () => replicas.replica().retryTimers(['p', 'q', 'r']))
+      await untilOutcome(replicas, async () => replicas.replica().dropTimers(['q']))
+      await untilOutcome(replicas, async () => replicas.replica().commands.write('fixed', { key: 'fix' }))
+      const retry = async () => untilOutcome(replicas, async () => replicas.replica().retryTimers(['p', 'q', 'r']))
       await Promise.all([retry(), retry()])
 
       await eventually(replicas, async () => replicas.replica().read(entriesOf), { fixed: 1, p: 1, r: 1 })
@@ -171,7 +189,7 @@ test.each([false, true])(
       const entries = async () => replicas.replica().read(entriesOf)
       const states = async () => (await replicas.replica().failedTimers()).map(({ name, state }) => `${name} ${state}`)
       const plan = async (name: string, command: string, delay: number) =>
-        persistently(replicas, async () =>
+        untilOutcome(replicas, async () =>
           replicas.replica().propose(['plan', { name, command, delay }], { key: name }),
         )
       await plan('first', 'old', 3_600_000)
@@ -187,13 +205,12 @@ test.each([false, true])(
       const others = replicas.members.filter((member) => member !== leader)
       replicas.deploy(leader, withOldAgain)
       await replicas.sleep(2000)
-      if (!disturbances)
-        await others
-          .map((member) => replicas.replica(member))
-          .find(({ leads }) => leads)
-          ?.transferLeadership(leader)
+      if (!disturbances) {
+        const newLeader = others.map((member) => replicas.replica(member)).find(({ leads }) => leads)
+        await newLeader?.transferLeadership(leader)
+      }
       await replicas.sleep(1000)
-      expect(await persistently(replicas, states)).toEqual(['first waiting'])
+      expect(await untilOutcome(replicas, states)).toEqual(['first waiting'])
 
       for (const member of others) replicas.deploy(member, withOldAgain)
       await eventually(replicas, entries, { first: 1, later: 1 })
@@ -208,21 +225,21 @@ test.each(settings)('the longest retention among the members applies to stored k
       await replicas.replica().commands.write('k', { key: 'k' })
       return replicas.replica().read(entriesOf)
     }
-    await persistently(replicas, writeAndRead)
+    await untilOutcome(replicas, writeAndRead)
 
     // A member gets the setting at its next start. Random restarts must not give it to the last one yet.
     await replicas.heal()
     for (const member of replicas.members) replicas.skewClock(member, 600_000)
     options.keyRetention = 300_000
     for (const member of replicas.members) {
-      expect(await persistently(replicas, writeAndRead)).toEqual({ k: 1 })
+      expect(await untilOutcome(replicas, writeAndRead)).toEqual({ k: 1 })
       replicas.crash(member)
       replicas.start(member)
       await replicas.sleep(1500)
     }
 
     await eventually(replicas, writeAndRead, { k: 2 })
-    expect(await persistently(replicas, writeAndRead)).toEqual({ k: 2 })
+    expect(await untilOutcome(replicas, writeAndRead)).toEqual({ k: 2 })
   })
 })
 
@@ -238,7 +255,7 @@ test.each(settings.slice(0, 2))(
         replicas.start(member)
 
         const name = `k${round % 3}`
-        await persistently(replicas, async () => replicas.replica().commands.write(name, { key: name }))
+        await untilOutcome(replicas, async () => replicas.replica().commands.write(name, { key: name }))
       }
 
       await replicas.heal()
@@ -251,14 +268,17 @@ test('a pending timer causes no writes, and fires on time although the leader’
   await simulateReplicas(calm, async (replicas) => {
     const member = replicas.replica('a')
     await member.commands.add({ id: 1, delay: 6000 })
+
     const leader = member.members.find(({ leads }) => leads)?.name ?? ''
     for (const skew of [3_600_000, -3_600_000]) {
       replicas.skewClock(leader, skew)
       await replicas.sleep(1500)
     }
+
     const { decidedIndex } = member.metrics()
     await replicas.sleep(2000)
     expect(member.metrics()).toMatchObject({ decidedIndex, commands: 1 })
+
     await replicas.sleep(1700)
     expect(member.metrics().commands).toBe(2)
   })
@@ -274,6 +294,7 @@ test('a backlog of timers lets callers through, and a rejected timer is reported
       expect(event.error.cause).toMatchObject({ stack: expect.stringMatching(/^.*\n.*timers-and-keys/) })
       break
     }
+
     await member.commands.add({ id: 1000 })
     expect(member.metrics().commands).toBeLessThan(150)
   })
@@ -285,16 +306,21 @@ test('a restarted member waits for a position that it has not reached, and does 
     replicas.crash('c')
     await replicas.replica('a').commands.add({ id: 2 })
     const after = await replicas.replica('a').read((_, { position }) => position)
+
     replicas.start('c')
     const member = replicas.replica('c')
     const abort = new AbortController()
-    const [resumed, fresh] = [member.subscribe({ after }).next(), member.subscribe(abort)]
+    const resumed = member.subscribe({ after }).next()
+    const fresh = member.subscribe(abort)
+
     await Promise.all([member.commands.add({ id: 3 }), resumed])
     expect([(await resumed).value.event, (await fresh.next()).value.event]).toEqual(['added 3', 'added 3'])
+
     const waiting = fresh.next()
     await replicas.sleep(1)
     abort.abort()
     expect((await waiting).done).toBe(true)
+
     expect(() => member.subscribe({ after: '7' })).toThrow('must be the position')
   })
 })
@@ -316,9 +342,12 @@ test('keys and timers outlast a switch of the version', async () => {
   })
   await simulateReplicas({ ...calm, machine: next, upgradeFrom }, async (replicas) => {
     await replicas.replica().propose('a', { key: 'k' })
+
     await replicas.upgrade()
     await replicas.sleep(6000)
-    expect([await replicas.replica().propose('a', { key: 'k' }), await replicas.replica().read()]).toEqual(['a', 'aB'])
+
+    expect(await replicas.replica().propose('a', { key: 'k' })).toBe('a')
+    expect(await replicas.replica().read()).toBe('aB')
   })
 })
 
@@ -327,6 +356,7 @@ test('a machine without a version keeps a key for `keyRetention`', async () => {
   await simulateReplicas({ ...calm, machine: counter, members: ['a'], keyRetention: 1000 }, async (replicas) => {
     const add = async (key: string) => replicas.replica().propose(1, { key })
     expect([await add('k'), await add('k')]).toEqual([1, 1])
+
     await replicas.sleep(1000)
     expect(await add('k')).toBe(2)
     await expect(add('')).rejects.toThrow('1 to 256 characters')
@@ -364,9 +394,11 @@ test.each([
       },
     },
   })
+
   const run = simulateReplicas(
     { ...calm, machine: faulty, members: ['a'] },
     async (replicas) => void (await replicas.replica().commands.run()),
   )
+
   await expect(run).rejects.toThrow(message)
 })

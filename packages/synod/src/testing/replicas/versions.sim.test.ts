@@ -59,46 +59,60 @@ async function expectEverywhere(replicas: Replicas, version: number, state: unkn
   }
 }
 
-test.each(engines)('a rolling upgrade under faults applies each command once, by one version: $engine', async (on) => {
-  await simulateReplicas({ machine: v1, upgradeFrom: v0, ...on }, async (replicas) => {
-    const results = new Map<number, string>()
-    let last = Infinity
-    const client = async (): Promise<void> => {
-      for (let item = 0; item <= last; item++) {
-        try {
-          results.set(item, await replicas.replica().propose(item))
-        } catch (error) {
-          if (error instanceof Rejected) results.set(item, 'rejected')
-          else if (!(error instanceof Unknown)) throw error
+test.each(engines)(
+  'a rolling upgrade under faults applies each command once, by one version: $engine',
+  async (setting) => {
+    await simulateReplicas({ machine: v1, upgradeFrom: v0, ...setting }, async (replicas) => {
+      const results = new Map<number, string>()
+      // A client keeps proposing during the upgrade, and sends five more items after it.
+      let isUpgraded = false
+      let last = Infinity
+      const client = async (): Promise<void> => {
+        for (let item = 0; item <= last; item++) {
+          try {
+            results.set(item, await replicas.replica().propose(item))
+          } catch (error) {
+            if (error instanceof Rejected) results.set(item, 'rejected')
+            else if (!(error instanceof Unknown)) throw error
+          }
+          if (last === Infinity && isUpgraded) last = item + 5
+          await replicas.sleep(replicas.choose(100))
         }
-        if (last === Infinity && isUpgraded) last = item + 5
-        await replicas.sleep(replicas.choose(100))
       }
-    }
-    let isUpgraded = false
-    await Promise.all([client(), replicas.upgrade().then(() => (isUpgraded = true))])
-    await replicas.heal()
-    const log = (await replicas.replica().read()) as Log
-    const added = log.added.map(({ item }) => item)
-    expect(new Set([...log.migrated, ...added]).size).toBe(log.migrated.length + added.length)
-    for (const [item, result] of results)
-      expect(log.migrated.includes(item) ? 'v0' : added.includes(item) ? 'v1' : 'rejected').toBe(result)
-    const times = log.added.map(({ at }) => at)
-    expect(times).toEqual(times.toSorted((a, b) => a - b))
-    expect(new Set(log.added.map(({ drawn }) => drawn)).size).toBe(added.length)
-    await expectEverywhere(replicas, 1, log)
-  })
-})
+
+      await Promise.all([client(), replicas.upgrade().then(() => (isUpgraded = true))])
+      await replicas.heal()
+
+      // Each item is in the state at most once, and was applied by the version that its result names.
+      const log = (await replicas.replica().read()) as Log
+      const added = log.added.map(({ item }) => item)
+      expect(new Set([...log.migrated, ...added]).size).toBe(log.migrated.length + added.length)
+      const appliedBy = (item: number): string => {
+        if (log.migrated.includes(item)) return 'v0'
+        return added.includes(item) ? 'v1' : 'rejected'
+      }
+      for (const [item, result] of results) expect(appliedBy(item)).toBe(result)
+
+      // Time never goes back, and no random number repeats.
+      const times = log.added.map(({ at }) => at)
+      expect(times).toEqual(times.toSorted((a, b) => a - b))
+      expect(new Set(log.added.map(({ drawn }) => drawn)).size).toBe(added.length)
+      await expectEverywhere(replicas, 1, log)
+    })
+  },
+)
 
 test('the cluster runs the old version while one voter lacks the new one, even if that voter is down', async () => {
   await simulateReplicas({ machine: v1, upgradeFrom: v0, ...calm }, async (replicas) => {
     await replicas.replica().propose(1)
     await replicas.sleep(500)
+
     for (const member of ['a', 'b']) replicas.deploy(member)
     await replicas.sleep(1500)
     replicas.crash('c')
     await replicas.sleep(1500)
     expect(await replicas.replica('a').propose(2)).toBe('v0')
+
     // Until the switch, the deployment can be rolled back.
     replicas.deploy('a', v0)
     await expectEverywhere(replicas, 0, [1, 2])
@@ -107,19 +121,22 @@ test('the cluster runs the old version while one voter lacks the new one, even i
 
 test('events tell of the members that hold up a switch, of a failed migration, and of the switch', async () => {
   await simulateReplicas({ machine: v1, upgradeFrom: v0, ...calm }, async (replicas) => {
-    const next = async (type: string): Promise<unknown> => {
+    const nextEvent = async (type: string): Promise<unknown> => {
       await replicas.sleep(1500)
       for await (const event of replicas.replica('a').events({ all: true })) if (event.type === type) return event
       return undefined
     }
+
     await replicas.replica().propose(1)
     await replicas.sleep(500)
     for (const member of ['a', 'b']) replicas.deploy(member, brokenV1)
-    expect(await next('switch-blocked')).toMatchObject({ version: 1, members: ['c'] })
+    expect(await nextEvent('switch-blocked')).toMatchObject({ version: 1, members: ['c'] })
+
     replicas.deploy('c', brokenV1)
-    expect(await next('migration-failed')).toMatchObject({ version: 1, reason: 'no such column' })
+    expect(await nextEvent('migration-failed')).toMatchObject({ version: 1, reason: 'no such column' })
+
     await replicas.upgrade()
-    expect(await next('version')).toEqual({ type: 'version', version: 1 })
+    expect(await nextEvent('version')).toEqual({ type: 'version', version: 1 })
   })
 })
 
@@ -128,6 +145,7 @@ test.each([0, 45])('a member that is too old stops, and runs again with new code
     await replicas.replica().propose(1)
     await replicas.upgrade()
     for (let i = 0; i < commands; i++) await replicas.replica().propose(i)
+
     replicas.deploy('c', v0)
     expect(await stopOf(replicas, 'c')).toMatchObject({
       code: 'incompatible',
@@ -135,6 +153,7 @@ test.each([0, 45])('a member that is too old stops, and runs again with new code
         'switched to version 1 of the state machine, but this code supports only version 0',
       ),
     })
+
     replicas.deploy('c')
     await expectEverywhere(replicas, 1, { migrated: [1] })
   })
@@ -143,6 +162,7 @@ test.each([0, 45])('a member that is too old stops, and runs again with new code
 test('a member without `previous` stops at commands of the old version', async () => {
   await simulateReplicas({ machine: v1, upgradeFrom: v0, ...calm }, async (replicas) => {
     await replicas.replica('c').propose(1)
+
     replicas.deploy('c', onlyV1)
     expect(await stopOf(replicas, 'c')).toMatchObject({ message: expect.stringContaining('as `previous`') })
   })
@@ -152,11 +172,15 @@ test('`previous` can be removed once a member has run past the switch', async ()
   await simulateReplicas({ machine: v1, upgradeFrom: v0, ...calm }, async (replicas) => {
     await replicas.replica().propose(1)
     await replicas.sleep(500)
+
+    // c gets the new code, but is down when the cluster switches.
     for (const member of ['c', 'b']) replicas.deploy(member)
     await replicas.sleep(1500)
     replicas.crash('c')
     replicas.deploy('a')
     await replicas.sleep(3000)
+
+    // Each member can drop `previous` once it has applied the switch.
     for (const member of ['a', 'b']) replicas.deploy(member, onlyV1)
     await expectEverywhere(replicas, 1, { migrated: [1] })
     await replicas.sleep(1000)
@@ -165,9 +189,11 @@ test('`previous` can be removed once a member has run past the switch', async ()
   })
 })
 
-test.each(engines)('a migration that throws changes nothing, even when a fix replays it: $engine', async (on) => {
-  await simulateReplicas({ machine: brokenV1, upgradeFrom: v0, ...on, ...calm }, async (replicas) => {
+test.each(engines)('a migration that throws changes nothing, even when a fix replays it: $engine', async (setting) => {
+  await simulateReplicas({ machine: brokenV1, upgradeFrom: v0, ...setting, ...calm }, async (replicas) => {
     await replicas.replica().propose(1)
+
+    // The migration fails, and is not tried again.
     await expect(replicas.upgrade()).rejects.toThrow(/migration to version 1 has failed.*\nRangeError: no such column/)
     await replicas.sleep(3000)
     const attempts = failedMigrations
@@ -175,6 +201,7 @@ test.each(engines)('a migration that throws changes nothing, even when a fix rep
     expect(failedMigrations).toBe(attempts)
     expect(await replicas.replica().propose(2)).toBe('v0')
     const { commands } = replicas.replica().metrics()
+
     // The old code can run again, and one member with the fix does not start another attempt.
     replicas.deploy('a', v0)
     await expectEverywhere(replicas, 0, [1, 2])
@@ -182,15 +209,16 @@ test.each(engines)('a migration that throws changes nothing, even when a fix rep
     await replicas.sleep(3000)
     await expectEverywhere(replicas, 0, [1, 2])
     expect(replicas.replica().metrics().commands).toBeLessThanOrEqual(commands + 1)
+
     for (const member of replicas.members) replicas.deploy(member, v1)
     await replicas.sleep(5000)
     await expectEverywhere(replicas, 1, { migrated: [1, 2] })
   })
 })
 
-test.each([...engines, { members: ['a'] }])('a new cluster starts at the newest version: %j', async (on) => {
+test.each([...engines, { members: ['a'] }])('a new cluster starts at the newest version: %j', async (setting) => {
   for (const machine of [v1, onlyV1])
-    await simulateReplicas({ machine, ...on, ...calm }, async (replicas) => {
+    await simulateReplicas({ machine, ...setting, ...calm }, async (replicas) => {
       expect(await replicas.replica('a').read()).toEqual(definition.initial())
       expect(await replicas.replica('a').propose(1)).toBe('v1')
       await expectEverywhere(replicas, 1, { added: [{ item: 1 }] })
@@ -205,6 +233,7 @@ test('versions can be skipped, and each migration runs', async () => {
     migrate: (log) => ('migrated' in log ? log.migrated.length : -1),
     apply: (count, item: number) => count + item,
   })
+
   await simulateReplicas({ machine: v2, upgradeFrom: v0, ...calm }, async (replicas) => {
     await replicas.replica().propose(7)
     await replicas.upgrade()
