@@ -38,6 +38,9 @@ export interface SwarmOptions {
   readonly fastFailover?: boolean
 }
 
+/** A part of a plan that `without` can leave out. */
+type OptionalPart = FaultType | 'errands' | 'bottlenecks'
+
 const nodeNames = 'abcdefghijklmnopqrstuvwxyz'
 
 /** Each fault type's typical frequency per minute at pace 1000, in runs that have this type. */
@@ -110,6 +113,7 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   const size = options.nodes ?? pick(shape, subject.sizes)
   const nodes = Array.from({ length: size }, (_, i) => nodeNames[i] ?? `n${i}`)
   const { without = [] } = options
+  const isWanted = (part: OptionalPart): boolean => without !== 'all' && !without.includes(part)
   const withStrikes = size > 1 && hasStrikes(subject, draws, without)
   const paces = withStrikes ? between(shape, 15, 45) : between(shape, 30, 120)
   const duration = options.duration ?? Math.round(subject.pace * paces)
@@ -117,6 +121,7 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   const settings = subject.settings(draws.for('swarm: settings'), nodes)
   const fastSettings = options.fastFailover === false ? undefined : subject.withFastFailover?.(settings)
   const { runsMembers = false } = subject
+  const tolerated = subject.faults ?? faultTypes
 
   const mix = draws.for('swarm: mix of faults')
   // The nodes that may lose durable data.
@@ -125,15 +130,14 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   const typeShare = withStrikes ? pick(shape, [0, 0.05, 0.15]) : 0.4
   const drawnFaults = without === 'all' ? [] : drawFaults(subject, draws, { mix, nodes, frail, duration, typeShare })
   const drawnStrikes = withStrikes ? drawStrikes(draws, { pace: subject.pace, duration, frail }) : undefined
-  const applicable = drawnFaults.filter(
-    ({ type }) => runsMembers || !needsMembers.has(type) || (type === 'flapping' && fastSettings !== undefined),
-  )
+  const isApplicable = ({ type }: Fault): boolean =>
+    runsMembers || !needsMembers.has(type) || (type === 'flapping' && fastSettings !== undefined)
+  const applicable = drawnFaults.filter(isApplicable)
 
   // The administrator's operations are the same whichever faults are left out.
-  const errands =
-    without === 'all' || without.includes('errands')
-      ? []
-      : drawErrands(subject, draws, { nodes, duration, faults: applicable }, drawnStrikes)
+  const errands = isWanted('errands')
+    ? drawErrands(subject, draws, { nodes, duration, faults: applicable }, drawnStrikes)
+    : []
   const addedNodes = addedNodesOf(errands)
   const faults = [
     ...applicable,
@@ -141,15 +145,16 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
     ...drawFaultsOfAddedNodes(draws, applicable, nodes, addedNodes, { pace: subject.pace, duration }),
   ]
 
+  // A run may end with an outage of a minority, or else with a slowdown of all disks.
   const outage = subject.outages === true && without !== 'all' ? drawOutage(draws, size, without) : []
-  const mayShareSlowDisks = subject.outages === true && without !== 'all' && !without.includes('slowDisk')
+  const mayShareSlowDisks = subject.outages === true && isWanted('slowDisk')
   const slowdownShare = subject.needsSlowdown?.({ settings, errands }) === true ? 1 : 0.25
-  const slowdown =
-    mayShareSlowDisks && outage.length === 0 ? drawSlowdown(draws, subject.pace, slowdownShare) : undefined
+  const maySlowDown = mayShareSlowDisks && outage.length === 0
+  const slowdown = maySlowDown ? drawSlowdown(draws, subject.pace, slowdownShare) : undefined
   if (mayShareSlowDisks) faults.push(...drawSharedSlowDisks(draws, nodes, duration, subject.pace))
-  const hasBottlenecks = runsMembers && without !== 'all' && !without.includes('bottlenecks')
-  const added = addedNodes.map(({ id }) => id)
 
+  const hasBottlenecks = runsMembers && isWanted('bottlenecks')
+  const added = addedNodes.map(({ id }) => id)
   const plan: Plan = {
     protocol: subject.name,
     seed,
@@ -160,9 +165,7 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
       ...drawOperations(subject, draws, nodes, duration, options.load),
       ...drawClientOfAddedNodes(subject, draws, addedNodes, duration),
     ]),
-    faults: byTime(
-      faults.filter(({ type }) => !without.includes(type) && (subject.faults ?? faultTypes).includes(type)),
-    ),
+    faults: byTime(faults.filter(({ type }) => !without.includes(type) && tolerated.includes(type))),
     ...(drawnStrikes !== undefined && without !== 'all' && { strikes: strikesWithout(drawnStrikes.strikes, without) }),
     errands,
     deviations: [],
