@@ -70,14 +70,17 @@ export function connect(endpoints: string | readonly string[], options: ConnectO
   const { timeout = defaultTimeout, tls, user, namespace = '' } = options
   if (typeof endpoints !== 'string' && !Array.isArray(endpoints))
     throw new TypeError(`endpoints must be a "host:port" string or an array of them, but got ${String(endpoints)}`)
-  const all = (typeof endpoints === 'string' ? endpoints.split(',') : endpoints).map((one) =>
-    endpointOf(one, tls === undefined ? 'http' : 'https'),
-  )
-  if (all.length === 0) throw new TypeError('at least one endpoint is required')
-  const plain = tls === undefined ? undefined : all.find(({ secure }) => !secure)
+
+  const addresses = typeof endpoints === 'string' ? endpoints.split(',') : endpoints
+  const defaultScheme = tls === undefined ? 'http' : 'https'
+  const parsed = addresses.map((address) => endpointOf(address, defaultScheme))
+  if (parsed.length === 0) throw new TypeError('at least one endpoint is required')
+
+  const plain = tls === undefined ? undefined : parsed.find(({ secure }) => !secure)
   if (plain !== undefined)
     throw new TypeError(`${plain.url} is a plaintext endpoint, but the tls option is set: use https://`)
-  return new Client(new Cluster({ endpoints: all, tls, user, timeout }), namespace)
+
+  return new Client(new Cluster({ endpoints: parsed, tls, user, timeout }), namespace)
 }
 
 /**
@@ -104,7 +107,8 @@ export class Client implements AsyncDisposable {
   /** Reads one key. Returns undefined if the key does not exist. */
   async get(key: Bytes, options: Omit<GetOptions, 'limit'> = {}): Promise<Entry | undefined> {
     checkCall('get', options)
-    return (await this.find(key, options)).entries[0]
+    const { entries } = await this.find(key, options)
+    return entries[0]
   }
 
   /**
@@ -124,7 +128,9 @@ export class Client implements AsyncDisposable {
   /** Counts the keys in a range, without transferring them. */
   async count(keys: Keys, options: Omit<GetOptions, 'limit' | 'keysOnly'> = {}): Promise<number> {
     checkCall('count', options)
-    return (await this.read({ ...this.rangeRequest(keys, options), countOnly: true }, options.signal)).count
+    const request = { ...this.rangeRequest(keys, options), countOnly: true }
+    const { count } = await this.read(request, options.signal)
+    return count
   }
 
   /**
@@ -137,15 +143,19 @@ export class Client implements AsyncDisposable {
     checkCall('pages', options)
     const { size = defaultPageSize, signal } = options
     const request = this.rangeRequest(keys, { ...options, limit: size })
+
     let page = await this.read(request, signal)
     const timeline = this.cluster.timelines.current
     const { count } = page
     const revision = request.revision > 0 ? request.revision : page.header.revision
+
     for (;;) {
       const last = page.more ? page.kvs.at(-1) : undefined
+      // The smallest key after the last one is that key followed by a zero byte.
       const next = last && Buffer.concat([last.key, Uint8Array.of(0)])
       yield { entries: page.kvs.map((kv) => this.namespace.entry(kv)), count, revision }
       if (next === undefined) return
+
       page = await this.read({ ...request, key: next, revision }, signal)
       if (timeline.end !== undefined)
         throw new Rejected(`${timeline.end.message}. Read the keys again`, Code.unavailable)
@@ -169,11 +179,13 @@ export class Client implements AsyncDisposable {
     const { flags, options } = splitEtcdFlags(given)
     checkCall('put', options)
     const { signal } = given
+
     const request = { ...putRequestOf({ ...options, put: key, value }, this.namespace), ...flags }
     const write = (out: Parameters<typeof writePut>[0]): void => writePut(out, request)
     const read = this.cluster.timelines.checking(readPutResponse)
-    const answer = await this.cluster.change('/etcdserverpb.KV/Put', write, read, { signal })
-    return storedOf(answer, this.namespace)
+
+    const response = await this.cluster.change('/etcdserverpb.KV/Put', write, read, { signal })
+    return storedOf(response, this.namespace)
   }
 
   /**
@@ -183,12 +195,14 @@ export class Client implements AsyncDisposable {
   async delete(keys: Keys, options: DeleteOptions = {}): Promise<Deleted & Written> {
     checkCall('delete', options)
     const { signal } = options
+
     const request = deleteRequestOf({ ...options, delete: keys }, this.namespace)
     const write = (out: Parameters<typeof writeDeleteRange>[0]): void => writeDeleteRange(out, request)
     const path = '/etcdserverpb.KV/DeleteRange'
     const read = this.cluster.timelines.checking(readDeleteRangeResponse)
-    const answer = await this.cluster.change(path, write, read, { signal })
-    return { ...deletedOf(answer, this.namespace), revision: answer.header.revision }
+
+    const response = await this.cluster.change(path, write, read, { signal })
+    return { ...deletedOf(response, this.namespace), revision: response.header.revision }
   }
 
   /**
@@ -201,14 +215,16 @@ export class Client implements AsyncDisposable {
   ): Promise<Outcome<Do, Else>> {
     checkCall('transaction', options)
     const { signal } = options
+
     const request = requestOf(transaction, this.namespace)
     const write = (out: Parameters<typeof writeTxn>[0]): void => writeTxn(out, request)
     const path = '/etcdserverpb.KV/Txn'
     const read = isSerializable(request) ? readTxnResponse : this.cluster.timelines.checking(readTxnResponse)
-    const answer = isReadOnly(request)
+
+    const response = isReadOnly(request)
       ? await this.cluster.ask(path, write, read, undefined, signal)
       : await this.cluster.change(path, write, read, { signal })
-    return outcomeOf(answer, this.namespace) as Outcome<Do, Else>
+    return outcomeOf(response, this.namespace) as Outcome<Do, Else>
   }
 
   /**
@@ -220,14 +236,19 @@ export class Client implements AsyncDisposable {
    * client's timeout.
    */
   watch(keys: Keys, options: WatchOptions = {}): AsyncGenerator<Changes, void, void> {
-    const left = new AbortController()
-    return interruptible(this.watchUntil(left.signal, keys, options), () => left.abort())
+    const abandoned = new AbortController()
+    return interruptible(this.watchUntil(abandoned.signal, keys, options), () => abandoned.abort())
   }
 
-  private async *watchUntil(left: AbortSignal, keys: Keys, options: WatchOptions): AsyncGenerator<Changes, void, void> {
+  /** `abandoned` is aborted when the consumer leaves the iteration, which ends a wait for the next change. */
+  private async *watchUntil(
+    abandoned: AbortSignal,
+    keys: Keys,
+    options: WatchOptions,
+  ): AsyncGenerator<Changes, void, void> {
     checkCall('watch', options)
     const { from = 0, previous = false, retry = false } = options
-    const signal = AbortSignal.any([left, orNever(options.signal)])
+    const signal = AbortSignal.any([abandoned, orNever(options.signal)])
 
     const followed = { ...this.namespace.range(keys), startRevision: from, prevKv: previous }
     for await (const { events, revision } of follow(this.cluster, followed, this.failoverTimeout(retry), signal)) {
@@ -245,11 +266,13 @@ export class Client implements AsyncDisposable {
   async mirror(keys: Keys, options: MirrorOptions = {}): Promise<Mirror> {
     checkCall('mirror', options)
     const { onChange, retry = false, signal } = options
+
     const source: MirrorSource = {
       timeline: () => this.cluster.timelines.current,
       pages: (revision, stop) => this.pages(keys, { revision, signal: stop }),
       watch: (from, timeline, stop) => this.mirroredChanges(keys, from, timeline, stop),
     }
+
     const mirror = new Mirror(source, onChange)
     await mirror.start(retry, orNever(signal))
     return mirror
@@ -278,6 +301,7 @@ export class Client implements AsyncDisposable {
   async register(key: Bytes, value: Bytes, options: RegisterOptions = {}): Promise<Registration> {
     checkCall('register', options)
     const { ttl, retry = false, signal } = options
+
     const registered = { key: this.namespace.key(key), value: bytesOf(value), seconds: secondsOf(ttl) }
     const registration = new Registration(this.cluster, this.leases, registered)
     await registration.start(retry, orNever(signal))
@@ -352,27 +376,25 @@ export class Client implements AsyncDisposable {
   /** With `vacancies: true`, also yields undefined when there is no leader. */
   leaders(name: string, options: LeadersOptions): AsyncGenerator<string | undefined, void, void>
   leaders(name: string, given: AbortSignal | LeadersOptions = {}): AsyncGenerator<string | undefined, void, void> {
-    const left = new AbortController()
-    return interruptible(this.leadersUntil(left.signal, name, given), () => left.abort())
+    const abandoned = new AbortController()
+    return interruptible(this.leadersUntil(abandoned.signal, name, given), () => abandoned.abort())
   }
 
   private async *leadersUntil(
-    left: AbortSignal,
+    abandoned: AbortSignal,
     name: string,
     given: AbortSignal | LeadersOptions,
   ): AsyncGenerator<string | undefined, void, void> {
     const options: LeadersOptions = 'aborted' in given ? { signal: given } : given
     checkCall('leaders', options)
     const { vacancies = false, retry = false } = options
-    const signal = AbortSignal.any([left, orNever(options.signal)])
+    const signal = AbortSignal.any([abandoned, orNever(options.signal)])
 
-    for await (const holder of holdersAndVacancies(
-      this.cluster,
-      this.namespace.name(name),
-      this.failoverTimeout(retry),
-      signal,
-    ))
-      if (holder !== undefined || vacancies) yield holder && new TextDecoder().decode(holder.value)
+    const holders = holdersAndVacancies(this.cluster, this.namespace.name(name), this.failoverTimeout(retry), signal)
+    for await (const holder of holders) {
+      if (holder !== undefined) yield new TextDecoder().decode(holder.value)
+      else if (vacancies) yield undefined
+    }
   }
 
   private claim(name: string, value: Bytes, { ttl, signal }: LockOptions): Claim {
@@ -408,6 +430,7 @@ function secondsOf(ttl: number = defaultTtl): number {
   return Math.ceil(ttl)
 }
 
+/** Returns the signal, or one that is never aborted. */
 function orNever(signal: AbortSignal | undefined): AbortSignal {
   return signal ?? new AbortController().signal
 }

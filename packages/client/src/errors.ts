@@ -52,6 +52,7 @@ const codesToTryElsewhere: ReadonlySet<number> = new Set([Code.cancelled, Code.d
  */
 const refusedByLearner = 'etcdserver: rpc not supported for learner'
 
+/** Whether another member may serve a call that failed with this error. */
 export function mayGoOn({ code, message }: GrpcError): boolean {
   return codesToTryElsewhere.has(code) || message === refusedByLearner
 }

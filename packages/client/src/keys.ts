@@ -36,20 +36,25 @@ const byBounds = { from: anyValue, to: anyValue }
 const upperBound = /^(To|too|end|range_?[eE]nd|until|through|before|stop)$/
 const forms = 'a string, a Uint8Array, { prefix } or { from, to }'
 
+/** Converts a caller's selection of keys to etcd's form. Throws `TypeError` if it is not one of the forms of `Keys`. */
 export function keyRangeOf(keys: Keys): KeyRange {
   if (typeof keys === 'string' || isInstance(keys, Uint8Array)) return { key: bytesOf(keys), rangeEnd: noBytes }
   checkValue('the keys', keys, { ...anObject, expected: forms })
+
   if ('prefix' in keys) {
     checkReleasedOptions('a range with `prefix`', keys, byPrefix)
     const prefix = bytesOf(keys.prefix)
     return { key: prefix.length === 0 ? zero : prefix, rangeEnd: prefixEnd(prefix) }
   }
+
   if (keys.from === undefined) {
     checkOptions('a range', keys, { ...byPrefix, ...byBounds })
     throw new TypeError(`a range needs \`prefix\` or \`from\`: the keys must be ${forms}`)
   }
+
   const misnamed = keys.to === undefined ? Object.keys(keys).find((name) => upperBound.test(name)) : undefined
   if (misnamed !== undefined) throw new TypeError(`a range has no option \`${misnamed}\`: its upper bound is \`to\``)
+
   checkReleasedOptions('a range with `from`', keys, byBounds)
   const from = bytesOf(keys.from)
   return { key: from.length === 0 ? zero : from, rangeEnd: keys.to === undefined ? zero : bytesOf(keys.to) }
@@ -63,6 +68,7 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
   for (let i = prefix.length - 1; i >= 0; i--) {
     const byte = prefix[i] ?? 0
     if (byte === 0xff) continue
+
     // `slice` would not copy a Buffer.
     const end = Uint8Array.from(prefix.subarray(0, i + 1))
     end[i] = byte + 1

@@ -15,6 +15,7 @@ export class Namespace {
     this.prefix = bytesOf(prefix)
   }
 
+  /** Returns the stored form of a key. */
   key(key: Bytes): Uint8Array {
     const bytes = bytesOf(key)
     if (this.prefix.length === 0) return bytes
@@ -23,9 +24,11 @@ export class Namespace {
     return Buffer.concat([this.prefix, bytes])
   }
 
+  /** Returns the stored form of a range. A range without an upper bound ends where the namespace ends. */
   range(keys: Keys): KeyRange {
     const { key, rangeEnd } = keyRangeOf(keys)
     if (rangeEnd.length === 0) return { key: this.key(key), rangeEnd }
+
     const isUnbounded = rangeEnd.length === 1 && rangeEnd[0] === 0
     return { key: this.key(key), rangeEnd: isUnbounded ? prefixEnd(this.prefix) : this.key(rangeEnd) }
   }

@@ -1,3 +1,6 @@
+// Checks the options that JavaScript callers pass to `connect` and to the methods of `Client`. Each table has a rule for
+// every known option. `anyValue` only declares the option's name.
+
 import {
   aBoolean,
   aFunction,
@@ -16,13 +19,17 @@ import type * as Options from './options.ts'
 
 /** These methods ignored unknown options in an earlier release. */
 type Released = 'get' | 'list' | 'put' | 'delete' | 'transaction' | 'watch' | 'lease' | 'lock' | 'campaign'
+/** These methods reject unknown options. */
 type Strict = 'count' | 'pages' | 'mirror' | 'register' | 'tryLock' | 'lead' | 'leaders'
 
 const signal: Rule = {
   expected: 'an AbortSignal, such as AbortSignal.timeout(ms)',
   accepts: (value) => value === null || (typeof value === 'object' && 'aborted' in value),
 }
-const [ttl, retry, previous, keysOnly] = [aPositiveNumber, aBoolean, aBoolean, aBoolean]
+const ttl = aPositiveNumber
+const retry = aBoolean
+const previous = aBoolean
+const keysOnly = aBoolean
 
 const call: Rules<Options.CallOptions> = { signal }
 const count = { revision: anyValue, serializable: anyValue, signal }

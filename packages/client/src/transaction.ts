@@ -115,6 +115,7 @@ const putRules: Rules<Put> = { put: anyValue, value: anyValue, lease: anyValue, 
 const getRules: Rules<Get> = { get: anyValue, limit: anyValue, keysOnly: aBoolean }
 const deleteRules: Rules<Delete> = { delete: anyValue, previous: aBoolean }
 
+/** Converts a caller's transaction to etcd's request. Throws `TypeError` if a condition or an operation is invalid. */
 export function requestOf(
   transaction: Transaction<readonly Operation[], readonly Operation[]>,
   namespace: Namespace,
@@ -143,10 +144,11 @@ function compareOf(condition: Condition, namespace: Namespace): Compare {
     const operand = { field: 'createRevision', number: 0 } as const
     return { key, rangeEnd: noBytes, result, target: compareTargets.createRevision, operand }
   }
+
   const operand = operandOf(condition)
   const rules = { key: anyValue, is: anyValue, [operand.field]: anyValue }
   checkReleasedOptions(`a condition on \`${operand.field}\``, condition, rules)
-  const result = known(results[condition.is ?? 'equal'], 'condition', condition)
+  const result = required(results[condition.is ?? 'equal'], 'condition', condition)
   return { key, rangeEnd: noBytes, result, target: compareTargets[operand.field], operand }
 }
 
@@ -155,7 +157,7 @@ function operandOf(condition: Exclude<Condition, { readonly exists: boolean }>):
   if ('version' in condition) return { field: 'version', number: condition.version }
   if ('createRevision' in condition) return { field: 'createRevision', number: condition.createRevision }
   if ('modRevision' in condition) return { field: 'modRevision', number: condition.modRevision }
-  return { field: 'lease', id: leaseIdOf(known(condition.lease, 'condition', condition)) }
+  return { field: 'lease', id: leaseIdOf(required(condition.lease, 'condition', condition)) }
 }
 
 function operationOf(operation: Operation, namespace: Namespace): NonNullable<RequestOp> {
@@ -167,7 +169,8 @@ function operationOf(operation: Operation, namespace: Namespace): NonNullable<Re
     checkReleasedOptions('a `delete` operation', operation, deleteRules)
     return deleteRequestOf(operation, namespace)
   }
-  const { key, rangeEnd } = namespace.range(known(operation.get, 'operation', operation))
+
+  const { key, rangeEnd } = namespace.range(required(operation.get, 'operation', operation))
   checkReleasedOptions('a `get` operation', operation, getRules)
   return rangeOf(key, { rangeEnd, limit: operation.limit ?? 0, keysOnly: operation.keysOnly ?? false })
 }
@@ -180,12 +183,13 @@ export function deleteRequestOf({ delete: keys, previous = false }: Delete, name
   return { type: 'deleteRange', ...namespace.range(keys), prevKv: previous }
 }
 
-/** JavaScript callers may misspell a field, which would otherwise silently change the transaction's meaning. */
-function known<Value>(value: Value | undefined, what: string, given: Condition | Operation): Value {
+/** Throws `TypeError` if a value is missing. A misspelled field would otherwise change the transaction's meaning. */
+function required<Value>(value: Value | undefined, what: string, given: Condition | Operation): Value {
   if (value === undefined) throw new TypeError(`invalid transaction ${what}: ${inspect(given)}`)
   return value
 }
 
+/** Converts etcd's response to the result that the caller gets. */
 export function outcomeOf(
   { succeeded, header, responses }: TxnResponse,
   namespace: Namespace,

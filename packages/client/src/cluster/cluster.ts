@@ -41,12 +41,15 @@ interface Call<Answer> {
   readonly signal?: AbortSignal | undefined
 }
 
+/** The default for `ChangeOptions.unknown`. */
 const writeUnknown = 'the write may have been applied, or may still be. Read before you repeat it.'
 
 /**
- * Sends calls to a cluster through any of its members. If a member does not respond, a read fails over to the next one.
- * A write fails over only if it was certainly not applied: the connection failed before it was sent, or the member said
- * so.
+ * The layer below `Client`, which sends any RPC to a cluster through one of its members. `ask` is for reads, and
+ * `change` for writes. Both take the RPC's path, a function that encodes the request, and one that decodes the response.
+ *
+ * If a member does not respond, a read fails over to the next one. A write fails over only if it was certainly not
+ * applied: the connection failed before it was sent, or the member said so.
  */
 export class Cluster {
   readonly options: ClusterOptions
@@ -100,8 +103,11 @@ export class Cluster {
     const hedge = new Hedge<Answer>(signal)
     const ready = this.members.search(deadline, hedge.signal)
     const call = { path, write, read, signal: hedge.signal }
-    const response = await hedge.run(ready, async (one) => this.answerOf(one, call, deadline - performance.now()))
-    if (response === undefined) throw this.noneAnswered(ready, signal)
+
+    const response = await hedge.run(ready, async (endpoint) =>
+      this.sendAndRank(endpoint, call, deadline - performance.now()),
+    )
+    if (response === undefined) throw this.noResponseError(ready, signal)
     return response.answer
   }
 
@@ -117,21 +123,24 @@ export class Cluster {
   ): Promise<Answer> {
     const { deadline } = this
     const ready = this.members.search(deadline, signal)
+
     // A partitioned member would hold the write until it times out, although the others could apply it.
     const hasChoice = this.endpoints.length > 1
     const call = { path, write, read, signal, metadata: hasChoice ? { ...metadata, ...requireLeader } : metadata }
+
     for (let endpoint = await ready.next(); endpoint !== undefined; endpoint = await ready.next()) {
       try {
-        return await this.answerOf(endpoint, call, deadline - performance.now())
+        return await this.sendAndRank(endpoint, call, deadline - performance.now())
       } catch (error) {
         if (!(error instanceof GrpcError)) throw error
+
         if (hasChoice && isNoLeader(error)) ready.retry(endpoint)
         else if (mayBeApplied(error)) throw outcomeUnknown(endpoint, error, unknown, signal)
         if (!ready.failsOver(error)) throw new Rejected(explained(error), error.code, { cause: error })
         ready.failures.set(endpoint, explained(error))
       }
     }
-    throw this.noneAnswered(ready, signal)
+    throw this.noResponseError(ready, signal)
   }
 
   /** Like `change`, but sends the write to this member only. */
@@ -156,7 +165,8 @@ export class Cluster {
    * search gets the full timeout.
    */
   async readyChannel(signal?: AbortSignal): Promise<GrpcChannel> {
-    return this.members.connection(await this.readyEndpoint(signal, this.turn++))
+    const endpoint = await this.readyEndpoint(signal, this.turn++)
+    return this.members.connection(endpoint)
   }
 
   /**
@@ -173,11 +183,12 @@ export class Cluster {
   private async readyEndpoint(signal: AbortSignal | undefined, first?: number): Promise<Endpoint> {
     const ready = this.members.search(performance.now() + this.options.timeout, signal, first)
     const endpoint = await ready.next()
-    if (endpoint === undefined) throw this.noneAnswered(ready, signal)
+    if (endpoint === undefined) throw this.noResponseError(ready, signal)
     return endpoint
   }
 
-  private async answerOf<Answer>(endpoint: Endpoint, call: Call<Answer>, timeout: number): Promise<Answer> {
+  /** Like `send`, but later calls prefer the member if it responds, and avoid it if it is unavailable. */
+  private async sendAndRank<Answer>(endpoint: Endpoint, call: Call<Answer>, timeout: number): Promise<Answer> {
     try {
       const answer = await this.send(endpoint, call, timeout)
       this.members.prefer(endpoint)
@@ -188,11 +199,14 @@ export class Cluster {
     }
   }
 
-  /** The caller may have given up while the search was still at its first member, so the next search skips it. */
-  private noneAnswered({ first, failures }: ReadyEndpoints, signal: AbortSignal | undefined): Rejected {
+  /** Returns the error for a call to which no member responded. */
+  private noResponseError({ first, failures }: ReadyEndpoints, signal: AbortSignal | undefined): Rejected {
+    // The caller may have given up while the search was still at its first member, so the next search skips it.
     this.members.avoid(first)
     if (signal?.aborted === true) return abortedCall(signal)
-    return new Rejected(Array.from(failures, ([{ url }, why]) => `${url}: ${why}`).join('\n'), Code.unavailable)
+
+    const reasons = Array.from(failures, ([{ url }, why]) => `${url}: ${why}`)
+    return new Rejected(reasons.join('\n'), Code.unavailable)
   }
 
   /** Sends the request to this member only. Rejects with a `GrpcError`. */
@@ -207,6 +221,7 @@ export class Cluster {
     return this.send(endpoint, { path, write, read, metadata }, timeout)
   }
 
+  /** Sends a call to one member, logging in first if necessary, and decodes the response. */
   private async send<Answer>(
     endpoint: Endpoint,
     { path, write, read, metadata = {}, signal }: Call<Answer>,
@@ -214,25 +229,29 @@ export class Cluster {
   ): Promise<Answer> {
     const end = performance.now() + timeout
     let token: string | undefined
-    const send = async (): Promise<Uint8Array> => {
+    const attempt = async (): Promise<Uint8Array> => {
       const channel = this.members.connection(endpoint)
       await unlessAborted(this.login.at(channel, Math.max(1, end - performance.now())), signal)
       token = this.login.token
+
       write(this.out.reset())
       const options = { timeout: Math.max(1, end - performance.now()), metadata, signal }
       if (path === keepAlivePath) return firstResponse(channel, path, this.out.finish(), options)
       return channel.unary(path, this.out.finish(), options)
     }
-    let answer: Uint8Array
+
+    let response: Uint8Array
     try {
-      answer = await send()
+      response = await attempt()
     } catch (error) {
+      const isTokenRefused = error instanceof GrpcError && wantsLogin(error.message)
+      if (!isTokenRefused || !this.login.forget(token)) throw error
       // The member rejected the token before it acted on the request, so resending is safe.
-      if (!(error instanceof GrpcError) || !wantsLogin(error.message) || !this.login.forget(token)) throw error
-      answer = await send()
+      response = await attempt()
     }
+
     try {
-      return read(new ProtoReader(answer))
+      return read(new ProtoReader(response))
     } catch (error) {
       if (!(error instanceof WireError)) throw error
       throw new GrpcError(Code.internal, `cannot decode the response to ${path}: ${error.message}`, true)

@@ -44,7 +44,9 @@ export class Connection implements GrpcChannel {
 
   /** Resolves when the member is known to respond. Otherwise rejects with a `GrpcError`, and the connection is `closed`. */
   async ready(): Promise<void> {
-    if (this.heardAt !== undefined && performance.now() - this.heardAt < trustedMs) return this.channel.ready()
+    const wasHeardRecently = this.heardAt !== undefined && performance.now() - this.heardAt < trustedMs
+    if (wasHeardRecently) return this.channel.ready()
+
     this.check ??= this.awaitResponse()
     return this.check
   }
@@ -53,8 +55,10 @@ export class Connection implements GrpcChannel {
     const { promise: silence, reject } = withResolvers<never>()
     const limit = this.wasEstablished ? healthCheckMs : this.connectMs
     const timer = startTimeout(() => reject(new GrpcError(Code.unavailable, notAsked, false)), limit).unref()
+
     try {
-      await Promise.race([this.wasEstablished ? this.healthCheck() : this.channel.ready(), silence])
+      const response = this.wasEstablished ? this.healthCheck() : this.channel.ready()
+      await Promise.race([response, silence])
       this.heardAt = performance.now()
     } catch (error) {
       this.isRetired = true
@@ -104,6 +108,7 @@ export class Connection implements GrpcChannel {
         this.callEnded(hold)
       },
     }
+
     const stream = this.channel.stream(path, observer, options)
     const hold = holdProcess()
     this.openCalls++

@@ -15,6 +15,7 @@ export async function firstResponse(
   { signal, ...options }: UnaryOptions,
 ): Promise<Uint8Array> {
   if (signal?.aborted === true) throw new GrpcError(Code.cancelled, 'the call was aborted', false)
+
   return new Promise((resolve, reject) => {
     const cancel = (): void => stream.cancel()
     const stream = channel.stream(
@@ -26,11 +27,13 @@ export async function firstResponse(
         },
         ended: (error) => {
           signal?.removeEventListener('abort', cancel)
+          // This has no effect if the response has already arrived.
           reject(error ?? new GrpcError(Code.internal, 'the response has no message', true))
         },
       },
       options,
     )
+
     signal?.addEventListener('abort', cancel)
     stream.send(request)
   })

@@ -15,7 +15,9 @@ export class Hedge<Answer> {
   private readonly stop = new AbortController()
   private readonly outcome = withResolvers<{ readonly answer: Answer } | undefined>()
   private readonly attempts: Promise<void>[] = []
+  /** Whether a member has responded to the request, or refused it. */
   private isSettled = false
+  /** Whether an attempt has failed or outlasted its share of the time. */
   private isHedged = false
 
   constructor(caller: AbortSignal | undefined) {
@@ -33,6 +35,7 @@ export class Hedge<Answer> {
     const abort = (): void => stop.abort(caller?.reason)
     if (caller?.aborted === true) abort()
     caller?.addEventListener('abort', abort)
+
     this.askInTurn(ready, send).catch(outcome.reject)
     try {
       return await outcome.promise
@@ -47,21 +50,30 @@ export class Hedge<Answer> {
     for (let endpoint = await ready.next(); endpoint !== undefined; endpoint = await ready.next()) {
       const attempt = this.attempt(endpoint, ready, send)
       this.attempts.push(attempt)
-      await (ready.count === 0 ? attempt : firstOf([attempt], ready.share))
+
+      // The last member may use all of the remaining time.
+      const isLast = ready.count === 0
+      await (isLast ? attempt : firstOf([attempt], ready.share))
       if (this.isSettled) return
       this.isHedged = true
     }
+
     await Promise.all(this.attempts)
     this.outcome.resolve(undefined)
   }
 
   private async attempt(endpoint: Endpoint, ready: ReadyEndpoints, send: Send<Answer>): Promise<void> {
     try {
-      this.outcome.resolve({ answer: await send(endpoint) })
+      const answer = await send(endpoint)
+      this.outcome.resolve({ answer })
     } catch (error) {
-      if (!(error instanceof GrpcError)) this.outcome.reject(error)
-      else if (ready.failsOver(error)) return void ready.failures.set(endpoint, error.message)
-      else this.outcome.reject(new Rejected(explained(error), error.code, { cause: error }))
+      if (error instanceof GrpcError && ready.failsOver(error)) {
+        ready.failures.set(endpoint, error.message)
+        return
+      }
+
+      const reason = error instanceof GrpcError ? new Rejected(explained(error), error.code, { cause: error }) : error
+      this.outcome.reject(reason)
     }
     this.isSettled = true
   }

@@ -9,6 +9,11 @@ export interface Credentials {
   readonly password: string
 }
 
+// Field numbers in etcd's AuthenticateRequest and AuthenticateResponse.
+const nameField = 1
+const passwordField = 2
+const tokenField = 2
+
 /** The token has expired, predates a change to the users, or is missing because authentication was disabled. */
 const outdated = /invalid auth token|revision of auth store is old|auth revision in header is old|user name is empty/
 
@@ -17,7 +22,7 @@ export function wantsLogin(message: string): boolean {
   return outdated.test(message)
 }
 
-/** A client's login. Its token is valid on all members. */
+/** Obtains and keeps the token with which a client's calls are authenticated. The token is valid on all members. */
 export class Login {
   private readonly credentials: Credentials | undefined
   /** Undefined before the login. Empty if authentication was disabled at the time of the login. */
@@ -35,6 +40,7 @@ export class Login {
   async at(channel: GrpcChannel, timeout: number): Promise<void> {
     const { credentials, pending } = this
     if (credentials === undefined || this.token !== undefined) return
+
     let login = pending.get(channel)
     if (login === undefined) {
       login = this.logIn(channel, credentials, timeout).finally(() => pending.delete(channel))
@@ -45,11 +51,13 @@ export class Login {
 
   private async logIn(channel: GrpcChannel, { name, password }: Credentials, timeout: number): Promise<void> {
     const out = new ProtoWriter().reset()
-    out.text(2, password)
-    out.text(1, name)
+    out.text(passwordField, password)
+    out.text(nameField, name)
+
     const { signal } = this.succeeded
     try {
-      this.token = tokenIn(await channel.unary('/etcdserverpb.Auth/Authenticate', out.finish(), { timeout, signal }))
+      const response = await channel.unary('/etcdserverpb.Auth/Authenticate', out.finish(), { timeout, signal })
+      this.token = tokenIn(response)
     } catch (error) {
       if (signal.aborted) return
       if (!(error instanceof GrpcError) || mayGoOn(error)) throw error
@@ -58,6 +66,7 @@ export class Login {
         throw new Rejected(explained(error), error.code, { cause: error })
       this.token = ''
     }
+
     this.succeeded.abort()
     this.succeeded = new AbortController()
   }
@@ -77,11 +86,11 @@ export class Login {
   }
 }
 
-function tokenIn(answer: Uint8Array): string {
-  const input = new ProtoReader(answer)
+function tokenIn(response: Uint8Array): string {
+  const input = new ProtoReader(response)
   let token = ''
   for (let field = input.next(); field !== 0; field = input.next()) {
-    if (field === 2) token = input.text()
+    if (field === tokenField) token = input.text()
     else input.skip()
   }
   return token
@@ -97,13 +106,13 @@ class ChannelOfUser implements GrpcChannel {
     this.token = token
   }
 
-  private signed(options: CallOptions = {}): CallOptions {
+  private withToken(options: CallOptions = {}): CallOptions {
     const token = this.token()
     return token === '' ? options : { ...options, metadata: { ...options.metadata, token } }
   }
 
   async unary(path: string, message: Uint8Array, options?: CallOptions): Promise<Uint8Array> {
-    return this.channel.unary(path, message, this.signed(options))
+    return this.channel.unary(path, message, this.withToken(options))
   }
 
   async ready(): Promise<void> {
@@ -111,7 +120,7 @@ class ChannelOfUser implements GrpcChannel {
   }
 
   stream(path: string, handler: ClientStreamHandler, options?: CallOptions): ClientStream {
-    return this.channel.stream(path, handler, this.signed(options))
+    return this.channel.stream(path, handler, this.withToken(options))
   }
 
   close(): void {

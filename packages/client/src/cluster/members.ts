@@ -22,6 +22,7 @@ export class Members {
   private readonly replaced = new Set<Connection>()
   /** The stream that takes new watches, with the token that it was opened with. */
   private readonly watchStreams = new WeakMap<Connection, { stream: WatchStream; token: string | undefined }>()
+  /** Set once an endpoint has ignored the watch IDs that the client chose, as etcd's gRPC proxy does. */
   private ignoresWatchIds = false
   /** The index of the endpoint that is tried first. */
   private preferred = 0
@@ -46,9 +47,9 @@ export class Members {
   /** Searches for members that are ready for a call, beginning with the endpoint at index `first`. */
   search(deadline: number, signal: AbortSignal | undefined, first: number = this.preferred): ReadyEndpoints {
     const { endpoints } = this.options
-    const at = first % endpoints.length
-    const inTurn = at === 0 ? endpoints : [...endpoints.slice(at), ...endpoints.slice(0, at)]
-    return new ReadyEndpoints(inTurn, async (endpoint) => this.readyAt(endpoint, deadline), deadline, signal)
+    const start = first % endpoints.length
+    const rotated = start === 0 ? endpoints : [...endpoints.slice(start), ...endpoints.slice(0, start)]
+    return new ReadyEndpoints(rotated, async (endpoint) => this.readyAt(endpoint, deadline), deadline, signal)
   }
 
   /** Resolves when the member responds, and the user, if there is one, is logged in. */
@@ -61,15 +62,20 @@ export class Members {
       if (!(error instanceof GrpcError) || !connection.wasEstablished || performance.now() >= deadline) throw error
       await this.connection(endpoint).ready()
     }
+
     await this.login.at(this.connection(endpoint), Math.max(1, deadline - performance.now()))
   }
 
+  /** Returns the connection to a member, opening a new one if there is none or it has failed. */
   connection(endpoint: Endpoint): Connection {
     if (this.isClosed) throw new Rejected('the client is closed', Code.cancelled)
+
     const known = this.connections.get(endpoint.url)
     if (known !== undefined && !known.closed) return known
+
     if (known !== undefined) this.replaced.add(known)
     for (const old of this.replaced) if (old.isIdle) this.replaced.delete(old)
+
     const tls = endpoint.secure ? (this.options.tls ?? {}) : undefined
     const channel = this.login.over(connect(endpoint.host, endpoint.port, { tls, unref: true }))
     const connection = new Connection(channel, this.options.timeout)
@@ -86,9 +92,12 @@ export class Members {
     const { token } = this.login
     const known = this.watchStreams.get(connection)
     if (known !== undefined && !known.stream.isOver && known.token === token) return known.stream
+
     const stream = new WatchStream(connection, {
       pipelines: !this.ignoresWatchIds,
-      idsIgnored: () => (this.ignoresWatchIds = true),
+      idsIgnored: () => {
+        this.ignoresWatchIds = true
+      },
       failed: () => this.avoid(endpoint),
       renewLogin: () => this.login.forget(token),
     })

@@ -11,16 +11,17 @@ const firstPauseMs = 25
 const longestPauseMs = 400
 
 /**
- * Finds members that are ready for a call, in the given order. No call is sent to a member that has not responded
- * recently. A frozen member that accepts connections therefore costs one second, and has certainly not acted on the
- * call.
+ * One call's search for members that are ready, in the given order. The caller takes a member with `next`, sends its
+ * request, and calls `next` again to fail over. No call is sent to a member that has not responded recently. A frozen
+ * member that accepts connections therefore costs one second, and has certainly not acted on the call.
  */
 export class ReadyEndpoints {
   private readonly untried: Endpoint[]
   private readonly connect: (endpoint: Endpoint) => Promise<void>
   private readonly deadline: number
   private readonly signal: AbortSignal | undefined
-  private readonly tried = new Map<Endpoint, Promise<Outcome>>()
+  /** The attempts to connect whose outcome `next` has not handled yet. */
+  private readonly connecting = new Map<Endpoint, Promise<Outcome>>()
   private pauseMs = firstPauseMs
   /** Why each skipped member is not usable. */
   readonly failures: Map<Endpoint, string> = new Map()
@@ -45,7 +46,7 @@ export class ReadyEndpoints {
 
   /** The number of members that may still become ready. They share the remaining time. */
   get count(): number {
-    return this.untried.length + this.tried.size
+    return this.untried.length + this.connecting.size
   }
 
   /** The part of the remaining time that belongs to the member that `next` has just returned, in milliseconds. */
@@ -57,25 +58,31 @@ export class ReadyEndpoints {
   async next(): Promise<Endpoint | undefined> {
     const { signal } = this
     const isAborted = (): boolean => signal?.aborted === true
+
     this.tryNext()
-    while (this.tried.size > 0 && !isAborted()) {
+    while (this.connecting.size > 0 && !isAborted()) {
       const left = this.deadline - performance.now()
       const ms = this.untried.length > 0 ? Math.min(aloneMs, left / this.count) : left
-      const outcome = await firstOf([...this.tried.values()], ms, signal)
+      const outcome = await firstOf([...this.connecting.values()], ms, signal)
       if (isAborted()) return undefined
+
       if (outcome === undefined) {
         if (this.untried.length === 0 || performance.now() >= this.deadline) break
         this.tryNext()
         continue
       }
-      this.tried.delete(outcome.endpoint)
+
+      this.connecting.delete(outcome.endpoint)
       if (outcome.refusal !== undefined) throw outcome.refusal
       if (outcome.failure === undefined) return outcome.endpoint
       this.failures.set(outcome.endpoint, outcome.failure)
       this.tryNext()
     }
-    for (const endpoint of this.tried.keys()) if (!this.failures.has(endpoint)) this.failures.set(endpoint, notAsked)
-    this.tried.clear()
+
+    for (const endpoint of this.connecting.keys()) {
+      if (!this.failures.has(endpoint)) this.failures.set(endpoint, notAsked)
+    }
+    this.connecting.clear()
     return undefined
   }
 
@@ -88,16 +95,15 @@ export class ReadyEndpoints {
   retry(endpoint: Endpoint): void {
     const { pauseMs } = this
     if (this.deadline - performance.now() < pauseMs + longestPauseMs) return
+
     this.pauseMs = Math.min(2 * pauseMs, longestPauseMs)
-    this.tried.set(
-      endpoint,
-      sleep(pauseMs, undefined, { ref: false }).then(async () => this.outcomeOf(endpoint)),
-    )
+    const outcome = sleep(pauseMs, undefined, { ref: false }).then(async () => this.outcomeOf(endpoint))
+    this.connecting.set(endpoint, outcome)
   }
 
   private tryNext(): void {
     const endpoint = this.untried.shift()
-    if (endpoint !== undefined) this.tried.set(endpoint, this.outcomeOf(endpoint))
+    if (endpoint !== undefined) this.connecting.set(endpoint, this.outcomeOf(endpoint))
   }
 
   private async outcomeOf(endpoint: Endpoint): Promise<Outcome> {
@@ -113,8 +119,10 @@ export class ReadyEndpoints {
   }
 }
 
+/** The result of connecting to a member. It is ready if there is neither a failure nor a refusal. */
 interface Outcome {
   readonly endpoint: Endpoint
+  /** Why this member is not usable. */
   readonly failure: string | undefined
   /** An error that every other endpoint would return too. */
   readonly refusal: Error | undefined
@@ -126,12 +134,13 @@ export async function firstOf<Value>(
   ms: number,
   signal?: AbortSignal,
 ): Promise<Value | undefined> {
-  const given = withResolvers<undefined>()
-  const giveUp = (): void => given.resolve(undefined)
+  const givenUp = withResolvers<undefined>()
+  const giveUp = (): void => givenUp.resolve(undefined)
   const timer = startTimeout(giveUp, Math.max(0, ms))
   signal?.addEventListener('abort', giveUp)
+
   try {
-    return await Promise.race([...outcomes, given.promise])
+    return await Promise.race([...outcomes, givenUp.promise])
   } finally {
     clearTimeout(timer)
     signal?.removeEventListener('abort', giveUp)

@@ -21,6 +21,7 @@ export class Timeline {
   /** Records a response, unless it is from another cluster. */
   record(header: ResponseHeader): void {
     if (header.clusterId === 0n || isFromOtherCluster(header, this.clusterId)) return
+
     this.clusterId = header.clusterId
     this.generation ??= generationIn(header)
     this.revision = Math.max(this.revision, header.revision)
@@ -30,6 +31,7 @@ export class Timeline {
 /** Tracks which timeline a client's endpoints serve. */
 export class Timelines {
   current: Timeline = new Timeline()
+  /** The highest revision in the timelines that have ended. */
   private highestEnded = 0
 
   /** The highest revision that the client has seen in any timeline. */
@@ -48,6 +50,7 @@ export class Timelines {
     const timeline = this.current
     // Concurrent responses arrive in any order, so only revisions from before the request are a lower bound.
     const { revision } = timeline
+
     return (input) => {
       const answer = read(input)
       const { header } = answer
@@ -65,9 +68,11 @@ export class Timelines {
   /** Ends `timeline`, unless it has already ended, and begins the next one with `header`. */
   replace(timeline: Timeline, header: ResponseHeader, why: string): void {
     if (timeline !== this.current) return
+
     this.highestEnded = this.highestRevision
     this.current = new Timeline()
     this.current.record(header)
+
     timeline.end = new ClusterReplaced(why, header.revision)
     for (const listener of timeline.listeners) listener(timeline.end)
   }
@@ -83,6 +88,7 @@ export function generationIn({ raftTerm }: ResponseHeader): number | undefined {
   return raftTerm === 0 ? undefined : generationOf(raftTerm)
 }
 
+/** Whether the cluster has recovered from reverted volumes since it was in this generation. */
 export function isFromLaterGeneration(header: ResponseHeader, generation: number | undefined): boolean {
   return generation !== undefined && generationOf(header.raftTerm) > generation
 }

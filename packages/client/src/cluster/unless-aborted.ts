@@ -9,10 +9,12 @@ export function abortedCall({ reason }: AbortSignal): Rejected {
 /** Waits for `work`, which must be safe to abandon. Rejects as soon as the signal is aborted. */
 export async function unlessAborted<Result>(work: Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
   if (signal === undefined) return work
+
   const aborted = withResolvers<never>()
   const abort = (): void => aborted.reject(abortedCall(signal))
   if (signal.aborted) abort()
   signal.addEventListener('abort', abort)
+
   try {
     return await Promise.race([work, aborted.promise])
   } finally {

@@ -29,20 +29,17 @@ export class Leases {
   async grant(seconds: number, signal?: AbortSignal): Promise<Lease> {
     if (this.isClosed) throw new Rejected('the client is closed', Code.cancelled)
     if (this.renewer instanceof RenewalThread) await unlessAborted(this.renewer.start(), signal)
+
     const clock = new LeaseClock()
     const sentAt = clock.now()
     const write = (out: Parameters<typeof writeLeaseGrant>[0]): void => writeLeaseGrant(out, { ttl: seconds, id: 0n })
     const path = '/etcdserverpb.Lease/LeaseGrant'
     const { timelines } = this.cluster
-    const { id, ttl, header } = await this.cluster.ask(
-      path,
-      write,
-      timelines.checking(readLeaseAnswer),
-      undefined,
-      signal,
-    )
+    const read = timelines.checking(readLeaseAnswer)
+    const { id, ttl, header } = await this.cluster.ask(path, write, read, undefined, signal)
     clock.renewed(sentAt, ttl)
-    // A recovered cluster may have the lease, but not all of its keys.
+
+    // The lease is lost if the cluster is recovered, because the new one may have the lease but not all of its keys.
     const { listeners } = timelines.current
     const replaced = ({ message }: Error): void => lease.lose(message)
     listeners.add(replaced)
@@ -51,6 +48,7 @@ export class Leases {
       this.renewer.drop(id)
       this.held.delete(lease)
     })
+
     this.held.add(lease)
     this.renewer.keep(id, {
       seconds: ttl,
@@ -84,6 +82,7 @@ export class Lease implements AsyncDisposable {
   private readonly loss = new AbortController()
   private isLost = false
   private timer: NodeJS.Timeout | undefined
+  /** The revocation that is in progress or has succeeded. */
   private released: Promise<void> | undefined
 
   /** `over` is called once, when renewal should stop. */
@@ -92,7 +91,7 @@ export class Lease implements AsyncDisposable {
     this.id = id
     this.clock = clock
     this.over = over
-    this.lookAtClockWhenAsked(this.loss.signal)
+    this.readClockOnAccess(this.loss.signal)
   }
 
   /**
@@ -111,7 +110,7 @@ export class Lease implements AsyncDisposable {
    * Makes `aborted` and `throwIfAborted` read the clock. After a pause, a process handles pending I/O before its
    * timers, and that code must see that the lease is lost even if it has only the signal.
    */
-  private lookAtClockWhenAsked(signal: AbortSignal): void {
+  private readClockOnAccess(signal: AbortSignal): void {
     const aborted = (): boolean => {
       this.checkClock()
       // The signal's own state, not `isLost`: Deno's `abort()` reads this property, and does nothing if it is true.
@@ -134,12 +133,14 @@ export class Lease implements AsyncDisposable {
   /** Sets a timer that aborts `signal` on time, even if nothing polls it. */
   watchClock(): void {
     const { left } = this.clock
-    if (left <= 0) return this.lose('it was not renewed within its TTL')
-    this.timer = startTimeout(() => this.watchClock(), left)
+    if (left <= 0) this.lose('it was not renewed within its TTL')
+    else this.timer = startTimeout(() => this.watchClock(), left)
   }
 
+  /** Stops renewing the lease, and aborts `signal` with this reason. It does not revoke the lease. */
   lose(why: string): void {
     if (this.isLost) return
+
     this.isLost = true
     clearTimeout(this.timer)
     this.over()
@@ -195,10 +196,10 @@ export async function releaseOrExpire(lease: Lease): Promise<void> {
 
 /** Like `releaseOrExpire`, but waits only briefly, so that an outage does not hold up the caller. */
 export async function giveUp(lease: Lease): Promise<void> {
-  const late = withResolvers<void>()
-  const timer = startTimeout(late.resolve, promptMs)
+  const timedOut = withResolvers<void>()
+  const timer = startTimeout(timedOut.resolve, promptMs)
   try {
-    await Promise.race([releaseOrExpire(lease), late.promise])
+    await Promise.race([releaseOrExpire(lease), timedOut.promise])
   } finally {
     clearTimeout(timer)
   }

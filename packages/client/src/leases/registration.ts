@@ -26,6 +26,7 @@ export class Registration implements AsyncDisposable {
   private readonly ended = new AbortController()
   /** The leases that the key may be attached to, oldest first. The cluster may still have one that was lost. */
   private readonly used: Lease[] = []
+  /** The background task that writes the key again whenever its lease is lost. */
   private keeping: Promise<void> | undefined
 
   /** @internal Use `Client.register`. */
@@ -56,6 +57,7 @@ export class Registration implements AsyncDisposable {
     }
   }
 
+  /** Waits until the lease is lost and writes the key with a new one, over and over until the registration ends. */
   private async keep(first: Lease): Promise<void> {
     const stop = this.ended.signal
     for (let lease: Lease | undefined = first; lease !== undefined; lease = await this.write(true, stop)) {
@@ -70,7 +72,8 @@ export class Registration implements AsyncDisposable {
       try {
         return await untilStopped(stop, async () => this.writeOnce(stop))
       } catch (error) {
-        if (!retry || !(error instanceof LeaseLost || isOutage(error))) throw error
+        const isRetriable = error instanceof LeaseLost || isOutage(error)
+        if (!retry || !isRetriable) throw error
       }
       await pause(stop)
     }
@@ -81,16 +84,20 @@ export class Registration implements AsyncDisposable {
     const { key, value, seconds } = this.registered
     const lease = await this.leases.grant(seconds, stop)
     this.used.push(lease)
+
     try {
       const put = putOf(key, value, { lease: lease.id })
       const { responses } = await transact(this.cluster, [], [put, rangeOf(key, { keysOnly: true })], [], stop)
-      void guard(this.cluster, lease, key, rangeIn(responses.slice(1))?.kvs[0]?.createRevision ?? 0)
+      const createRevision = rangeIn(responses.slice(1))?.kvs[0]?.createRevision ?? 0
+      void guard(this.cluster, lease, key, createRevision)
     } catch (error) {
       lease.lose('its key could not be written')
       throw error
     }
-    // Only now, so that a key that has outlasted an outage is never deleted.
-    await Promise.all(this.used.splice(0, this.used.length - 1).map(giveUp))
+
+    // The earlier leases are revoked only now, so that a key that has outlasted an outage is never deleted.
+    const earlier = this.used.splice(0, this.used.length - 1)
+    await Promise.all(earlier.map(giveUp))
     return lease
   }
 

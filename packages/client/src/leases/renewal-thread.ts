@@ -14,6 +14,7 @@ function findProgram(): string | undefined {
   // A CommonJS bundle may have an empty `import.meta`.
   const filename: unknown = import.meta.filename
   if (typeof filename !== 'string') return undefined
+
   const path = join(dirname(filename), `renewal-worker${extname(filename)}`)
   return existsSync(path) ? pathToFileURL(path).href : undefined
 }
@@ -21,8 +22,12 @@ function findProgram(): string | undefined {
 /** A simulation replaces this object's method, because it cannot run threads. */
 export const renewalProgram: { find(): string | undefined } = { find: findProgram }
 
-/** Renews leases in a worker thread, which starts with the first lease. */
+/**
+ * The main thread's handle on the worker thread (renewal-worker.ts) that renews a client's leases, so that they survive
+ * a blocked event loop. The thread starts with the first lease. If it dies, it is restarted and given all leases again.
+ */
 export class RenewalThread {
+  /** The options for the thread's own connections to the cluster. */
   private readonly options: ClusterOptions
   private readonly program: string
   private readonly kept = new Map<bigint, Kept>()
@@ -45,11 +50,17 @@ export class RenewalThread {
     // A worker inherits the process's flags. With `--input-type`, Node.js refuses to run a file, but still imports one.
     const worker = new Worker(`import(${JSON.stringify(this.program)})`, { eval: true, workerData: this.options })
     this.worker = worker
+
     const { promise, resolve, reject } = withResolvers<void>()
     let isReady = false
     let reason = 'it exited'
-    worker.on('message', (said: RenewalReport) => {
-      if (said.type === 'ended') return this.end(said.id, said.why)
+
+    worker.on('message', (report: RenewalReport) => {
+      if (report.type === 'ended') {
+        this.end(report.id, report.why)
+        return
+      }
+
       isReady = true
       worker.unref()
       // The thread uses the reading that arrives quickest, so one delayed message does not shorten a lease.
@@ -57,16 +68,25 @@ export class RenewalThread {
       for (const [id, kept] of this.kept) this.sendLease(id, kept)
       resolve()
     })
+
     worker.on('error', (error) => {
       reason = isError(error) ? error.message : String(error)
     })
+
     worker.on('exit', () => {
-      if (this.worker !== worker) return reject(new Rejected('the client is closed', Code.cancelled))
+      const wasClosed = this.worker !== worker
+      if (wasClosed) {
+        reject(new Rejected('the client is closed', Code.cancelled))
+        return
+      }
+
       this.worker = undefined
       this.started = undefined
+
       // Restart only a thread that once became ready: any other would fail again, so its leases are left to expire. If
       // the restart fails, the holder's own clock still aborts each lock's signal on time.
       if (isReady && this.kept.size > 0) this.start().catch(() => undefined)
+      // This has no effect if the thread had become ready.
       reject(new Error(`the lease renewal thread did not start: ${reason}`))
     })
     return promise

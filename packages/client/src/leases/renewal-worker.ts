@@ -12,17 +12,20 @@ import type { RenewalOrder, RenewalReport } from './renewal-orders.ts'
 const renewals = new Renewals(new Cluster(workerData as ClusterOptions))
 const holderTime = new HolderTime()
 
-function report(said: RenewalReport): void {
-  parentPort?.postMessage(said, [])
+function report(message: RenewalReport): void {
+  parentPort?.postMessage(message, [])
 }
 
 parentPort?.on('message', (order: RenewalOrder) => {
-  if (order.type === 'time') return holderTime.observe(order.now)
-  if (order.type === 'drop') return renewals.drop(order.id)
-
-  const { id, seconds, clusterId, generation, memory } = order
-  const clock = new LeaseClock(memory, () => holderTime.now())
-  const ended = (why: string): void => report({ type: 'ended', id, why })
-  renewals.keep(id, { seconds, clusterId, generation, clock, ended })
+  if (order.type === 'time') {
+    holderTime.observe(order.now)
+  } else if (order.type === 'drop') {
+    renewals.drop(order.id)
+  } else {
+    const { id, seconds, clusterId, generation, memory } = order
+    const clock = new LeaseClock(memory, () => holderTime.now())
+    const ended = (why: string): void => report({ type: 'ended', id, why })
+    renewals.keep(id, { seconds, clusterId, generation, clock, ended })
+  }
 })
 report({ type: 'ready' })

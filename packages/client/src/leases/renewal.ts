@@ -1,6 +1,6 @@
 import { Code, GrpcError, startTimeout } from 'synod/internal/grpc'
 import { readLeaseAnswer, writeLeaseId } from 'synod/internal/wire'
-import type { LeaseAnswer, ProtoReader } from 'synod/internal/wire'
+import type { LeaseAnswer, ProtoReader, ProtoWriter } from 'synod/internal/wire'
 import type { Cluster } from '../cluster/cluster.ts'
 import { keepAlivePath } from '../cluster/first-response.ts'
 import { isFromLaterGeneration, isFromOtherCluster } from '../cluster/timeline.ts'
@@ -76,7 +76,7 @@ class Renewal {
     this.clusterId = clusterId
     this.generation = generation
     this.ended = ended
-    this.timer = this.after(this.interval(seconds))
+    this.timer = this.scheduleRenewal(this.interval(seconds))
   }
 
   stop(): void {
@@ -84,23 +84,28 @@ class Renewal {
     clearTimeout(this.timer)
   }
 
-  /** A slow response has already used part of the TTL, so the next renewal may have to come sooner. */
+  /** Returns the delay until the next renewal. A slow response has used part of the TTL, so it may have to be shorter. */
   private interval(seconds: number): number {
     return Math.max(0, Math.min((seconds * 1000) / renewalsPerTime, this.clock.left / 2))
   }
 
-  private after(ms: number): NodeJS.Timeout {
+  private scheduleRenewal(ms: number): NodeJS.Timeout {
     return startTimeout(() => void this.renew(), ms)
   }
 
   private async renew(): Promise<void> {
     const { left } = this.clock
-    // The holder already considers the lease lost.
-    if (left <= 0) return this.stop()
+    if (left <= 0) {
+      // The holder already considers the lease lost.
+      this.stop()
+      return
+    }
+
     const sentAt = this.clock.now()
     const { signal } = this.stopped
     let pause = pauseMs
     let hasMetOtherCluster = false
+
     // A renewal in another cluster does not extend this lease, so the remaining endpoints are tried.
     const read = (input: ProtoReader): LeaseAnswer => {
       const answer = readLeaseAnswer(input)
@@ -108,19 +113,16 @@ class Renewal {
       hasMetOtherCluster = true
       throw new GrpcError(Code.unavailable, 'the member belongs to another cluster', true)
     }
+
     try {
-      const { ttl, header } = await this.cluster.ask(
-        keepAlivePath,
-        (out) => writeLeaseId(out, this.id),
-        read,
-        left,
-        signal,
-      )
+      const write = (out: ProtoWriter): void => writeLeaseId(out, this.id)
+      const { ttl, header } = await this.cluster.ask(keepAlivePath, write, read, left, signal)
       if (signal.aborted) return
       if (ttl <= 0) return this.end('the cluster reports that it expired or was revoked')
       // The recovered cluster may have the lease, but not all of its keys.
       if (isFromLaterGeneration(header, this.generation))
         return this.end('the cluster was recovered from reverted volumes')
+
       this.clock.renewed(sentAt, ttl)
       pause = this.interval(ttl)
     } catch (error) {
@@ -128,7 +130,8 @@ class Renewal {
       if (signal.aborted) return
       if (hasMetOtherCluster) return this.end('the cluster was recovered or replaced: its ID has changed')
     }
-    this.timer = this.after(pause)
+
+    this.timer = this.scheduleRenewal(pause)
   }
 
   private end(why: string): void {

@@ -10,12 +10,15 @@ import { isOutage, pause, untilStopped } from '../cluster/retry.ts'
 import { takeFreeTurn, takeTurn } from './turn.ts'
 import type { Turn } from './turn.ts'
 
-/** What a caller asks for. */
+/** A caller's request for a lock, or for leadership in an election. */
 export interface Claim {
   /** The name in the store, including the namespace. */
   readonly name: string
+  /** The value of the holder's key. In an election, it identifies the leader. */
   readonly value: Uint8Array
+  /** The TTL of the lock's lease. */
   readonly seconds: number
+  /** Cancels the wait. */
   readonly stop: AbortSignal
 }
 
@@ -24,7 +27,10 @@ interface Held {
   readonly lock: Lock
 }
 
-/** Acquires the locks of one client. Each lock has its own lease. */
+/**
+ * Implements the lock and election methods of one `Client`. Each attempt to acquire a lock gets its own lease, and then
+ * takes its turn in the lock's queue (see turn.ts). This class adds the retries, and releases the unused leases.
+ */
 export class Locks {
   private readonly cluster: Cluster
   private readonly leases: Leases
@@ -45,12 +51,13 @@ export class Locks {
   /** Returns undefined if another client held the lock, and it did not pass to this one within `waitMs`. */
   async tryAcquire(claim: Claim, waitMs: number): Promise<Lock | undefined> {
     const { stop } = claim
-    const late = new AbortController()
-    const timer = startTimeout(() => late.abort(), waitMs)
+    const timedOut = new AbortController()
+    const timer = startTimeout(() => timedOut.abort(), waitMs)
+
     try {
       let held = await this.attempt(claim, takeFreeTurn)
       if (held === undefined && waitMs > 0)
-        held = await this.queue({ ...claim, stop: AbortSignal.any([stop, late.signal]) }, true)
+        held = await this.queue({ ...claim, stop: AbortSignal.any([stop, timedOut.signal]) }, true)
       if (held === undefined) stop.throwIfAborted()
       return held?.lock
     } finally {
@@ -67,6 +74,7 @@ export class Locks {
       const resign = (): void => lease.lose('the leader was asked to stop')
       stop.addEventListener('abort', resign)
       if (stop.aborted) resign()
+
       try {
         lock.signal.throwIfAborted()
         await work(lock)
@@ -90,15 +98,18 @@ export class Locks {
       try {
         return await takeTurn(cluster, lease, options)
       } catch (error) {
+        // An attempt that lost its lease had reached the cluster, so later failures are retried too.
         if (error instanceof LeaseLost) retries = true
         throw error
       }
     }
+
     while (!claim.stop.aborted) {
       try {
         return await this.attempt(claim, take)
       } catch (error) {
-        if (!retries || this.leases.isClosed || !(error instanceof LeaseLost || isOutage(error))) throw error
+        const isRetriable = error instanceof LeaseLost || isOutage(error)
+        if (!retries || this.leases.isClosed || !isRetriable) throw error
         if (isOutage(error)) await pause(claim.stop)
       }
     }
@@ -108,8 +119,10 @@ export class Locks {
   /** Tries with one new lease, which is released unless it holds the lock. */
   private async attempt({ name, value, seconds, stop }: Claim, take: typeof takeTurn): Promise<Held | undefined> {
     if (stop.aborted) return undefined
+
     const lease = await untilStopped(stop, async () => this.leases.grant(seconds, stop))
     if (lease === undefined) return undefined
+
     let turn: Turn | undefined
     try {
       // If the lease has already expired when it arrives, its TTL is too short for this cluster.
@@ -118,7 +131,10 @@ export class Locks {
     } finally {
       if (turn === undefined) await giveUp(lease)
     }
-    return turn && { lease, lock: new Lock(lease, { ...turn, key: this.namespace.strip(turn.key) }) }
+    if (turn === undefined) return undefined
+
+    const lock = new Lock(lease, { ...turn, key: this.namespace.strip(turn.key) })
+    return { lease, lock }
   }
 }
 

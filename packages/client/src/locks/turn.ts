@@ -55,11 +55,15 @@ export async function takeTurn(cluster: Cluster, lease: Lease, options: TurnOpti
   const { name, value, patience: failoverTimeout } = options
   const key = keyOf(name, lease)
   const stop = AbortSignal.any([options.stop, lease.signal])
+
   const isNew = isCreatedAt(key, 0)
-  const created = await untilStopped(stop, async () => register(cluster, isNew, { key, value, lease: lease.id }, stop))
+  const created = await untilStopped(stop, async () => createKey(cluster, isNew, { key, value, lease: lease.id }, stop))
+
+  // Wait until the key directly ahead is deleted, and then look again: its client may have left without the lock.
   while (created !== undefined && !stop.aborted) {
-    const place = await untilAnswered(stop, async () => ahead(cluster, name, key, created, stop))
+    const place = await untilAnswered(stop, async () => findPredecessor(cluster, name, key, created, stop))
     if (place === undefined) break
+
     const { revision, before } = place
     if (before === undefined) {
       // The lease may have expired while the response was in flight.
@@ -67,8 +71,10 @@ export async function takeTurn(cluster: Cluster, lease: Lease, options: TurnOpti
       void guard(cluster, lease, key, created)
       return { key, revision }
     }
-    await untilAnswered(stop, async () => isDeleted(cluster, before, revision + 1, failoverTimeout, stop))
+
+    await untilAnswered(stop, async () => waitForDeletion(cluster, before, revision + 1, failoverTimeout, stop))
   }
+
   lease.signal.throwIfAborted()
   return undefined
 }
@@ -81,10 +87,14 @@ export async function takeFreeTurn(cluster: Cluster, lease: Lease, options: Turn
   const { name, value } = options
   const key = keyOf(name, lease)
   const stop = AbortSignal.any([options.stop, lease.signal])
+
   const isFree = { ...isCreatedAt(key, 0), ...keyRangeOf({ prefix: `${name}/` }) }
-  const created = await untilStopped(stop, async () => register(cluster, isFree, { key, value, lease: lease.id }, stop))
+  const created = await untilStopped(stop, async () =>
+    createKey(cluster, isFree, { key, value, lease: lease.id }, stop),
+  )
   lease.signal.throwIfAborted()
   if (created === undefined || created === 0) return undefined
+
   void guard(cluster, lease, key, created)
   return { key, revision: created }
 }
@@ -102,8 +112,9 @@ export async function guard(cluster: Cluster, lease: Lease, key: Uint8Array, cre
       // etcd treats a transaction without operations as serializable, and a lagging member may not have the key yet.
       const read = rangeOf(key, { countOnly: true })
       const { succeeded, header } = await transact(cluster, [isCreatedAt(key, created)], [read], [], stop)
-      if (!succeeded || (await isDeleted(cluster, key, header.revision + 1, cluster.options.timeout, stop)))
-        lease.lose('its key was deleted')
+      const isGone =
+        !succeeded || (await waitForDeletion(cluster, key, header.revision + 1, cluster.options.timeout, stop))
+      if (isGone) lease.lose('its key was deleted')
     } catch (error) {
       // While no member responds, the lease's clock protects the holder.
       if (!(error instanceof Rejected)) lease.lose(`its key cannot be read: ${String(error)}`)
@@ -115,7 +126,7 @@ export async function guard(cluster: Cluster, lease: Lease, key: Uint8Array, cre
  * Writes the key if the condition holds. Returns its create revision, or 0 if it does not exist. This is idempotent,
  * because no other client has this lease.
  */
-async function register(
+async function createKey(
   cluster: Cluster,
   condition: Compare,
   entry: { readonly key: Uint8Array; readonly value: Uint8Array; readonly lease: bigint },
@@ -128,7 +139,7 @@ async function register(
 }
 
 /** Returns the key directly ahead of this one in the queue, if any, and the revision of that read. */
-async function ahead(
+async function findPredecessor(
   cluster: Cluster,
   name: string,
   key: Uint8Array,
@@ -142,7 +153,7 @@ async function ahead(
 }
 
 /** Waits until a key is deleted. Returns false if `stop` is aborted first, or if the key must be read again. */
-async function isDeleted(
+async function waitForDeletion(
   cluster: Cluster,
   key: Uint8Array,
   startRevision: number,
@@ -190,17 +201,22 @@ export async function* holdersAndVacancies(
   signal: AbortSignal = new AbortController().signal,
 ): AsyncGenerator<Holder | undefined, void, void> {
   const ask = failoverTimeout === Infinity ? untilAnswered : untilStopped
-  let told: string | undefined
+  // Identifies the holder that was yielded last. It is empty for a vacancy.
+  let reported: string | undefined
   while (!signal.aborted) {
     const timeline = cluster.timelines.current
     const found = await ask(signal, async () => holderOf(cluster, name, signal))
     if (found === undefined) return
+
     const { header, kvs } = found
     const [holder] = kvs
     // After a recovery, another holder may have the same revision.
-    const now = holder === undefined ? '' : `${holder.modRevision} ${holder.key.join(',')} ${holder.value.join(',')}`
-    if (now !== told) yield holder && { key: holder.key, value: holder.value, revision: holder.modRevision }
-    told = now
+    const current =
+      holder === undefined ? '' : `${holder.modRevision} ${holder.key.join(',')} ${holder.value.join(',')}`
+    if (current !== reported) yield holder && { key: holder.key, value: holder.value, revision: holder.modRevision }
+    reported = current
+
+    // Wait for any change to the queue, and then read the holder again.
     const followed = { ...keyRangeOf({ prefix: `${name}/` }), startRevision: header.revision + 1, prevKv: false }
     for await (const { events } of followRead(cluster, followed, { timeline, failoverTimeout, signal }))
       if (events.length > 0) break
@@ -213,6 +229,7 @@ function firstOf(name: string, sortOrder: number): RangeRequest {
   return rangeOf(key, { rangeEnd, sortOrder, sortTarget: sortTargets.createRevision, limit: 1 })
 }
 
+/** A condition on a key's create revision. Revision 0 means that the key does not exist. */
 function isCreatedAt(key: Uint8Array, revision: number): Compare {
   const operand = { field: 'createRevision', number: revision } as const
   return { target: compareTargets.createRevision, result: compareResults.equal, key, rangeEnd: noBytes, operand }
@@ -231,10 +248,12 @@ export async function transact(
   try {
     return await cluster.ask('/etcdserverpb.KV/Txn', (out) => writeTxn(out, request), read, undefined, stop)
   } catch (error) {
-    throw error instanceof Rejected && isLeaseGone(error) ? new LeaseLost('it expired or was revoked') : error
+    if (error instanceof Rejected && isLeaseGone(error)) throw new LeaseLost('it expired or was revoked')
+    throw error
   }
 }
 
+/** Returns the first of a transaction's responses, if it is that of a read. */
 export function rangeIn([response]: TxnResponse['responses']): RangeResponse | undefined {
   return response?.type === 'range' ? response : undefined
 }

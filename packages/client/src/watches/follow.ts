@@ -63,6 +63,7 @@ interface FollowOptions {
   readonly resumes: boolean
 }
 
+/** Runs one `MemberWatch` after the other, each from the revision at which the one before it ended. */
 async function* changesOf(
   cluster: Cluster,
   followed: Followed,
@@ -75,17 +76,21 @@ async function* changesOf(
   const unlessStopped = (error: unknown): undefined => {
     if (!isStopped()) throw error
   }
+
   const first =
     failoverTimeout === Infinity ? nextStream(cluster, 0, failoverTimeout, signal) : cluster.watchStream(signal)
   let stream = await first.catch(unlessStopped)
+
   for (let isResumed = false; stream !== undefined; isResumed = true) {
     const watch = new MemberWatch(stream, { ...followed, startRevision: position.nextRevision })
     const { stop } = watch
     signal?.addEventListener('abort', stop)
     if (isStopped()) stop()
+
     try {
       const header = await watch.created()
-      const continues = header && (await position.continuesAt(header, isResumed, signal).catch(unlessStopped))
+      const continues =
+        header !== undefined && (await position.continuesAt(header, isResumed, signal).catch(unlessStopped))
       if (continues === true) {
         if (wasLost && !resumes) return
         watch.joinTimeline(position.timeline)
@@ -99,10 +104,12 @@ async function* changesOf(
       signal?.removeEventListener('abort', stop)
       watch.stop()
     }
+
     if (isStopped()) return
     position.checkTimeline()
     wasLost ||= !watch.isSuspended
-    stream = await nextStream(cluster, watch.isSuspended ? 0 : pauseMs, failoverTimeout, signal).catch(unlessStopped)
+    const pause = watch.isSuspended ? 0 : pauseMs
+    stream = await nextStream(cluster, pause, failoverTimeout, signal).catch(unlessStopped)
   }
 }
 
@@ -141,10 +148,12 @@ class MemberWatch implements Watcher {
   /** The events of a fragmented response that is still incomplete. */
   private parts: WatchedEvent[] = []
   private partsBytes = 0
+  /** The changes that the consumer has not taken yet. */
   private readonly waiting: { readonly changes: Changes; readonly bytes: number }[] = []
   private waitingBytes = 0
   private isOver = false
   private failure: Error | undefined
+  /** Resumes the consumer if it is waiting in `created` or `next`. */
   private wake: () => void = () => undefined
 
   constructor(stream: WatchStream, followed: Followed) {
@@ -156,20 +165,24 @@ class MemberWatch implements Watcher {
 
   /** Waits for the member to accept the watch. Returns undefined if another member should be tried. */
   async created(): Promise<ResponseHeader | undefined> {
-    while (this.header === undefined && !this.isOver) await this.woken()
+    while (this.header === undefined && !this.isOver) await this.waitForEvent()
     if (this.header === undefined && this.failure !== undefined) throw this.failure
     return this.header
   }
 
   /** From now on, the watch records its revisions in the timeline, and stops when that ends. */
   joinTimeline(timeline: Timeline): void {
-    if (timeline.end !== undefined) return this.stop()
+    if (timeline.end !== undefined) {
+      this.stop()
+      return
+    }
+
     this.timeline = timeline
     timeline.listeners.add(this.stop)
     if (this.header !== undefined) timeline.record(this.header)
   }
 
-  private woken(): Promise<void> {
+  private waitForEvent(): Promise<void> {
     return new Promise((resolve) => {
       this.wake = resolve
     })
@@ -177,7 +190,7 @@ class MemberWatch implements Watcher {
 
   /** Returns undefined when this watch has ended, and another one should continue. */
   async next(): Promise<Changes | undefined> {
-    while (this.waiting.length === 0 && !this.isOver) await this.woken()
+    while (this.waiting.length === 0 && !this.isOver) await this.waitForEvent()
     const oldest = this.waiting.shift()
     if (oldest === undefined && this.failure !== undefined) throw this.failure
     this.waitingBytes -= oldest?.bytes ?? 0
@@ -191,46 +204,59 @@ class MemberWatch implements Watcher {
   }
 
   take(response: WatchResponse, encodedBytes: number): void {
-    const { header, events, created, canceled, compactRevision, cancelReason } = response
+    const { header, canceled, compactRevision, cancelReason } = response
     // A proxy may keep the stream open while the cluster behind it is replaced.
-    if (isFromOtherCluster(header, this.header?.clusterId ?? 0n)) return this.end(undefined)
-    if (compactRevision > 0) return this.end(new Compacted(this.nextRevision, compactRevision))
-    if (canceled) return this.refused(reasonIn(cancelReason), Code.cancelled)
+    if (isFromOtherCluster(header, this.header?.clusterId ?? 0n)) this.end(undefined)
+    else if (compactRevision > 0) this.end(new Compacted(this.nextRevision, compactRevision))
+    else if (canceled) this.handleRefusal(reasonIn(cancelReason), Code.cancelled)
+    else this.accept(response, encodedBytes)
+  }
+
+  /** Handles a response that confirms the watch, or carries events or a progress notification. */
+  private accept(response: WatchResponse, encodedBytes: number): void {
+    const { header, events, created } = response
     this.header = header
     this.timeline?.record(header)
+
     if (created) {
       if (this.nextRevision === 0) this.nextRevision = header.revision + 1
-      return this.wake()
+      this.wake()
+      return
     }
     if (this.waitingBytes >= waitingBytesMax) {
       this.isSuspended = true
-      return this.end(undefined)
+      this.end(undefined)
+      return
     }
+
     for (const event of events) this.parts.push(event)
     this.partsBytes += encodedBytes + overheadBytes * (events.length + 1)
     // Hold fragments back: the rest of the revision is lost if the member fails.
     if (response.fragment) return
+
     const changes = { events: this.parts, revision: this.parts.at(-1)?.kv.modRevision ?? header.revision }
     this.waiting.push({ changes, bytes: this.partsBytes })
     this.waitingBytes += this.partsBytes
     this.parts = []
     this.partsBytes = 0
+
     this.nextRevision = Math.max(this.nextRevision, changes.revision + 1)
     this.wake()
   }
 
   streamEnded(error: Error | undefined): void {
     if (!(error instanceof GrpcError)) this.end(error)
-    else if (isElsewhere(error)) this.end(undefined)
-    else this.refused(error.message, error.code)
+    else if (mayResumeElsewhere(error)) this.end(undefined)
+    else this.handleRefusal(error.message, error.code)
   }
 
   /** Fails the watch, unless a new login lets it resume. */
-  private refused(reason: string, code: number): void {
+  private handleRefusal(reason: string, code: number): void {
     const continues = wantsLogin(reason) && this.stream.renewLogin()
     this.end(continues ? undefined : new Rejected(reason, code))
   }
 
+  /** Ends this watch. Without a failure, the iteration continues with another one. */
   private end(failure: Error | undefined): void {
     if (this.isOver) return
     this.isOver = true
@@ -245,7 +271,7 @@ function reasonIn(cancelReason: string): string {
   return cancelReason.replace(/^rpc error: code = \w+ desc = /, '') || 'the watch was canceled'
 }
 
-const elsewhere: ReadonlySet<number> = new Set([
+const resumableCodes: ReadonlySet<number> = new Set([
   Code.cancelled,
   Code.unknown,
   Code.deadlineExceeded,
@@ -254,6 +280,6 @@ const elsewhere: ReadonlySet<number> = new Set([
 ])
 
 /** Whether the watch may be able to resume on another member. */
-function isElsewhere(error: GrpcError): boolean {
-  return elsewhere.has(error.code) || mayGoOn(error)
+function mayResumeElsewhere(error: GrpcError): boolean {
+  return resumableCodes.has(error.code) || mayGoOn(error)
 }

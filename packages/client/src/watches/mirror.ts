@@ -30,6 +30,7 @@ interface Copy {
   revision: number
 }
 
+/** A copy, with the timeline (the cluster's unbroken history) that its revision belongs to. */
 interface Loaded extends Copy {
   readonly timeline: Timeline
 }
@@ -46,6 +47,7 @@ export class Mirror implements AsyncDisposable {
   private readonly onChange: ((changes: Changes) => void) | undefined
   private readonly ended = new AbortController()
   private copy: Copy = { entries: new Map(), revision: 0 }
+  /** The cached result of `list`. */
   private sorted: readonly Entry[] | undefined
 
   /** @internal Use `Client.mirror`. */
@@ -94,19 +96,23 @@ export class Mirror implements AsyncDisposable {
   async start(retry: boolean, stop: AbortSignal): Promise<void> {
     const copy = await this.load(0, retry, stop)
     if (copy === undefined) throw stop.reason
+
     this.copy = copy
     this.follow(copy.timeline).catch((error: unknown) => this.ended.abort(error))
   }
 
+  /** Applies the changes from a watch, and reads the range again whenever that watch ends, until the mirror is closed. */
   private async follow(first: Timeline): Promise<void> {
     const { signal } = this
-    for (let timeline: Timeline | undefined = first; timeline !== undefined;) {
+    let timeline: Timeline | undefined = first
+    while (timeline !== undefined) {
       // Progress notifications advance this revision, but not the mirror's.
       let { revision } = this
       for await (const batch of this.source.watch(revision + 1, timeline, signal)) {
         revision = Math.max(revision, batch.revision)
         if (batch.changes.length > 0) this.apply(batch)
       }
+
       if (timeline.end !== undefined) await pause(signal, recoveryGraceMs)
       timeline = await this.reload(timeline.end === undefined ? revision : 0)
     }
@@ -119,6 +125,7 @@ export class Mirror implements AsyncDisposable {
   private async reload(revision: number): Promise<Timeline | undefined> {
     const copy = await this.load(revision, true, this.signal)
     if (copy === undefined) return undefined
+
     const batch = difference(this.copy, copy)
     if (copy.revision === revision && batch.changes.length > 0) return this.reload(0)
     this.apply(batch)
@@ -134,7 +141,8 @@ export class Mirror implements AsyncDisposable {
         const copy = await untilStopped(stop, async () => copyOf(this.source.pages(revision, stop)))
         return copy && { ...copy, timeline }
       } catch (error) {
-        if (isCompactedRead(error) || isFutureRead(error) || timeline.end !== undefined) revision = 0
+        const isRevisionGone = isCompactedRead(error) || isFutureRead(error) || timeline.end !== undefined
+        if (isRevisionGone) revision = 0
         else if (!retry || !isTemporary(error)) throw error
       }
       await pause(stop)
@@ -145,6 +153,7 @@ export class Mirror implements AsyncDisposable {
   /** @internal */
   apply({ revision, changes }: Changes): void {
     if (this.signal.aborted) return
+
     const { entries } = this.copy
     const applied = changes.map((change): Change => {
       const { type, ...entry } = change
@@ -154,6 +163,7 @@ export class Mirror implements AsyncDisposable {
       else entries.delete(id)
       return previous === undefined ? change : { ...change, previous }
     })
+
     this.copy.revision = revision
     if (applied.length === 0) return
     this.sorted = undefined
@@ -195,8 +205,10 @@ function isSame(before: Entry | undefined, after: Entry): boolean {
 function difference(before: Copy, { entries, revision }: Copy): Changes {
   const changes: Change[] = []
   const deletion = { value: '', valueBytes: noBytes, version: 0, createRevision: 0, modRevision: revision, lease: 0n }
+
   for (const [id, entry] of entries) if (!isSame(before.entries.get(id), entry)) changes.push({ type: 'put', ...entry })
   for (const [id, { key, keyBytes }] of before.entries)
     if (!entries.has(id)) changes.push({ type: 'delete', key, keyBytes, ...deletion })
+
   return { revision, changes: changes.toSorted((a, b) => a.modRevision - b.modRevision) }
 }

@@ -1,5 +1,5 @@
 import { rangeOf, writeRange, readRangeResponse } from 'synod/internal/wire'
-import type { RangeRequest, RangeResponse, ResponseHeader, WatchedEvent } from 'synod/internal/wire'
+import type { ProtoWriter, RangeRequest, RangeResponse, ResponseHeader, WatchedEvent } from 'synod/internal/wire'
 import type { Cluster } from '../cluster/cluster.ts'
 import { isTemporary } from '../cluster/retry.ts'
 import { isFromOtherCluster } from '../cluster/timeline.ts'
@@ -7,7 +7,11 @@ import type { Timeline } from '../cluster/timeline.ts'
 import { ClusterReplaced, isCompactedRead, isFutureRead } from '../errors.ts'
 import type { Followed } from './watch-stream.ts'
 
-/** How far a watch has come, and whether a member can continue from there. */
+/**
+ * How far a watch has come, and whether a member can continue from there. `follow` asks before it uses a new member,
+ * because the cluster may have been recovered or replaced in the meantime. Its _timeline_ has then ended: the same
+ * revision numbers now stand for other changes.
+ */
 export class WatchPosition {
   /** The first revision that has not been reported. 0 means from now on. */
   nextRevision: number
@@ -28,6 +32,7 @@ export class WatchPosition {
   remember(events: readonly WatchedEvent[]): void {
     const last = events.at(-1)
     if (last === undefined) return
+
     const { kv, isDeletion } = last
     const copy = { ...kv, key: Buffer.from(kv.key), value: Buffer.from(kv.value) }
     this.lastEvent = { isDeletion, kv: copy, prevKv: undefined }
@@ -49,22 +54,28 @@ export class WatchPosition {
     // A watch may start at a revision that does not exist yet.
     const reached = Math.min(this.nextRevision - 1, this.cluster.timelines.highestRevision)
     const isInDoubt = reached > 0 && (isResumed || header.revision < reached)
+
     try {
-      if (isInDoubt || isFromOtherCluster(header, timeline.clusterId)) await this.askQuorum(reached, signal)
+      if (isInDoubt || isFromOtherCluster(header, timeline.clusterId)) await this.verifyHistory(reached, signal)
     } catch (error) {
       if (isTemporary(error) || isFutureRead(error)) return false
       throw error
     }
+
     this.checkTimeline()
     return !isFromOtherCluster(header, this.timeline.clusterId)
   }
 
-  /** One member may lag, or be left over from an earlier cluster, so linearizable reads decide. */
-  private async askQuorum(reached: number, signal: AbortSignal | undefined): Promise<void> {
+  /**
+   * Checks that the cluster still has the history that the watch has seen up to `reached`. One member may lag, or be
+   * left over from an earlier cluster, so this uses linearizable reads.
+   */
+  private async verifyHistory(reached: number, signal: AbortSignal | undefined): Promise<void> {
     const { header } = await this.read(rangeOf(this.key, { countOnly: true }), signal)
     this.checkTimeline()
     if (header.revision < reached)
       throw new ClusterReplaced(`its revision went back from ${reached} to ${header.revision}`, header.revision)
+
     // A cluster with the same ID may have gone back and then passed the old revision.
     const { lastEvent } = this
     if (lastEvent !== undefined && (await this.isMissing(lastEvent, signal)))
@@ -74,7 +85,8 @@ export class WatchPosition {
   /** Whether the cluster's history contradicts the event. */
   private async isMissing({ isDeletion, kv }: WatchedEvent, signal: AbortSignal | undefined): Promise<boolean> {
     try {
-      const [found] = (await this.read(rangeOf(kv.key, { revision: kv.modRevision }), signal)).kvs
+      const { kvs } = await this.read(rangeOf(kv.key, { revision: kv.modRevision }), signal)
+      const [found] = kvs
       if (found === undefined) return !isDeletion
       return isDeletion || found.modRevision !== kv.modRevision || Buffer.compare(found.value, kv.value) !== 0
     } catch (error) {
@@ -86,12 +98,7 @@ export class WatchPosition {
   private async read(request: RangeRequest, signal: AbortSignal | undefined): Promise<RangeResponse> {
     const { cluster } = this
     const read = cluster.timelines.checking(readRangeResponse)
-    return cluster.ask(
-      '/etcdserverpb.KV/Range',
-      (out) => writeRange(out, request),
-      read,
-      cluster.options.timeout,
-      signal,
-    )
+    const write = (out: ProtoWriter): void => writeRange(out, request)
+    return cluster.ask('/etcdserverpb.KV/Range', write, read, cluster.options.timeout, signal)
   }
 }

@@ -38,7 +38,10 @@ interface WatchStreamOwner {
 /** Above the IDs that servers assign, so that a response shows whether the server has used ours. */
 const firstId = 2n ** 32n
 
-/** One Watch call to one member, which carries any number of watches. It ends with its last watch. */
+/**
+ * One Watch call to one member, which carries any number of a client's watches and routes the responses to them. A
+ * watcher passes through `unsent` and `creating` to `byId`. The stream ends with its last watch.
+ */
 export class WatchStream {
   private readonly owner: WatchStreamOwner
   private readonly call: ClientStream
@@ -68,7 +71,11 @@ export class WatchStream {
   }
 
   add(watcher: Watcher): void {
-    if (this.isOver) return watcher.streamEnded(undefined)
+    if (this.isOver) {
+      watcher.streamEnded(undefined)
+      return
+    }
+
     this.watchers.set(watcher, undefined)
     this.unsent.add(watcher)
     this.sendCreates()
@@ -78,6 +85,7 @@ export class WatchStream {
   remove(watcher: Watcher): void {
     const id = this.watchers.get(watcher)
     if (!this.watchers.delete(watcher)) return
+
     this.unsent.delete(watcher)
     if (this.watchers.size === 0) this.end(undefined)
     else if (id !== undefined) this.cancel(id)
@@ -92,9 +100,11 @@ export class WatchStream {
   private sendCreates(): void {
     for (const watcher of this.unsent) {
       if (!this.pipelines && this.creating.size > 0) return
+
       this.unsent.delete(watcher)
       const watchId = this.nextId++
       this.creating.set(watchId, watcher)
+
       // Progress notifications say where to resume even if nothing changes. Older revisions may be compacted by then.
       const request = { ...watcher.followed, progressNotify: true, filters: [], watchId, fragment: true }
       writeWatchCreate(this.out.reset(), request)
@@ -111,27 +121,36 @@ export class WatchStream {
   private receive(message: Uint8Array): void {
     let response: WatchResponse
     try {
-      response = readWatchResponse(new ProtoReader(Uint8Array.prototype.slice.call(message)))
+      // The events outlive this call and refer to the message's bytes, so they get a copy. `Buffer.slice` makes none.
+      const bytes = Uint8Array.prototype.slice.call(message)
+      response = readWatchResponse(new ProtoReader(bytes))
     } catch (error) {
       if (!(error instanceof WireError)) throw error
-      return this.fail(error)
+      this.fail(error)
+      return
     }
-    if (response.created) this.created(response)
+
+    if (response.created) this.handleCreated(response)
     else this.byId.get(response.watchId)?.take(response, message.length)
   }
 
   /** A refusal does not carry the ID that was asked for, so responses are matched to requests by their order. */
-  private created(response: WatchResponse): void {
+  private handleCreated(response: WatchResponse): void {
     const [oldest] = this.creating
     if (oldest === undefined) return
+
     const [askedId, watcher] = oldest
     const { watchId, canceled } = response
     if (!canceled && watchId !== askedId) {
       this.pipelines = false
       this.owner.idsIgnored()
       // The response may belong to any of the requests. All watches start again on a new stream.
-      if (this.creating.size > 1) return this.end(undefined)
+      if (this.creating.size > 1) {
+        this.end(undefined)
+        return
+      }
     }
+
     this.creating.delete(askedId)
     if (this.watchers.has(watcher)) {
       if (!canceled) {
@@ -139,7 +158,10 @@ export class WatchStream {
         this.byId.set(watchId, watcher)
       }
       watcher.take(response, 0)
-    } else if (!canceled) this.cancel(watchId)
+    } else if (!canceled) {
+      // The watcher was removed while its request was in flight.
+      this.cancel(watchId)
+    }
     this.sendCreates()
   }
 

@@ -1,13 +1,18 @@
 import { zeros } from './memory.ts'
 
-/** A contiguous buffer of generated states that have not been looked up yet. */
+/**
+ * A buffer of the states that a search has generated, but not yet looked up in its set of visited states. Looking up
+ * many states together is faster (see `Fingerprints.addAll`).
+ */
 export class Batch {
   count = 0
+  /** The states, one after the other. */
   words: Int32Array = new Int32Array(1024)
   /** The end offset of each state. */
   ends: Int32Array = new Int32Array(64)
-  /** The result of `Fingerprints` for each state. */
+  /** For each state, the result of its lookup. During the lookup, it holds the low half of the fingerprint. */
   numbers: Int32Array = new Int32Array(64)
+  /** The high half of each state's fingerprint. */
   highs: Int32Array = new Int32Array(64)
   /** The index of each state's parent. */
   parents: Int32Array = new Int32Array(64)
@@ -21,14 +26,16 @@ export class Batch {
     const to = from + state.length
     if (to > this.words.length) this.words = longer(this.words, 2 * to)
     if (this.count === this.ends.length) this.lengthen()
+
     const { words } = this
     for (let i = 0; i < state.length; i++) words[from + i] = state[i] ?? 0
     this.parents[this.count] = parent
     this.ends[this.count++] = to
   }
 
-  from(which: number): number {
-    return which === 0 ? 0 : (this.ends[which - 1] ?? 0)
+  /** Returns the offset in `words` at which a state begins. */
+  from(index: number): number {
+    return index === 0 ? 0 : (this.ends[index - 1] ?? 0)
   }
 
   private lengthen(): void {

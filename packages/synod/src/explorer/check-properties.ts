@@ -8,8 +8,10 @@ export function checkProperties(
   for (const property of properties) {
     const { name, kind } = property
     checkValue(`the \`kind\` of the property "${name}"`, kind, oneOf(...Object.keys(functions)))
+
     const expected = functions[kind] ?? []
     if (expected.some((key) => typeof Reflect.get(property, key) === 'function')) continue
+
     const keys = expected.map((key) => `\`${key}\``).join(' or ')
     throw new TypeError(`the property "${name}" is of kind "${kind}", so it needs the function ${keys}`)
   }

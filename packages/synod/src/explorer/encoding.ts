@@ -1,15 +1,18 @@
 import { assert, isInstance } from '../core/index.ts'
 
 /**
- * Returns a canonical text, which is equal only for equal values. Keys are sorted, and undefined fields are omitted.
+ * Returns a canonical text for plain data, which is equal only for equal values. The model checker interns and compares
+ * values by this text. It resembles JSON, but keys are sorted and undefined fields are omitted.
  */
 export function encode(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value)
   if (value === undefined) return '-'
   if (typeof value === 'number' || typeof value === 'boolean' || value === null) return String(value)
+
   assert(typeof value === 'object', 'states, messages and records are plain data')
   if (Array.isArray(value)) return `[${value.map(encode).join(',')}]`
   if (isInstance(value, Uint8Array)) return `<${value.join(' ')}>`
+
   const fields = value as Readonly<Record<string, unknown>>
   const parts: string[] = []
   for (const key of Object.keys(fields).toSorted()) {
@@ -27,10 +30,11 @@ export function copy<T>(value: T): T {
 function copied(value: unknown): unknown {
   if (typeof value !== 'object' || value === null || isInstance(value, Uint8Array)) return value
   if (Array.isArray(value)) return value.map(copied)
-  const made: Record<string, unknown> = { ...value }
-  for (const key in made) {
-    const field = made[key]
-    if (typeof field === 'object') made[key] = copied(field)
+
+  const clone: Record<string, unknown> = { ...value }
+  for (const key in clone) {
+    const field = clone[key]
+    if (typeof field === 'object') clone[key] = copied(field)
   }
-  return made
+  return clone
 }

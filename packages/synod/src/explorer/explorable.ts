@@ -49,10 +49,14 @@ export function describeModel<Values>(model: {
 }): Explorable {
   const bounds = Object.entries<Bound<unknown>>(model.bounds)
   const flagOf = (key: string): string => key.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
+  const parameters = bounds.map(([key, { description, fallback, least, most }]) =>
+    parameter(flagOf(key), description, fallback, least, most),
+  )
+
   return {
     name: model.name,
     description: model.description,
-    parameters: bounds.map(([key, one]) => parameter(flagOf(key), one.description, one.fallback, one.least, one.most)),
+    parameters,
     space: (chosen) => {
       const values = bounds.map(([key, { read, fallback }]) => [key, read(chosen[flagOf(key)] ?? fallback)])
       return model.space(Object.fromEntries(values) as Values)

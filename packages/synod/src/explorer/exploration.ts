@@ -23,13 +23,15 @@ export class ExplorationUnreadable extends Error {
 
 /**
  * An event in the file: the index of its form, its alternative, and its numbers. This keeps the file small, because a
- * long run repeats a few events with different rounds and ballots.
+ * long run repeats a few events with different rounds and ballots. For example, the event "1 sends 2b in 7" has the
+ * form `["", " sends ", "b in ", ""]` and the numbers 1, 2 and 7.
  */
 type WrittenEvent = readonly [form: number, alternative: number, ...numbers: number[]]
 
 /** An event template: the parts of its text between the numbers. */
 type Form = readonly string[]
 
+/** The JSON document in the file. */
 interface Written extends Omit<Exploration, 'path'> {
   readonly synod: 'exploration'
   readonly version: typeof explorationVersion
@@ -40,17 +42,25 @@ interface Written extends Omit<Exploration, 'path'> {
 /** Matches integers that survive a round trip through JSON: no leading zeros, and at most 15 digits. */
 const numbers = /(?<!\d)(0|[1-9]\d{0,14})(?!\d)/
 
+/** Returns the text of a replay file, with one line for each form and each event. */
 export function writeExploration({ path, ...rest }: Exploration): string {
   const forms = new Map<string, number>()
   const events = path.map(({ event, alternative }): WrittenEvent => {
+    // The pattern has a capturing group, so the parts alternate between text and numbers.
     const parts = event.split(numbers)
     const form = JSON.stringify(parts.filter((_, i) => i % 2 === 0))
-    if (!forms.has(form)) forms.set(form, forms.size)
-    return [forms.get(form) ?? 0, alternative, ...parts.filter((_, i) => i % 2 === 1).map(Number)]
+    const values = parts.filter((_, i) => i % 2 === 1).map(Number)
+
+    const formIndex = forms.get(form) ?? forms.size
+    forms.set(form, formIndex)
+    return [formIndex, alternative, ...values]
   })
-  const head = JSON.stringify({ synod: 'exploration', version: explorationVersion, ...rest }).slice(1, -1)
+
+  const headFields = JSON.stringify({ synod: 'exploration', version: explorationVersion, ...rest }).slice(1, -1)
   const lines = (items: readonly string[]): string => (items.length === 0 ? '[]' : `[\n  ${items.join(',\n  ')}\n ]`)
-  return `{${head},\n "forms":${lines([...forms.keys()])},\n "path":${lines(events.map((event) => JSON.stringify(event)))}\n}\n`
+  const formLines = lines([...forms.keys()])
+  const pathLines = lines(events.map((event) => JSON.stringify(event)))
+  return `{${headFields},\n "forms":${formLines},\n "path":${pathLines}\n}\n`
 }
 
 /** Whether the text looks like a model checker replay file, of any version. */
@@ -58,17 +68,19 @@ export function isExploration(text: string): boolean {
   return /^\s*\{\s*("synod"\s*:\s*"exploration"|"format"\s*:\s*"synod exploration 1")/.test(text)
 }
 
-/** Throws `ExplorationUnreadable`. */
+/** Parses a replay file. Throws `ExplorationUnreadable`. */
 export function readExploration(text: string): Exploration {
   if (!isExploration(text)) throw new ExplorationUnreadable('it does not begin with {"synod":"exploration", …')
-  const { version, forms, path, ...rest } = parsed(text)
+
+  const { version, forms, path, ...rest } = parseJson(text)
   if (version !== explorationVersion)
     throw new ExplorationUnreadable(
       `it has format version ${JSON.stringify(version ?? 1)}, but this release uses version ${explorationVersion}: explore again, or replay it with the release that wrote it`,
     )
-  const { model, bounds, property, text: broken, start } = rest
+
+  const { model, bounds, property, text: violation, start } = rest
   if (
-    [model, property, broken].some((one) => typeof one !== 'string') ||
+    [model, property, violation].some((field) => typeof field !== 'string') ||
     typeof bounds !== 'object' ||
     bounds === null ||
     !Number.isSafeInteger(start) ||
@@ -76,17 +88,18 @@ export function readExploration(text: string): Exploration {
     !isListOf(path, isWrittenEvent)
   )
     throw new ExplorationUnreadable('model, bounds, property, text, start, forms or path are missing')
+
   return {
     model: String(model),
     bounds,
     property: String(property),
-    text: String(broken),
+    text: String(violation),
     start: Number(start),
     path: path.map((event, i) => ({ event: eventText(event, forms, i), alternative: event[1] })),
   }
 }
 
-function parsed(text: string): Partial<Written> {
+function parseJson(text: string): Partial<Written> {
   try {
     return JSON.parse(text) as Partial<Written>
   } catch (error) {
@@ -94,11 +107,13 @@ function parsed(text: string): Partial<Written> {
   }
 }
 
-function eventText([number, , ...given]: WrittenEvent, forms: readonly Form[], at: number): string {
-  const form = forms[number]
-  if (form?.length !== given.length + 1)
+function eventText(event: WrittenEvent, forms: readonly Form[], at: number): string {
+  const [formIndex, _alternative, ...values] = event
+  const form = forms[formIndex]
+  if (form?.length !== values.length + 1)
     throw new ExplorationUnreadable(`event ${at + 1} does not match any entry of "forms"`)
-  return form.map((piece, i) => `${i === 0 ? '' : given[i - 1]}${piece}`).join('')
+
+  return form.map((piece, i) => `${i === 0 ? '' : values[i - 1]}${piece}`).join('')
 }
 
 function isListOf<T>(value: unknown, is: (item: unknown) => item is T): value is readonly T[] {

@@ -12,7 +12,7 @@ export class Fingerprints {
   private slots = new Int32Array(3 * 1024)
   private mask = 1023
   private count = 0
-  /** The last hash. */
+  /** The two halves of the fingerprint that `hash` computed last. Returning them would allocate. */
   private high = 0
   private low = 0
   /** Stores the result of the prefetching reads, so that the JIT compiler cannot eliminate them. */
@@ -42,13 +42,13 @@ export class Fingerprints {
   add(state: Int32Array): number {
     this.reserve(1)
     this.hash(state, 0, state.length)
-    return this.place(this.high, this.low, true)
+    return this.probe(this.high, this.low, true)
   }
 
   /** Returns a state's index, or -1 if it is not in the set. */
   find(state: Int32Array): number {
     this.hash(state, 0, state.length)
-    const found = this.place(this.high, this.low, false)
+    const found = this.probe(this.high, this.low, false)
     return found < 0 ? ~found : -1
   }
 
@@ -60,16 +60,20 @@ export class Fingerprints {
     this.reserve(batch.count)
     const { slots, mask } = this
     let read = 0
+
     for (let i = 0; i < batch.count; i++) {
       const from = i === 0 ? 0 : (batch.ends[i - 1] ?? 0)
       this.hash(batch.words, from, batch.ends[i] ?? 0)
       batch.numbers[i] = this.low
       batch.highs[i] = this.high
     }
+
+    // Prefetch the slots.
     for (let i = 0; i < batch.count; i++) read |= slots[3 * ((batch.numbers[i] ?? 0) & mask) + 2] ?? 0
     this.read = read
+
     for (let i = 0; i < batch.count; i++)
-      batch.numbers[i] = this.place(batch.highs[i] ?? 0, batch.numbers[i] ?? 0, true)
+      batch.numbers[i] = this.probe(batch.highs[i] ?? 0, batch.numbers[i] ?? 0, true)
   }
 
   /** Grows the table above a load factor of 5/8, where probing becomes slow. */
@@ -81,6 +85,7 @@ export class Fingerprints {
   private hash(words: Int32Array, from: number, to: number): void {
     let end = to
     while (end > from && words[end - 1] === 0) end--
+
     let high = this.seed ^ 0x243f6a88
     let low = this.seed ^ 0x13198a2e
     for (let i = from; i < end; i++) {
@@ -90,24 +95,29 @@ export class Fingerprints {
       low = Math.imul(((low << 13) | (low >>> 19)) + word, 0x85ebca6b)
       low ^= low >>> 13
     }
-    this.high = finished(high ^ (end - from))
-    this.low = finished(low + Math.imul(this.high, 0x9e3779b1))
+
+    this.high = finalize(high ^ (end - from))
+    this.low = finalize(low + Math.imul(this.high, 0x9e3779b1))
   }
 
-  private place(high: number, low: number, adds: boolean): number {
+  /**
+   * Looks for a fingerprint by linear probing. Returns the complement (`~`) of its index if it is known. Otherwise it
+   * returns the next free index, and inserts the fingerprint if `adds` is set.
+   */
+  private probe(high: number, low: number, adds: boolean): number {
     const { slots, mask } = this
     let at = low & mask
     for (;;) {
       const slot = 3 * at
-      const known = slots[slot + 2] ?? 0
-      if (known === 0) {
+      const indexPlusOne = slots[slot + 2] ?? 0
+      if (indexPlusOne === 0) {
         if (!adds) return this.count
         slots[slot] = high
         slots[slot + 1] = low
         slots[slot + 2] = ++this.count
         return this.count - 1
       }
-      if (slots[slot] === high && slots[slot + 1] === low) return ~(known - 1)
+      if (slots[slot] === high && slots[slot + 1] === low) return ~(indexPlusOne - 1)
       at = (at + 1) & mask
     }
   }
@@ -116,6 +126,7 @@ export class Fingerprints {
     const old = this.slots
     this.slots = zeros(2 * old.length)
     this.mask = 2 * this.mask + 1
+
     const { slots, mask } = this
     for (let i = 0; i < old.length; i += 3) {
       if (old[i + 2] === 0) continue
@@ -129,7 +140,7 @@ export class Fingerprints {
 }
 
 /** MurmurHash3's finalizer, in which each input bit flips about half of the output bits. */
-function finished(hash: number): number {
+function finalize(hash: number): number {
   let mixed = hash ^ (hash >>> 16)
   mixed = Math.imul(mixed, 0x85ebca6b)
   mixed ^= mixed >>> 13

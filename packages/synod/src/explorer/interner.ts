@@ -1,7 +1,10 @@
 import { present } from '../core/index.ts'
 import { encode } from './encoding.ts'
 
-/** Assigns IDs from 0, the same one to equal values. Millions of states share only thousands of values. */
+/**
+ * Assigns IDs from 0 to values, the same one to equal values. The model checker's states hold these IDs instead of the
+ * values, because millions of states share only thousands of values.
+ */
 export class Interner<T> {
   private readonly numbers = new Map<string, number>()
   private readonly values: T[] = []
@@ -11,10 +14,11 @@ export class Interner<T> {
     return this.values.length
   }
 
-  /** `text` identifies the value. */
+  /** Returns the value's ID, which is assigned on first use. Values with the same `text` count as equal. */
   number(value: T, text: string = encode(value)): number {
     const known = this.numbers.get(text)
     if (known !== undefined) return known
+
     this.numbers.set(text, this.values.length)
     this.values.push(value)
     return this.values.length - 1
@@ -23,8 +27,12 @@ export class Interner<T> {
   /** Like `number`, but encodes a frozen object only once. A model that caches its steps freezes their results. */
   cachedNumber(value: T): number {
     if (typeof value !== 'object' || value === null || !Object.isFrozen(value)) return this.number(value)
+
     let number = this.frozen.get(value)
-    if (number === undefined) this.frozen.set(value, (number = this.number(value)))
+    if (number === undefined) {
+      number = this.number(value)
+      this.frozen.set(value, number)
+    }
     return number
   }
 

@@ -1,5 +1,6 @@
 import { aFunction, anArray, checkReleasedOptions, checkSpelling, type Rules } from '../core/index.ts'
 import { notPromise, present, violationOf } from '../core/index.ts'
+import { lowestBit } from './bits.ts'
 import { checkProperties } from './check-properties.ts'
 import { encode } from './encoding.ts'
 import { Interner } from './interner.ts'
@@ -17,28 +18,37 @@ const rules: Rules<Model<unknown, unknown, unknown>> = {
   symmetry: anArray,
 }
 
-/** The state space of a `Model`. Pass it to `search` or `randomWalk`. */
+/**
+ * The state space of a `Model`. Pass it to `search` or `randomWalk`.
+ *
+ * A state is an array of integers: the ID of each process's interned value, the ID of the shared value, and then a bit
+ * for each message that has been sent.
+ */
 export class ModelSpace<Process, Shared, Message> implements Space, Shows {
   readonly properties: readonly Property[]
   private readonly model: Model<Process, Shared, Message>
   private readonly tests: readonly ModelProperty<Process, Shared, Message>[]
+  /** The number of integers before the bit set: one for each process, and one for the shared value. */
   private readonly slots: number
   private readonly processes = new Interner<Process>()
   private readonly shared = new Interner<Shared>()
   private readonly messages = new Interner<Message>()
   private readonly events = new Interner<string>()
   readonly representative: ((state: Int32Array) => Int32Array) | undefined
+  /** The state that is being built. The array is reused. */
   private next: Int32Array
 
   constructor(model: Model<Process, Shared, Message>) {
     checkSpelling('ModelSpace', model, ['properties'])
     checkReleasedOptions('ModelSpace', model, rules)
     checkProperties(model.properties ?? [], { always: ['broken'], sometimes: ['seen'] })
+
     this.model = model
     this.tests = model.properties ?? []
     this.properties = checkPropertyCount(this.tests.map(({ name, kind }) => ({ name, kind })))
     this.slots = present(model.initial[0], 'a model must have an initial state').processes.length + 1
     this.next = new Int32Array(this.slots)
+
     const renamings = model.symmetry?.map((renaming) => this.renaming(renaming))
     const symmetry = renamings && new Symmetry(this.slots, renamings)
     this.representative = symmetry && ((state) => symmetry.canonical(state))
@@ -72,10 +82,12 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
 
   judge(state: Int32Array, open: number): number {
     if (this.tests.length === 0) return 0
+
     const decoded = this.decoded(state)
     let decided = 0
     for (const [i, test] of this.tests.entries()) {
       if ((open & (1 << i)) === 0) continue
+
       const decides =
         test.kind === 'always'
           ? violationOf(test.broken(decoded), 'the property', test.name) !== undefined
@@ -91,7 +103,9 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
 
   finding(state: Int32Array, property: number): string {
     const test = this.tests[property]
-    return test?.kind === 'always' ? (test.broken(this.decoded(state)) ?? '') : (test?.name ?? '')
+    if (test === undefined) return ''
+    if (test.kind !== 'always') return test.name
+    return test.broken(this.decoded(state)) ?? ''
   }
 
   stateText(state: Int32Array): string {
@@ -124,15 +138,23 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
   private decoded(state: Int32Array): ModelState<Process, Shared, Message> {
     const processes: Process[] = []
     for (let i = 0; i < this.slots - 1; i++) processes.push(this.processes.value(state[i] ?? 0))
+
     const messages: Message[] = []
-    for (let word = this.slots; word < state.length; word++)
-      for (let bits = state[word] ?? 0; bits !== 0; bits &= bits - 1)
-        messages.push(this.messages.value(32 * (word - this.slots) + 31 - Math.clz32(bits & -bits)))
+    for (let word = this.slots; word < state.length; word++) {
+      for (let bits = state[word] ?? 0; bits !== 0; bits &= bits - 1) {
+        const id = 32 * (word - this.slots) + lowestBit(bits)
+        messages.push(this.messages.value(id))
+      }
+    }
+
     return { processes, shared: this.shared.value(state[this.slots - 1] ?? 0), messages }
   }
 
   private apply({ process, shared, sends = [] }: Change<Process, Shared, Message>): void {
-    if (process !== undefined) this.next[process[0]] = this.processes.cachedNumber(process[1])
+    if (process !== undefined) {
+      const [index, value] = process
+      this.next[index] = this.processes.cachedNumber(value)
+    }
     if (shared !== undefined) this.next[this.slots - 1] = this.shared.number(shared)
     this.send(sends)
   }
@@ -146,12 +168,13 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
     }
   }
 
+  /** Turns a renaming of values into a renaming of their IDs. */
   private renaming(renaming: ModelRenaming<Process, Shared, Message>): Renaming {
-    const last = this.slots - 1
+    const sharedSlot = this.slots - 1
     return {
-      slot: (slot) => (slot === last ? last : renaming.number(slot)),
+      slot: (slot) => (slot === sharedSlot ? sharedSlot : renaming.number(slot)),
       component: (number, slot) =>
-        slot === last
+        slot === sharedSlot
           ? this.shared.number(renaming.shared(this.shared.value(number)))
           : this.processes.number(renaming.process(this.processes.value(number))),
       item: (number) => this.messages.number(renaming.message(this.messages.value(number))),

@@ -1,7 +1,8 @@
 import { present } from '../core/index.ts'
 import { zeros } from './memory.ts'
 
-const chunkLength = 1 << 16
+const chunkBits = 16
+const chunkLength = 1 << chunkBits
 
 /** An append-only list of integers, stored in chunks so that it is never copied as a whole. */
 export class Numbers {
@@ -14,7 +15,7 @@ export class Numbers {
 
   push(value: number): void {
     this.reserve(1)
-    const chunk = present(this.chunks[this.count >>> 16], 'the last chunk must be allocated')
+    const chunk = present(this.chunks[this.count >>> chunkBits], 'the last chunk must be allocated')
     chunk[this.count & (chunkLength - 1)] = value
     this.count++
   }
@@ -25,11 +26,11 @@ export class Numbers {
   }
 
   at(index: number): number {
-    return present(this.chunks[index >>> 16]?.[index & (chunkLength - 1)], 'the index must be within the list')
+    return present(this.chunks[index >>> chunkBits]?.[index & (chunkLength - 1)], 'the index must be within the list')
   }
 
   set(index: number, value: number): void {
-    const chunk = present(this.chunks[index >>> 16], 'the index must be within the list')
+    const chunk = present(this.chunks[index >>> chunkBits], 'the index must be within the list')
     chunk[index & (chunkLength - 1)] = value
   }
 }

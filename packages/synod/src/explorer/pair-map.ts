@@ -1,7 +1,8 @@
 import { zeros } from './memory.ts'
 
 /**
- * Maps a pair of integers to a non-negative integer. It is read tens of millions of times, so it uses a typed array.
+ * Maps a pair of integers to a non-negative integer, for the model checker's caches. It is read tens of millions of
+ * times, so it is a hash table with linear probing in one typed array.
  */
 export class PairMap {
   /** Triples of the two keys and the value plus 1, which is 0 in an empty slot. */
@@ -23,9 +24,11 @@ export class PairMap {
     }
   }
 
-  /** The entry must not exist yet. */
+  /** Adds an entry, which must not exist yet. */
   set(a: number, b: number, value: number): void {
-    if (2 * ++this.count > this.mask) this.grow()
+    this.count++
+    // The table is kept less than half full.
+    if (2 * this.count > this.mask) this.grow()
     this.put(a, b, value + 1)
   }
 

@@ -9,16 +9,16 @@ test('equal values share one object, also when nested', () => {
   const [one, other] = [
     { log: [{ term: 1 }], vote: 'a' },
     { vote: 'b', log: [{ term: 1 }] },
-  ].map((it) => pool.one(it))
+  ].map((it) => pool.intern(it))
   expect(one?.value).toEqual({ log: [{ term: 1 }], vote: 'a' })
   expect(other?.value.log).toBe(one?.value.log)
-  expect(pool.one({ vote: 'a', log: [{ term: 1 }] })).toEqual(one)
-  expect(pool.one({ vote: 'a', log: [{ term: 1 }] }).value).toBe(one?.value)
+  expect(pool.intern({ vote: 'a', log: [{ term: 1 }] })).toEqual(one)
+  expect(pool.intern({ vote: 'a', log: [{ term: 1 }] }).value).toBe(one?.value)
 })
 
 test('an undefined field equals a missing one', () => {
   const pool = new Pool()
-  expect(pool.one({ a: 1, b: undefined }).text).toBe(pool.one({ a: 1 }).text)
+  expect(pool.intern({ a: 1, b: undefined }).text).toBe(pool.intern({ a: 1 }).text)
 })
 
 test('values that differ have different texts', () => {
@@ -27,7 +27,7 @@ test('values that differ have different texts', () => {
   const records = [{}, { a: 0 }, { a: '0' }, { a: { a: 0 } }, { 'a:0,': 0 }, { a: [0] }]
   const values = [...simple, ...lists, ...records, Uint8Array.of(), Uint8Array.of(0), Uint8Array.of(0, 0)]
   const pool = new Pool()
-  const texts = values.map((value) => pool.one(value).text)
+  const texts = values.map((value) => pool.intern(value).text)
   expect(new Set(texts).size).toBe(values.length)
-  expect(values.map((value) => pool.one(value).text)).toEqual(texts)
+  expect(values.map((value) => pool.intern(value).text)).toEqual(texts)
 })

@@ -14,16 +14,20 @@ interface Field {
   readonly label: string
 }
 
-/** A sequence of keys, as objects list them. */
+/** A node of a trie of key sequences. It stands for the objects that list the same keys in the same order. */
 interface Shape {
   /** The shapes with one more key. */
   readonly longer: Map<string, Shape>
+  /** The sorted keys, once an object of this shape has been seen. */
   fields: readonly Field[] | undefined
 }
 
 /**
  * Interns values and everything nested in them, with equality as in `encode`. Node states differ little, so their
  * common parts are stored once, identified by a short string, and compared by identity.
+ *
+ * A value's text contains the short strings of its parts. If `[1,2]` is known as `#0`, then `[[1,2],3]` is looked up
+ * under the text `[#0,3]`.
  */
 export class Pool {
   private readonly known = new Map<string, Pooled>()
@@ -31,7 +35,7 @@ export class Pool {
   private readonly shapes: Shape = { longer: new Map(), fields: undefined }
 
   /** Returns the value's canonical object, and a string that is unique to it. */
-  one<T>(value: T): { readonly value: T; readonly text: string } {
+  intern<T>(value: T): { readonly value: T; readonly text: string } {
     return this.pooled(value) as { value: T; text: string }
   }
 
@@ -44,17 +48,15 @@ export class Pool {
   private list(value: readonly unknown[]): Pooled {
     const items = value.map((item) => this.pooled(item))
     const text = `[${items.map((item) => item.text).join(',')}]`
-    return (
-      this.known.get(text) ??
-      this.enter(
-        text,
-        items.map((item) => item.value),
-      )
-    )
+    const known = this.known.get(text)
+    if (known !== undefined) return known
+
+    const values = items.map((item) => item.value)
+    return this.enter(text, values)
   }
 
   private record(value: Readonly<Record<string, unknown>>): Pooled {
-    const fields = this.sorted(Object.keys(value))
+    const fields = this.sortedFields(Object.keys(value))
     const values: unknown[] = []
     let text = '{'
     for (const { key, label } of fields) {
@@ -62,11 +64,16 @@ export class Pool {
       values.push(field.value)
       if (field.value !== undefined) text += label + field.text
     }
-    return this.known.get(text) ?? this.enter(text, Object.fromEntries(fields.map(({ key }, i) => [key, values[i]])))
+
+    const known = this.known.get(text)
+    if (known !== undefined) return known
+
+    const entries = fields.map(({ key }, i) => [key, values[i]])
+    return this.enter(text, Object.fromEntries(entries))
   }
 
   /** Returns the keys sorted and labeled. The result is cached for each sequence of keys. */
-  private sorted(keys: readonly string[]): readonly Field[] {
+  private sortedFields(keys: readonly string[]): readonly Field[] {
     let shape = this.shapes
     for (const key of keys) {
       let longer = shape.longer.get(key)
@@ -76,6 +83,7 @@ export class Pool {
       }
       shape = longer
     }
+
     return (shape.fields ??= keys.toSorted().map((key) => ({ key, label: `,${this.keys.number(key)}:` })))
   }
 

@@ -1,3 +1,4 @@
+import { lowestBit } from './bits.ts'
 import { PairMap } from './pair-map.ts'
 
 /** A permutation of the participants, applied to the interned IDs in a state. */
@@ -6,6 +7,7 @@ export interface Renaming {
   slot(slot: number): number
   /** Returns the ID of a slot's value after renaming. */
   component(number: number, slot: number): number
+  /** Returns the ID of an item in the bit set, such as a message, after renaming. */
   item(number: number): number
 }
 
@@ -15,11 +17,13 @@ export interface Renaming {
  * nodes, so there are few renamings.
  */
 export class Symmetry {
+  /** The number of slots in a state. The bit set of items follows them. */
   private readonly slots: number
   private readonly renamings: readonly Renaming[]
   /** Caches the IDs of renamed values, by renaming, slot and original ID. */
   private readonly components = new PairMap()
   private readonly items = new PairMap()
+  /** Reused buffers for the smallest renaming so far, and for the one that is compared with it. */
   private least = new Int32Array(0)
   private renamed = new Int32Array(0)
 
@@ -33,24 +37,33 @@ export class Symmetry {
     if (this.least.length < state.length) this.least = new Int32Array(state.length)
     this.least.set(state)
     this.least.fill(0, state.length)
+
     for (let i = 0; i < this.renamings.length; i++) {
       this.rename(state, i)
-      if (this.isLess()) [this.least, this.renamed] = [this.renamed, this.least]
+      if (!this.isLess()) continue
+
+      const spare = this.least
+      this.least = this.renamed
+      this.renamed = spare
     }
     return this.least
   }
 
+  /** Writes the state under renaming number `which` to `renamed`. */
   private rename(state: Int32Array, which: number): void {
     const { slots } = this
     const renaming = this.renamings[which]
     if (renaming === undefined) return
+
     if (this.renamed.length < this.least.length) this.renamed = new Int32Array(this.least.length)
     this.renamed.fill(0)
+
     for (let slot = 0; slot < slots; slot++)
       this.renamed[renaming.slot(slot)] = this.component(renaming, which, slot, state[slot] ?? 0)
+
     for (let word = slots; word < state.length; word++)
       for (let bits = state[word] ?? 0; bits !== 0; bits &= bits - 1) {
-        const item = 32 * (word - slots) + 31 - Math.clz32(bits & -bits)
+        const item = 32 * (word - slots) + lowestBit(bits)
         this.set(this.item(renaming, which, item))
       }
   }
@@ -59,6 +72,7 @@ export class Symmetry {
     const key = which * this.slots + slot
     const known = this.components.get(key, number)
     if (known >= 0) return known
+
     const renamed = renaming.component(number, slot)
     this.components.set(key, number, renamed)
     return renamed
@@ -67,6 +81,7 @@ export class Symmetry {
   private item(renaming: Renaming, which: number, item: number): number {
     const known = this.items.get(which, item)
     if (known >= 0) return known
+
     const renamed = renaming.item(item)
     this.items.set(which, item, renamed)
     return renamed
@@ -82,6 +97,7 @@ export class Symmetry {
     this.renamed[word] = (this.renamed[word] ?? 0) | (1 << (item & 31))
   }
 
+  /** Whether `renamed` is lexicographically smaller than `least`. */
   private isLess(): boolean {
     const { renamed, least } = this
     for (let i = 0; i < least.length; i++) {
@@ -102,6 +118,8 @@ export function widened(words: Int32Array, length: number): Int32Array<ArrayBuff
 /** All permutations of `count` elements, starting with the identity. */
 export function permutations(count: number): number[][] {
   if (count === 0) return [[]]
+
+  // Insert the last element at each position of each shorter permutation, from the end to the front.
   return permutations(count - 1).flatMap((order) =>
     Array.from({ length: count }, (_, i) => [
       ...order.slice(0, count - 1 - i),

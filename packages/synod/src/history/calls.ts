@@ -12,35 +12,39 @@ export function callsOf<Operation, Result>(
   observe?: Model<Operation, Result, unknown>['observe'],
 ): Call<Operation, Result>[] {
   const calls: Call<Operation, Result>[] = []
+  // For each client, the index in `calls` of its call in flight.
   const inFlight = new Map<string, number>()
   for (const [i, event] of history.events.entries()) {
     const { type, time } = event
     if (type === 'observed') {
       if (observe === undefined) continue
-      const seen = observe(event)
-      calls.push({ client: observer, ...seen, invoked: time, returned: time, outcome: 'ok' })
+      const observation = observe(event)
+      calls.push({ client: observer, ...observation, invoked: time, returned: time, outcome: 'ok' })
       continue
     }
+
     const { client } = event
-    const at = inFlight.get(client)
+    const index = inFlight.get(client)
     if (type === 'invoke') {
-      if (at !== undefined)
+      if (index !== undefined)
         throw new MalformedHistory(`event ${i + 1}: ${client} invokes an operation while another one is in flight`)
       inFlight.set(client, calls.length)
       const { operation } = event
+      // The outcome counts as unknown until a response says otherwise.
       calls.push({ client, operation, invoked: time, returned: Infinity, outcome: 'unknown', result: undefined })
       continue
     }
-    const call = at === undefined ? undefined : calls[at]
-    if (at === undefined || call === undefined)
+
+    const call = index === undefined ? undefined : calls[index]
+    if (index === undefined || call === undefined)
       throw new MalformedHistory(`event ${i + 1}: ${client} gets a response without an invocation`)
     if (time < call.invoked)
       throw new MalformedHistory(`event ${i + 1}: ${client} gets a response earlier than its invocation`)
+
     inFlight.delete(client)
-    calls[at] =
-      type === 'ok'
-        ? { ...call, returned: time, outcome: 'ok', result: event.result }
-        : { ...call, returned: type === 'rejected' ? time : Infinity, outcome: type, reason: event.reason }
+    if (type === 'ok') calls[index] = { ...call, returned: time, outcome: 'ok', result: event.result }
+    else
+      calls[index] = { ...call, returned: type === 'rejected' ? time : Infinity, outcome: type, reason: event.reason }
   }
   return calls
 }
@@ -48,7 +52,7 @@ export function callsOf<Operation, Result>(
 /** The client name for observations. */
 export const observer = 'observer'
 
-/** Rejected calls never happened. */
+/** Returns the calls that may have taken effect, which are all but the rejected ones. */
 export function happenedOf<Operation, Result>(
   calls: readonly Call<Operation, Result>[],
 ): readonly Call<Operation, Result>[] {

@@ -77,8 +77,11 @@ export function check<Operation, Result, State>(
         const blocked = present(search?.problem.calls[search.blockedBy], 'a failed search must have a blocked call')
         const all = partition(happened, model).get(name) ?? []
         return { ...cost(), outcome: found, partition: name, calls: all, blocked }
-      } else if (found === 'paused') paused.push(task)
-      else if (found !== 'linearizable') {
+      }
+
+      if (found === 'paused') {
+        paused.push(task)
+      } else if (found !== 'linearizable') {
         limit = found
         unfinished.push(task.name)
         // Another partition may still find a violation with the memory that this one frees.
@@ -88,6 +91,7 @@ export function check<Operation, Result, State>(
     }
     tasks = paused
   }
+
   if (unfinished.length > 0) return { ...cost(), outcome: 'unknown', limit, unfinished }
   return { ...cost(), outcome: 'linearizable' }
 }
@@ -98,6 +102,7 @@ class PartitionSearch<Operation, Result, State> {
   readonly calls: readonly Call<Operation, Result>[]
   search: Search<Operation, Result, State> | undefined
   private readonly model: Model<Operation, Result, State>
+  /** This search's share of the memory that the meter counts. */
   private bytes = 0
 
   constructor(name: string, calls: readonly Call<Operation, Result>[], model: Model<Operation, Result, State>) {
@@ -106,17 +111,18 @@ class PartitionSearch<Operation, Result, State> {
     this.model = model
   }
 
+  /** Searches for about `budget` more steps. Returns the result, or the limit that was reached. */
   run(budget: number, meter: Meter): Found | Exhausted {
-    const before = meter.bytes
+    const bytesBefore = meter.bytes
     try {
       this.search ??= new Search(arrange(this.calls, this.model), this.model, meter)
       const found = this.search.run(budget)
-      this.bytes += meter.bytes - before
+      this.bytes += meter.bytes - bytesBefore
       if (found === 'linearizable') this.release(meter)
       return found
     } catch (error) {
       if (!(error instanceof LimitReached)) throw error
-      this.bytes += meter.bytes - before
+      this.bytes += meter.bytes - bytesBefore
       this.release(meter)
       return error.limit
     }

@@ -35,26 +35,39 @@ interface Idle {
   readonly tokens: readonly Token[]
 }
 
-/** One linearization of all completed calls. Its lists are sorted by call number. */
+/**
+ * One way to linearize all completed calls, reduced to what matters for the future. Its lists are sorted by call ID.
+ */
 interface Configuration {
+  /** The ID of the model's state after this linearization. */
   readonly state: number
+  /** The calls in flight that have already changed the state. */
   readonly placed: readonly Placed[]
+  /** The other calls in flight. */
   readonly idle: readonly Idle[]
   /** Calls of unknown outcome that have taken effect. */
   readonly used: readonly number[]
 }
 
-/** All configurations, except those that another one subsumes. */
+/** The open calls by ID, and all configurations except those that another one subsumes. */
 export interface Configurations<Operation> {
   readonly open: ReadonlyMap<number, OpenCall<Operation>>
   readonly all: readonly Configuration[]
 }
 
+/** At most this many states and results are stored for each configuration that the limit allows. */
+const valuesPerConfiguration = 16
+
 /**
- * Lowe's just-in-time linearization (2017, §5), which works while the history is being recorded. After each response it
- * keeps all configurations that explain it, and places other open calls only where that is needed. For a call that may
- * have taken effect without changing the state, it records the possible results until the response arrives. Throws
- * `LimitReached` if one step produces more than `limit` configurations.
+ * Lowe's just-in-time linearization (2017, §5), the algorithm behind `IncrementalChecker`. It works while the history
+ * is being recorded. There is one method for each kind of event, which takes the configurations before the event and
+ * returns those after it. The history is linearizable as long as a configuration is left.
+ *
+ * To _place_ a call is to let it take effect next. Calls are placed as late as possible: only a response causes its own
+ * call to be placed, after each possible sequence of other open calls. A call that may have taken effect without
+ * changing the state, such as a read, stays _idle_ instead, and collects its possible results until its response arrives.
+ *
+ * The methods throw `LimitReached` if one step produces more than `limit` configurations.
  */
 export class JustInTime<Operation, Result> {
   private readonly model: Model<Operation, Result, unknown>
@@ -62,6 +75,7 @@ export class JustInTime<Operation, Result> {
   private readonly encode: ((state: unknown) => string) | undefined
   /** The IDs of states and results, by their encoding. */
   private ids = new Map<string, number>()
+  /** For each ID, its state and its encoding. A result has only an encoding. */
   private values: unknown[] = []
   private texts: (string | undefined)[] = []
   /** For a model that distinguishes states by lineage: the state after each operation, by its text. */
@@ -80,6 +94,7 @@ export class JustInTime<Operation, Result> {
     return { open: new Map(), all: [{ state: this.internState(initial), placed: [], idle: [], used: [] }] }
   }
 
+  /** Adds a call, which is idle in every configuration. For `after`, see `OpenCall`. */
   invoked(
     from: Configurations<Operation>,
     id: number,
@@ -88,22 +103,35 @@ export class JustInTime<Operation, Result> {
   ): Configurations<Operation> {
     const call = { id, operation, text: JSON.stringify(operation), isUnknown: false, after, isAwaited: false }
     const open = new Map(from.open).set(id, call)
-    const all = from.all.map((one) => this.note({ ...one, idle: [...one.idle, { id, tokens: [] }] }, open))
+    const all = from.all.map((configuration) => {
+      const idle = [...configuration.idle, { id, tokens: [] }]
+      return this.recordIdleResults({ ...configuration, idle }, open)
+    })
     return { open, all }
   }
 
-  /** Notes that the same client invoked its next call at the instant of this call's response. */
+  /**
+   * Notes that the same client invoked its next call at the instant of this call's response. The call's position now
+   * matters, so each result that it collected while idle becomes a configuration in which it is placed.
+   */
   awaited(from: Configurations<Operation>, id: number): Configurations<Operation> {
     const call = present(from.open.get(id), 'a response must have an invocation')
     const open = new Map(from.open).set(id, { ...call, isAwaited: true })
+
     const found = new Antichain(this.limit)
-    for (const one of from.all) {
-      const own = one.idle.find((idle) => idle.id === id)
-      found.add(
-        own === undefined ? one : { ...one, idle: one.idle.map((idle) => (idle === own ? { id, tokens: [] } : idle)) },
-      )
-      for (const token of own?.tokens ?? [])
-        found.add(this.note(withPlaced(one, { id, token, after: this.afterOf(token) }), open))
+    for (const configuration of from.all) {
+      const entry = configuration.idle.find((idle) => idle.id === id)
+      if (entry === undefined) {
+        found.add(configuration)
+        continue
+      }
+
+      const cleared = configuration.idle.map((idle) => (idle === entry ? { id, tokens: [] } : idle))
+      found.add({ ...configuration, idle: cleared })
+      for (const token of entry.tokens) {
+        const placed = withPlaced(configuration, { id, token, after: this.afterOf(token) })
+        found.add(this.recordIdleResults(placed, open))
+      }
     }
     return { open, all: found.members() }
   }
@@ -113,27 +141,42 @@ export class JustInTime<Operation, Result> {
     const call = present(from.open.get(id), 'a response must have an invocation')
     const open = new Map(from.open)
     open.delete(id)
+
     const found = new Antichain(this.limit)
     const seen = new Antichain(this.limit)
+    const accept = (configuration: Configuration): void => {
+      found.add(this.recordIdleResults(without(configuration, id), open))
+    }
+
+    // Where the call is already placed, its result must match the response.
     const unplaced: Configuration[] = []
-    for (const one of from.all) {
-      const own = one.placed.find((placed) => placed.id === id)
-      if (own === undefined) unplaced.push(one)
-      else if (this.fits(own.token, own.after, call, result)) found.add(this.note(without(one, id), open))
+    for (const configuration of from.all) {
+      const entry = configuration.placed.find((placed) => placed.id === id)
+      if (entry === undefined) unplaced.push(configuration)
+      else if (this.fits(entry.token, entry.after, call, result)) accept(configuration)
     }
-    // Ordered by number of placed calls, because those with fewer subsume those with more. The list grows during the
-    // loop.
-    for (const one of unplaced) {
-      if (!seen.add(one)) continue
-      const tokens = one.idle.find((idle) => idle.id === id)?.tokens ?? []
-      if (tokens.some((token) => this.fits(token, token, call, result))) found.add(this.note(without(one, id), open))
-      if (isReady(call, one, from.open)) {
-        for (const state of this.next(one.state, call, result))
-          if (state !== one.state || call.isAwaited) found.add(this.note(without({ ...one, state }, id), open))
+
+    // The list grows during the loop. It is ordered by number of placed calls, because configurations with fewer
+    // subsume those with more.
+    for (const configuration of unplaced) {
+      if (!seen.add(configuration)) continue
+
+      // The call may have taken effect earlier, without changing the state.
+      const tokens = configuration.idle.find((idle) => idle.id === id)?.tokens ?? []
+      if (tokens.some((token) => this.fits(token, token, call, result))) accept(configuration)
+
+      // Or it takes effect now.
+      if (isReady(call, configuration, from.open)) {
+        for (const state of this.statesAfter(configuration.state, call, result)) {
+          if (state !== configuration.state || call.isAwaited) accept({ ...configuration, state })
+        }
       }
-      if (this.model.isPast?.(this.values[one.state], result) === true) continue
-      for (const other of open.values()) unplaced.push(...this.place(other, one, from.open))
+
+      // Or another open call comes first.
+      if (this.model.isPast?.(this.values[configuration.state], result) === true) continue
+      for (const other of open.values()) unplaced.push(...this.place(other, configuration, from.open))
     }
+
     return { open, all: found.members() }
   }
 
@@ -141,17 +184,22 @@ export class JustInTime<Operation, Result> {
   rejected(from: Configurations<Operation>, id: number): Configurations<Operation> {
     const open = new Map(from.open)
     open.delete(id)
-    const all = from.all.filter(({ placed }) => placed.every((one) => one.id !== id))
-    return { open, all: all.map((one) => without(one, id)) }
+    const all = from.all.filter(({ placed }) => placed.every((entry) => entry.id !== id))
+    return { open, all: all.map((configuration) => without(configuration, id)) }
   }
 
   /** Keeps the call open, because it may take effect at any time. */
   unknown(from: Configurations<Operation>, id: number): Configurations<Operation> {
     const call = present(from.open.get(id), 'an unknown outcome must have an invocation')
+
     const found = new Antichain(this.limit)
-    for (const one of from.all) {
-      const isPlaced = one.placed.some((placed) => placed.id === id)
-      found.add(isPlaced ? { ...without(one, id), used: inserted(one.used, id) } : without(one, id))
+    for (const configuration of from.all) {
+      const isPlaced = configuration.placed.some((placed) => placed.id === id)
+      found.add(
+        isPlaced
+          ? { ...without(configuration, id), used: inserted(configuration.used, id) }
+          : without(configuration, id),
+      )
     }
     return { open: new Map(from.open).set(id, { ...call, isUnknown: true }), all: found.members() }
   }
@@ -163,6 +211,8 @@ export class JustInTime<Operation, Result> {
     this.values = []
     this.texts = []
     this.transitions = new Map()
+
+    // `move` interns a value of the old tables again, and returns its new ID.
     const moved = new Map<number, number>()
     const move = (id: number): number => {
       if (id < 0) return id
@@ -170,12 +220,14 @@ export class JustInTime<Operation, Result> {
       moved.set(id, to)
       return to
     }
+
     const all = from.all.map(({ state, placed, idle, used }) => ({
       state: move(state),
       placed: placed.map(({ id, token, after }) => ({ id, token: move(token), after: move(after) })),
       idle: idle.map(({ id, tokens }) => ({ id, tokens: tokens.map(move) })),
       used,
     }))
+
     for (const [state, steps] of transitions) {
       const kept = [...steps].flatMap(([text, to]): [string, number][] => (moved.has(to) ? [[text, move(to)]] : []))
       if (moved.has(state) && kept.length > 0) this.transitions.set(move(state), new Map(kept))
@@ -183,8 +235,8 @@ export class JustInTime<Operation, Result> {
     return { open: from.open, all }
   }
 
-  stateOf(one: Configuration): unknown {
-    return this.values[one.state]
+  stateOf(configuration: Configuration): unknown {
+    return this.values[configuration.state]
   }
 
   /** The number of stored states and results. */
@@ -195,58 +247,75 @@ export class JustInTime<Operation, Result> {
   /** Describes the distinct current states of all configurations. */
   describe(from: Configurations<Operation>): string[] {
     const { nondeterministic } = this.model
-    const text = (state: unknown): string =>
-      nondeterministic === undefined
-        ? (this.model.describeState?.(state) ?? this.encode?.(state) ?? '')
-        : (nondeterministic.describeState?.(state) ?? nondeterministic.encode(state))
+    const text = (state: unknown): string => {
+      if (nondeterministic === undefined) return this.model.describeState?.(state) ?? this.encode?.(state) ?? ''
+      return nondeterministic.describeState?.(state) ?? nondeterministic.encode(state)
+    }
     return [...new Set(from.all.map(({ state }) => text(this.values[state])))]
   }
 
   /** Places an open call next if that changes the state, in each possible way. */
   private place(
     call: OpenCall<Operation>,
-    one: Configuration,
+    configuration: Configuration,
     open: ReadonlyMap<number, OpenCall<Operation>>,
   ): Configuration[] {
     const { id, isUnknown, isAwaited } = call
     if (!isAwaited && this.model.isPure?.(call.operation, undefined) === true) return []
-    if (one.used.includes(id) || one.placed.some((placed) => placed.id === id) || !isReady(call, one, open)) return []
+    const hasTakenEffect = configuration.used.includes(id) || configuration.placed.some((placed) => placed.id === id)
+    if (hasTakenEffect || !isReady(call, configuration, open)) return []
+
     if (isUnknown) {
-      for (const twin of open.values())
-        if (twin.isUnknown && twin.id < id && twin.text === call.text && !one.used.includes(twin.id)) return []
+      // Identical unknown calls are interchangeable, so they are used only in the order of their IDs.
+      for (const twin of open.values()) {
+        const isEarlierTwin = twin.isUnknown && twin.id < id && twin.text === call.text
+        if (isEarlierTwin && !configuration.used.includes(twin.id)) return []
+      }
     }
-    const states = this.next(one.state, call, undefined).filter((state) => isAwaited || state !== one.state)
-    if (isUnknown) return states.map((state) => this.note({ ...one, state, used: inserted(one.used, id) }, open))
-    const token = this.tokenOf(one.state, call)
-    return states.map((state) =>
-      this.note({ ...withPlaced(one, { id, token, after: this.afterOf(state) }), state }, open),
+
+    const states = this.statesAfter(configuration.state, call, undefined).filter(
+      (state) => isAwaited || state !== configuration.state,
     )
+    if (isUnknown) {
+      const used = inserted(configuration.used, id)
+      return states.map((state) => this.recordIdleResults({ ...configuration, state, used }, open))
+    }
+
+    const token = this.tokenOf(configuration.state, call)
+    return states.map((state) => {
+      const placed = withPlaced(configuration, { id, token, after: this.afterOf(state) })
+      return this.recordIdleResults({ ...placed, state }, open)
+    })
   }
 
   /** Records a possible result for each idle call that could take effect in this state without changing it. */
-  private note(one: Configuration, open: ReadonlyMap<number, OpenCall<Operation>>): Configuration {
-    if (one.idle.length === 0) return one
-    const idle = one.idle.map((own) => {
-      const call = open.get(own.id)
-      if (call === undefined || call.isAwaited || !isReady(call, one, open)) return own
-      if (!this.canStay(one.state, call)) return own
-      const token = this.tokenOf(one.state, call)
-      return own.tokens.includes(token) ? own : { id: own.id, tokens: [...own.tokens, token] }
+  private recordIdleResults(
+    configuration: Configuration,
+    open: ReadonlyMap<number, OpenCall<Operation>>,
+  ): Configuration {
+    if (configuration.idle.length === 0) return configuration
+
+    const idle = configuration.idle.map((entry) => {
+      const call = open.get(entry.id)
+      if (call === undefined || call.isAwaited || !isReady(call, configuration, open)) return entry
+      if (!this.canStay(configuration.state, call)) return entry
+
+      const token = this.tokenOf(configuration.state, call)
+      return entry.tokens.includes(token) ? entry : { id: entry.id, tokens: [...entry.tokens, token] }
     })
-    return { ...one, idle }
+    return { ...configuration, idle }
   }
 
   /** Whether the call may change nothing in this state. */
   private canStay(state: number, call: OpenCall<Operation>): boolean {
     const { nondeterministic } = this.model
-    if (nondeterministic !== undefined) return this.next(state, call, undefined).includes(state)
+    if (nondeterministic !== undefined) return this.statesAfter(state, call, undefined).includes(state)
     if (this.model.isPure?.(call.operation, undefined) === true) return true
+
     const value = this.values[state]
     const after = this.model.step(value, call.operation, undefined)
-    return (
-      after === value ||
-      (after !== undefined && this.encode?.(after) === this.encode?.(value) && this.encode !== undefined)
-    )
+    if (after === value) return true
+    return after !== undefined && this.encode !== undefined && this.encode(after) === this.encode(value)
   }
 
   private tokenOf(state: number, { operation }: OpenCall<Operation>): Token {
@@ -254,30 +323,35 @@ export class JustInTime<Operation, Result> {
     return this.intern(encodeResult(this.model.answer(this.values[state], operation)), undefined)
   }
 
+  /** Returns the value for `Placed.after`, which is -1 for a deterministic model. */
   private afterOf(state: number): number {
     return this.model.nondeterministic === undefined ? -1 : state
   }
 
   /** Whether a call that took effect, and led to the state `after`, could have returned this result. */
   private fits(token: Token, after: number, call: OpenCall<Operation>, result: Result): boolean {
-    if (this.model.nondeterministic !== undefined) return this.next(token, call, result).includes(after)
+    if (this.model.nondeterministic !== undefined) return this.statesAfter(token, call, result).includes(after)
     if (this.model.answer !== undefined) return this.ids.get(encodeResult(result)) === token
     return this.model.step(this.values[token], call.operation, result) !== undefined
   }
 
   /** Returns the possible states after the call, or none if it cannot return `result` in this state. */
-  private next(state: number, call: OpenCall<Operation>, result: Result | undefined): number[] {
+  private statesAfter(state: number, call: OpenCall<Operation>, result: Result | undefined): number[] {
     const value = this.values[state]
     const { nondeterministic } = this.model
     if (nondeterministic !== undefined)
-      return nondeterministic.steps(value, call.operation, result).map((one) => this.internState(one))
+      return nondeterministic.steps(value, call.operation, result).map((next) => this.internState(next))
+
     const after = this.model.step(value, call.operation, result)
     if (after === undefined) return []
     if (after === value) return [state]
     if (this.encode !== undefined) return [this.internState(after)]
+
+    // States without an encoding are equal only if the same operation led to them from the same state.
     const transitions = this.transitions.get(state) ?? new Map<string, number>()
     const id = transitions.get(call.text) ?? this.internState(after)
-    this.transitions.set(state, transitions.set(call.text, id))
+    transitions.set(call.text, id)
+    this.transitions.set(state, transitions)
     return [id]
   }
 
@@ -288,9 +362,11 @@ export class JustInTime<Operation, Result> {
   private intern(text: string | undefined, value: unknown): number {
     const known = text === undefined ? undefined : this.ids.get(text)
     if (known !== undefined) return known
-    if (this.values.length >= 16 * this.limit) throw new LimitReached('memory')
+
+    if (this.values.length >= valuesPerConfiguration * this.limit) throw new LimitReached('memory')
+    const id = this.values.length
     this.texts.push(text)
-    const id = this.values.push(value) - 1
+    this.values.push(value)
     if (text !== undefined) this.ids.set(text, id)
     return id
   }
@@ -304,29 +380,31 @@ function inserted(ids: readonly number[], id: number): number[] {
   return [...ids, id].toSorted((a, b) => a - b)
 }
 
+/** Whether a call may be placed: the call that it must follow, if any, has completed or is placed. */
 function isReady<Operation>(
   { after }: OpenCall<Operation>,
-  one: Configuration,
+  configuration: Configuration,
   open: ReadonlyMap<number, OpenCall<Operation>>,
 ): boolean {
-  return after === undefined || !open.has(after) || one.placed.some(({ id }) => id === after)
+  return after === undefined || !open.has(after) || configuration.placed.some(({ id }) => id === after)
 }
 
-function without(one: Configuration, id: number): Configuration {
+function without(configuration: Configuration, id: number): Configuration {
   return {
-    ...one,
-    placed: one.placed.filter((placed) => placed.id !== id),
-    idle: one.idle.filter((idle) => idle.id !== id),
+    ...configuration,
+    placed: configuration.placed.filter((placed) => placed.id !== id),
+    idle: configuration.idle.filter((idle) => idle.id !== id),
   }
 }
 
-function withPlaced(one: Configuration, own: Placed): Configuration {
-  const { placed, ...rest } = without(one, own.id)
-  return { ...rest, placed: [...placed, own].toSorted((a, b) => a.id - b.id) }
+function withPlaced(configuration: Configuration, entry: Placed): Configuration {
+  const { placed, ...rest } = without(configuration, entry.id)
+  return { ...rest, placed: [...placed, entry].toSorted((a, b) => a.id - b.id) }
 }
 
 /** A set of configurations in which none subsumes another. */
 class Antichain {
+  /** Only configurations with the same state and placed calls can subsume each other, so they are grouped by those. */
   private readonly groups = new Map<string, Configuration[]>()
   private readonly limit: number
   private added = 0
@@ -336,12 +414,15 @@ class Antichain {
   }
 
   /** Returns false if the set already has this configuration, or one that subsumes it. */
-  add(one: Configuration): boolean {
-    const key = `${one.state} ${one.placed.map(({ id, token, after }) => `${id},${token},${after}`).join(' ')}`
+  add(configuration: Configuration): boolean {
+    const placedText = configuration.placed.map(({ id, token, after }) => `${id},${token},${after}`).join(' ')
+    const key = `${configuration.state} ${placedText}`
     const group = this.groups.get(key) ?? []
-    if (group.some((other) => subsumes(other, one))) return false
-    if (++this.added > this.limit) throw new LimitReached('memory')
-    this.groups.set(key, [...group.filter((other) => !subsumes(one, other)), one])
+    if (group.some((other) => subsumes(other, configuration))) return false
+
+    this.added++
+    if (this.added > this.limit) throw new LimitReached('memory')
+    this.groups.set(key, [...group.filter((other) => !subsumes(configuration, other)), configuration])
     return true
   }
 
@@ -357,7 +438,7 @@ class Antichain {
 function subsumes(first: Configuration, second: Configuration): boolean {
   if (!first.used.every((id) => second.used.includes(id))) return false
   return second.idle.every(({ id, tokens }, i) => {
-    const own = first.idle[i]
-    return own?.id === id && tokens.every((token) => own.tokens.includes(token))
+    const entry = first.idle[i]
+    return entry?.id === id && tokens.every((token) => entry.tokens.includes(token))
   })
 }

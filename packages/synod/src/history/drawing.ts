@@ -23,6 +23,7 @@ export interface Drawing {
   readonly operations: number
 }
 
+/** One call, drawn as a bar in its client's lane. */
 export interface DrawnCall {
   readonly lane: number
   readonly partition: string
@@ -38,7 +39,9 @@ export interface DrawnCall {
   readonly mark?: 'blocked' | 'window'
 }
 
+/** A partial linearization: a legal order of some of a partition's calls. */
 export interface Partial {
+  /** Indexes into `Drawing.calls`. */
   readonly order: readonly number[]
   /** The initial state, followed by the state after each call. */
   readonly states: readonly number[]
@@ -56,7 +59,10 @@ const drawingSteps = 300_000
 /** The rest of a partial linearization is skipped after this many consecutive calls that already have one as long. */
 const knownInARow = 64
 
-/** Computes the data for a history's timeline. */
+/**
+ * Computes the data for a history's timeline. It searches each partition again, to show how far each call can be
+ * linearized. If a limit is reached, the drawing just has fewer partial linearizations.
+ */
 export function draw<Operation, Result, State>(
   history: History<Operation, Result>,
   model: Model<Operation, Result, State>,
@@ -65,27 +71,31 @@ export function draw<Operation, Result, State>(
   limits: Limits = {},
 ): Drawing {
   const calls = callsOf(history, model.observe?.bind(model))
-  const shown = selection(calls, model, verdict)
+  const shown = selectCalls(calls, model, verdict)
   const drawing = new Draft(model)
   for (const call of shown) drawing.add(call, markOf(call, verdict, explanation))
+
   const meter = new Meter({ steps: drawingSteps, ...limits })
   const parts = partition(prepared(happenedOf(shown), model), model)
-  const blamed = verdict.outcome === 'not-linearizable' ? verdict.partition : undefined
-  const inOrder = [...parts].toSorted(([a], [b]) => Number(b === blamed) - Number(a === blamed))
+  const failing = verdict.outcome === 'not-linearizable' ? verdict.partition : undefined
+  // The failing partition goes first, before the others use up the limits.
+  const inOrder = [...parts].toSorted(([a], [b]) => Number(b === failing) - Number(a === failing))
   for (const [, part] of inOrder) drawing.linearize(part, meter)
   return drawing.finish(calls.length)
 }
 
-function selection<Operation, Result, State>(
+/** Returns at most `drawnMax` calls: the first ones, or those of the failing partition around the blocked call. */
+function selectCalls<Operation, Result, State>(
   calls: readonly Call<Operation, Result>[],
   model: Model<Operation, Result, State>,
   verdict: Verdict<Operation, Result>,
 ): readonly Call<Operation, Result>[] {
   if (calls.length <= drawnMax || verdict.outcome !== 'not-linearizable') return calls.slice(0, drawnMax)
-  const { blocked, partition: blamed } = verdict
-  const own = calls.filter(({ operation }) => (model.partition?.(operation) ?? '') === blamed)
-  const place = own.findIndex((call) => isSame(call, blocked))
-  return own.slice(Math.max(0, place - drawnMax / 2), place + drawnMax / 2)
+
+  const { blocked, partition: failing } = verdict
+  const inPartition = calls.filter(({ operation }) => (model.partition?.(operation) ?? '') === failing)
+  const place = inPartition.findIndex((call) => isSame(call, blocked))
+  return inPartition.slice(Math.max(0, place - drawnMax / 2), place + drawnMax / 2)
 }
 
 function markOf<Operation, Result>(
@@ -95,8 +105,9 @@ function markOf<Operation, Result>(
 ): DrawnCall['mark'] {
   if (verdict.outcome !== 'not-linearizable') return undefined
   if (isSame(call, verdict.blocked)) return 'blocked'
+
   const proof = [...(explanation?.window ?? []), ...(explanation?.proof ?? [])]
-  return proof.some((one) => isSame(one, call)) ? 'window' : undefined
+  return proof.some((other) => isSame(other, call)) ? 'window' : undefined
 }
 
 /** A client has one operation at a time; operations without duration are distinguished by their contents. */
@@ -104,10 +115,12 @@ function isSame(a: Call, b: Call): boolean {
   return a.client === b.client && a.invoked === b.invoked && (a.operation === b.operation || a.returned > a.invoked)
 }
 
+/** A `Drawing` that is being built. */
 class Draft<Operation, Result, State> {
   private readonly model: Model<Operation, Result, State>
   private readonly lanes: string[] = []
   private readonly calls: DrawnCall[] = []
+  /** Each call's index in `calls`, under two keys: the call itself, and its `timingKey`. */
   private readonly places = new Map<Call<Operation, Result> | string, number>()
   private readonly partials: Partial[] = []
   private readonly states: string[] = []
@@ -121,10 +134,10 @@ class Draft<Operation, Result, State> {
 
   add(call: Call<Operation, Result>, mark: DrawnCall['mark']): void {
     const { client, operation, result, invoked, returned, outcome, reason } = call
-    const lane = this.laneIds.get(client) ?? this.lanes.push(client) - 1
-    this.laneIds.set(client, lane)
+    const lane = indexIn(this.lanes, this.laneIds, client)
+
     this.places.set(call, this.calls.length)
-    this.places.set(instants(call), this.calls.length)
+    this.places.set(timingKey(call), this.calls.length)
     this.calls.push({
       lane,
       partition: this.model.partition?.(operation) ?? '',
@@ -156,24 +169,32 @@ class Draft<Operation, Result, State> {
         longest[call] = copy
       }
     }
-    const bytes = meter.bytes
+
+    const bytesBefore = meter.bytes
     try {
       const search = new Search(problem, this.model, meter, this.model.initial, keep)
       if (search.run(Infinity) === 'linearizable') keep(search.linearization)
     } catch (error) {
       if (!(error instanceof LimitReached)) throw error
     } finally {
-      meter.release(meter.bytes - bytes)
+      meter.release(meter.bytes - bytesBefore)
     }
-    const places = problem.calls.map((call) => this.placeOf(call))
+    this.addPartials(problem.calls, longest)
+  }
+
+  /** Adds the distinct orders in `longest`, the longest first, and links each call to its own. */
+  private addPartials(calls: readonly Call<Operation, Result>[], longest: readonly Int32Array[]): void {
+    const places = calls.map((call) => this.placeOf(call))
     for (const order of [...new Set(longest)].toSorted((a, b) => b.length - a.length)) {
       this.partialCalls += order.length
       if (order.length === 0 || this.partialCalls > partialCallsMax) break
-      const id = this.partials.push(this.partial(order, problem.calls, places)) - 1
-      for (const [call, own] of longest.entries()) {
+
+      const id = this.partials.length
+      this.partials.push(this.partial(order, calls, places))
+      for (const [call, longestOrder] of longest.entries()) {
         const place = places[call] ?? -1
         const drawn = this.calls[place]
-        if (own === order && drawn !== undefined) this.calls[place] = { ...drawn, partial: id }
+        if (longestOrder === order && drawn !== undefined) this.calls[place] = { ...drawn, partial: id }
       }
     }
   }
@@ -183,6 +204,7 @@ class Draft<Operation, Result, State> {
     return { lanes, calls, partials, states, operations }
   }
 
+  /** Runs the model along an order, to find the state after each call. */
   private partial(order: Int32Array, calls: readonly Call<Operation, Result>[], places: readonly number[]): Partial {
     let state: State | undefined = this.model.initial
     const states = [this.stateId(state)]
@@ -197,17 +219,25 @@ class Draft<Operation, Result, State> {
   private stateId(state: State): number {
     const { encode } = this.model
     const text = this.model.describeState?.(state) ?? (encode === 'lineage' ? '' : encode(state))
-    const id = this.stateIds.get(text) ?? this.states.push(text) - 1
-    this.stateIds.set(text, id)
-    return id
+    return indexIn(this.states, this.stateIds, text)
   }
 
   /** The model's `prepare` may have copied the call, so fall back to its client and times. */
   private placeOf(call: Call<Operation, Result>): number {
-    return this.places.get(call) ?? this.places.get(instants(call)) ?? -1
+    return this.places.get(call) ?? this.places.get(timingKey(call)) ?? -1
   }
 }
 
-function instants({ client, invoked, returned }: Call): string {
+/** Returns the index of a text in a list, appending it if it is new. `indexes` maps the list's texts to their indexes. */
+function indexIn(list: string[], indexes: Map<string, number>, text: string): number {
+  const known = indexes.get(text)
+  if (known !== undefined) return known
+
+  indexes.set(text, list.length)
+  list.push(text)
+  return list.length - 1
+}
+
+function timingKey({ client, invoked, returned }: Call): string {
   return `${invoked} ${returned} ${client}`
 }

@@ -43,6 +43,9 @@ const trialSteps = 20_000
 /** The maximum number of initial states for a window. */
 const startsMax = 32
 
+/** Beyond this many configurations, the possible states are no longer tracked. */
+const configurationsMax = 10_000
+
 /**
  * Reduces a violation to a small window of operations that cannot be linearized. The window starts at the last moment
  * with nothing in flight, ends at the blocked call's response, and contains only the calls that matter. If a limit is
@@ -54,25 +57,30 @@ export function explain<Operation, Result, State>(
   limits: Limits = {},
 ): Explanation<Operation, Result> {
   const { steps = shrinkingSteps } = limits
-  const meterOf = (): Meter => new Meter({ ...limits, steps: Math.ceil(steps / 2) })
-  const [forWindow, forProof] = [meterOf(), meterOf()]
+  const createMeter = (): Meter => new Meter({ ...limits, steps: Math.ceil(steps / 2) })
+  const windowMeter = createMeter()
+  const proofMeter = createMeter()
   const prepare: Prepare<Operation, Result> = (some) => prepared(some, model)
   const identity: Prepare<Operation, Result> = (some) => some
+
   // Calls outside the window count too, as evidence about calls with an unknown outcome.
   const known = upTo(prepare(calls), blocked)
-  const { starts, possible } = reach(known, blocked, model)
-  // `reach` ignores responses after the blocked call's, so its states may allow a linearization. Then start from the
+  const { starts, possible } = findStarts(known, blocked, model)
+  // `findStarts` ignores responses after the blocked call's, so its states may allow a linearization. Then start from the
   // initial state.
   const shrunk =
-    shrink(starts, blocked, model, forWindow, identity) ??
-    shrink([initialStart(known, model)], blocked, model, forWindow, identity)
+    shrink(starts, blocked, model, windowMeter, identity) ??
+    shrink([initialStart(known, model)], blocked, model, windowMeter, identity)
+
   // The proof must be self-contained. If the prefix is linearizable by itself, the violation depends on a later
   // response.
   const prefix = upTo(calls, blocked)
   const proof =
-    shrink([initialStart(prefix, model)], blocked, model, forProof, prepare) ??
-    shrink([initialStart(calls, model)], blocked, model, forProof, prepare)
-  const before = [...new Set((shrunk?.starts ?? [initialStart(known, model)]).map(({ text }) => text))]
+    shrink([initialStart(prefix, model)], blocked, model, proofMeter, prepare) ??
+    shrink([initialStart(calls, model)], blocked, model, proofMeter, prepare)
+
+  const windowStarts = shrunk?.starts ?? [initialStart(known, model)]
+  const before = [...new Set(windowStarts.map(({ text }) => text))]
   const window = completedOf(shrunk?.window ?? known)
   const others = prefix.length - window.length
   return { partition, blocked, window, before, possible, others, proof: completedOf(proof?.window ?? []) }
@@ -81,6 +89,7 @@ export function explain<Operation, Result, State>(
 /** Preprocesses calls with evidence from the whole history. */
 type Prepare<Operation, Result> = (calls: readonly Call<Operation, Result>[]) => readonly Call<Operation, Result>[]
 
+/** Returns the calls as they were known when the blocked call returned. */
 function upTo<Operation, Result>(
   calls: readonly Call<Operation, Result>[],
   blocked: Call<Operation, Result>,
@@ -112,24 +121,31 @@ interface Start<Operation, Result, State> {
   readonly calls: readonly Call<Operation, Result>[]
 }
 
-/** Follows all configurations to the blocked call, and keeps those of the last moment at which nothing was in flight. */
-function reach<Operation, Result, State>(
+/**
+ * Replays the calls up to the blocked one through the incremental checker. `starts` are the possible states at the last
+ * moment at which nothing was in flight, and `possible` describes the states when the blocked call returned.
+ */
+function findStarts<Operation, Result, State>(
   prefix: readonly Call<Operation, Result>[],
   blocked: Call<Operation, Result>,
   model: Model<Operation, Result, State>,
 ): { starts: Start<Operation, Result, State>[]; possible: string[] } {
-  const checker = new PartChecker(model as Model<Operation, Result, unknown>, 10_000)
+  const checker = new PartChecker(model as Model<Operation, Result, unknown>, configurationsMax)
   let starts = [initialStart(prefix, model)]
   for (const { time, event, isLast } of eventsOf(prefix)) {
     checker.feed(time, event)
     if (checker.verdict === 'unknown') return { starts, possible: [] }
     if (checker.verdict === 'not-linearizable') break
+
     const { now, search } = checker
-    if (!isLast || !checker.isQuiescent || now.all.length > startsMax || time >= blocked.returned) continue
+    const isQuiescent = isLast && checker.isQuiescent
+    if (!isQuiescent || now.all.length > startsMax || time >= blocked.returned) continue
+
     const later = prefix.filter(({ invoked }) => invoked > time)
-    starts = now.all.map((one) => {
-      const { used } = one
-      const value = search.stateOf(one)
+    starts = now.all.map((configuration) => {
+      const { used } = configuration
+      const value = search.stateOf(configuration)
+      // The state of a determinized model is a list of the original model's states.
       const state = (model.nondeterministic === undefined ? value : [value]) as State
       const open = prefix.filter(({ outcome, invoked }, i) => outcome !== 'ok' && invoked <= time && !used.includes(i))
       return { state, text: textOf(state, model), calls: [...open, ...later] }
@@ -188,32 +204,38 @@ function shrink<Operation, Result, State>(
 ): Shrunk<Operation, Result, State> | undefined {
   // Starts differ only in which calls of unknown outcome are open.
   let window = starts[0]?.calls.filter(({ outcome }) => outcome === 'ok') ?? []
-  const free = new Map<Call<Operation, Result>, Call<Operation, Result> | undefined>()
+  // Maps each removed call to its replacement: an optional call, or undefined if it is dropped.
+  const removed = new Map<Call<Operation, Result>, Call<Operation, Result> | undefined>()
+
   const isIllegal = (steps: number): boolean =>
     starts.every(({ state, calls }) => {
-      const kept = calls.flatMap((call) => (free.has(call) ? (free.get(call) ?? []) : [call]))
+      const kept = calls.flatMap((call) => {
+        if (!removed.has(call)) return [call]
+        return removed.get(call) ?? []
+      })
       const { bytes } = meter
       const found = new Search(arrange(prepare(kept), model), model, meter, state).run(steps)
       meter.release(meter.bytes - bytes)
       return found === 'not-linearizable'
     })
+
   /** The step limit per trial. It is set once the full window is refuted. */
   let trialLimit: number | undefined
   const tryWithout = (calls: readonly Call<Operation, Result>[]): boolean => {
-    for (const call of calls) free.set(call, isPure(call, model) ? undefined : asOptional(call))
+    for (const call of calls) removed.set(call, isPure(call, model) ? undefined : asOptional(call))
     const isStillIllegal = isIllegal(trialLimit ?? Infinity)
     if (isStillIllegal) window = window.filter((call) => !calls.includes(call))
-    else for (const call of calls) free.delete(call)
+    else for (const call of calls) removed.delete(call)
     return isStillIllegal
   }
+
   try {
     const { steps } = meter
     if (!isIllegal(Infinity)) return undefined
     trialLimit = trialSteps + 3 * (meter.steps - steps)
-    minimize(
-      window.filter((call) => !isSameCall(call, blocked)),
-      tryWithout,
-    )
+
+    const candidates = window.filter((call) => !isSameCall(call, blocked))
+    minimize(candidates, tryWithout)
   } catch (error) {
     if (!(error instanceof LimitReached)) throw error
   }
@@ -233,9 +255,13 @@ function isSameCall(a: Call, b: Call): boolean {
   return JSON.stringify([a.operation, a.result]) === JSON.stringify([b.operation, b.result])
 }
 
-/** Tries whole halves first, since most of a long window makes no difference. */
+/** Removes as many candidates as it can. It tries whole halves first, since most of a long window is irrelevant. */
 function minimize<T>(candidates: readonly T[], tryWithout: (some: readonly T[]) => boolean): void {
-  if (candidates.length === 0 || tryWithout(candidates) || candidates.length === 1) return
+  if (candidates.length === 0) return
+
+  const areRemoved = tryWithout(candidates)
+  if (areRemoved || candidates.length === 1) return
+
   const half = Math.ceil(candidates.length / 2)
   minimize(candidates.slice(0, half), tryWithout)
   minimize(candidates.slice(half), tryWithout)

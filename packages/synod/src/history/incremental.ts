@@ -51,35 +51,36 @@ export class IncrementalChecker<Operation, Result, State> {
   feed(event: HistoryEvent<Operation, Result>): IncrementalVerdict {
     const { time } = event
     if (event.type === 'observed') {
-      const seen = this.model.observe?.(event)
-      if (seen === undefined) return this.verdict
+      const observation = this.model.observe?.(event)
+      if (observation === undefined) return this.verdict
+
       const id = this.invocations++
-      const part = this.partOf(seen.operation)
-      return this.conclude(
+      const part = this.partOf(observation.operation)
+      return this.feedPart(
         part,
         time,
-        { type: 'invoke', id, client: observer, operation: seen.operation },
-        { type: 'ok', id, client: observer, result: seen.result },
+        { type: 'invoke', id, client: observer, operation: observation.operation },
+        { type: 'ok', id, client: observer, result: observation.result },
       )
     }
+
     const { client } = event
     const waiting = this.inFlight.get(client)
     if (event.type === 'invoke') {
       if (waiting !== undefined)
         throw new MalformedHistory(`${client} invokes an operation while another one is in flight`)
+
       const part = this.partOf(event.operation)
       const id = this.invocations++
       this.inFlight.set(client, { id, part })
-      return this.conclude(part, time, { type: 'invoke', id, client, operation: event.operation })
+      return this.feedPart(part, time, { type: 'invoke', id, client, operation: event.operation })
     }
+
     if (waiting === undefined) throw new MalformedHistory(`${client} gets a response without an invocation`)
     this.inFlight.delete(client)
     const { id, part } = waiting
-    return this.conclude(
-      part,
-      time,
-      event.type === 'ok' ? { type: 'ok', id, client, result: event.result } : { type: event.type, id, client },
-    )
+    if (event.type === 'ok') return this.feedPart(part, time, { type: 'ok', id, client, result: event.result })
+    return this.feedPart(part, time, { type: event.type, id, client })
   }
 
   private partOf(operation: Operation): PartChecker<Operation, Result> {
@@ -92,7 +93,8 @@ export class IncrementalChecker<Operation, Result, State> {
     return part
   }
 
-  private conclude(
+  /** Passes events to their partition's checker, and returns the worst verdict of all partitions. */
+  private feedPart(
     part: PartChecker<Operation, Result>,
     time: number,
     ...events: PartEvent<Operation, Result>[]
@@ -101,7 +103,9 @@ export class IncrementalChecker<Operation, Result, State> {
     for (const event of events) part.feed(time, event)
     if (part.verdict !== before) {
       const verdicts = new Set([...this.parts.values()].map(({ verdict }) => verdict))
-      this.verdict = (['not-linearizable', 'unknown'] as const).find((one) => verdicts.has(one)) ?? 'linearizable'
+      if (verdicts.has('not-linearizable')) this.verdict = 'not-linearizable'
+      else if (verdicts.has('unknown')) this.verdict = 'unknown'
+      else this.verdict = 'linearizable'
     }
     return this.verdict
   }
@@ -116,9 +120,12 @@ export class PartChecker<Operation, Result> {
   readonly search: JustInTime<Operation, Result>
   /** The configurations before the last outcome was processed. */
   before: Configurations<Operation>
+  /** The configurations after all events so far. */
   now: Configurations<Operation>
+  /** The configurations before the current instant. */
   private settled: Configurations<Operation>
   private instant = Number.NEGATIVE_INFINITY
+  /** The events of the current instant. */
   private events: PartEvent<Operation, Result>[] = []
   /** The number of states and results that survived the last compaction. */
   private kept = 0
@@ -134,9 +141,10 @@ export class PartChecker<Operation, Result> {
     if (time < this.instant) throw new MalformedHistory(`time goes back from ${this.instant} to ${time}`)
     if (time > this.instant) this.settle(time)
     if (this.verdict === 'unknown' || this.settled.all.length === 0) return
+
     this.events.push(event)
     try {
-      this.run()
+      this.replayInstant()
       this.verdict = this.now.all.length === 0 ? 'not-linearizable' : 'linearizable'
     } catch (error) {
       if (!(error instanceof LimitReached)) throw error
@@ -149,6 +157,7 @@ export class PartChecker<Operation, Result> {
     return [...this.now.open.values()].every(({ isUnknown }) => isUnknown)
   }
 
+  /** Moves on to a later instant, which makes the results of the earlier events final. */
   private settle(time: number): void {
     this.instant = time
     this.events = []
@@ -159,9 +168,11 @@ export class PartChecker<Operation, Result> {
     this.settled = this.now
   }
 
-  private run(): void {
+  /** Computes `now` from `settled` and the current instant's events: first the invocations, and then the outcomes. */
+  private replayInstant(): void {
+    // For each client, its call that returned at this instant. Its next call must follow that one.
     const answeredNow = new Map<string, number>()
-    let { settled: now } = this
+    let now = this.settled
     for (const event of this.events) {
       if (event.type === 'ok') answeredNow.set(event.client, event.id)
       if (event.type !== 'invoke') continue
@@ -169,12 +180,14 @@ export class PartChecker<Operation, Result> {
       if (after !== undefined) now = this.search.awaited(now, after)
       now = this.search.invoked(now, event.id, event.operation, after)
     }
+
     this.before = now
     for (const event of this.events) {
       if (event.type === 'invoke' || now.all.length === 0) continue
       this.before = now
       if (event.type === 'ok') now = this.search.answered(now, event.id, event.result)
-      else now = event.type === 'rejected' ? this.search.rejected(now, event.id) : this.search.unknown(now, event.id)
+      else if (event.type === 'rejected') now = this.search.rejected(now, event.id)
+      else now = this.search.unknown(now, event.id)
     }
     this.now = now
   }

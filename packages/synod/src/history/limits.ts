@@ -17,6 +17,7 @@ export type Exhausted = 'steps' | 'time' | 'memory'
 export class LimitReached extends Error {
   override readonly name = 'LimitReached'
   readonly limit: Exhausted
+
   constructor(limit: Exhausted) {
     super(`the ${limit} limit was reached`)
     this.limit = limit
@@ -26,7 +27,7 @@ export class LimitReached extends Error {
 /** The clock is read before every call of the model, which may be slow, and once per this many cached steps. */
 const stepsPerReading = 512
 
-/** Counts the resources of all searches of one check. */
+/** Counts the resources of all searches of one check. Its methods throw `LimitReached` when a limit is reached. */
 export class Meter {
   steps = 0
   bytes = 0
@@ -40,6 +41,7 @@ export class Meter {
   constructor({ steps = Infinity, milliseconds, clock, bytes = 2 ** 30 }: Limits) {
     if (milliseconds !== undefined && clock === undefined)
       throw new TypeError('the milliseconds limit requires a clock, such as () => performance.now()')
+
     this.stepsLimit = steps
     this.bytesLimit = bytes
     this.clock = milliseconds === undefined ? undefined : clock
@@ -49,7 +51,9 @@ export class Meter {
   /** Counts one attempt to place an operation. */
   step(): void {
     if (this.steps >= this.stepsLimit) throw new LimitReached('steps')
-    if (++this.steps % stepsPerReading === 0) this.readClock()
+
+    this.steps++
+    if (this.steps % stepsPerReading === 0) this.readClock()
   }
 
   /** Called before the model, which may take any time (porcupine#44). */

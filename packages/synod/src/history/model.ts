@@ -92,10 +92,13 @@ export function determinize<Operation, Result, State>(
     step(states, operation, result) {
       const next = new Map<string, State>()
       for (const state of states) {
-        for (const follower of model.steps(state, operation, result)) next.set(model.encode(follower), follower)
+        for (const successor of model.steps(state, operation, result)) next.set(model.encode(successor), successor)
       }
       if (next.size === 0) return undefined
-      return [...next].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, follower]) => follower)
+
+      // The states are sorted by their encoding, so that equal sets have equal encodings.
+      const sorted = [...next].toSorted(([a], [b]) => (a < b ? -1 : 1))
+      return sorted.map(([, state]) => state)
     },
     encode: (states) => JSON.stringify(states.map((state) => model.encode(state))),
     describe: (operation, result) => model.describe(operation, result),

@@ -2,27 +2,32 @@ import { present } from '../core/index.ts'
 import type { Call } from './call.ts'
 import type { Model } from './model.ts'
 
+/** The deadline of an unknown call that may take effect at any later time. It is the highest 32-bit integer. */
+export const noDeadline = 0x7fff_ffff
+
 /** Calls that a model cannot distinguish, because they have the same operation and result. */
 export interface CallClass<Operation, Result> {
   readonly operation: Operation
   readonly result: Result | undefined
+  /** Whether such a call changes no state. */
   readonly pure: boolean
 }
 
 /**
- * One partition's calls, numbered for the search. The `known` completed calls come first, and each group is in order of
- * invocation. A rank is a position in the order of all events.
+ * The input of a linearizability search: one partition's calls, numbered by their index in `calls`. The completed calls
+ * come first, and then those with an unknown outcome. Each group is in order of invocation. A _rank_ is a position in
+ * the order of all invocations and returns, and replaces their times.
  */
 export interface Problem<Operation, Result> {
   readonly calls: readonly Call<Operation, Result>[]
+  /** The number of completed calls. */
   readonly known: number
   readonly invokedRank: Int32Array
   readonly returnedRank: Int32Array
+  /** For each call, its index in `classes`. */
   readonly classOf: Int32Array
   readonly classes: readonly CallClass<Operation, Result>[]
-  /**
-   * For each unknown call, indexed from 0, the rank after which it cannot take effect, or 2^31 − 1 if there is none.
-   */
+  /** For each unknown call, indexed from 0, the rank after which it cannot take effect, or `noDeadline`. */
   readonly deadline: Int32Array
   /** For each call, the same client's call that returned exactly when this one was invoked, or -1. */
   readonly previous: Int32Array
@@ -30,6 +35,7 @@ export interface Problem<Operation, Result> {
   readonly twin: Int32Array
 }
 
+/** One end of a call's interval. */
 interface End {
   readonly time: number
   /** 0 for an invocation, 1 for a return. */
@@ -53,9 +59,10 @@ export function arrange<Operation, Result, State>(
   for (const [call, { returned }] of calls.entries())
     if (Number.isFinite(returned)) ends.push({ time: returned, kind: 1, call })
   ends.sort((a, b) => a.time - b.time || a.kind - b.kind || a.call - b.call)
+
   const invokedRank = new Int32Array(calls.length)
   const returnedRank = new Int32Array(known.length)
-  const deadline = new Int32Array(calls.length - known.length).fill(0x7fff_ffff)
+  const deadline = new Int32Array(calls.length - known.length).fill(noDeadline)
   for (const [rank, { kind, call }] of ends.entries()) {
     if (kind === 0) invokedRank[call] = rank
     else if (call < known.length) returnedRank[call] = rank
@@ -77,6 +84,7 @@ export function arrange<Operation, Result, State>(
   }
 }
 
+/** Groups identical calls, so that the search caches the model's transitions once for all of them. */
 function classify<Operation, Result, State>(
   calls: readonly Call<Operation, Result>[],
   model: Model<Operation, Result, State>,
@@ -88,14 +96,16 @@ function classify<Operation, Result, State>(
     const text = JSON.stringify(result === undefined ? [operation] : [operation, result])
     const id = ids.get(text)
     if (id !== undefined) return id
+
     ids.set(text, classes.length)
     const pure = result !== undefined && model.isPure?.(operation, result) === true
-    return classes.push({ operation, result, pure }) - 1
+    classes.push({ operation, result, pure })
+    return classes.length - 1
   })
   return { classes, classOf }
 }
 
-/** Uses the recording order, which `unordered` preserves. */
+/** Computes `Problem.previous`. It needs the recording order, which `unordered` still has. */
 function previousOf(unordered: readonly Call[], calls: readonly Call[]): Int32Array {
   const ids = new Map(calls.map((call, id) => [call, id]))
   const previous = new Int32Array(calls.length).fill(-1)
@@ -123,6 +133,7 @@ function twinsOf(calls: readonly Call[], classOf: Int32Array, previous: Int32Arr
   return classOf.map((id, i) => {
     const call = calls[i]
     if (i < known || call?.returned !== Infinity) return -1
+
     const group = earlier.get(id) ?? []
     const twin = group.findLast((one) => previous[one] === -1 || (calls[one]?.invoked ?? Infinity) < call.invoked)
     group.push(i)

@@ -1,7 +1,7 @@
 import { assert, random, seeded } from '../core/index.ts'
 import type { Meter } from './limits.ts'
 import type { Model } from './model.ts'
-import { classAt } from './problem.ts'
+import { classAt, noDeadline } from './problem.ts'
 import type { Problem } from './problem.ts'
 import { States } from './states.ts'
 import { CallSet, Visited } from './visited.ts'
@@ -13,15 +13,20 @@ export type Found = 'linearizable' | 'not-linearizable' | 'paused'
 export type OnStuck = (order: Int32Array) => void
 
 /**
- * Wing and Gong's backtracking search (1993), with Lowe's memoization (2017). The next call to place is chosen among
- * those that were invoked before the earliest return of an unplaced call.
+ * Searches for a linearization of one partition's calls: Wing and Gong's backtracking search (1993), with Lowe's
+ * memoization (2017). It builds the order by _placing_ one call after the other. The next call is chosen among those
+ * that were invoked before the earliest return of an unplaced call, and must fit the model's current state.
+ *
+ * Calls are numbered as in `Problem`: those below `known` have completed, and the others have an unknown outcome. The
+ * search is a loop instead of a recursion, so that it can pause. At each depth, `phase` goes through the pure calls
+ * (which change no state), the other completed calls, and then the unknown calls.
  *
  * Three rules prune the search:
  *
  * - A pure call that fits is placed immediately, and no alternative is tried. It changes no state, so it rules out
  *   nothing, unless placing it passes another call's deadline.
- * - An unknown call is placed only if it changes the state, its twin is already placed, and the next unknown call does
- *   not overwrite its effect.
+ * - An unknown call is placed only if it changes the state, its twin (an identical earlier call) is already placed, and
+ *   the next unknown call does not overwrite its effect.
  * - Unknown calls are tried only after all completed calls.
  */
 export class Search<Operation, Result, State> {
@@ -39,16 +44,21 @@ export class Search<Operation, Result, State> {
    */
   private readonly next: Int32Array
   private readonly before: Int32Array
+  /** The list's sentinel node. */
   private readonly head: number
+  /** The completed calls that are placed, and the unknown ones, the latter numbered from 0. */
   private readonly placed: CallSet
   private readonly placedUnknown: CallSet
   /** `placedUnknown` without the calls whose deadline has passed, which no longer affect the search. */
   private readonly live: CallSet | undefined
   /** For each depth, the last invocation of a placed call: a call that returned before it can no longer take effect. */
   private readonly newest: Int32Array
+  /** A random number for each completed call. `hash` is the XOR of those of the placed calls (Zobrist hashing). */
   private readonly zobrist: Int32Array
   private hash = 0
+  /** The ID of the model's state after the placed calls. */
   private state: number
+  /** For each depth: the placed call, the state before it, and 1 if it has no alternative to try. */
   private readonly order: Int32Array
   private readonly statesBefore: Int32Array
   private readonly forced: Uint8Array
@@ -69,19 +79,23 @@ export class Search<Operation, Result, State> {
     this.model = model
     this.meter = meter
     this.onStuck = onStuck
+
     meter.take(48 * calls.length)
     this.states = new States(model, problem, meter)
     this.state = this.states.intern(initial)
+
     this.placed = new CallSet(known)
     this.placedUnknown = new CallSet(calls.length - known)
-    this.live = problem.deadline.some((rank) => rank < 0x7fff_ffff) ? new CallSet(calls.length - known) : undefined
+    this.live = problem.deadline.some((rank) => rank < noDeadline) ? new CallSet(calls.length - known) : undefined
     this.newest = new Int32Array(calls.length + 1).fill(-1)
     this.visited = new Visited(this.placed.words.length, this.placedUnknown.words.length, meter)
+
     const seed = seeded(known)
     this.zobrist = Int32Array.from({ length: known }, () => Math.floor(random(seed) * 0x1_0000_0000))
     this.order = new Int32Array(calls.length)
     this.statesBefore = new Int32Array(calls.length)
     this.forced = new Uint8Array(calls.length)
+
     this.head = 2 * known
     const { next, before } = ringOf(problem)
     this.next = next
@@ -115,20 +129,24 @@ export class Search<Operation, Result, State> {
   }
 
   /**
-   * Advances by one event toward the first return. Returns false if the configuration is a dead end or already visited.
+   * One step of the `pure` phase: places the call at the cursor if it is pure and fits, and moves on. The phase ends at
+   * the first return. Returns false if the configuration is then a dead end, or was already visited.
    */
   private placePure(): boolean {
     const call = this.cursor
     const { known, returnedRank } = this.problem
-    if (call >= known) {
+    const isReturn = call >= known
+    if (isReturn) {
+      const returning = call - known
       const rank = (returned: number): number => (returned < 0 ? -1 : (returnedRank[returned] ?? -1))
-      if (rank(call - known) > rank(this.blockedBy)) this.blockedBy = call - known
+      if (rank(returning) > rank(this.blockedBy)) this.blockedBy = returning
+
       this.phase = 'answered'
       this.cursor = this.at(this.next, this.head)
-      return (
-        !this.isTooLate(call - known) && this.visited.add(this.placed, this.hash, this.relevantUnknown(), this.state)
-      )
+      if (this.isTooLate(returning)) return false
+      return this.visited.add(this.placed, this.hash, this.relevantUnknown(), this.state)
     }
+
     if (this.isPure(call) && this.isReady(call) && !this.passesDeadline(call)) {
       const after = this.tryCall(call)
       if (after >= 0) {
@@ -138,10 +156,12 @@ export class Search<Operation, Result, State> {
         return true
       }
     }
+
     this.cursor = this.at(this.next, call)
     return true
   }
 
+  /** One step of the `answered` phase: tries to place the completed call at the cursor. */
   private tryCompleted(): void {
     const call = this.cursor
     if (call >= this.problem.known) {
@@ -149,6 +169,7 @@ export class Search<Operation, Result, State> {
       this.cursor = this.problem.known
       return
     }
+
     // A pure call that fits is placed by now, unless there are deadlines.
     const isCandidate = (this.live !== undefined || !this.isPure(call)) && this.isReady(call)
     const after = isCandidate ? this.tryCall(call) : -1
@@ -156,15 +177,16 @@ export class Search<Operation, Result, State> {
     else this.descend(call, after)
   }
 
-  /** Returns false if there are no more candidates. */
+  /** One step of the `unknown` phase: tries to place the call at the cursor. Returns false if there are no more. */
   private tryUnknown(): boolean {
     const call = this.cursor
     const { calls, known, invokedRank, deadline, twin } = this.problem
     if (call === calls.length || this.at(invokedRank, call) > this.firstReturn()) return false
-    const earlier = this.at(twin, call)
+
+    const earlierTwin = this.at(twin, call)
     const isOpen =
       !this.placedUnknown.has(call - known) && this.at(deadline, call - known) >= this.at(this.newest, this.depth)
-    const isUseful = isOpen && (earlier < 0 || this.placedUnknown.has(earlier - known))
+    const isUseful = isOpen && (earlierTwin < 0 || this.placedUnknown.has(earlierTwin - known))
     const after = isUseful && this.isReady(call) ? this.tryCall(call) : -1
     if (after < 0 || after === this.state || this.isOverwritten(call, after)) this.cursor++
     else this.descend(call, after)
@@ -179,11 +201,13 @@ export class Search<Operation, Result, State> {
     return this.states.next(this.at(this.statesBefore, this.depth - 1), classOf) === after
   }
 
+  /** Returns the state after a call, or -1 if the call does not fit the current state. */
   private tryCall(call: number): number {
     this.meter.step()
     return this.states.next(this.state, this.at(this.problem.classOf, call))
   }
 
+  /** Places a call as a choice that backtracking can revise, and starts the next depth. */
   private descend(call: number, after: number): void {
     this.place(call, after, 0)
     this.phase = 'pure'
@@ -208,9 +232,11 @@ export class Search<Operation, Result, State> {
     const { known } = this.problem
     this.order[this.depth] = call
     this.statesBefore[this.depth] = this.state
-    this.forced[this.depth++] = forced
+    this.forced[this.depth] = forced
+    this.depth++
     this.newest[this.depth] = Math.max(this.at(this.newest, this.depth - 1), this.at(this.problem.invokedRank, call))
     this.state = after
+
     if (call >= known) {
       this.placedUnknown.add(call - known)
       return
@@ -221,10 +247,13 @@ export class Search<Operation, Result, State> {
     this.remove(call)
   }
 
+  /** Takes back the last placed call, and returns it. */
   private undo(): number {
     const { known } = this.problem
-    const call = this.at(this.order, --this.depth)
+    this.depth--
+    const call = this.at(this.order, this.depth)
     this.state = this.at(this.statesBefore, this.depth)
+
     if (call >= known) {
       this.placedUnknown.delete(call - known)
       return call
@@ -256,6 +285,7 @@ export class Search<Operation, Result, State> {
     return this.at(this.problem.returnedRank, node - this.problem.known)
   }
 
+  /** Returns the placed unknown calls that still matter for telling configurations apart. */
   private relevantUnknown(): CallSet {
     const { live } = this
     if (live === undefined) return this.placedUnknown
@@ -289,6 +319,7 @@ export class Search<Operation, Result, State> {
     return classAt(this.problem, this.at(this.problem.classOf, call)).pure
   }
 
+  /** Whether the same client's call that must precede this one, if any, is placed. */
   private isReady(call: number): boolean {
     const previous = this.at(this.problem.previous, call)
     return previous < 0 || this.placed.has(previous)
@@ -301,6 +332,7 @@ export class Search<Operation, Result, State> {
   }
 }
 
+/** Links the invocations and returns of the completed calls into a circular list, in rank order. */
 function ringOf({ known, invokedRank, returnedRank }: Problem<unknown, unknown>): {
   next: Int32Array
   before: Int32Array
@@ -308,6 +340,7 @@ function ringOf({ known, invokedRank, returnedRank }: Problem<unknown, unknown>)
   const head = 2 * known
   const rank = (node: number): number => (node < known ? invokedRank[node] : returnedRank[node - known]) ?? 0
   const nodes = Array.from({ length: head }, (_, node) => node).toSorted((a, b) => rank(a) - rank(b))
+
   const next = new Int32Array(head + 1)
   const before = new Int32Array(head + 1)
   for (const [i, node] of nodes.entries()) {

@@ -19,12 +19,15 @@ function hashText(text: string): number {
   return mix(h)
 }
 
+/** The estimated bytes per interned state, apart from its value and its encoding. */
 const stateOverhead = 120
 
 /**
- * Interns a model's states as small integers, and caches the transitions between them. Both are computed on demand, so
- * a model may have infinitely many states (knossos#25). The tables are typed arrays, because a Map or Set throws at
- * 2^24 entries.
+ * Interns a model's states as small integers for a linearizability search, and caches the transitions between them. A
+ * _call class_ is the ID of an operation together with its result.
+ *
+ * Both tables are filled on demand, so a model may have infinitely many states (knossos#25). They are typed arrays,
+ * because a Map or Set throws at 2^24 entries.
  */
 export class States<Operation, Result, State> {
   private readonly model: Model<Operation, Result, State>
@@ -51,6 +54,7 @@ export class States<Operation, Result, State> {
   intern(state: State): number {
     const { encode } = this.model
     if (encode === 'lineage') return this.add(state, '', 0)
+
     const text = encode(state)
     const hash = hashText(text)
     let slot = hash & (this.slots.length - 1)
@@ -60,6 +64,7 @@ export class States<Operation, Result, State> {
       if (this.hashes[found] === hash && this.encodings[found] === text) return found
       slot = (slot + 1) & (this.slots.length - 1)
     }
+
     const id = this.add(state, text, hash)
     this.slots[slot] = id + 1
     if (2 * this.values.length > this.slots.length) this.growSlots()
@@ -78,23 +83,37 @@ export class States<Operation, Result, State> {
       slot += 3
       if (slot === this.steps.length) slot = 0
     }
+
     this.meter.readClock()
     const { operation, result } = classAt(this.problem, callClass)
     const before = this.value(state)
     const after = this.model.step(before, operation, result)
-    const next = after === undefined ? -1 : after === before ? state : this.intern(after)
+    const next = this.idAfter(after, before, state)
+
     this.steps[slot] = state + 1
     this.steps[slot + 1] = callClass
     this.steps[slot + 2] = next
-    if (6 * ++this.stepCount > this.steps.length) this.growSteps()
+    this.stepCount++
+    // The table, which has three integers per slot, grows when it is half full.
+    if (6 * this.stepCount > this.steps.length) this.growSteps()
     return next
   }
 
+  /** Returns the ID of a step's resulting state, or -1 if the step was not possible. */
+  private idAfter(after: State | undefined, before: State, beforeId: number): number {
+    if (after === undefined) return -1
+    return after === before ? beforeId : this.intern(after)
+  }
+
   private add(state: State, text: string, hash: number): number {
-    this.meter.take(stateOverhead + 2 * text.length + (this.model.sizeOf?.(state) ?? 2 * text.length))
+    const encodingBytes = 2 * text.length
+    const valueBytes = this.model.sizeOf?.(state) ?? encodingBytes
+    this.meter.take(stateOverhead + encodingBytes + valueBytes)
+
     this.encodings.push(text)
     this.hashes.push(hash)
-    return this.values.push(state) - 1
+    this.values.push(state)
+    return this.values.length - 1
   }
 
   private slotOf(state: number, callClass: number): number {

@@ -13,6 +13,7 @@ export function verdictText<Operation, Result, State>(
   const { operations, partitions, steps } = verdict
   const parts = partitions === 1 ? '' : ` in ${partitions} partitions`
   const cost = `${count(operations, 'operation')}${parts}, ${count(steps, 'step')}`
+
   switch (verdict.outcome) {
     case 'linearizable':
       return `linearizable: ${cost}`
@@ -40,6 +41,7 @@ function explanationText<Operation, Result, State>(
     '',
     `Possible states before these operations: ${shortList(before)}`,
   ]
+
   if (possible.length > 0 && possible.join() !== before.join())
     lines.push(`Possible states when the response arrived: ${shortList(possible)}`)
   if (others > 0)
@@ -68,15 +70,12 @@ function callTable<Operation, Result, State>(
   model: Model<Operation, Result, State>,
 ): string[] {
   const hidden = calls.length - rowsMax
-  const rows = calls
-    .slice(-rowsMax)
-    .map((call) => [
-      call.client === blocked.client && call.invoked === blocked.invoked ? '✗' : '',
-      `${call.invoked}`,
-      `${call.returned}`,
-      clientName(call.client),
-      model.describe(call.operation, call.result),
-    ])
+  const rows = calls.slice(-rowsMax).map((call) => {
+    const isBlocked = call.client === blocked.client && call.invoked === blocked.invoked
+    const operation = model.describe(call.operation, call.result)
+    return [isBlocked ? '✗' : '', `${call.invoked}`, `${call.returned}`, clientName(call.client), operation]
+  })
+
   const table = columns([['', 'from', 'to', 'client', 'operation'], ...rows])
   if (hidden > 0) table.splice(1, 0, `… ${count(hidden, 'earlier operation')}`)
   return table.map((line) => `  ${line}`)
@@ -102,13 +101,13 @@ function count(number: number, noun: string): string {
   return `${number} ${noun}${number === 1 ? '' : 's'}`
 }
 
+/** Formats rows as lines, with their cells padded to aligned columns. */
 function columns(rows: readonly (readonly string[])[]): string[] {
   const widths: number[] = []
   for (const row of rows) for (const [i, cell] of row.entries()) widths[i] = Math.max(widths[i] ?? 0, cell.length)
-  return rows.map((row) =>
-    row
-      .map((cell, i) => cell.padEnd(widths[i] ?? 0))
-      .join('  ')
-      .trimEnd(),
-  )
+
+  return rows.map((row) => {
+    const cells = row.map((cell, i) => cell.padEnd(widths[i] ?? 0))
+    return cells.join('  ').trimEnd()
+  })
 }

@@ -3,10 +3,12 @@ import { LimitReached } from './limits.ts'
 import type { Meter } from './limits.ts'
 import { mix } from './states.ts'
 
-/** A set of call numbers, with the positions of its first word that is not full and its last that is not empty. */
+/** A bit set of call numbers. */
 export class CallSet {
   readonly words: Int32Array
+  /** The index of the first word that is not full. */
   low = 0
+  /** The index of the last word that is not empty. */
   high = -1
 
   constructor(size: number) {
@@ -35,18 +37,27 @@ export class CallSet {
 const chunkWords = 1 << 16
 
 /**
- * Lowe's cache (2017) of visited configurations, each a set of placed calls and a state. Comparisons are exact, never
- * by hash alone. A configuration subsumes those that differ only by placing more unknown calls.
+ * Lowe's cache (2017) of the configurations that a linearizability search has visited, so that it explores none twice.
+ * A configuration is a model state, with the calls that were placed to reach it: _known_ calls, which completed, and
+ * calls with an _unknown_ outcome. A configuration subsumes those that differ only by placing more unknown calls.
+ * Comparisons are exact, never by hash alone.
  *
- * Entries are stored in chunks of integers. An entry consists of a link to its first set of unknown calls, the state,
- * the index of its first word, the word count, and the words. Leading full words and trailing empty words are omitted.
- * A set of unknown calls consists of a link to the next set, and its words.
+ * A hash table points to one entry for each pair of a state and known calls. Each entry has a linked list of the sets of
+ * unknown calls that it was reached with. Both are stored in chunks of integers, and a _place_ is a position in those:
+ *
+ * ```text
+ * entry:  place of the first set, or -1 | state | index of the first word | word count | words of the known calls…
+ * set:    place of the next set, or -1 | words of the unknown calls…
+ * ```
+ *
+ * An entry omits the leading words that are full, and the trailing words that are empty.
  */
 export class Visited {
   private readonly meter: Meter
   private readonly unknownWords: number
   private readonly chunks: Int32Array[] = []
   private readonly chunkLength: number
+  /** The number of words that are in use in the last chunk. */
   private used: number
   /** An open-addressing table of pairs: the hash, and the entry's position plus 1. */
   private slots = new Int32Array(2 * 256)
@@ -63,20 +74,23 @@ export class Visited {
     meter.take(this.slots.byteLength)
   }
 
-  /** Records a configuration. Returns false if it is already known, or subsumed by a known one. */
+  /** Records a configuration. Returns false if it is already known or subsumed. `hash` is the hash of `known`. */
   add(known: CallSet, hash: number, unknown: CallSet, state: number): boolean {
     const mask = this.slots.length / 2 - 1
-    const full = mix(hash ^ Math.imul(state + 1, 0x9e3779b1)) | 0
-    let slot = full & mask
+    const entryHash = mix(hash ^ Math.imul(state + 1, 0x9e3779b1)) | 0
+    let slot = entryHash & mask
     for (;;) {
       const place = (this.slots[2 * slot + 1] ?? 0) - 1
       if (place < 0) break
-      if (this.slots[2 * slot] === full && this.isEntry(place, known, state)) return this.addTo(place, unknown)
+      if (this.slots[2 * slot] === entryHash && this.isEntry(place, known, state)) return this.addTo(place, unknown)
       slot = (slot + 1) & mask
     }
-    this.slots[2 * slot] = full
+
+    this.slots[2 * slot] = entryHash
     this.slots[2 * slot + 1] = this.append(known, unknown, state) + 1
-    if (3 * ++this.count > this.slots.length) this.grow()
+    this.count++
+    // The table, which has two integers per slot, grows when it is two thirds full.
+    if (3 * this.count > this.slots.length) this.grow()
     return true
   }
 
@@ -92,6 +106,7 @@ export class Visited {
   /** Adds a set of unknown calls to an entry, unless one of its subsets is there. */
   private addTo(place: number, unknown: CallSet): boolean {
     if (this.unknownWords === 0) return false
+
     const entry = this.chunkOf(place)
     const head = place & (this.chunkLength - 1)
     for (let set = entry[head] ?? -1; set >= 0;) {
@@ -104,6 +119,7 @@ export class Visited {
     return true
   }
 
+  /** Whether the set that is stored at `at` is a subset of `unknown`. */
   private isSubset(chunk: Int32Array, at: number, unknown: CallSet): boolean {
     for (let i = 0; i < this.unknownWords; i++)
       if (((chunk[at + 1 + i] ?? 0) & ~(unknown.words[i] ?? 0)) !== 0) return false
@@ -133,6 +149,7 @@ export class Visited {
     return place
   }
 
+  /** Reserves consecutive words in one chunk, and returns their place. */
   private allocate(words: number): number {
     assert(words <= this.chunkLength, 'an entry must fit into a chunk')
     if (this.used + words > this.chunkLength) {
@@ -144,6 +161,7 @@ export class Visited {
       this.chunks.push(new Int32Array(length))
       this.used = 0
     }
+
     const place = (this.chunks.length - 1) * this.chunkLength + this.used
     this.used += words
     if (this.chunks.length === 1) this.growFirst()
@@ -153,6 +171,7 @@ export class Visited {
   private growFirst(): void {
     const first = present(this.chunks[0], 'the first chunk must exist')
     if (this.used <= first.length) return
+
     let { length } = first
     while (length < this.used) length *= 2
     this.meter.take(4 * length)

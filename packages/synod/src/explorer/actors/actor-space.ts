@@ -8,6 +8,7 @@ import { Symmetry } from '../symmetry.ts'
 import type { Cost } from './budget.ts'
 import { checkSystem, hasLiveness } from './check-system.ts'
 import { commutation } from './commutation.ts'
+import { eventId, eventKind, kindOf, subjectOf } from './event-ids.ts'
 import { describeStep, ExcludedEvents, followSteps } from './event-selection.ts'
 import type { LostRecords, NodeEvent } from './image.ts'
 import { IrrelevanceCheck, IrrelevantEnvelopes } from './irrelevant-envelopes.ts'
@@ -17,16 +18,22 @@ import { PropertyChecker } from './property-checker.ts'
 import type { Envelope, EnvironmentOf, HistoryFold, MessageOf, Participant, System } from './system.ts'
 import { Transitions, type Transition } from './transitions.ts'
 
-/**
- * A state has a slot for each node, one for the history and one for the used part of the bounds, followed by the
- * network. Event `4e` delivers envelope e, `4e + 1` loses it, `4e + 3` delivers it and leaves a duplicate in flight,
- * and `4o + 2` is the local event o. This array is indexed by an event's last two bits.
- */
+/** What becomes of the message, for each `eventKind`. */
 const fates = ['delivered', 'lost', undefined, 'doubled'] as const
 
 /**
  * The state space of a `System`: nodes that run a protocol class, and the messages between them. Pass it to `search`,
  * `searchWithSleepSets` or `randomWalk`.
+ *
+ * A state is an array of integers, most of which are the IDs of interned values:
+ *
+ * ```text
+ * node 0 | … | node n - 1 | history | used budget | the network's slots | a bit for each envelope in flight
+ * ```
+ *
+ * A node's slot holds a _component_: the ID of its memory, timers and disk. An _envelope_ is a message with its sender
+ * and recipient. The _budget_ counts the events that are bounded, such as crashes. To compute a successor, this class
+ * copies the state, looks up the event's effect on one node in a cache, and applies that effect to the copy.
  */
 export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, History> implements Space, Shows {
   readonly properties: readonly Property[]
@@ -41,45 +48,60 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   /** Undefined while the events of `before` run, because those are never excluded. */
   private excluded: ExcludedEvents | undefined
   private readonly histories = new Interner<History>()
-  private readonly recorded = new PairMap()
+  /** Maps a history and the outputs of an event to the next history. */
+  private readonly nextHistories = new PairMap()
   private readonly historySlot: number
   private readonly budgetSlot: number
-  private readonly bits: number
+  /** The index at which a state's bit set of envelopes begins. */
+  private readonly bitsStart: number
   /** Whether a delivery without any effect is a transition. */
   private readonly countsAll: boolean
-  private readonly list: number[] = []
+  /** The envelopes that `listDeliverable` found last. The array is reused, so it may have stale entries at its end. */
+  private readonly deliverable: number[] = []
+  /** The successor that is being built. The array is reused. */
   private next: Int32Array
-  private beyond = 0
+  /** The number of transitions that were skipped because they lead beyond the bounds. */
+  private skippedTransitions = 0
 
   constructor(system: System<P, Env, History>) {
     checkSystem(system)
+
     const nodes = system.nodes.length
     this.system = system
     this.transitions = new Transitions(system)
     this.historySlot = nodes
     this.budgetSlot = nodes + 1
+
     const { envelopes } = this.transitions
     const pairs = nodes * nodes
-    const slots = createNetwork(system.network, { slot: 0, bits: 0 }, envelopes, pairs).slots
-    this.bits = nodes + 2 + slots
-    this.network = createNetwork(system.network, { slot: nodes + 2, bits: this.bits }, envelopes, pairs)
+    const networkSlot = nodes + 2
+    // The bit set follows the network's slots, so a throwaway network is asked how many slots it needs.
+    const { slots } = createNetwork(system.network, { slot: 0, bits: 0 }, envelopes, pairs)
+    this.bitsStart = networkSlot + slots
+    this.network = createNetwork(system.network, { slot: networkSlot, bits: this.bitsStart }, envelopes, pairs)
     // If an ignored message stayed in flight, fairness would deliver it again when it is no longer ignored.
     this.countsAll = this.network.countsAll || system.everyDelivery === true || hasLiveness(system)
+
     this.checker = new PropertyChecker(system, this.transitions, this.histories)
     this.properties = this.checker.properties
+
     if (system.dead !== undefined) {
-      const irrelevantEnvelopes = new IrrelevantEnvelopes(system, this.transitions, this.bits)
+      const irrelevantEnvelopes = new IrrelevantEnvelopes(system, this.transitions, this.bitsStart)
       if (system.prove === true) this.irrelevanceCheck = new IrrelevanceCheck(this.transitions, irrelevantEnvelopes)
       else this.irrelevantEnvelopes = irrelevantEnvelopes
     }
-    this.next = new Int32Array(this.bits)
+
+    this.next = new Int32Array(this.bitsStart)
     const symmetry = system.symmetric === true ? this.symmetryOf(system) : undefined
     this.representative = symmetry && ((state) => symmetry.canonical(state))
     this.independence = commutation(system, this.transitions)
-    if (system.history === undefined) return
-    const { initial } = system.history
-    this.compareHistories(initial, () => initial)
-    this.histories.number(initial)
+
+    if (system.history !== undefined) {
+      // The initial history gets ID 0, which a new state already holds.
+      const { initial } = system.history
+      this.checkHistorySymmetry(initial, () => initial)
+      this.histories.number(initial)
+    }
   }
 
   get nodes(): readonly NodeId[] {
@@ -87,7 +109,11 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   }
 
   get width(): number {
-    return this.bits + (this.system.network === 'ordered' ? 0 : (this.transitions.envelopes.size + 31) >>> 5)
+    // An ordered network keeps its queues in slots, and has no bit set.
+    if (this.system.network === 'ordered') return this.bitsStart
+
+    const bitWords = (this.transitions.envelopes.size + 31) >>> 5
+    return this.bitsStart + bitWords
   }
 
   starts(visit: (state: Int32Array) => void): void {
@@ -96,7 +122,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
 
     this.excluded = undefined
     const prepared: Int32Array[] = []
-    this.startFrom(0, state, (begun) => prepared.push(this.follow(begun)))
+    this.startFrom(0, state, (begun) => prepared.push(this.runBefore(begun)))
 
     const patterns = this.system.bounds?.excluded
     if (patterns !== undefined) this.excluded = new ExcludedEvents(patterns, (event) => this.eventText(event))
@@ -105,22 +131,29 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
 
   /** All nodes start before anything else happens, one after the other. */
   private startFrom(slot: number, state: Int32Array, visit: (state: Int32Array) => void): void {
-    if (slot === this.system.nodes.length) return visit(state)
+    if (slot === this.system.nodes.length) {
+      visit(state)
+      return
+    }
+
     for (const transition of this.transitions.firstStarts(slot)) {
-      this.begin(state)
+      this.copyToNext(state)
       this.apply(slot, transition)
       this.startFrom(slot + 1, this.next.slice(), visit)
     }
   }
 
-  /** The state after the events of `before`. */
-  private follow(begun: Int32Array): Int32Array {
-    const { before = [], bounds: { losses = 0 } = {} } = this.system
+  /** Returns the state after the events of `System.before`. */
+  private runBefore(begun: Int32Array): Int32Array {
+    const before = this.system.before ?? []
+    const losses = this.system.bounds?.losses ?? 0
+
     return followSteps(begun, before, {
       eventText: (event) => this.eventText(event),
       successors: (state, visit) => {
         this.expand(state, visit)
-        if (losses === 0) this.lose(state, this.ready(state), visit)
+        // These steps may lose messages even if the bounds allow no loss.
+        if (losses === 0) this.visitLosses(state, this.listDeliverable(state), visit)
       },
     })
   }
@@ -131,8 +164,8 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     if (excluded === undefined) return state
 
     for (;;) {
-      const count = this.ready(state)
-      const envelope = this.list.slice(0, count).find((ready) => excluded.has(4 * ready))
+      const count = this.listDeliverable(state)
+      const envelope = this.deliverable.slice(0, count).find((id) => excluded.has(eventId(eventKind.delivery, id)))
       if (envelope === undefined) return state
       this.network.lose(state, envelope)
     }
@@ -140,34 +173,46 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
 
   successors(state: Int32Array, visit: (next: Int32Array, event: number) => void): void {
     const { irrelevanceCheck } = this
-    if (irrelevanceCheck === undefined) return this.expand(state, visit)
-    irrelevanceCheck.examine(state, this.list.slice(0, this.ready(state)))
+    if (irrelevanceCheck === undefined) {
+      this.expand(state, visit)
+      return
+    }
+
+    const count = this.listDeliverable(state)
+    irrelevanceCheck.examine(state, this.deliverable.slice(0, count))
     this.expand(state, (next, event) => {
       irrelevanceCheck.after(next)
       visit(next, event)
     })
   }
 
+  /** Visits the successors by deliveries, losses, duplicates and local events. This is the search's inner loop. */
   private expand(state: Int32Array, visit: (next: Int32Array, event: number) => void): void {
-    const { list, transitions, network, countsAll } = this
+    const { deliverable, transitions, network, countsAll } = this
     const { losses = 0 } = this.system.bounds ?? {}
-    const count = this.ready(state)
+    const count = this.listDeliverable(state)
+
     for (let i = 0; i < count; i++) {
-      const envelope = list[i] ?? 0
+      const envelope = deliverable[i] ?? 0
       const slot = transitions.envelopes.to(envelope)
       const outcomes = transitions.delivery(state[slot] ?? 0, envelope)
       for (let o = 0; o < outcomes.length; o++) {
         const outcome = outcomes[o]
-        if (outcome === undefined || (outcome.idle && !countsAll) || this.isBeyond(outcome)) continue
-        this.begin(state)
+        if (outcome === undefined) continue
+        if (outcome.idle && !countsAll) continue
+        if (this.skipIfBeyond(outcome)) continue
+
+        this.copyToNext(state)
         network.deliver(this.next, envelope)
         this.apply(slot, outcome)
-        visit(this.next, 4 * envelope)
+        visit(this.next, eventId(eventKind.delivery, envelope))
       }
     }
-    if (losses !== 0) this.lose(state, count, visit)
-    if (transitions.budget.duplicate !== undefined) this.duplicate(state, count, transitions.budget.duplicate, visit)
-    for (let slot = 0; slot < this.historySlot; slot++) this.happen(state, slot, visit)
+
+    if (losses !== 0) this.visitLosses(state, count, visit)
+    const duplicateCost = transitions.budget.duplicate
+    if (duplicateCost !== undefined) this.visitDuplicates(state, count, duplicateCost, visit)
+    for (let slot = 0; slot < this.historySlot; slot++) this.visitLocalEvents(state, slot, visit)
   }
 
   judge(state: Int32Array, open: number): number {
@@ -176,14 +221,18 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   }
 
   due(state: Int32Array): readonly number[] {
-    const { transitions, list } = this
-    const count = this.ready(state)
+    const { transitions, deliverable } = this
+    const count = this.listDeliverable(state)
     const isDeliverable = (envelope: number): boolean =>
       transitions.delivery(state[transitions.envelopes.to(envelope)] ?? 0, envelope).length > 0
+
     const spent = state[this.budgetSlot] ?? 0
     const local = this.system.nodes.flatMap((_, slot) => dueLocalEvents(transitions, state[slot] ?? 0, spent))
-    const deliveries = list.slice(0, count).filter(isDeliverable)
-    return [...deliveries.map((envelope) => 4 * envelope), ...local.map((own) => 4 * own + 2)]
+    const deliveries = deliverable.slice(0, count).filter(isDeliverable)
+    return [
+      ...deliveries.map((envelope) => eventId(eventKind.delivery, envelope)),
+      ...local.map((localEvent) => eventId(eventKind.local, localEvent)),
+    ]
   }
 
   finding(state: Int32Array, property: number): string {
@@ -192,37 +241,46 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
 
   eventText(event: number): string {
     const { transitions } = this
-    const number = event >>> 2
-    if ((event & 3) === 0) return eventText.delivery(transitions.envelopes.value(number))
-    if ((event & 3) === 1) return eventText.loss(transitions.envelopes.value(number))
-    if ((event & 3) === 3) return eventText.duplicate(transitions.envelopes.value(number))
-    const { slot, event: own } = transitions.localEvent(number)
-    return eventText.own(this.system.nodes[slot] ?? '', own, this.system.bounds?.inputs ?? [])
+    const kind = kindOf(event)
+    const subject = subjectOf(event)
+    if (kind === eventKind.delivery) return eventText.delivery(transitions.envelopes.value(subject))
+    if (kind === eventKind.loss) return eventText.loss(transitions.envelopes.value(subject))
+    if (kind === eventKind.duplicate) return eventText.duplicate(transitions.envelopes.value(subject))
+
+    const local = transitions.localEvent(subject)
+    return eventText.local(transitions.nodeAt(local.slot), local.event, this.system.bounds?.inputs ?? [])
   }
 
   happening(event: number): Happening {
     const text = this.eventText(event)
-    if ((event & 3) === 2) return { text }
-    const envelope = this.transitions.envelopes.value(event >>> 2)
-    return { text, delivery: { envelope, fate: fates[event & 3] ?? 'delivered' } }
+    if (kindOf(event) === eventKind.local) return { text }
+
+    const envelope = this.transitions.envelopes.value(subjectOf(event))
+    return { text, delivery: { envelope, fate: fates[kindOf(event)] ?? 'delivered' } }
   }
 
   scene(state: Int32Array): Scene {
     const nodes = this.system.nodes.map((_, slot) => this.transitions.view(state[slot] ?? 0))
-    const past = this.system.history && { history: this.histories.value(state[this.historySlot] ?? 0) }
-    return { nodes, messages: this.inFlight(state), ...past }
+    const messages = this.inFlight(state)
+    if (this.system.history === undefined) return { nodes, messages }
+
+    return { nodes, messages, history: this.histories.value(state[this.historySlot] ?? 0) }
   }
 
   /** Returns the node on which an event happens, or undefined for the loss of a message. */
   actor(event: number): NodeId | undefined {
     const { transitions, system } = this
-    if ((event & 3) === 1) return undefined
-    const slot = (event & 3) !== 2 ? transitions.envelopes.to(event >>> 2) : transitions.localEvent(event >>> 2).slot
+    const kind = kindOf(event)
+    if (kind === eventKind.loss) return undefined
+
+    const subject = subjectOf(event)
+    const slot = kind === eventKind.local ? transitions.localEvent(subject).slot : transitions.envelopes.to(subject)
     return system.nodes[slot]
   }
 
   stateText(state: Int32Array): string {
     const images = this.system.nodes.map((id, slot) => `${id} ${encode(this.transitions.image(state[slot] ?? 0))}`)
+
     const sent = this.inFlight(state).map(({ from, to, message }) => `${from} to ${to} ${encode(message)}`)
     return [...images, ...sent].join('\n')
   }
@@ -230,24 +288,30 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   leftOut(): readonly string[] {
     const { transitions } = this
     const { bounds = {}, before = [] } = this.system
+
     const excluded = transitions.budget.leftOut()
     if (before.length > 0) excluded.push(`runs that begin otherwise than: ${before.map(describeStep).join('; ')}`)
     if (bounds.excluded !== undefined) excluded.push(`these events: ${bounds.excluded.map(describeStep).join('; ')}`)
-    if (this.beyond > 0)
-      excluded.push(`${this.beyond} transitions beyond ${bounds.withinText ?? 'the bound on states'}`)
+
+    if (this.skippedTransitions > 0)
+      excluded.push(`${this.skippedTransitions} transitions beyond ${bounds.withinText ?? 'the bound on states'}`)
+
     if (bounds.crashes === undefined || bounds.crashes === 0) {
       const exception =
         bounds.damage === undefined ? '' : `, except that ${bounds.damage.node} may restart once with a damaged disk`
       excluded.push(`crashes${exception}`)
     }
     if (this.system.recovers === false) excluded.push('restarts')
+
     if (bounds.losses === undefined && hasLiveness(this.system)) excluded.push('losses')
     else if (bounds.losses === undefined)
       excluded.push('losses, but for this: a message that is never delivered is as good as lost')
     if (this.system.network !== 'duplicating' && transitions.budget.duplicate === undefined)
       excluded.push('messages that arrive twice')
+
     if (bounds.firesText !== undefined) excluded.push(bounds.firesText)
     if (this.system.sync === 'at once') excluded.push('disks that are late: what is persisted is durable at once')
+
     return excluded
   }
 
@@ -263,57 +327,65 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     }
   }
 
-  /** Fills `list` with the envelopes that may be delivered. */
-  private ready(state: Int32Array): number {
-    const { list, transitions } = this
-    const count = this.network.ready(state, list)
+  /** Fills `deliverable` with the envelopes that may be delivered, and returns their number. */
+  private listDeliverable(state: Int32Array): number {
+    const { deliverable, transitions } = this
+    const count = this.network.ready(state, deliverable)
     const { deliveryOrder } = this.system
     if (deliveryOrder === undefined) return count
+
     const { envelopes } = transitions
-    const sorted = list.slice(0, count).toSorted((a, b) => deliveryOrder(envelopes.value(a), envelopes.value(b)))
-    for (const [i, envelope] of sorted.entries()) list[i] = envelope
+    const sorted = deliverable.slice(0, count).toSorted((a, b) => deliveryOrder(envelopes.value(a), envelopes.value(b)))
+    for (const [i, envelope] of sorted.entries()) deliverable[i] = envelope
     return count
   }
 
-  private happen(state: Int32Array, slot: number, visit: (next: Int32Array, event: number) => void): void {
+  /** Visits the successors by the local events of one node. */
+  private visitLocalEvents(state: Int32Array, slot: number, visit: (next: Int32Array, event: number) => void): void {
     const { transitions, budgetSlot } = this
     const component = state[slot] ?? 0
-    const own = transitions.localEvents(component)
-    for (let i = 0; i < own.length; i++) {
-      const happening = own[i]
+    const localEvents = transitions.localEvents(component)
+
+    for (let i = 0; i < localEvents.length; i++) {
+      const happening = localEvents[i]
       if (happening === undefined) continue
       const { number, cost } = happening
-      if (this.excluded?.has(4 * number + 2) === true) continue
+      const event = eventId(eventKind.local, number)
+      if (this.excluded?.has(event) === true) continue
       if (cost !== undefined && !transitions.budget.affords(state[budgetSlot] ?? 0, cost)) continue
-      const outcomes = transitions.of(happening, component)
+
+      const outcomes = transitions.transitionsOf(happening, component)
       for (let o = 0; o < outcomes.length; o++) {
         const outcome = outcomes[o]
-        if (outcome === undefined || outcome.idle || this.isBeyond(outcome)) continue
-        this.begin(state)
-        if (cost !== undefined) this.next[budgetSlot] = (this.next[budgetSlot] ?? 0) + (1 << cost.shift)
+        if (outcome === undefined || outcome.idle || this.skipIfBeyond(outcome)) continue
+
+        this.copyToNext(state)
+        if (cost !== undefined) this.spend(cost)
         // Messages of a node to itself are in its memory, and are lost with it.
         if (happening.isCrash) this.network.losePair(this.next, slot * this.historySlot + slot)
         this.apply(slot, outcome)
-        visit(this.next, 4 * number + 2)
+        visit(this.next, event)
       }
     }
   }
 
-  private lose(state: Int32Array, count: number, visit: (next: Int32Array, event: number) => void): void {
+  /** Visits the successors that lose one of the first `count` envelopes in `deliverable`. */
+  private visitLosses(state: Int32Array, count: number, visit: (next: Int32Array, event: number) => void): void {
     const { budget } = this.transitions
     const cost = budget.loss
     if (cost !== undefined && count > 0 && !budget.affords(state[this.budgetSlot] ?? 0, cost)) return
+
     for (let i = 0; i < count; i++) {
-      const envelope = this.list[i] ?? 0
-      this.begin(state)
+      const envelope = this.deliverable[i] ?? 0
+      this.copyToNext(state)
       this.network.lose(this.next, envelope)
-      if (cost !== undefined) this.next[this.budgetSlot] = (this.next[this.budgetSlot] ?? 0) + (1 << cost.shift)
-      visit(this.next, 4 * envelope + 1)
+      if (cost !== undefined) this.spend(cost)
+      visit(this.next, eventId(eventKind.loss, envelope))
     }
   }
 
-  /** Deliveries that leave a duplicate in flight. */
-  private duplicate(
+  /** Visits the successors by deliveries that leave a duplicate in flight. */
+  private visitDuplicates(
     state: Int32Array,
     count: number,
     cost: Cost,
@@ -321,89 +393,111 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   ): void {
     const { transitions, budgetSlot } = this
     if (count > 0 && !transitions.budget.affords(state[budgetSlot] ?? 0, cost)) return
-    for (const envelope of this.list.slice(0, count)) {
+
+    for (const envelope of this.deliverable.slice(0, count)) {
       const slot = transitions.envelopes.to(envelope)
       for (const outcome of transitions.delivery(state[slot] ?? 0, envelope)) {
-        if (outcome.idle || this.isBeyond(outcome)) continue
-        this.begin(state)
-        this.next[budgetSlot] = (this.next[budgetSlot] ?? 0) + (1 << cost.shift)
+        if (outcome.idle || this.skipIfBeyond(outcome)) continue
+        this.copyToNext(state)
+        this.spend(cost)
         this.apply(slot, outcome)
-        visit(this.next, 4 * envelope + 3)
+        visit(this.next, eventId(eventKind.duplicate, envelope))
       }
     }
   }
 
-  private isBeyond({ beyond }: Transition): boolean {
-    if (beyond) this.beyond++
+  /** Counts a bounded event in the next state's budget. */
+  private spend(cost: Cost): void {
+    const { next, budgetSlot } = this
+    next[budgetSlot] = (next[budgetSlot] ?? 0) + (1 << cost.shift)
+  }
+
+  /** Returns whether a transition leads beyond the bounds. If so, it is counted for `leftOut`. */
+  private skipIfBeyond({ beyond }: Transition): boolean {
+    if (beyond) this.skippedTransitions++
     return beyond
   }
 
   /** The next state begins as a copy of this one. */
-  private begin(state: Int32Array): void {
+  private copyToNext(state: Int32Array): void {
     if (this.next.length < this.width) this.next = new Int32Array(this.width)
     const { next } = this
+
     // For about ten integers, a loop is faster than calling `set` and `fill`.
     const known = Math.min(state.length, next.length)
     for (let i = 0; i < known; i++) next[i] = state[i] ?? 0
     for (let i = known; i < next.length; i++) next[i] = 0
   }
 
+  /** Applies a node's transition to the next state: its new component, its outputs, and the messages that it sends. */
   private apply(slot: number, transition: Transition): void {
     const { component, sends, outputs } = transition
     const before = this.next[slot] ?? 0
     this.next[slot] = component
     if (outputs >= 0) this.record(outputs)
+
     const { irrelevantEnvelopes, network } = this
     if (irrelevantEnvelopes !== undefined) irrelevantEnvelopes.drop(this.next, before, transition)
+
     for (let i = 0; i < sends.length; i++) {
       const envelope = sends[i] ?? 0
       const isDead = irrelevantEnvelopes?.has(this.next, envelope) === true
-      const isExcluded = this.excluded?.has(4 * envelope) === true
+      const isExcluded = this.excluded?.has(eventId(eventKind.delivery, envelope)) === true
       if (!isDead && !isExcluded) this.next = network.put(this.next, envelope)
     }
   }
 
+  /** Adds an event's outputs to the next state's history. */
   private record(outputs: number): void {
     if (this.system.history === undefined) return
+
     const before = this.next[this.historySlot] ?? 0
-    const after = this.recorded.get(before, outputs)
+    const after = this.nextHistories.get(before, outputs)
     this.next[this.historySlot] = after < 0 ? this.fold(this.system.history, before, outputs) : after
   }
 
+  /** Computes and caches the history that follows `before` and the outputs. All three are IDs. */
   private fold(history: HistoryFold<History>, before: number, outputs: number): number {
-    const [calls, past] = [this.transitions.outputs.value(outputs), this.histories.value(before)]
-    const record = (renamed: <T>(value: T) => T): History => renamed(calls).reduce(history.record, renamed(past))
-    const recorded = record((value) => value)
-    this.compareHistories(recorded, record)
+    const calls = this.transitions.outputs.value(outputs)
+    const past = this.histories.value(before)
+    const foldRenamed = (rename: <T>(value: T) => T): History => rename(calls).reduce(history.record, rename(past))
+    const recorded = foldRenamed((value) => value)
+    this.checkHistorySymmetry(recorded, foldRenamed)
+
     const after = this.histories.number(recorded)
-    this.recorded.set(before, outputs, after)
+    this.nextHistories.set(before, outputs, after)
     return after
   }
 
   /** Checks that the history of renamed nodes is the renamed history. */
-  private compareHistories(history: History, under: (renamed: <T>(value: T) => T) => History): void {
-    for (const names of this.transitions.renamings)
-      if (encode(under((value) => names.in(value))) !== encode(names.in(history)))
+  private checkHistorySymmetry(history: History, compute: (rename: <T>(value: T) => T) => History): void {
+    for (const names of this.transitions.renamings) {
+      const ofRenamedNodes = compute((value) => names.in(value))
+      if (encode(ofRenamedNodes) !== encode(names.in(history)))
         throw new NamesMatter('symmetry cannot be used: the history depends on node names')
+    }
   }
 
   /** Builds the symmetry reduction over all permutations of the nodes. */
   private symmetryOf({ network }: System<P, Env, History>): Symmetry {
     if (network !== 'set' && network !== 'multiset')
       throw new RangeError(`symmetry requires a set or multiset network, not ${network}`)
+
     const { transitions, histories, historySlot } = this
     const renamings = transitions.renamings.map((names) => {
       return {
         slot: (slot: number) => names.slot(slot),
         component: (number: number, slot: number) => {
           if (slot < historySlot) return transitions.component(names.slot(slot), names.image(transitions.image(number)))
+          // The budget and an absent history contain no names.
           if (slot > historySlot || histories.size === 0) return number
           return histories.number(names.in(histories.value(number)))
         },
         item: (envelope: number) => transitions.envelopes.renamed(envelope, names),
       }
     })
-    return new Symmetry(this.bits, renamings)
+
+    return new Symmetry(this.bitsStart, renamings)
   }
 
   private inFlight(state: Int32Array): Envelope<MessageOf<P>>[] {
@@ -427,10 +521,10 @@ function dueLocalEvents<P extends Participant, Env extends EnvironmentOf<P>, His
     if (type === 'input') return cost !== undefined && transitions.budget.affords(spent, cost)
     return type === 'sync' || type === 'restart'
   })
+
   // An event that may have no effect can happen forever without leaving the state.
-  return [...transitions.timeouts(component), ...others.map(({ number }) => number)].filter(
-    (own) => !transitions.happening(component, own).some(({ idle }) => idle),
-  )
+  const candidates = [...transitions.timeouts(component), ...others.map(({ number }) => number)]
+  return candidates.filter((localEvent) => !transitions.happening(component, localEvent).some(({ idle }) => idle))
 }
 
 /** The texts of events. Replay files identify events by these texts, so they must not change. */
@@ -440,7 +534,7 @@ const eventText = {
   loss: ({ from, to, message }: Envelope<unknown>): string => `${encode(message)} from ${from} to ${to} is lost`,
   records: ({ count, later }: LostRecords): string =>
     later === 0 ? `its newest ${count} records` : `the ${count} records before its newest ${later}`,
-  own: (node: NodeId, event: NodeEvent<unknown>, inputs: readonly { readonly name: string }[]): string => {
+  local: (node: NodeId, event: NodeEvent<unknown>, inputs: readonly { readonly name: string }[]): string => {
     switch (event.type) {
       case 'timeout':
         return `${node}: the timer ${event.timer} fires`

@@ -1,9 +1,11 @@
 import type { TimerName } from '../../core/index.ts'
 import type { Bounds, Participant } from './system.ts'
 
-/** The cost of a bounded event. The budget is one number in a state, with some bits for each kind of event. */
+/** The counter that limits one kind of event. */
 export interface Cost {
+  /** Describes the limit, such as "crashes than 2". `leftOut` puts "more" in front. */
   readonly what: string
+  /** The counter's value is `(spent >>> shift) & mask`. */
   readonly shift: number
   readonly mask: number
   readonly limit: number
@@ -18,7 +20,10 @@ type Counted = Pick<Bounds<Participant>, 'crashes' | 'losses' | 'duplicates' | '
   readonly inputs?: readonly unknown[]
 }
 
-/** Limits the total number of events of each kind, across all nodes. */
+/**
+ * Limits the total number of events of each kind, across all nodes. Each kind has a counter of a few bits, and all
+ * counters are packed into one integer of the state, called `spent`. This class only knows that integer's layout.
+ */
 export class Budget {
   readonly crash: Cost | undefined
   readonly loss: Cost | undefined
@@ -30,14 +35,14 @@ export class Budget {
   private bits = 0
 
   constructor({ crashes = 0, losses = 0, duplicates = 0, inputs = [], timeouts = {}, otherTimeouts }: Counted) {
-    this.crash = this.counting('crashes', crashes)
-    this.loss = losses === 'any' ? undefined : this.counting('losses', losses)
-    this.duplicate = this.counting('deliveries of a message that stays under way', duplicates)
-    this.inputs = inputs.map(() => this.countingTo('', 1))
+    this.crash = this.counterUnlessZero('crashes', crashes)
+    this.loss = losses === 'any' ? undefined : this.counterUnlessZero('losses', losses)
+    this.duplicate = this.counterUnlessZero('deliveries of a message that stays under way', duplicates)
+    this.inputs = inputs.map(() => this.addCounter('', 1))
     this.timers = new Map(
-      Object.entries(timeouts).map(([timer, limit]) => [timer, this.countingTo(`timeouts of ${timer}`, limit)]),
+      Object.entries(timeouts).map(([timer, limit]) => [timer, this.addCounter(`timeouts of ${timer}`, limit)]),
     )
-    this.otherTimers = otherTimeouts === undefined ? undefined : this.countingTo('timeouts', otherTimeouts)
+    this.otherTimers = otherTimeouts === undefined ? undefined : this.addCounter('timeouts', otherTimeouts)
   }
 
   input(input: number): Cost | undefined {
@@ -48,30 +53,32 @@ export class Budget {
     return this.timers.get(timer) ?? this.otherTimers
   }
 
-  /** Whether the event may happen once more. */
+  /** Returns whether the event may happen once more. A refusal is counted for `leftOut`. */
   affords(spent: number, cost: Cost): boolean {
     if (((spent >>> cost.shift) & cost.mask) < cost.limit) return true
+
     cost.refused++
     return false
   }
 
+  /** Describes the limits that the search has reached. */
   leftOut(): string[] {
-    const counted = [this.crash, this.loss, this.duplicate, ...this.timers.values(), this.otherTimers].filter(
-      (cost) => cost !== undefined,
-    )
-    return counted.filter(({ refused }) => refused > 0).map(({ what, refused }) => `more ${what}, ${refused} times`)
+    const costs = [this.crash, this.loss, this.duplicate, ...this.timers.values(), this.otherTimers]
+    const reached = costs.filter((cost) => cost !== undefined).filter(({ refused }) => refused > 0)
+    return reached.map(({ what, refused }) => `more ${what}, ${refused} times`)
   }
 
-  private counting(what: string, limit: number): Cost | undefined {
-    return limit === 0 ? undefined : this.countingTo(what, limit)
+  private counterUnlessZero(what: string, limit: number): Cost | undefined {
+    return limit === 0 ? undefined : this.addCounter(what, limit)
   }
 
-  private countingTo(what: string, limit: number): Cost {
+  private addCounter(what: string, limit: number): Cost {
     const shift = this.bits
     const bits = 32 - Math.clz32(limit)
     this.bits += bits
     if (this.bits > bitsMax)
       throw new RangeError(`the bounds are too large: their counters must fit in ${bitsMax} bits together`)
+
     return { what: `${what} than ${limit}`, shift, mask: 2 ** bits - 1, limit, refused: 0 }
   }
 }

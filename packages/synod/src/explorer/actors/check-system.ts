@@ -4,6 +4,7 @@ import type { Advice, Rule, Rules } from '../../core/index.ts'
 import { checkProperties } from '../check-properties.ts'
 import type { Bounds, EnvironmentOf, Participant, System } from './system.ts'
 
+/** For each kind of property, the functions of which it must have one. */
 const propertyFunctions = { always: ['broken', 'brokenHistory'], sometimes: ['seen', 'sent'], eventually: ['holds'] }
 
 const count = anIntegerFrom(0)
@@ -53,11 +54,14 @@ export function hasLiveness({ properties = [] }: { readonly properties?: readonl
   return properties.some(({ kind }) => kind === 'eventually')
 }
 
-/** Throws for an option, or a combination of options, that would give wrong results. */
+/**
+ * Validates the options of `new ActorSpace`. Throws for an option, or a combination of options, that would give wrong
+ * results.
+ */
 export function checkSystem<P extends Participant, Env extends EnvironmentOf<P>, History>(
   system: System<P, Env, History>,
 ): void {
-  const { nodes, network, symmetric = false, bounds = {}, byzantine = {} } = system
+  const { bounds = {} } = system
   checkSpelling('ActorSpace', system, ['properties', 'steps', 'bounds', 'byzantine'])
   checkValue('ActorSpace: `bounds`', bounds, anObject)
   checkPlacement('ActorSpace', system, bounds, boundRules, 'move it into `bounds`')
@@ -65,18 +69,35 @@ export function checkSystem<P extends Participant, Env extends EnvironmentOf<P>,
   checkReleasedOptions('ActorSpace', system, systemRules, advice)
   for (const name of ['nodes', 'make', 'network'] as const)
     checkValue(`ActorSpace: \`${name}\``, system[name], systemRules[name])
+
   checkBounds(bounds)
   checkProperties(system.properties ?? [], propertyFunctions)
+  checkCombinations(system)
+  if (hasLiveness(system)) checkLivenessOptions(system)
+}
+
+function checkCombinations<P extends Participant, Env extends EnvironmentOf<P>, History>(
+  system: System<P, Env, History>,
+): void {
+  const { nodes, symmetric = false, bounds = {}, byzantine = {} } = system
   for (const id of Object.keys(byzantine)) {
     if (nodes.includes(id)) throw new RangeError(`${id} is Byzantine and runs no protocol: remove it from \`nodes\``)
     if (symmetric) throw new RangeError('`symmetric` cannot be combined with `byzantine`')
   }
+
   if (bounds.damage !== undefined && !nodes.includes(bounds.damage.node))
     throw new RangeError(`\`bounds.damage\`: ${bounds.damage.node} is not one of the nodes`)
+
   for (const bound of ['damage', 'excluded'] as const)
     if (symmetric && bounds[bound] !== undefined)
       throw new RangeError(`\`symmetric\` cannot be combined with \`bounds.${bound}\``)
-  if (!hasLiveness(system)) return
+}
+
+/** Rejects the options with which an `eventually` property cannot be checked. */
+function checkLivenessOptions<P extends Participant, Env extends EnvironmentOf<P>, History>(
+  system: System<P, Env, History>,
+): void {
+  const { network, symmetric = false, bounds = {} } = system
   if (bounds.excluded !== undefined)
     throw new RangeError('`bounds.excluded` cannot be combined with an `eventually` property, which needs fair runs')
   if (symmetric) throw new RangeError('`symmetric` cannot be combined with an `eventually` property')
@@ -104,11 +125,8 @@ function checkPlacement(
   remedy: string,
 ): void {
   for (const [name, value] of Object.entries(options)) {
-    if (
-      Object.hasOwn(rulesOfHome, name) &&
-      rulesOfHome[name]?.accepts(value) === true &&
-      Reflect.get(home, name) === undefined
-    )
+    const belongsInHome = Object.hasOwn(rulesOfHome, name) && rulesOfHome[name]?.accepts(value) === true
+    if (belongsInHome && Reflect.get(home, name) === undefined)
       throw new TypeError(`${where} has no option \`${name}\`: ${remedy}`)
   }
 }

@@ -7,14 +7,21 @@ import type { Envelope } from './system.ts'
 
 const none: readonly number[] = []
 
-/** Interns all envelopes that were ever sent, with their senders and receivers. */
+/**
+ * Assigns an ID to each envelope (a message with its sender and recipient) that is sent during a search, so that a
+ * state needs only one bit for it. A network that counts identical messages needs more bits: each further _copy_ gets
+ * an ID of its own, and the copies form a chain from the original.
+ */
 export class Directory<Message> implements Envelopes {
   private readonly nodes: readonly NodeId[]
   private readonly numbers = new Interner<Envelope<Message>>()
+  /** For each envelope, the slots (node indexes) of its recipient and its sender. */
   private readonly destinations: number[] = []
   private readonly sources: number[] = []
-  private readonly next: number[] = []
+  /** For each envelope, its next copy, or -1. */
+  private readonly nextCopies: number[] = []
   private readonly copies: boolean[] = []
+  /** For each pair of sender and recipient, a bit set of their envelopes. */
   private readonly pairs: number[][] = []
   /** For each copy, the envelope that it duplicates. */
   private readonly originals: number[] = []
@@ -28,7 +35,7 @@ export class Directory<Message> implements Envelopes {
   }
 
   number(envelope: Envelope<Message>): number {
-    return this.entered(envelope, encode(envelope))
+    return this.intern(envelope, encode(envelope))
   }
 
   value(envelope: number): Envelope<Message> {
@@ -47,10 +54,11 @@ export class Directory<Message> implements Envelopes {
   anotherCopy(envelope: number): number {
     const known = this.copyOf(envelope)
     if (known >= 0) return known
-    const copy = this.entered(this.value(envelope), `copy of ${envelope}`)
+
+    const copy = this.intern(this.value(envelope), `copy of ${envelope}`)
     this.copies[copy] = true
     this.originals[copy] = envelope
-    this.next[envelope] = copy
+    this.nextCopies[envelope] = copy
     return copy
   }
 
@@ -58,11 +66,12 @@ export class Directory<Message> implements Envelopes {
   renamed(envelope: number, names: Names): number {
     const original = this.originals[envelope]
     if (original !== undefined) return this.anotherCopy(this.renamed(original, names))
+
     return this.number(names.in(this.value(envelope)))
   }
 
   copyOf(envelope: number): number {
-    return this.next[envelope] ?? -1
+    return this.nextCopies[envelope] ?? -1
   }
 
   isCopy(envelope: number): boolean {
@@ -77,17 +86,20 @@ export class Directory<Message> implements Envelopes {
     return this.pairs[pair] ?? none
   }
 
-  private entered(envelope: Envelope<Message>, text: string): number {
+  private intern(envelope: Envelope<Message>, text: string): number {
     const number = this.numbers.number(envelope, text)
-    if (number === this.destinations.length) {
-      this.destinations.push(this.nodes.indexOf(envelope.to))
-      this.sources.push(this.nodes.indexOf(envelope.from))
-      this.next.push(-1)
-      this.copies.push(false)
-      const bits = (this.pairs[this.pair(number)] ??= [])
-      while (bits.length <= number >>> 5) bits.push(0)
-      bits[number >>> 5] = (bits[number >>> 5] ?? 0) | (1 << (number & 31))
-    }
+    const isKnown = number !== this.destinations.length
+    if (isKnown) return number
+
+    this.destinations.push(this.nodes.indexOf(envelope.to))
+    this.sources.push(this.nodes.indexOf(envelope.from))
+    this.nextCopies.push(-1)
+    this.copies.push(false)
+
+    const bits = (this.pairs[this.pair(number)] ??= [])
+    const word = number >>> 5
+    while (bits.length <= word) bits.push(0)
+    bits[word] = (bits[word] ?? 0) | (1 << (number & 31))
     return number
   }
 }

@@ -37,14 +37,16 @@ type Up<P extends Participant> = Extract<ImageOf<P>, { phase: 'up' }>
 export const failedAssertion = 'assertions'
 
 /**
- * Runs one node's protocol instance in an environment that records its effects. For each event, it assigns a state,
- * calls the handler, and reads the results.
+ * Runs one node's protocol instance for the model checker, in an environment that records its effects. It takes an
+ * _image_ (the node's state, timers and disk, as immutable data) and an event, and returns the possible next images.
+ * One instance serves all images: each run assigns it a copy of the state, calls the handler, and reads the results.
  */
 export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, History> {
   private readonly system: System<P, Env, History>
   private readonly self: NodeId
   private readonly environment: Recorder<P>
   private readonly node: P
+  /** The protocol's state before any record is restored. */
   private readonly blank: StateOf<P>
   /** How many times a handler has run. */
   runs = 0
@@ -61,20 +63,21 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
 
   /** The image of a node before its first start. */
   neverStarted(): ImageOf<P> {
-    const durable = this.folded(this.blank, this.system.bootstrap?.(this.node) ?? [])
+    const durable = this.restoreRecords(this.blank, this.system.bootstrap?.(this.node) ?? [])
     const mayBeDamaged = this.system.bounds?.damage?.node === this.self
-    return { phase: 'down', durable, ...(mayBeDamaged && { journal: [] }) }
+    return mayBeDamaged ? { phase: 'down', durable, journal: [] } : { phase: 'down', durable }
   }
 
   /** The results of an event: one for each combination of its random choices. */
   outcomes(image: ImageOf<P>, event: NodeEvent<MessageOf<P>>): OutcomeOf<P>[] {
     if (image.phase === 'failed') return []
-    if (event.type === 'restart') return this.handled(this.awake(diskOf(image)), event)
+    if (event.type === 'restart') return this.runAllChoices(this.bootedFrom(diskOf(image)), event)
+
     if (image.phase === 'down') return []
-    if (event.type === 'crash') return this.powerLost(image)
-    if (event.type === 'damage') return this.handled(this.awake(this.damaged(image, event)), event)
-    if (event.type === 'sync') return [this.checked(image, { ...this.synced(image), outputs: [] }, event)]
-    return this.handled(image, event)
+    if (event.type === 'crash') return this.crashOutcomes(image)
+    if (event.type === 'damage') return this.runAllChoices(this.bootedFrom(this.damaged(image, event)), event)
+    if (event.type === 'sync') return [this.checkStep(image, { ...this.synced(image), outputs: [] }, event)]
+    return this.runAllChoices(image, event)
   }
 
   /** The node as properties see it. */
@@ -85,28 +88,31 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     return beforeDamage === undefined ? view : { ...view, beforeDamage }
   }
 
-  private awake(disk: DiskOf<P>): Up<P> {
+  /** The image of a node just before its `start` handler runs. */
+  private bootedFrom(disk: DiskOf<P>): Up<P> {
     return { ...disk, phase: 'up', state: disk.durable, timers: [], unsynced: [], held: [] }
   }
 
+  /** The image after a sync, and the messages that were waiting for it. */
   private synced(image: Up<P>): { image: Up<P>; sends: readonly Outgoing<MessageOf<P>>[] } {
     const disk = this.written(image, image.unsynced)
     return { image: { ...image, ...disk, unsynced: [], held: [] }, sends: image.held }
   }
 
   /** Disks write in order, so any prefix of the unsynced records may survive. */
-  private powerLost(image: Up<P>): OutcomeOf<P>[] {
+  private crashOutcomes(image: Up<P>): OutcomeOf<P>[] {
     const disks = new Map<string, DiskOf<P>>()
     for (let count = 0; count <= image.unsynced.length; count++) {
       const disk = this.written(image, image.unsynced.slice(0, count))
       disks.set(encode(disk), disk)
     }
+
     return [...disks.values()].map((disk) => ({ image: { ...disk, phase: 'down' }, sends: [], outputs: [] }))
   }
 
   /** The disk after these records have become durable. */
   private written(disk: DiskOf<P>, records: readonly DurableOf<P>[]): DiskOf<P> {
-    const after = { ...diskOf(disk), durable: this.folded(disk.durable, records) }
+    const after = { ...diskOf(disk), durable: this.restoreRecords(disk.durable, records) }
     return disk.journal === undefined ? after : { ...after, journal: [...disk.journal, ...records] }
   }
 
@@ -117,25 +123,26 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     const journal = present(disk.journal, 'a node that may lose records keeps its journal')
     const gapEnd = journal.length - later
 
-    const beforeGap = this.folded(this.neverStarted().durable, journal.slice(0, gapEnd - count))
+    const beforeGap = this.restoreRecords(this.neverStarted().durable, journal.slice(0, gapEnd - count))
     node.state = copy(beforeGap)
     notPromise(report(node), 'the bound', 'damage.report')
-    const durable = this.folded(node.state, journal.slice(gapEnd))
+    const durable = this.restoreRecords(node.state, journal.slice(gapEnd))
 
     return { durable, beforeDamage: disk.durable }
   }
 
-  /** The state that a restart would read. */
-  private folded(durable: StateOf<P>, records: readonly DurableOf<P>[]): StateOf<P> {
+  /** Returns the state that a restart would read after these records are added to the disk. */
+  private restoreRecords(durable: StateOf<P>, records: readonly DurableOf<P>[]): StateOf<P> {
     if (records.length === 0) return durable
+
     const { node } = this
     node.state = copy(durable)
     for (const record of records) notPromise(node.restore(copy(record)), 'the handler', 'restore')
     return copy(node.state)
   }
 
-  /** Runs the handler once for each combination of random choices: the recorded ones first, then the first alternative. */
-  private handled(image: Up<P>, event: NodeEvent<MessageOf<P>>): OutcomeOf<P>[] {
+  /** Runs the handler once for each combination of its random choices. */
+  private runAllChoices(image: Up<P>, event: NodeEvent<MessageOf<P>>): OutcomeOf<P>[] {
     const outcomes: OutcomeOf<P>[] = []
     let coins: Coin[] = []
     do {
@@ -145,27 +152,33 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     return outcomes
   }
 
+  /** Runs the handler once. Its first random choices follow `coins`, and any further ones take alternative 0. */
   private run(image: Up<P>, event: NodeEvent<MessageOf<P>>, coins: readonly Coin[]): OutcomeOf<P> {
     const { node, environment } = this
     this.runs++
     node.state = copy(image.state)
     environment.begin(image, coins)
+
     try {
-      this.call(event)
+      this.callHandler(event)
     } catch (error) {
       if (!(error instanceof AssertionFailed)) throw error
       return this.failed(failedAssertion, error.message, image)
     }
-    const after: Up<P> = { ...image, ...environment.taken(), state: node.state }
-    const { image: settled, sends } = this.system.sync === 'at once' ? this.synced(after) : { image: after, sends: [] }
-    const outcome = { image: settled, sends: [...environment.sent, ...sends], outputs: environment.outputs }
-    return this.checked(image, outcome, event)
+
+    const after: Up<P> = { ...image, ...environment.pendingEffects(), state: node.state }
+    const settled = this.system.sync === 'at once' ? this.synced(after) : { image: after, sends: [] }
+    const sends = [...environment.sent, ...settled.sends]
+    const outcome = { image: settled.image, sends, outputs: environment.outputs }
+    return this.checkStep(image, outcome, event)
   }
 
   /** Checks the properties between the states before and after the event. */
-  private checked(image: Up<P>, outcome: OutcomeOf<P>, event: NodeEvent<MessageOf<P>>): OutcomeOf<P> {
-    const before = { ...this.view(image), up: event.type !== 'restart' && event.type !== 'damage' }
+  private checkStep(image: Up<P>, outcome: OutcomeOf<P>, event: NodeEvent<MessageOf<P>>): OutcomeOf<P> {
+    const wasUp = event.type !== 'restart' && event.type !== 'damage'
+    const before = { ...this.view(image), up: wasUp }
     const after = this.view(outcome.image)
+
     for (const { name, broken } of this.system.steps ?? []) {
       const text = violationOf(broken(before, after), 'the step property', name)
       if (text !== undefined) return this.failed(name, text, image)
@@ -173,24 +186,28 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     return outcome
   }
 
-  private call(event: NodeEvent<MessageOf<P>>): void {
+  private callHandler(event: NodeEvent<MessageOf<P>>): void {
     const { node } = this
     switch (event.type) {
       case 'deliver':
-        return notPromise(node.receive(event.message, event.from), 'the handler', 'receive')
+        notPromise(node.receive(event.message, event.from), 'the handler', 'receive')
+        break
       case 'timeout':
         this.environment.clearTimer(event.timer)
-        return notPromise(node.timeout(event.timer), 'the handler', 'timeout')
+        notPromise(node.timeout(event.timer), 'the handler', 'timeout')
+        break
       case 'input': {
         const input = this.system.bounds?.inputs?.[event.input]
-        return input && notPromise(input.call(node), 'the input', input.name)
+        if (input !== undefined) notPromise(input.call(node), 'the input', input.name)
+        break
       }
       case 'restart':
       case 'damage':
-        return notPromise(node.start(), 'the handler', 'start')
+        notPromise(node.start(), 'the handler', 'start')
+        break
       case 'sync':
       case 'crash':
-        return undefined
+        break
     }
   }
 
@@ -230,17 +247,20 @@ class Recorder<P extends Participant> implements Environment<MessageOf<P>, Durab
   coins: Coin[] = []
   private timers = new Set<TimerName>()
   private unsynced: DurableOf<P>[] = []
+  /** Messages that wait until the records persisted before them are durable. */
   private held: Outgoing<MessageOf<P>>[] = []
-  private recorded: readonly Coin[] = []
+  /** The choices that this run must repeat. */
+  private prescribed: readonly Coin[] = []
 
   constructor(self: NodeId, abilities: readonly string[]) {
     this.self = self
     for (const call of abilities)
       Object.assign(this, {
-        [call]: (...given: unknown[]) => this.outputs.push({ node: self, call, arguments: given }),
+        [call]: (...args: unknown[]) => this.outputs.push({ node: self, call, arguments: args }),
       })
   }
 
+  /** Prepares for a handler run that starts from this image. */
   begin({ timers, unsynced, held }: Up<P>, coins: readonly Coin[]): void {
     this.sent = []
     this.outputs = []
@@ -248,10 +268,10 @@ class Recorder<P extends Participant> implements Environment<MessageOf<P>, Durab
     this.timers = new Set(timers)
     this.unsynced = [...unsynced]
     this.held = [...held]
-    this.recorded = coins
+    this.prescribed = coins
   }
 
-  taken(): Pick<Up<P>, 'timers' | 'unsynced' | 'held'> {
+  pendingEffects(): Pick<Up<P>, 'timers' | 'unsynced' | 'held'> {
     return { timers: [...this.timers].toSorted(), unsynced: this.unsynced, held: unordered(this.held) }
   }
 
@@ -283,7 +303,7 @@ class Recorder<P extends Participant> implements Environment<MessageOf<P>, Durab
   }
 
   choose(alternatives: number): number {
-    const chosen = this.recorded[this.coins.length]?.chosen ?? 0
+    const chosen = this.prescribed[this.coins.length]?.chosen ?? 0
     this.coins.push({ alternatives, chosen })
     return chosen
   }

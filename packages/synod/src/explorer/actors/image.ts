@@ -17,7 +17,10 @@ export interface Disk<State, Durable> {
   readonly beforeDamage?: State | undefined
 }
 
-/** Everything about one node: its protocol state, timers, held messages and disk. A state refers to it by an ID. */
+/**
+ * Everything that the model checker knows about one node: its protocol state, timers, held messages and disk. Images are
+ * interned, so a system state holds only an ID for each node.
+ */
 export type Image<State, Message, Durable> =
   | (Disk<State, Durable> & {
       readonly phase: 'up'
@@ -56,6 +59,7 @@ export interface Outcome<State, Message, Durable> {
 
 /** Sorts the messages. Their order is not guaranteed, so it must not distinguish states. */
 export function unordered<Message>(held: readonly Outgoing<Message>[]): readonly Outgoing<Message>[] {
-  const texts = held.map((outgoing) => [encode(outgoing), outgoing] as const)
-  return texts.toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, outgoing]) => outgoing)
+  const encoded = held.map((outgoing) => ({ outgoing, text: encode(outgoing) }))
+  const sorted = encoded.toSorted((a, b) => (a.text < b.text ? -1 : 1))
+  return sorted.map(({ outgoing }) => outgoing)
 }

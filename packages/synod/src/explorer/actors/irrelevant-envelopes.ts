@@ -3,24 +3,31 @@ import { underAllRenamings } from './names.ts'
 import type { EnvironmentOf, Participant, StateOf, System } from './system.ts'
 import type { Transition, Transitions } from './transitions.ts'
 
-/** For each node image, a bit set of the envelopes that can no longer affect it. */
+/**
+ * Implements `System.dead`. `ActorSpace` uses it to remove the messages that can no longer affect their recipient, so
+ * that states which differ only in such messages become one.
+ *
+ * An _envelope_ is the ID of a message, and a _component_ is the ID of one node's state. For each component, this class
+ * caches a _mask_: a bit set of the envelopes that are irrelevant to it. Masks grow as the search finds new envelopes.
+ */
 export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentOf<P>, History> {
   private readonly system: System<P, Env, History>
   private readonly transitions: Transitions<P, Env, History>
-  private readonly bits: number
+  /** The index at which a state's bit set of envelopes begins. */
+  private readonly bitsStart: number
   private readonly masks: Int32Array[] = []
-  /** How many envelopes were checked for each image. */
+  /** For each component, the number of envelopes that its mask covers. */
   private readonly examined: number[] = []
 
-  constructor(system: System<P, Env, History>, transitions: Transitions<P, Env, History>, bits: number) {
+  constructor(system: System<P, Env, History>, transitions: Transitions<P, Env, History>, bitsStart: number) {
     this.system = system
     this.transitions = transitions
-    this.bits = bits
+    this.bitsStart = bitsStart
   }
 
   /**
-   * Removes the messages that became irrelevant with the last event at a node; `before` is its earlier image. Messages
-   * that were irrelevant before are not in flight: they were removed then, or never sent.
+   * Removes the messages that a transition from the component `before` makes irrelevant. Messages that were already
+   * irrelevant are not in flight: they were removed earlier, or never added.
    */
   drop(state: Int32Array, before: number, transition: Transition): void {
     const { size } = this.transitions.envelopes
@@ -29,26 +36,29 @@ export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentO
       newlyIrrelevant = { examined: size, words: this.newlyIrrelevant(before, transition.component) }
       transition.newlyIrrelevant = newlyIrrelevant
     }
+
     const { words } = newlyIrrelevant
     for (let i = 0; i < words.length; i += 2) {
-      const word = this.bits + (words[i] ?? 0)
+      const word = this.bitsStart + (words[i] ?? 0)
       state[word] = (state[word] ?? 0) & ~(words[i + 1] ?? 0)
     }
   }
 
+  /** Returns the bits that only the later mask has, as pairs of a word's index and its bits. */
   private newlyIrrelevant(before: number, after: number): number[] {
-    const dead = this.mask(before)
+    const maskBefore = this.mask(before)
     const words: number[] = []
     for (const [word, bits] of this.mask(after).entries()) {
-      const newlyIrrelevant = bits & ~(dead[word] ?? 0)
+      const newlyIrrelevant = bits & ~(maskBefore[word] ?? 0)
       if (newlyIrrelevant !== 0) words.push(word, newlyIrrelevant)
     }
     return words
   }
 
-  /** Whether an envelope is irrelevant already when it is sent. */
+  /** Whether an envelope is irrelevant to its recipient in this state. */
   has(state: Int32Array, envelope: number): boolean {
-    const mask = this.mask(state[this.transitions.envelopes.to(envelope)] ?? 0)
+    const recipient = this.transitions.envelopes.to(envelope)
+    const mask = this.mask(state[recipient] ?? 0)
     return (((mask[envelope >>> 5] ?? 0) >>> (envelope & 31)) & 1) === 1
   }
 
@@ -56,11 +66,13 @@ export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentO
     const { size } = this.transitions.envelopes
     const examined = this.examined[component] ?? 0
     if (examined === size) return this.masks[component] ?? new Int32Array(0)
+
     const mask = new Int32Array((size + 31) >>> 5)
     mask.set(this.masks[component] ?? new Int32Array(0))
     for (let envelope = examined; envelope < size; envelope++)
       if (this.isIrrelevant(component, envelope))
         mask[envelope >>> 5] = (mask[envelope >>> 5] ?? 0) | (1 << (envelope & 31))
+
     this.masks[component] = mask
     this.examined[component] = size
     return mask
@@ -74,13 +86,15 @@ export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentO
     if (view.id !== to || system.dead === undefined) return false
     // A node that loses records goes back to an earlier state, in which the message may matter again.
     if (transitions.image(component).journal !== undefined) return false
+
     const isDeadIn = (state: StateOf<P>): boolean =>
       underAllRenamings(
         '`irrelevant`',
         transitions.renamings,
         (renamed) => system.dead?.(renamed(message), renamed(from), renamed(state), renamed(to)) === true,
       )
-    return isDeadIn(view.state) && ((system.bounds?.crashes ?? 0) === 0 || isDeadIn(view.durable))
+    const mayCrash = (system.bounds?.crashes ?? 0) !== 0
+    return isDeadIn(view.state) && (!mayCrash || isDeadIn(view.durable))
   }
 }
 
@@ -93,6 +107,7 @@ export class NotIrrelevant extends Error {
 export class IrrelevanceCheck<P extends Participant, Env extends EnvironmentOf<P>, History> {
   private readonly transitions: Transitions<P, Env, History>
   private readonly irrelevantEnvelopes: IrrelevantEnvelopes<P, Env, History>
+  /** The irrelevant envelopes in the state that `examine` saw last. */
   private irrelevant: readonly number[] = []
 
   constructor(transitions: Transitions<P, Env, History>, irrelevantEnvelopes: IrrelevantEnvelopes<P, Env, History>) {

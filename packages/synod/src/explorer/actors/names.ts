@@ -3,7 +3,10 @@ import type { NodeId } from '../../core/index.ts'
 import { encode } from '../encoding.ts'
 import { unordered, type Image, type Outcome } from './image.ts'
 
-/** Permutes node names in states, messages and records. */
+/**
+ * One permutation of the node names, such as "swap a and b", for symmetry reduction. It renames every string that equals
+ * a node's name in a state, message or record. A _slot_ is a node's index in `System.nodes`.
+ */
 export class Names {
   private readonly nodes: readonly NodeId[]
   private readonly order: readonly number[]
@@ -16,10 +19,12 @@ export class Names {
     this.sets = sets
   }
 
+  /** Returns a node's new slot. */
   slot(slot: number): number {
     return this.order[slot] ?? slot
   }
 
+  /** Returns a node's new name. Any other string is returned unchanged. */
   node(id: NodeId): NodeId {
     const slot = this.nodes.indexOf(id)
     return slot < 0 ? id : (this.nodes[this.slot(slot)] ?? id)
@@ -30,6 +35,7 @@ export class Names {
     return this.renamed(value) as T
   }
 
+  /** Like `in`, but also restores the sort order of the timers and held messages. */
   image<State, Message, Durable>(image: Image<State, Message, Durable>): Image<State, Message, Durable> {
     const renamed = this.in(image)
     if (renamed.phase !== 'up') return renamed
@@ -40,13 +46,18 @@ export class Names {
     if (typeof value === 'string') return this.node(value)
     if (typeof value !== 'object' || value === null || isInstance(value, Uint8Array)) return value
     if (Array.isArray(value)) return value.map((item: unknown) => this.renamed(item))
-    return Object.fromEntries(Object.entries(value).map(([key, field]) => [this.node(key), this.field(key, field)]))
+
+    const entries = Object.entries(value).map(([key, field]) => [this.node(key), this.field(key, field)])
+    return Object.fromEntries(entries)
   }
 
   private field(key: string, value: unknown): unknown {
     if (!Array.isArray(value) || !this.sets.includes(key)) return this.renamed(value)
-    if (value.some((item, i) => i > 0 && !(value[i - 1] < item)))
+
+    const isSorted = value.every((item, i) => i === 0 || value[i - 1] < item)
+    if (!isSorted)
       throw new NamesMatter(`symmetry cannot be used: ${key} is declared a set, but ${encode(value)} is not sorted`)
+
     return value.map((item: NodeId) => this.node(item)).toSorted((a, b) => (a < b ? -1 : 1))
   }
 }
@@ -72,7 +83,7 @@ export function underAllRenamings(
   return result
 }
 
-/** Equal outcomes give equal texts, in whatever order messages were sent. */
+/** Returns a text for comparing outcomes, after renaming them if `names` is given. The order of sends is ignored. */
 export function outcomesText(outcomes: readonly Outcome<unknown, unknown, unknown>[], names?: Names): string {
   const texts = outcomes.map((outcome) => {
     const { sends, outputs } = names === undefined ? outcome : names.in(outcome)

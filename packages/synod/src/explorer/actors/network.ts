@@ -1,3 +1,4 @@
+import { lowestBit } from '../bits.ts'
 import { Interner } from '../interner.ts'
 import { PairMap } from '../pair-map.ts'
 import { widened } from '../symmetry.ts'
@@ -9,7 +10,11 @@ export interface Place {
   readonly bits: number
 }
 
-/** The part of a state that holds the messages in flight. Envelopes are referred to by ID. */
+/**
+ * Reads and changes the part of a model checker state that holds the messages in flight. There is one implementation
+ * for each `NetworkKind`. A state is an array of integers, which the methods change in place, and an _envelope_ is the
+ * ID of a message with its sender and recipient.
+ */
 export interface Network {
   /** The number of slots that the network needs. */
   readonly slots: number
@@ -64,15 +69,19 @@ class SetNetwork implements Network {
   }
 
   ready(state: Int32Array, list: number[]): number {
-    return this.all(state, list)
+    return this.listAll(state, list)
   }
 
-  protected all(state: Int32Array, list: number[]): number {
-    const { bits: first } = this.place
+  /** Writes every envelope whose bit is set to `list`, and returns their number. */
+  protected listAll(state: Int32Array, list: number[]): number {
+    const start = this.place.bits
     let count = 0
-    for (let word = first; word < state.length; word++)
-      for (let bits = state[word] ?? 0; bits !== 0; bits &= bits - 1)
-        list[count++] = 32 * (word - first) + 31 - Math.clz32(bits & -bits)
+    for (let word = start; word < state.length; word++) {
+      // Each round takes the lowest bit that is set, and then clears it.
+      for (let bits = state[word] ?? 0; bits !== 0; bits &= bits - 1) {
+        list[count++] = 32 * (word - start) + lowestBit(bits)
+      }
+    }
     return count
   }
 
@@ -113,6 +122,7 @@ class DuplicatingNetwork extends SetNetwork {
   override readonly slots: number = 1
 
   override deliver(state: Int32Array, envelope: number): void {
+    // 0 means that nothing has been delivered yet.
     state[this.place.slot] = envelope + 1
   }
 }
@@ -120,7 +130,8 @@ class DuplicatingNetwork extends SetNetwork {
 /** Counts in unary: a second copy of an envelope has a bit of its own, which exists only if it is needed. */
 class MultisetNetwork extends SetNetwork {
   override ready(state: Int32Array, list: number[]): number {
-    const all = this.all(state, list)
+    // Delivering a copy is the same event as delivering its original, so only originals are listed.
+    const all = this.listAll(state, list)
     let count = 0
     for (let i = 0; i < all; i++) {
       const envelope = list[i] ?? 0
@@ -150,7 +161,9 @@ class OrderedNetwork implements Network {
   private readonly place: Place
   private readonly envelopes: Envelopes
   private readonly queues = new Interner<readonly number[]>()
+  /** Maps a queue and an envelope to the queue with that envelope appended. */
   private readonly longer = new PairMap()
+  /** Maps a queue to the queue without its first envelope. */
   private readonly shorter: number[] = []
 
   constructor(place: Place, envelopes: Envelopes, pairs: number) {
@@ -189,7 +202,8 @@ class OrderedNetwork implements Network {
   lose(state: Int32Array, envelope: number): void {
     const slot = this.place.slot + this.envelopes.pair(envelope)
     const queue = state[slot] ?? 0
-    state[slot] = this.shorter[queue] ??= this.queues.number(this.queues.value(queue).slice(1))
+    const rest = (this.shorter[queue] ??= this.queues.number(this.queues.value(queue).slice(1)))
+    state[slot] = rest
   }
 
   losePair(state: Int32Array, pair: number): void {

@@ -22,28 +22,36 @@ import type { Transitions } from './transitions.ts'
 type Test<P extends Participant, History> = SystemProperty<StateOf<P>, MessageOf<P>, History>
 
 /**
- * Checks states against the properties. Properties read the nodes and the history but not the messages in flight, so
- * each such combination is checked only once, however many states contain it.
+ * Checks the states of an `ActorSpace` against its properties. Most properties read only the _situation_, which is the
+ * nodes and the history without the messages in flight. Each situation is checked once, however many states contain it.
+ *
+ * Sets of properties are bit masks, in the order of `properties`. A state _decides_ a property if it violates an
+ * `always` property or satisfies any other, and a property is _open_ until some state has decided it.
  */
 export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>, History> {
   readonly properties: readonly Property[]
   private readonly tests: readonly Test<P, History>[]
-  /** The properties that a failed node may name. */
+  /** The names of the built-in properties, which fail inside a handler run: the assertions and the step properties. */
   private readonly failures: readonly string[]
   private readonly transitions: Transitions<P, Env, History>
   private readonly histories: Interner<History>
+  /** Assigns an index to each situation. */
   private readonly seen = new Fingerprints()
   /** Set when the cache runs out of memory. All later states are checked without it. */
   private isFull = false
-  /** Caches, for each combination and each history, which of the properties that were then open it decides. */
-  private readonly ofSituations = new Numbers()
+  /** For each situation, the properties that it decides, and those that it was checked for. */
+  private readonly decidedBySituation = new Numbers()
   private readonly checkedMasks = new Numbers()
-  private readonly ofHistories: number[] = []
+  /** For each history, the properties that it decides. */
+  private readonly decidedByHistory: number[] = []
+  /** A reused buffer for the first slots of a state: one for each node, and one for the history. */
   private readonly situation: Int32Array
   private readonly initial: History
-  private readonly ofNetwork: number
-  private readonly ofHistory: number
-  private readonly ofSituation: number
+  /** The properties that read the messages in flight, only the history, and the whole situation. */
+  private readonly networkMask: number
+  private readonly historyMask: number
+  private readonly situationMask: number
+  /** Every renaming of the nodes for symmetry reduction. The first is the identity, as undefined. */
   private readonly allNames: readonly (Names | undefined)[]
   /** Caches the renamed node views, by renaming and component. */
   private readonly views: SituationNode<StateOf<P>>[][] = []
@@ -59,51 +67,56 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
       ...this.failures.map((name) => ({ name, kind: 'always', builtIn: true }) as const),
       ...this.tests.map(({ name, kind }) => ({ name, kind })),
     ])
+
     this.transitions = transitions
     this.allNames = [undefined, ...transitions.renamings]
     this.histories = histories
     this.situation = new Int32Array(system.nodes.length + 1)
     this.initial = system.history?.initial as History
-    const bits = (key: string): number =>
+
+    const maskOfTestsWith = (key: string): number =>
       this.tests.reduce((all, test, i) => (key in test ? all | this.bit(i) : all), 0)
-    this.ofNetwork = bits('sent')
-    this.ofHistory = bits('brokenHistory')
-    this.ofSituation = bits('seen') | bits('broken') | bits('holds')
+    this.networkMask = maskOfTestsWith('sent')
+    this.historyMask = maskOfTestsWith('brokenHistory')
+    this.situationMask = maskOfTestsWith('seen') | maskOfTestsWith('broken') | maskOfTestsWith('holds')
   }
 
-  /** The number of distinct combinations of nodes and history. */
+  /** The number of distinct situations so far. */
   get situations(): number {
     return this.seen.size
   }
 
   readsNetwork(open: number): boolean {
-    return (open & this.ofNetwork) !== 0
+    return (open & this.networkMask) !== 0
   }
 
+  /** Returns the open properties that a state decides. `sent` lists its messages in flight, if `readsNetwork(open)`. */
   check(state: Int32Array, open: number, sent: readonly Envelope<MessageOf<P>>[]): number {
     const history = state[this.situation.length - 1] ?? 0
-    let decided = (this.ofHistories[history] ??= this.checkHistory(history))
+    let decided = (this.decidedByHistory[history] ??= this.checkHistory(history))
     if (this.transitions.anyFailed) decided |= this.checkFailures(state)
     if (this.readsNetwork(open)) decided |= this.checkNetwork(sent)
-    if ((open & this.ofSituation) !== 0) decided |= this.checkSituation(state, open)
+    if ((open & this.situationMask) !== 0) decided |= this.checkSituation(state, open)
     return decided & open
   }
 
+  /** Describes how a state decides a property. */
   text(state: Int32Array, property: number): string {
     const test = this.tests[property - this.failures.length]
-    if (test === undefined) return this.failed(state)?.text ?? ''
+    if (test === undefined) return this.findFailedNode(state)?.text ?? ''
+
     const { history, nodes } = this.decoded(state)
     if ('brokenHistory' in test) return test.brokenHistory(history) ?? ''
     return 'broken' in test ? (test.broken({ history, nodes }) ?? '') : test.name
   }
 
   private checkFailures(state: Int32Array): number {
-    const failed = this.failed(state)
+    const failed = this.findFailedNode(state)
     return failed === undefined ? 0 : 1 << this.failures.indexOf(failed.property)
   }
 
   private checkNetwork(sent: readonly Envelope<MessageOf<P>>[]): number {
-    return this.decided(this.ofNetwork, (test, names) => {
+    return this.decideEach(this.networkMask, (test, names) => {
       if (!('sent' in test)) return false
       return sent.some(({ message }) =>
         notPromise(test.sent(names === undefined ? message : names.in(message)), 'the property', test.name),
@@ -112,28 +125,34 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
   }
 
   private checkHistory(number: number): number {
-    return this.decided(this.ofHistory, (test, names) => {
+    return this.decideEach(this.historyMask, (test, names) => {
       if (!('brokenHistory' in test)) return false
       return violationOf(test.brokenHistory(this.history(number, names)), 'the property', test.name) !== undefined
     })
   }
 
   private checkSituation(state: Int32Array, open: number): number {
-    const { situation, ofSituations, checkedMasks } = this
+    const { situation, decidedBySituation, checkedMasks } = this
     for (let slot = 0; slot < situation.length; slot++) situation[slot] = state[slot] ?? 0
     if (this.isFull) return this.decideSituation(state, open)
+
     try {
       // Reserve memory first, so that a combination is never recorded without its result.
-      ofSituations.reserve(1)
+      decidedBySituation.reserve(1)
       checkedMasks.reserve(1)
       const index = this.seen.add(situation)
-      if (index < 0 && (open & this.ofSituation & ~checkedMasks.at(~index)) === 0) return ofSituations.at(~index)
+      const isKnown = index < 0
+      if (isKnown) {
+        const unchecked = open & this.situationMask & ~checkedMasks.at(~index)
+        if (unchecked === 0) return decidedBySituation.at(~index)
+      }
+
       const decided = this.decideSituation(state, open)
-      if (index < 0) {
-        ofSituations.set(~index, decided)
+      if (isKnown) {
+        decidedBySituation.set(~index, decided)
         checkedMasks.set(~index, open)
       } else {
-        ofSituations.push(decided)
+        decidedBySituation.push(decided)
         checkedMasks.push(open)
       }
       return decided
@@ -146,7 +165,7 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
 
   private decideSituation(state: Int32Array, open: number): number {
     const situations = this.allNames.map((names) => this.decoded(state, names))
-    return this.decided(open & this.ofSituation, (test, names) => {
+    return this.decideEach(open & this.situationMask, (test, names) => {
       const decoded = present(situations[this.allNames.indexOf(names)], 'the state must be decoded for every renaming')
       if ('broken' in test) return violationOf(test.broken(decoded), 'the property', test.name) !== undefined
       if ('holds' in test) return notPromise(test.holds(decoded), 'the property', test.name)
@@ -155,7 +174,7 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
   }
 
   /** Returns the decided properties as a bit mask. Throws `NamesMatter` if a renaming changes the result. */
-  private decided(among: number, decides: (test: Test<P, History>, names: Names | undefined) => boolean): number {
+  private decideEach(among: number, decides: (test: Test<P, History>, names: Names | undefined) => boolean): number {
     let bits = 0
     for (const [i, test] of this.tests.entries()) {
       if ((among & this.bit(i)) === 0) continue
@@ -168,7 +187,7 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
     return bits
   }
 
-  private failed(state: Int32Array): { readonly property: string; readonly text: string } | undefined {
+  private findFailedNode(state: Int32Array): { readonly property: string; readonly text: string } | undefined {
     for (let slot = 0; slot < this.situation.length - 1; slot++) {
       const image = this.transitions.image(state[slot] ?? 0)
       if (image.phase === 'failed') return image
@@ -177,10 +196,10 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
   }
 
   private decoded(state: Int32Array, names?: Names): Situation<StateOf<P>, History> {
-    const last = this.situation.length - 1
+    const historySlot = this.situation.length - 1
     const nodes: SituationNode<StateOf<P>>[] = []
-    for (let slot = 0; slot < last; slot++) nodes[names?.slot(slot) ?? slot] = this.view(state[slot] ?? 0, names)
-    return { nodes, history: this.history(state[last] ?? 0, names) }
+    for (let slot = 0; slot < historySlot; slot++) nodes[names?.slot(slot) ?? slot] = this.view(state[slot] ?? 0, names)
+    return { nodes, history: this.history(state[historySlot] ?? 0, names) }
   }
 
   private view(component: number, names: Names | undefined): SituationNode<StateOf<P>> {

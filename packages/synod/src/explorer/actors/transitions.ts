@@ -1,4 +1,4 @@
-import { notPromise } from '../../core/index.ts'
+import { notPromise, present } from '../../core/index.ts'
 import type { NodeId, TimerName } from '../../core/index.ts'
 import { encode } from '../encoding.ts'
 import { Interner } from '../interner.ts'
@@ -23,15 +23,16 @@ import type {
 
 type ImageOf<P extends Participant> = Image<StateOf<P>, MessageOf<P>, DurableOf<P>>
 
-/** A sparse bit set: `words` alternates positions and words. It covers the first `examined` envelopes. */
+/** A sparse bit set of envelopes, which covers the first `examined` of them. */
 export interface NewlyIrrelevant {
   readonly examined: number
+  /** Pairs of a word's index and its bits, for the words that are not zero. */
   readonly words: readonly number[]
 }
 
 /** One outcome of an event at a node, as interned IDs. */
 export interface Transition {
-  /** The node's next image. */
+  /** The node's next component. */
   readonly component: number
   /** The sent envelopes. */
   readonly sends: readonly number[]
@@ -53,8 +54,9 @@ export interface LocalEvent<Message> {
   readonly cost: Cost | undefined
 }
 
-/** A local event on one image, with its results once they are computed. */
+/** A local event that is possible for one component, with its transitions once they are computed. */
 export interface Happening {
+  /** The local event's ID. */
   readonly number: number
   readonly cost: Cost | undefined
   /** Whether the event ends the node's process. */
@@ -62,20 +64,30 @@ export interface Happening {
   transitions: readonly Transition[] | undefined
 }
 
+/** One node in one of its states. */
 interface Component<P extends Participant> {
   readonly slot: number
   readonly image: ImageOf<P>
 }
 
 /**
- * Caches the transitions of single nodes. A handler runs once for each pair of an image and an event, however many
- * states contain it, so millions of transitions need only a few thousand handler runs.
+ * Tells `ActorSpace` which events are possible at a node, and what each of them does. The results are cached: a handler
+ * runs once for each pair of a node's state and an event, however many system states contain that node state. Millions
+ * of transitions therefore need only a few thousand handler runs.
+ *
+ * The methods take and return integers:
+ *
+ * - A _slot_ is a node's index in `System.nodes`.
+ * - A _component_ is the ID of a slot together with an _image_, which is that node's memory, timers and disk.
+ * - An _envelope_ is the ID of a message with its sender and recipient.
+ * - A _local event_ is the ID of any other event at a node, such as a timeout or a crash.
  */
 export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, History> {
   readonly envelopes: Directory<MessageOf<P>>
   readonly outputs: Interner<readonly Output[]> = new Interner()
+  /** The number of times that transitions were requested, whether they were cached or not. */
   lookups = 0
-  /** Some node has failed in some state. */
+  /** Whether any transition so far has left a node failed. */
   anyFailed = false
   readonly budget: Budget
   /** All renamings except the identity. Empty without symmetry reduction. */
@@ -85,30 +97,35 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   private readonly components = new Interner<Component<P>>()
   private readonly images = new Pool()
   private readonly views: SituationNode<StateOf<P>>[] = []
-  private readonly own = new Interner<LocalEvent<MessageOf<P>>>()
+  private readonly localEventIds = new Interner<LocalEvent<MessageOf<P>>>()
   private readonly localEventsOf: (readonly Happening[])[] = []
-  private readonly memo = new PairMap()
+  /** Maps a component and an event to an index in `results`. An event is an envelope, or `~` of a local event. */
+  private readonly resultIndexes = new PairMap()
   private readonly results: (readonly Transition[])[] = [[]]
 
   constructor(system: System<P, Env, History>) {
     this.system = system
     this.budget = new Budget(system.bounds ?? {})
     this.envelopes = new Directory(system.nodes)
+
     const orders = system.symmetric === true ? permutations(system.nodes.length).slice(1) : []
     this.renamings = orders.map((order) => new Names(system.nodes, order, system.sets ?? []))
     this.runners = system.nodes.map((self) => new HandlerRunner(system, self))
   }
 
+  /** The number of handler runs so far, on all nodes. */
   get runs(): number {
     return this.runners.reduce((sum, { runs }) => sum + runs, 0)
   }
 
+  /** The number of components so far. */
   get size(): number {
     return this.components.size
   }
 
+  /** Interns a node's image, and returns its component. */
   component(slot: number, image: ImageOf<P>): number {
-    const { value, text } = this.images.one(image)
+    const { value, text } = this.images.intern(image)
     return this.components.number({ slot, image: value }, `${slot} ${text}`)
   }
 
@@ -119,32 +136,42 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   /** The component of a node before its first start. */
   neverStarted(slot: number): number {
     const image = this.runner(slot).neverStarted()
-    for (const names of this.renamings)
-      if (encode(names.image(image)) !== encode(this.runner(names.slot(slot)).neverStarted()))
-        throw new NamesMatter(`symmetry cannot be used: ${this.node(slot)}'s initial state depends on node names`)
+    for (const names of this.renamings) {
+      const otherImage = this.runner(names.slot(slot)).neverStarted()
+      if (encode(names.image(image)) !== encode(otherImage))
+        throw new NamesMatter(`symmetry cannot be used: ${this.nodeAt(slot)}'s initial state depends on node names`)
+    }
+
     return this.component(slot, image)
   }
 
+  /** Returns the node as properties see it. */
   view(component: number): SituationNode<StateOf<P>> {
-    return (this.views[component] ??= this.viewed(this.components.value(component)))
+    return (this.views[component] ??= this.createView(component))
   }
 
-  private viewed({ slot, image }: Component<P>): SituationNode<StateOf<P>> {
+  private createView(component: number): SituationNode<StateOf<P>> {
+    const { slot, image } = this.components.value(component)
     return this.runner(slot).view(image)
   }
 
+  /** Returns the transitions of a delivery: one for each combination of the handler's random choices. */
   delivery(component: number, envelope: number): readonly Transition[] {
     this.lookups++
-    const known = this.memo.get(component, envelope)
+    const known = this.resultIndexes.get(component, envelope)
     if (known >= 0) return this.results[known] ?? []
+
     const { from, message } = this.envelopes.value(envelope)
     return this.run(component, envelope, { type: 'deliver', from, message })
   }
 
-  happening(component: number, own: number): readonly Transition[] {
+  /** Like `delivery`, for a local event. */
+  happening(component: number, localEvent: number): readonly Transition[] {
     this.lookups++
-    const known = this.memo.get(component, ~own)
-    return known >= 0 ? (this.results[known] ?? []) : this.run(component, ~own, this.own.value(own).event)
+    const known = this.resultIndexes.get(component, ~localEvent)
+    if (known >= 0) return this.results[known] ?? []
+
+    return this.run(component, ~localEvent, this.localEvent(localEvent).event)
   }
 
   /** Returns a node's possible local events. */
@@ -152,26 +179,27 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     return (this.localEventsOf[component] ??= this.eventsAt(component))
   }
 
-  /** Returns the transitions of a local event. */
-  of(own: Happening, component: number): readonly Transition[] {
-    if (own.transitions === undefined) own.transitions = this.happening(component, own.number)
+  /** Like `happening`, for a result of `localEvents`. It keeps the transitions there, which saves a hash lookup. */
+  transitionsOf(happening: Happening, component: number): readonly Transition[] {
+    if (happening.transitions === undefined) happening.transitions = this.happening(component, happening.number)
     else this.lookups++
-    return own.transitions
+    return happening.transitions
   }
 
-  localEvent(own: number): LocalEvent<MessageOf<P>> {
-    return this.own.value(own)
+  localEvent(id: number): LocalEvent<MessageOf<P>> {
+    return this.localEventIds.value(id)
   }
 
   /** Returns a node's timeouts, including those that `fires` excludes. */
   timeouts(component: number): number[] {
     const { slot, image } = this.components.value(component)
     if (image.phase !== 'up') return []
+
     return image.timers.map((timer) => this.localEventId(slot, { type: 'timeout', timer }, this.budget.timer(timer)))
   }
 
   private localEventId(slot: number, event: NodeEvent<MessageOf<P>>, cost: Cost | undefined): number {
-    return this.own.number({ slot, event, cost }, encode([slot, event]))
+    return this.localEventIds.number({ slot, event, cost }, encode([slot, event]))
   }
 
   /** The results of the first start. */
@@ -180,48 +208,55 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     return this.happening(this.neverStarted(slot), number)
   }
 
+  /** Runs the handler, interns its outcomes, and caches them under `key`. */
   private run(component: number, key: number, event: NodeEvent<MessageOf<P>>): readonly Transition[] {
     const { slot, image } = this.components.value(component)
-    const { bounds, byzantine = {} } = this.system
+    const { byzantine = {} } = this.system
     const outcomes = this.runner(slot).outcomes(image, event)
-    this.compareNames(slot, image, event, outcomes)
-    const transitions = outcomes.map(({ image: next, sends: all, outputs }): Transition => {
+    this.checkSymmetry(slot, image, event, outcomes)
+
+    const transitions = outcomes.map(({ image: nextImage, sends: allSends, outputs }): Transition => {
       // A Byzantine node can already send all of its messages, so it learns nothing from those that it receives.
-      const sends = all.filter(({ to }) => !Object.hasOwn(byzantine, to))
-      const number = this.component(slot, next)
-      if (next.phase === 'failed') this.anyFailed = true
-      const from = this.node(slot)
+      const sends = allSends.filter(({ to }) => !Object.hasOwn(byzantine, to))
+      const nextComponent = this.component(slot, nextImage)
+      if (nextImage.phase === 'failed') this.anyFailed = true
+
+      const from = this.nodeAt(slot)
       return {
-        component: number,
+        component: nextComponent,
         sends: sends.map(({ to, message }) => this.envelopes.number({ from, to, message })),
         outputs: outputs.length === 0 ? -1 : this.outputs.number(outputs),
-        idle: number === component && sends.length === 0 && outputs.length === 0,
+        idle: nextComponent === component && sends.length === 0 && outputs.length === 0,
         newlyIrrelevant: undefined,
-        beyond: next.phase === 'up' && bounds?.within !== undefined && !this.isWithin(next.state, bounds.within),
+        beyond: nextImage.phase === 'up' && !this.isWithinBounds(nextImage.state),
       }
     })
-    this.memo.set(component, key, this.results.length)
+
+    this.resultIndexes.set(component, key, this.results.length)
     this.results.push(transitions)
     return transitions
   }
 
   /** Checks that every renaming gives the same result, because the renamed states are never visited. */
-  private compareNames(
+  private checkSymmetry(
     slot: number,
     image: ImageOf<P>,
     event: NodeEvent<MessageOf<P>>,
     outcomes: Parameters<typeof outcomesText>[0],
   ): void {
     for (const names of this.renamings) {
-      const others = this.runner(names.slot(slot)).outcomes(names.image(image), names.in(event))
-      if (outcomesText(others) === outcomesText(outcomes, names)) continue
+      const renamedOutcomes = this.runner(names.slot(slot)).outcomes(names.image(image), names.in(event))
+      if (outcomesText(renamedOutcomes) === outcomesText(outcomes, names)) continue
       throw new NamesMatter(
-        `symmetry cannot be used: ${this.node(slot)}'s handling of ${encode(event)} depends on node names. If a field holds a sorted list of nodes, add it to \`sets\`.`,
+        `symmetry cannot be used: ${this.nodeAt(slot)}'s handling of ${encode(event)} depends on node names. If a field holds a sorted list of nodes, add it to \`sets\`.`,
       )
     }
   }
 
-  private isWithin(state: StateOf<P>, within: (state: StateOf<P>) => boolean): boolean {
+  private isWithinBounds(state: StateOf<P>): boolean {
+    const within = this.system.bounds?.within
+    if (within === undefined) return true
+
     return underAllRenamings('`within`', this.renamings, (renamed) =>
       notPromise(within(renamed(state)), 'the bound', 'within'),
     )
@@ -230,6 +265,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   private mayFire(timer: TimerName, state: StateOf<P>): boolean {
     const { fires } = this.system.bounds ?? {}
     if (fires === undefined) return true
+
     return underAllRenamings('`fires`', this.renamings, (renamed) =>
       notPromise(fires(renamed(timer), renamed(state)), 'the bound', 'fires'),
     )
@@ -237,30 +273,44 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
 
   private eventsAt(component: number): Happening[] {
     const { slot, image } = this.components.value(component)
-    const { inputs = [], damage } = this.system.bounds ?? {}
-    const { recovers = true, byzantine = {} } = this.system
-    const { budget } = this
-    const events: Omit<LocalEvent<MessageOf<P>>, 'slot'>[] = []
-    if (image.phase === 'down' && recovers) events.push({ event: { type: 'restart' }, cost: undefined })
-    if (image.phase === 'up') {
-      if (image.unsynced.length > 0) events.push({ event: { type: 'sync' }, cost: undefined })
-      for (const timer of image.timers)
-        if (this.mayFire(timer, image.state))
-          events.push({ event: { type: 'timeout', timer }, cost: budget.timer(timer) })
-      for (const input of inputs.keys()) events.push({ event: { type: 'input', input }, cost: budget.input(input) })
-      if (budget.crash !== undefined) events.push({ event: { type: 'crash' }, cost: budget.crash })
-      if (image.journal !== undefined)
-        for (const lost of possibleLosses(image.journal.length, damage?.gaps === true))
-          events.push({ event: { type: 'damage', ...lost }, cost: undefined })
-      for (const [from, messages] of Object.entries(byzantine))
-        for (const message of messages) events.push({ event: { type: 'deliver', from, message }, cost: undefined })
-    }
-    return events.map(({ event, cost }) => ({
+
+    return this.possibleEvents(image).map(({ event, cost }) => ({
       number: this.localEventId(slot, event, cost),
       cost,
       isCrash: event.type === 'crash' || event.type === 'damage',
       transitions: undefined,
     }))
+  }
+
+  /** Lists the local events of a node with this image. Their order is the order in which a search tries them. */
+  private possibleEvents(image: ImageOf<P>): Omit<LocalEvent<MessageOf<P>>, 'slot'>[] {
+    const { inputs = [], damage } = this.system.bounds ?? {}
+    const { recovers = true, byzantine = {} } = this.system
+    const { budget } = this
+    if (image.phase === 'down' && recovers) return [{ event: { type: 'restart' }, cost: undefined }]
+    if (image.phase !== 'up') return []
+
+    const events: Omit<LocalEvent<MessageOf<P>>, 'slot'>[] = []
+    const add = (event: NodeEvent<MessageOf<P>>, cost?: Cost): void => {
+      events.push({ event, cost })
+    }
+
+    if (image.unsynced.length > 0) add({ type: 'sync' })
+    for (const timer of image.timers) {
+      if (this.mayFire(timer, image.state)) add({ type: 'timeout', timer }, budget.timer(timer))
+    }
+    for (const input of inputs.keys()) add({ type: 'input', input }, budget.input(input))
+
+    if (budget.crash !== undefined) add({ type: 'crash' }, budget.crash)
+    if (image.journal !== undefined) {
+      for (const lost of possibleLosses(image.journal.length, damage?.gaps === true)) add({ type: 'damage', ...lost })
+    }
+
+    // A Byzantine node's messages are never in flight: each of them can arrive at any time.
+    for (const [from, messages] of Object.entries(byzantine)) {
+      for (const message of messages) add({ type: 'deliver', from, message })
+    }
+    return events
   }
 
   private runner(slot: number): HandlerRunner<P, Env, History> {
@@ -269,12 +319,12 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     return runner
   }
 
-  private node(slot: number): NodeId {
-    return this.system.nodes[slot] ?? ''
+  nodeAt(slot: number): NodeId {
+    return present(this.system.nodes[slot], 'the slot must belong to a node')
   }
 }
 
-/** The records that a journal of this length can lose. */
+/** Lists the ways in which a journal of this length can lose records: at its end, and with `gaps` also before it. */
 function possibleLosses(length: number, gaps: boolean): LostRecords[] {
   const losses: LostRecords[] = []
   for (let count = 1; count <= length; count++) losses.push({ count, later: 0 })

@@ -1,4 +1,4 @@
-import type { Model, ModelState } from '../model.ts'
+import type { Model, ModelState, Take } from '../model.ts'
 import { majorities, upTo } from './quorums.ts'
 
 /** The acceptor's last vote. Its ballot is -1 if the acceptor has not voted. */
@@ -8,10 +8,12 @@ interface Vote {
 }
 
 interface Acceptor {
+  /** The highest ballot that the acceptor has joined, or -1. The name is the specification's. */
   readonly maxBal: number
   readonly vote: Vote
 }
 
+/** The messages are named after their phases: prepare (1a), promise (1b), accept (2a) and accepted (2b). */
 type Message =
   | { readonly type: '1a'; readonly ballot: number }
   | { readonly type: '1b'; readonly ballot: number; readonly acceptor: number; readonly vote: Vote }
@@ -35,18 +37,21 @@ export function lamportPaxos({ acceptors, values, maxBallot }: LamportPaxosBound
   const ballots = upTo(maxBallot)
   const quorums = majorities(acceptors)
   const none: Acceptor = { maxBal: -1, vote: { ballot: -1, value: undefined } }
+
   return {
     initial: [{ processes: Array.from({ length: acceptors }, () => none), shared: null, messages: [] }],
     actions(state, take) {
       for (const ballot of ballots) {
         take(`1a in ${ballot}`, { sends: [{ type: '1a', ballot }] })
-        const isAsked = state.messages.some((message) => message.type === '2a' && message.ballot === ballot)
-        if (isAsked) continue
+
+        const isProposed = state.messages.some((message) => message.type === '2a' && message.ballot === ballot)
+        if (isProposed) continue
         for (const value of upTo(values - 1))
           for (let times = waysToPropose(state, ballot, value, quorums); times > 0; times--)
             take(`2a in ${ballot}, value ${value}`, { sends: [{ type: '2a', ballot, value }] })
       }
-      for (const message of state.messages) answer(state, message, take)
+
+      for (const message of state.messages) respond(state, message, take)
     },
     properties: [
       { kind: 'always', name: 'agreement', broken: disagreement(acceptors) },
@@ -55,7 +60,8 @@ export function lamportPaxos({ acceptors, values, maxBallot }: LamportPaxosBound
   }
 }
 
-function answer(state: State, message: Message, take: Parameters<Model<Acceptor, null, Message>['actions']>[1]): void {
+/** Takes the action of each acceptor that can respond to a message: a promise for a 1a, or a vote for a 2a. */
+function respond(state: State, message: Message, take: Take<Acceptor, null, Message>): void {
   for (const [i, { maxBal, vote }] of state.processes.entries()) {
     const { ballot } = message
     if (message.type === '1a' && ballot > maxBal)
@@ -72,16 +78,20 @@ function answer(state: State, message: Message, take: Parameters<Model<Acceptor,
 }
 
 /**
- * Counts the witnesses of phase 2a's precondition for a value, because TLC generates a successor for each. A quorum
- * contributes its highest votes for the value, or one witness if it has not voted.
+ * Returns in how many ways phase 2a may propose a value, or 0 if it may not. The count matters because TLC, whose
+ * numbers we reproduce, generates a successor for each way. A quorum of promises contributes one way for each of its
+ * highest votes that is for the value, or a single way if it has not voted.
  */
 function waysToPropose({ messages }: State, ballot: number, value: number, quorums: readonly number[][]): number {
   const promises = messages.filter((message) => message.type === '1b' && message.ballot === ballot)
   let ways = 0
   for (const quorum of quorums) {
-    const heard = promises.filter((message) => message.type === '1b' && quorum.includes(message.acceptor))
-    if (heard.length < quorum.length) continue
-    const votes = heard.flatMap((message) => (message.type === '1b' && message.vote.ballot >= 0 ? [message.vote] : []))
+    const quorumPromises = promises.filter((message) => message.type === '1b' && quorum.includes(message.acceptor))
+    if (quorumPromises.length < quorum.length) continue
+
+    const votes = quorumPromises.flatMap((message) =>
+      message.type === '1b' && message.vote.ballot >= 0 ? [message.vote] : [],
+    )
     const highest = Math.max(...votes.map((vote) => vote.ballot))
     if (votes.length === 0) ways++
     else ways += votes.filter((vote) => vote.ballot === highest && vote.value === value).length

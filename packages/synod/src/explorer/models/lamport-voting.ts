@@ -8,6 +8,7 @@ interface Vote {
 }
 
 interface Acceptor {
+  /** The highest ballot that the acceptor has entered, or -1. The name is the specification's. */
   readonly maxBal: number
   /** Sorted by ballot, with at most one vote per ballot. */
   readonly votes: readonly Vote[]
@@ -39,10 +40,13 @@ export function lamportVoting({ acceptors, values, maxBallot, symmetric }: Votin
         for (const ballot of upTo(maxBallot)) {
           if (ballot > acceptor.maxBal)
             take(`${i} enters ballot ${ballot}`, { process: [i, { ...acceptor, maxBal: ballot }] })
+
           if (acceptor.maxBal > ballot || valueAt(acceptor, ballot) !== undefined) continue
           for (const value of upTo(values - 1)) {
             const isContested = state.processes.some((other) => (valueAt(other, ballot) ?? value) !== value)
-            if (isContested || !quorums.some((quorum) => showsSafe(state, quorum, ballot, value))) continue
+            const isSafe = !isContested && quorums.some((quorum) => showsSafe(state, quorum, ballot, value))
+            if (!isSafe) continue
+
             const votes = [...acceptor.votes, { ballot, value }].toSorted((a, b) => a.ballot - b.ballot)
             take(`${i} votes for ${value} in ${ballot}`, { process: [i, { maxBal: ballot, votes }] })
           }
@@ -82,13 +86,16 @@ function isChosen({ processes }: State, quorums: readonly number[][], ballot: nu
 function showsSafe({ processes }: State, quorum: readonly number[], ballot: number, value: number): boolean {
   const members = processes.filter((_, i) => quorum.includes(i))
   if (members.some(({ maxBal }) => maxBal < ballot)) return false
-  const last = Math.max(
-    -1,
-    ...members.flatMap(({ votes }) => votes.map((vote) => vote.ballot).filter((b) => b < ballot)),
-  )
-  return last === -1 || members.some((acceptor) => valueAt(acceptor, last) === value)
+
+  const votedBallots = members.flatMap(({ votes }) => votes.map((vote) => vote.ballot))
+  const earlierBallots = votedBallots.filter((voted) => voted < ballot)
+  if (earlierBallots.length === 0) return true
+
+  const highest = Math.max(...earlierBallots)
+  return members.some((acceptor) => valueAt(acceptor, highest) === value)
 }
 
+/** Every combination of a permutation of the acceptors with one of the values, except the identity. */
 function renamings(acceptors: number, values: number): ModelRenaming<Acceptor, null, never>[] {
   const all = permutations(acceptors).flatMap((order) =>
     permutations(values).map((valueOrder): ModelRenaming<Acceptor, null, never> => ({

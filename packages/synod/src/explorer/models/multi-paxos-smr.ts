@@ -1,3 +1,7 @@
+// A port of the specification MultiPaxos-SMR from the TLA+ examples, for comparing state counts with TLC's. Each
+// function after `multiPaxosSmr` that returns `Changed | undefined` is one action of replica `i`. It returns the
+// action's effect, or undefined if the action is not enabled.
+
 import type { Change, Model, ModelRenaming, ModelState } from '../model.ts'
 import { permutations } from '../symmetry.ts'
 
@@ -9,6 +13,7 @@ interface Vote {
   readonly command: Command | undefined
 }
 
+/** One slot of a replica's log. */
 interface Instance {
   readonly status: 'empty' | 'preparing' | 'accepting' | 'committed'
   readonly command: Command | undefined
@@ -21,7 +26,9 @@ interface Replica {
   readonly value: Command | undefined
   /** How many slots the replica knows to be committed. */
   readonly commitUpTo: number
+  /** The ballot that this replica has prepared as a leader. It is 0 until a majority has replied. */
   readonly balPrepared: number
+  /** The highest ballot that the replica has seen. */
   readonly balMaxKnown: number
   readonly instances: readonly Instance[]
   /** The replica has seen that everything is done. */
@@ -72,8 +79,9 @@ export function multiPaxosSmr({
   reads,
   maxBallot,
 }: MultiPaxosBounds): Model<Replica, Clients, Message> {
-  const commands = [...named('write', writes), ...named('read', reads)]
+  const commands = [...commandNames('write', writes), ...commandNames('read', reads)]
   const majority = Math.floor(replicas / 2) + 1
+
   const empty: Instance = { status: 'empty', command: undefined, voted: { ballot: 0, command: undefined } }
   const fresh: Replica = {
     leader: undefined,
@@ -84,6 +92,7 @@ export function multiPaxosSmr({
     instances: commands.map(() => empty),
     done: false,
   }
+
   return {
     initial: [
       {
@@ -95,20 +104,24 @@ export function multiPaxosSmr({
     actions(state, take) {
       const { pending, observed } = state.shared
       const isOver = pending.length === 0 && observed.length === 2 * commands.length
+
       for (const [i, replica] of state.processes.entries()) {
         if (replica.done) continue
         if (isOver) {
           take(`${i} is done`, { process: [i, { ...replica, done: true }] })
           continue
         }
+
         for (let ballot = replica.balMaxKnown + 1; ballot <= maxBallot; ballot++) {
           const change = becomeLeader(state, i, ballot)
           if (change !== undefined) take(`${i} campaigns in ${ballot}`, change)
         }
+
         for (const message of state.messages) {
           const change = handle(replica, i, message)
           if (change !== undefined) take(`${i} receives ${message.type}`, change)
         }
+
         const replies = handlePrepareReplies(state, i, majority)
         if (replies !== undefined) take(`${i} is prepared`, replies)
         const request = takeRequest(state, i)
@@ -117,25 +130,27 @@ export function multiPaxosSmr({
         if (commit !== undefined) take(`${i} commits`, commit)
       }
     },
-    symmetry: permutations(replicas).slice(1).map(renamed),
+    symmetry: permutations(replicas).slice(1).map(renaming),
   }
 }
 
-function named(kind: string, count: number): Command[] {
+function commandNames(kind: string, count: number): Command[] {
   return Array.from({ length: count }, (_, i) => `${kind} ${i + 1}`)
 }
 
 /** Slots that were in progress have to be prepared again. */
 function prepareAgain(instances: readonly Instance[]): Instance[] {
-  return instances.map((one) => (one.status === 'accepting' ? { ...one, status: 'preparing' } : one))
+  return instances.map((instance) =>
+    instance.status === 'accepting' ? { ...instance, status: 'preparing' } : instance,
+  )
 }
 
 function votesOf({ instances }: Replica): Vote[] {
   return instances.map(({ voted }) => voted)
 }
 
-function changed(instances: readonly Instance[], slot: number, change: Partial<Instance>): Instance[] {
-  return instances.map((one, i) => (i === slot ? { ...one, ...change } : one))
+function withChange(instances: readonly Instance[], slot: number, change: Partial<Instance>): Instance[] {
+  return instances.map((instance, i) => (i === slot ? { ...instance, ...change } : instance))
 }
 
 /** A ballot is prepared once, since each server has ballots of its own. */
@@ -143,6 +158,7 @@ function becomeLeader({ processes, messages }: State, i: number, ballot: number)
   const replica = processes[i]
   if (replica === undefined || replica.leader === i) return undefined
   if (messages.some((message) => message.type === 'prepare' && message.ballot === ballot)) return undefined
+
   const instances = prepareAgain(replica.instances)
   return {
     process: [i, { ...replica, leader: i, balPrepared: 0, balMaxKnown: ballot, instances }],
@@ -159,6 +175,7 @@ function handle(replica: Replica, i: number, message: Message): Changed | undefi
     case 'prepare': {
       const { source, ballot } = message
       if (ballot <= replica.balMaxKnown) return undefined
+
       const instances = prepareAgain(replica.instances)
       return {
         process: [i, { ...replica, leader: source, balMaxKnown: ballot, instances }],
@@ -167,8 +184,14 @@ function handle(replica: Replica, i: number, message: Message): Changed | undefi
     }
     case 'accept': {
       const { source, ballot, slot, command } = message
-      if (ballot < replica.balMaxKnown || ballot <= (replica.instances[slot]?.voted.ballot ?? 0)) return undefined
-      const instances = changed(replica.instances, slot, { status: 'accepting', command, voted: { ballot, command } })
+      const votedBallot = replica.instances[slot]?.voted.ballot ?? 0
+      if (ballot < replica.balMaxKnown || ballot <= votedBallot) return undefined
+
+      const instances = withChange(replica.instances, slot, {
+        status: 'accepting',
+        command,
+        voted: { ballot, command },
+      })
       return {
         process: [i, { ...replica, leader: source, balMaxKnown: ballot, instances }],
         sends: [{ type: 'acceptReply', source: i, ballot, slot }],
@@ -176,7 +199,7 @@ function handle(replica: Replica, i: number, message: Message): Changed | undefi
     }
     case 'commitNotice':
       if (replica.leader === i || message.upTo !== replica.commitUpTo + 1) return undefined
-      return committed(replica, i)
+      return commitNextSlot(replica, i)
     case 'prepareReply':
     case 'acceptReply':
       return undefined
@@ -184,28 +207,33 @@ function handle(replica: Replica, i: number, message: Message): Changed | undefi
 }
 
 /** Commits the next slot, if it is in progress. */
-function committed(replica: Replica, i: number): { process: readonly [number, Replica] } | undefined {
+function commitNextSlot(replica: Replica, i: number): { process: readonly [number, Replica] } | undefined {
   const slot = replica.commitUpTo
   const instance = replica.instances[slot]
   if (instance?.status !== 'accepting') return undefined
+
   const value = instance.command?.startsWith('write') === true ? instance.command : replica.value
-  const instances = changed(replica.instances, slot, { status: 'committed' })
+  const instances = withChange(replica.instances, slot, { status: 'committed' })
   return { process: [i, { ...replica, instances, commitUpTo: slot + 1, value }] }
 }
 
+/** Once a majority has promised, the leader proposes each slot's highest voted command again. */
 function handlePrepareReplies({ processes, messages }: State, i: number, majority: number): Changed | undefined {
   const replica = processes[i]
   if (replica?.leader !== i || replica.balPrepared !== 0) return undefined
+
   const ballot = replica.balMaxKnown
   const replies = messages.flatMap((message) =>
     message.type === 'prepareReply' && message.ballot === ballot ? [message.votes] : [],
   )
   if (replies.length < majority) return undefined
-  const instances = replica.instances.map((one, slot): Instance => {
+
+  const instances = replica.instances.map((instance, slot): Instance => {
     const command = highestVoted(replies.flatMap((votes) => votes[slot] ?? []))
-    const continues = one.status === 'preparing' || (one.status === 'empty' && command !== undefined)
-    return { ...one, status: continues ? 'accepting' : one.status, command }
+    const continues = instance.status === 'preparing' || (instance.status === 'empty' && command !== undefined)
+    return { ...instance, status: continues ? 'accepting' : instance.status, command }
   })
+
   return {
     process: [i, { ...replica, balPrepared: ballot, instances }],
     sends: instances.flatMap(({ status, command }, slot) =>
@@ -220,17 +248,22 @@ function highestVoted(votes: readonly Vote[]): Command | undefined {
   return highest.ballot === 0 ? undefined : highest.command
 }
 
+/** A prepared leader proposes a pending command in its first empty slot. */
 function takeRequest({ processes, shared }: State, i: number): Changed | undefined {
   const replica = processes[i]
   if (replica?.leader !== i || replica.balPrepared !== replica.balMaxKnown) return undefined
+
   const slot = replica.instances.findIndex(({ status }) => status === 'empty')
-  const command = shared.pending.find((one) => !replica.instances.some((instance) => instance.command === one))
+  const command = shared.pending.find(
+    (candidate) => !replica.instances.some((instance) => instance.command === candidate),
+  )
   if (slot < 0 || command === undefined) return undefined
+
   const ballot = replica.balPrepared
-  const instances = changed(replica.instances, slot, { status: 'accepting', command, voted: { ballot, command } })
+  const instances = withChange(replica.instances, slot, { status: 'accepting', command, voted: { ballot, command } })
   return {
     process: [i, { ...replica, instances }],
-    shared: { ...shared, observed: observing(shared.observed, { type: 'request', command }) },
+    shared: { ...shared, observed: withObserved(shared.observed, { type: 'request', command }) },
     sends: [
       { type: 'accept', source: i, ballot, slot, command },
       { type: 'acceptReply', source: i, ballot, slot },
@@ -238,28 +271,33 @@ function takeRequest({ processes, shared }: State, i: number): Changed | undefin
   }
 }
 
+/** Once a majority has accepted the next slot, the leader commits it and responds to the client. */
 function handleAcceptReplies({ processes, shared, messages }: State, i: number, majority: number): Changed | undefined {
   const replica = processes[i]
   if (replica?.leader !== i || replica.balPrepared !== replica.balMaxKnown) return undefined
+
   const slot = replica.commitUpTo
   const replies = messages.filter(
     (message) => message.type === 'acceptReply' && message.slot === slot && message.ballot === replica.balPrepared,
   )
-  const change = replies.length < majority ? undefined : committed(replica, i)
+  if (replies.length < majority) return undefined
+
+  const change = commitNextSlot(replica, i)
   if (change === undefined) return undefined
+
   const command = replica.instances[slot]?.command ?? ''
-  const pending = shared.pending.filter((one) => one !== command)
-  const observed = observing(shared.observed, { type: 'answer', command, was: replica.value })
+  const pending = shared.pending.filter((other) => other !== command)
+  const observed = withObserved(shared.observed, { type: 'answer', command, was: replica.value })
   return { ...change, shared: { pending, observed }, sends: [{ type: 'commitNotice', upTo: slot + 1 }] }
 }
 
 /** Appends an event, unless it was already observed. */
-function observing(observed: readonly Observed[], event: Observed): readonly Observed[] {
+function withObserved(observed: readonly Observed[], event: Observed): readonly Observed[] {
   const text = JSON.stringify(event)
-  return observed.some((one) => JSON.stringify(one) === text) ? observed : [...observed, event]
+  return observed.some((other) => JSON.stringify(other) === text) ? observed : [...observed, event]
 }
 
-function renamed(order: readonly number[]): ModelRenaming<Replica, Clients, Message> {
+function renaming(order: readonly number[]): ModelRenaming<Replica, Clients, Message> {
   const number = (replica: number): number => order[replica] ?? replica
   return {
     number,

@@ -12,7 +12,7 @@ interface State {
 
 type Env = Environment<Message, never>
 
-/** Two nodes that count together. */
+/** One of two nodes that count together. Each accepts only the message with its own count, and then increments it. */
 export class PingPong implements Protocol<State, Message, never> {
   state: State = { count: 0 }
   private readonly env: Env
@@ -29,6 +29,7 @@ export class PingPong implements Protocol<State, Message, never> {
 
   receive({ type, count }: Message, from: NodeId): void {
     if (count !== this.state.count) return
+
     this.state.count++
     if (type === 'ping') this.env.send(from, { type: 'pong', count })
     else this.env.send(from, { type: 'ping', count: count + 1 })

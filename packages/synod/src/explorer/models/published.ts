@@ -36,14 +36,16 @@ export function publishedSpace(row: Published): { readonly space: Space; readonl
     const system = { ...singleCopyRegister({ clients: 2, servers: 2 }), deliveryOrder: bySourceAndDestination }
     return { space: new ActorSpace(system), options: { stop: 'together' } }
   }
+
   const name = names[row.model] ?? row.model
   const model = present(
-    catalogue.find((one) => one.name === name),
+    catalogue.find((explorable) => explorable.name === name),
     `the catalogue has ${name}`,
   )
   return { space: model.space(chosenBy(row)), options: { stop: 'never' } }
 }
 
+/** Translates a row's parameters to ours. It covers all models at once, and each model reads only its own. */
 function chosenBy({ model, parameters, network = '', symmetry = 'none' }: Published): Chosen {
   const integer = (name: string): number => Number(parameters[name])
   // Ballots are given as a range, such as `0..2` or `1..2`.

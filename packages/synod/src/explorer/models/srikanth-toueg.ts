@@ -12,6 +12,7 @@ export interface BroadcastBounds {
 }
 
 interface Participant {
+  /** `asked` means that the participant has received the sender's message, but has not echoed it yet. */
   readonly phase: 'idle' | 'asked' | 'echoed' | 'accepted'
   /** The participants whose echoes it has received, in ascending order. */
   readonly heard: readonly number[]
@@ -27,19 +28,21 @@ type State = ModelState<Participant, readonly number[], number>
 export function srikanthToueg(bounds: BroadcastBounds): Model<Participant, readonly number[], number> {
   const everyone = Array.from({ length: bounds.participants }, (_, i) => i)
   const subsets = subsetsOf(everyone)
-  const initial = subsets
-    .filter(({ length }) => length === bounds.liars)
-    .flatMap((liars) =>
-      (bounds.isSent ? subsets : [[]]).map((asked: readonly number[]): State => {
-        const processes = everyone.map((i): Participant => ({ phase: asked.includes(i) ? 'asked' : 'idle', heard: [] }))
-        return { processes, shared: liars, messages: [] }
-      }),
-    )
+  const liarSets = subsets.filter(({ length }) => length === bounds.liars)
+  const askedSets: readonly (readonly number[])[] = bounds.isSent ? subsets : [[]]
+  const initial = liarSets.flatMap((liars) =>
+    askedSets.map((asked): State => {
+      const processes = everyone.map((i): Participant => ({ phase: asked.includes(i) ? 'asked' : 'idle', heard: [] }))
+      return { processes, shared: liars, messages: [] }
+    }),
+  )
+
   return {
     initial,
     actions({ processes, shared: liars, messages }, take) {
       // The published number of transitions includes this one.
       take('nothing happens', {})
+
       for (const [i, { phase, heard: before }] of processes.entries()) {
         if (liars.includes(i)) continue
         for (const arriving of subsetsOf([...messages, ...liars])) {
@@ -58,16 +61,19 @@ export function srikanthToueg(bounds: BroadcastBounds): Model<Participant, reado
   }
 }
 
-/** One phase for each rule that is enabled. */
+/** Returns the next phase for each rule that is enabled. Two rules may lead to the same phase. */
 function nextPhases(
   phase: Participant['phase'],
   echoes: number,
   { participants, faults }: BroadcastBounds,
 ): Participant['phase'][] {
   if (phase === 'accepted') return []
-  const bySender = phase === 'asked' ? (['echoed'] as const) : []
-  if (echoes >= participants - faults) return [...bySender, 'accepted']
-  return phase !== 'echoed' && echoes >= participants - 2 * faults ? [...bySender, 'echoed'] : [...bySender]
+
+  const phases: Participant['phase'][] = []
+  if (phase === 'asked') phases.push('echoed')
+  if (echoes >= participants - faults) phases.push('accepted')
+  else if (phase !== 'echoed' && echoes >= participants - 2 * faults) phases.push('echoed')
+  return phases
 }
 
 function hasAccepted({ processes }: State): boolean {
@@ -85,5 +91,6 @@ function notRelayed(state: State, { participants, faults }: BroadcastBounds): st
 }
 
 function subsetsOf(all: readonly number[]): number[][] {
+  // The bits of each number below 2^n select one subset.
   return Array.from({ length: 2 ** all.length }, (_, bits) => all.filter((__, i) => (bits >> i) % 2 === 1))
 }

@@ -10,21 +10,22 @@ export function transactionCommit(managers: number): Model<Manager, null, never>
   const processes = Array.from({ length: managers }, (): Manager => 'working')
   return {
     initial: [{ processes, shared: null, messages: [] }],
-    actions({ processes: rms }, take) {
-      const canCommit = rms.every((rm) => rm === 'prepared' || rm === 'committed')
-      const notCommitted = !rms.includes('committed')
-      for (const [i, rm] of rms.entries()) {
-        if (rm === 'working') take(`${i} prepares`, { process: [i, 'prepared'] })
-        if (rm === 'prepared' && canCommit) take(`${i} commits`, { process: [i, 'committed'] })
-        if ((rm === 'working' || rm === 'prepared') && notCommitted) take(`${i} aborts`, { process: [i, 'aborted'] })
+    actions({ processes: states }, take) {
+      const canCommit = states.every((state) => state === 'prepared' || state === 'committed')
+      const notCommitted = !states.includes('committed')
+      for (const [i, state] of states.entries()) {
+        if (state === 'working') take(`${i} prepares`, { process: [i, 'prepared'] })
+        if (state === 'prepared' && canCommit) take(`${i} commits`, { process: [i, 'committed'] })
+        if ((state === 'working' || state === 'prepared') && notCommitted)
+          take(`${i} aborts`, { process: [i, 'aborted'] })
       }
     },
     properties: [
       {
         kind: 'always',
         name: 'consistent',
-        broken: ({ processes: rms }) =>
-          rms.includes('committed') && rms.includes('aborted')
+        broken: ({ processes: states }) =>
+          states.includes('committed') && states.includes('aborted')
             ? 'one has committed and another one has aborted'
             : undefined,
       },

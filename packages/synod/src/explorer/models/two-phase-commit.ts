@@ -21,34 +21,41 @@ type State = ModelState<Manager, Transaction, Message>
 export function twoPhaseCommit(managers: number, symmetric = false): Model<Manager, Transaction, Message> {
   const ids = Array.from({ length: managers }, (_, i) => i)
   const processes = ids.map((): Manager => 'working')
+
   return {
     initial: [{ processes, shared: { state: 'init', prepared: [] }, messages: [] }],
-    actions({ processes: rms, shared: tm, messages }, take) {
+    actions({ processes: states, shared: transaction, messages }, take) {
       const isSent = (type: 'commit' | 'abort'): boolean => messages.some((message) => message.type === type)
-      if (tm.state === 'init') {
-        if (tm.prepared.length === managers)
+      if (transaction.state === 'init') {
+        if (transaction.prepared.length === managers)
           take('the transaction manager commits', {
-            shared: { ...tm, state: 'committed' },
+            shared: { ...transaction, state: 'committed' },
             sends: [{ type: 'commit' }],
           })
-        take('the transaction manager aborts', { shared: { ...tm, state: 'aborted' }, sends: [{ type: 'abort' }] })
+        take('the transaction manager aborts', {
+          shared: { ...transaction, state: 'aborted' },
+          sends: [{ type: 'abort' }],
+        })
       }
-      for (const [i, rm] of rms.entries()) {
+
+      for (const [i, state] of states.entries()) {
         const hasSentPrepared = messages.some((message) => message.type === 'prepared' && message.manager === i)
-        if (tm.state === 'init' && hasSentPrepared) {
-          const prepared = [...new Set([...tm.prepared, i])].toSorted((a, b) => a - b)
-          take(`the transaction manager hears that ${i} is prepared`, { shared: { ...tm, prepared } })
+        if (transaction.state === 'init' && hasSentPrepared) {
+          const prepared = [...new Set([...transaction.prepared, i])].toSorted((a, b) => a - b)
+          take(`the transaction manager hears that ${i} is prepared`, { shared: { ...transaction, prepared } })
         }
-        if (rm === 'working') {
+
+        if (state === 'working') {
           take(`${i} prepares`, { process: [i, 'prepared'], sends: [{ type: 'prepared', manager: i }] })
           take(`${i} chooses to abort`, { process: [i, 'aborted'] })
         }
+
         if (isSent('commit')) take(`${i} hears of the commit`, { process: [i, 'committed'] })
         if (isSent('abort')) take(`${i} hears of the abort`, { process: [i, 'aborted'] })
       }
     },
-    properties: [consistent, { kind: 'sometimes', name: 'all commit', seen: all('committed') }],
-    ...(symmetric && { symmetry: permutations(managers).slice(1).map(renamed) }),
+    properties: [consistent, { kind: 'sometimes', name: 'all commit', seen: allManagersAre('committed') }],
+    ...(symmetric && { symmetry: permutations(managers).slice(1).map(renaming) }),
   }
 }
 
@@ -61,12 +68,12 @@ const consistent = {
       : undefined,
 } as const
 
-function all(state: Manager): (world: State) => boolean {
+function allManagersAre(state: Manager): (world: State) => boolean {
   return ({ processes }) => processes.every((process) => process === state)
 }
 
 /** The specification never compares resource managers, so they may be renamed. */
-function renamed(order: readonly number[]): ModelRenaming<Manager, Transaction, Message> {
+function renaming(order: readonly number[]): ModelRenaming<Manager, Transaction, Message> {
   const number = (manager: number): number => order[manager] ?? manager
   return {
     number,

@@ -15,20 +15,30 @@ export interface Graph {
  */
 export function* components(graph: Graph, includes: (vertex: number) => boolean): Generator<readonly number[]> {
   const yielded = graph.size + 1
-  // The order of discovery, from 1. It becomes `yielded`, which is too high to lower any `lowest`.
+  // Each vertex's position in the order of discovery, from 1, or 0 before that. Once its component is complete, it
+  // becomes `yielded`, which is too high to lower any `lowest`.
   const order = zeros(graph.size)
+  // Tarjan's "lowlink": the earliest open vertex that is known to be reachable from each vertex.
   const lowest = zeros(graph.size)
   const nextEdge = zeros(graph.size)
+  // The path from the root, which replaces the call stack.
   const path: number[] = []
+  // The discovered vertices whose component is not complete yet.
   const open: number[] = []
   let count = 0
+
   const discover = (vertex: number): void => {
-    order[vertex] = lowest[vertex] = ++count
+    count++
+    order[vertex] = count
+    lowest[vertex] = count
     nextEdge[vertex] = graph.firstEdge(vertex)
     path.push(vertex)
     open.push(vertex)
   }
-  const lower = (vertex: number, to: number): void => void (lowest[vertex] = Math.min(lowest[vertex] ?? 0, to))
+  const lower = (vertex: number, to: number): void => {
+    lowest[vertex] = Math.min(lowest[vertex] ?? 0, to)
+  }
+
   for (let root = 0; root < graph.size; root++) {
     if (order[root] === 0 && includes(root)) discover(root)
     for (let vertex = path.at(-1); vertex !== undefined; vertex = path.at(-1)) {
@@ -40,9 +50,13 @@ export function* components(graph: Graph, includes: (vertex: number) => boolean)
         else if (includes(target)) discover(target)
         continue
       }
+
+      // All of the vertex's edges are done, so return to its parent.
       path.pop()
       lower(path.at(-1) ?? vertex, lowest[vertex] ?? 0)
       if (lowest[vertex] !== order[vertex]) continue
+
+      // The vertex reaches no earlier open vertex, so it is the first of its component.
       const component = open.splice(open.lastIndexOf(vertex))
       for (const member of component) order[member] = yielded
       yield component

@@ -25,6 +25,9 @@ export function unchecked({ properties }: Space): Liveness {
  * A run that violates one stays forever in a strongly connected component of the states in which it does not hold.
  * Such a run can be weakly fair unless some event is due in every state of the component, and none of the component's
  * own transitions takes it. A single state in which nothing is due is a deadlock.
+ *
+ * `known` assigns an index to each state that the search visited, and `parents` holds the index of each one's parent.
+ * An event is _due_ in a state if a fair run cannot postpone it forever.
  */
 export function checkLiveness(space: Space, known: Fingerprints, parents: Numbers): Liveness {
   const findings: Finding[] = []
@@ -32,23 +35,28 @@ export function checkLiveness(space: Space, known: Fingerprints, parents: Number
   let graph: WaitingStates | undefined
   for (const [property, { name, kind }] of space.properties.entries()) {
     if (kind !== 'eventually') continue
+
     graph ??= new WaitingStates(space, known)
     const { fair, isCutShort } = fairComponent(graph, property)
     if (fair === undefined) {
       if (isCutShort) unproven.push(name)
       continue
     }
+
+    // The counterexample is a path to the component, followed by a loop within it.
     const entry = earliest(fair)
     const { start, steps, state } = pathTo(space, entry, parents, known)
     const loop = fairLoop(graph, new Set(fair), entry)
     const path = [...steps]
-    let at = state
+    let current = state
     for (const edge of loop) {
-      const [wanted, target] = [graph.event(edge), graph.target(edge)]
-      const step = stepTo(space, at, (next, event) => event === wanted && known.find(next) === target)
+      const wanted = graph.event(edge)
+      const target = graph.target(edge)
+      const step = stepTo(space, current, (next, event) => event === wanted && known.find(next) === target)
       path.push(step.described)
-      at = step.next
+      current = step.next
     }
+
     const ending = loop.length === 0 ? 'nothing more has to happen' : 'the remaining events can repeat forever'
     const text = `it never holds after event ${steps.length}, and ${ending}`
     findings.push({ property: name, kind, text, start, path, loopStart: steps.length })
@@ -63,8 +71,10 @@ class WaitingStates implements Graph {
   private readonly awaited: Int32Array
   private readonly firstEdges: Int32Array
   private readonly endEdges: Int32Array
+  /** For each state, the ID in `lists` of its due events. */
   private readonly dueLists: Int32Array
   private readonly lists = new Interner<readonly number[]>()
+  /** For each edge, its target state and its event. */
   private readonly targets = new Numbers()
   private readonly events = new Numbers()
 
@@ -75,6 +85,7 @@ class WaitingStates implements Graph {
     this.firstEdges = zeros(this.size)
     this.endEdges = zeros(this.size)
     this.dueLists = zeros(this.size)
+
     const all = bitsOf(space, ({ kind }) => kind === 'eventually')
     const seen = zeros(this.size)
     const pending = new Pending()
@@ -84,6 +95,7 @@ class WaitingStates implements Graph {
       seen[index] = 1
       return index
     }
+
     space.starts(reach)
     const state = new Int32Array(space.width)
     while (pending.size > 0) {
@@ -91,6 +103,7 @@ class WaitingStates implements Graph {
       const awaited = all & ~space.judge(state, all)
       this.awaited[index] = awaited
       this.firstEdges[index] = this.targets.length
+
       space.successors(state, (next, event) => {
         const target = reach(next)
         if (awaited === 0) return
@@ -98,6 +111,7 @@ class WaitingStates implements Graph {
         this.events.push(event)
       })
       this.endEdges[index] = this.targets.length
+
       if (awaited === 0) continue
       const due = present(space.due?.(state), 'a space with an `eventually` property defines `due`')
       this.dueLists[index] = this.lists.number(due, due.join())
@@ -147,7 +161,8 @@ function fairComponent(
   let isCutShort = false
   for (const component of components(graph, (state) => graph.awaits(state, property))) {
     const members = new Set(component)
-    const [inside, possible] = [new Set<number>(), new Set<number>()]
+    const inside = new Set<number>()
+    const possible = new Set<number>()
     let alwaysDue: readonly number[] | undefined
     for (const state of component) {
       const due = graph.due(state)
@@ -157,9 +172,15 @@ function fairComponent(
         if (members.has(graph.target(edge))) inside.add(graph.event(edge))
       }
     }
+
+    // A run that stays in the component is unfair to the events that are always due there, but never taken inside it.
     const neglected = (alwaysDue ?? []).filter((event) => !inside.has(event))
-    if (neglected.length > 0) isCutShort ||= !neglected.some((event) => possible.has(event))
-    else if (earliest(component) < first) [fair, first] = [component, earliest(component)]
+    if (neglected.length > 0) {
+      isCutShort ||= !neglected.some((event) => possible.has(event))
+    } else if (earliest(component) < first) {
+      fair = component
+      first = earliest(component)
+    }
   }
   return { fair, isCutShort }
 }
@@ -169,16 +190,19 @@ function fairLoop(graph: WaitingStates, members: ReadonlySet<number>, entry: num
   const loop: number[] = []
   const relieves = (edge: number, event: number): boolean =>
     graph.event(edge) === event || !graph.due(graph.target(edge)).includes(event)
-  let at = entry
+  let current = entry
   const extend = (isLast: (edge: number) => boolean): void => {
-    for (const edge of shortestWalk(graph, members, at, isLast)) {
+    for (const edge of shortestWalk(graph, members, current, isLast)) {
       loop.push(edge)
-      at = graph.target(edge)
+      current = graph.target(edge)
     }
   }
-  for (const event of graph.due(entry))
-    if (!loop.some((edge) => relieves(edge, event))) extend((edge) => relieves(edge, event))
-  if (at !== entry) extend((edge) => graph.target(edge) === entry)
+
+  for (const event of graph.due(entry)) {
+    const isRelieved = loop.some((edge) => relieves(edge, event))
+    if (!isRelieved) extend((edge) => relieves(edge, event))
+  }
+  if (current !== entry) extend((edge) => graph.target(edge) === entry)
   return loop
 }
 
@@ -191,12 +215,13 @@ function shortestWalk(
 ): number[] {
   type Walk = { readonly edge: number; readonly before: Walk } | undefined
   const walks = new Map<number, Walk>([[from, undefined]])
-  // The iteration includes the entries that are added during it.
+  // This is a breadth-first search: the iteration includes the entries that are added during it.
   for (const [state, before] of walks) {
     for (let edge = graph.firstEdge(state); edge < graph.endEdge(state); edge++) {
       const target = graph.target(edge)
       if (!members.has(target)) continue
       if (!walks.has(target)) walks.set(target, { edge, before })
+
       if (!isLast(edge)) continue
       const edges = [edge]
       for (let walk = before; walk !== undefined; walk = walk.before) edges.push(walk.edge)

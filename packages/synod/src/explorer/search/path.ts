@@ -44,24 +44,28 @@ export interface Path {
 }
 
 /**
- * Reconstructs a path from parent links, finding each step's event by trying all successors. Symmetric states share one
- * index, but the path keeps the node names of its initial state.
+ * Reconstructs the path to the state with this index. A search stores only each state's fingerprint and parent, so each
+ * step's event is found by trying all successors. Symmetric states share one index, but the path keeps the node names
+ * of its initial state.
  */
 export function pathTo(space: Space, index: number, parents: Numbers, known: Fingerprints): Path {
   const indexes = [index]
   for (let at = parents.at(index); at >= 0; at = parents.at(at)) indexes.push(at)
   indexes.reverse()
+
   const { representative = (state) => state } = space
-  const isNumbered = (state: Int32Array, wanted: number): boolean => known.find(representative(state)) === wanted
-  const first = initials(space).findIndex((start) => isNumbered(start, indexes[0] ?? 0))
-  let { state, described: start } = startAt(space, first)
+  const hasIndex = (state: Int32Array, wanted: number): boolean => known.find(representative(state)) === wanted
+  const first = initials(space).findIndex((start) => hasIndex(start, indexes[0] ?? 0))
+
+  const initial = startAt(space, first)
+  let { state } = initial
   const steps: Step[] = []
   for (const wanted of indexes.slice(1)) {
-    const step = stepTo(space, state, (next) => isNumbered(next, wanted))
+    const step = stepTo(space, state, (next) => hasIndex(next, wanted))
     steps.push(step.described)
     state = step.next
   }
-  return { start, steps, state }
+  return { start: initial.described, steps, state }
 }
 
 /** All initial states of a space. */
@@ -84,15 +88,16 @@ export function stepTo(
   isWanted: (next: Int32Array, event: number) => boolean,
 ): { described: Step; next: Int32Array } {
   let found: { described: Step; next: Int32Array } | undefined
-  const seen: Record<string, number> = {}
+  const timesSeen: Record<string, number> = {}
   space.successors(widened(space, state), (next, event) => {
     if (found !== undefined) return
     const text = space.eventText(event)
-    const alternative = seen[text] ?? 0
-    seen[text] = alternative + 1
+    const alternative = timesSeen[text] ?? 0
+    timesSeen[text] = alternative + 1
     if (!isWanted(next, event)) return
     found = { described: { event: text, alternative, state: space.stateText(next) }, next: next.slice() }
   })
+
   assert(found !== undefined, 'each step of a path is a transition')
   return found
 }
@@ -112,8 +117,9 @@ export function replay(
   | { readonly state: undefined; readonly at: 'start' } {
   let state = initials(space)[start]
   if (state === undefined) return { state, at: 'start' }
+
   for (const [at, step] of path.entries()) {
-    const found = named(space, state, step)
+    const found = findStep(space, state, step)
     if (found === undefined) return { state, at }
     state = found.next
     passed?.(state, found.event)
@@ -121,7 +127,8 @@ export function replay(
   return { state, at: undefined }
 }
 
-function named(
+/** Returns the successor that a recorded step names, or undefined if that step is not possible in this state. */
+function findStep(
   space: Space,
   state: Int32Array,
   { event: text, alternative }: Pick<Step, 'event' | 'alternative'>,
@@ -129,7 +136,9 @@ function named(
   let found: { readonly next: Int32Array; readonly event: number } | undefined
   let count = 0
   space.successors(widened(space, state), (next, event) => {
-    if (space.eventText(event) === text && count++ === alternative) found = { next: next.slice(), event }
+    if (space.eventText(event) !== text) return
+    if (count === alternative) found = { next: next.slice(), event }
+    count++
   })
   return found
 }

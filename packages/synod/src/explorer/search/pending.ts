@@ -3,6 +3,12 @@ import { zeros } from '../memory.ts'
 
 const chunkWords = 1 << 16
 
+/** The words of an entry apart from its state: its length twice, and its index. */
+const entryOverhead = 3
+
+/** Released chunks are removed from the list once there are this many. */
+const releasedChunksMax = 64
+
 /** A part of the queue. The words from `from` to `to` are in use. */
 interface Chunk {
   readonly words: Int32Array
@@ -13,11 +19,13 @@ interface Chunk {
 /**
  * The states that remain to be expanded: a queue for breadth-first search, or a stack for depth-first search. There may
  * be tens of millions, so they are stored in typed arrays. Each entry is its length, its index, the state without
- * trailing zeros, and its length again.
+ * trailing zeros, and its length again, so that it can be read from either end.
  */
 export class Pending {
   private readonly chunks: Chunk[] = []
+  /** The index of the first chunk that has not been released. */
   private first = 0
+  /** The memory of a released chunk, kept for reuse. */
   private spare: Int32Array | undefined
   private count = 0
 
@@ -29,7 +37,8 @@ export class Pending {
   push(state: Int32Array, index: number, from: number = 0, to: number = state.length): void {
     let length = to - from
     while (length > 0 && state[from + length - 1] === 0) length--
-    const chunk = this.chunkWithSpace(length + 3)
+
+    const chunk = this.chunkWithSpace(length + entryOverhead)
     const { words } = chunk
     let at = chunk.to
     words[at++] = length
@@ -45,7 +54,7 @@ export class Pending {
     const chunk = present(this.chunks[this.first], 'the queue must not be empty')
     const length = chunk.words[chunk.from] ?? 0
     const index = read(chunk.words, chunk.from, length, state)
-    chunk.from += length + 3
+    chunk.from += length + entryOverhead
     this.count--
     if (chunk.from === chunk.to) this.dropFirst()
     return index
@@ -56,9 +65,10 @@ export class Pending {
     const last = present(this.chunks.at(-1), 'the queue must not be empty')
     // The last chunk may have been reserved but never used.
     if (last.from === last.to) this.chunks.pop()
+
     const chunk = present(this.chunks.at(-1), 'the queue must not be empty')
     const length = chunk.words[chunk.to - 1] ?? 0
-    chunk.to -= length + 3
+    chunk.to -= length + entryOverhead
     const index = read(chunk.words, chunk.to, length, state)
     this.count--
     if (chunk.from === chunk.to) this.chunks.pop()
@@ -70,12 +80,13 @@ export class Pending {
    * entry.
    */
   reserve(words: number, states: number): void {
-    this.chunkWithSpace(words + 3 * states)
+    this.chunkWithSpace(words + entryOverhead * states)
   }
 
   private chunkWithSpace(words: number): Chunk {
     const last = this.chunks.at(-1)
     if (last !== undefined && last.to + words <= last.words.length) return last
+
     const chunk = { words: this.allocate(words), from: 0, to: 0 }
     if (last !== undefined && last.from === last.to) this.chunks.pop()
     this.chunks.push(chunk)
@@ -95,12 +106,14 @@ export class Pending {
     const words = this.chunks[this.first]?.words
     if (words?.length === chunkWords) this.spare = words
     this.first++
-    if (this.first < 64 && this.first < this.chunks.length) return
+    if (this.first < releasedChunksMax && this.first < this.chunks.length) return
+
     this.chunks.splice(0, this.first)
     this.first = 0
   }
 }
 
+/** Copies the state of the entry at offset `at` into `state`, and returns the entry's index. */
 function read(words: Int32Array, at: number, length: number, state: Int32Array): number {
   for (let i = 0; i < length; i++) state[i] = words[at + 2 + i] ?? 0
   for (let i = length; i < state.length; i++) state[i] = 0

@@ -35,24 +35,29 @@ export function* walking(space: Space, options: WalkOptions = {}): Searching {
   const { seed = 1, walks = 1000, steps = 1000, maxStates = Infinity } = options
   const walker = new Walker(space, seed)
   const { known } = walker
+
   let outOfMemory = false
-  for (let walk = 0; walk < walks && !walker.isBroken && !outOfMemory && known.size < maxStates; walk++) {
+  for (let walk = 0; walk < walks; walk++) {
+    if (walker.isBroken || outOfMemory || known.size >= maxStates) break
     outOfMemory = !withinMemory(() => walker.walk(steps))
-    if ((yield { states: known.size, depth: walker.depth }) === false) break
+    const continues = yield { states: known.size, depth: walker.depth }
+    if (continues === false) break
   }
+
   const { generated, depth, ends, findings } = walker
   const { size: states, bytes } = known
   const { unproven } = unchecked(space)
   return { states, generated, depth, ends, outOfMemory, complete: false, pending: 0, findings, unproven, bytes }
 }
 
-/** The results of all walks. */
+/** Runs one walk at a time, and accumulates the results. The counters are those of `SearchReport`. */
 class Walker {
   readonly known = new Fingerprints()
   readonly findings: Finding[] = []
   generated = 0
   depth = 0
   ends = 0
+  /** Whether a walk has violated an `always` property. */
   isBroken = false
   private readonly space: Space
   private readonly stream: RandomState
@@ -71,29 +76,35 @@ class Walker {
     if (this.starts.length === 0) this.starts = initials(space)
     const start = this.starts.length === 1 ? 0 : choose(stream, this.starts.length)
     let state = present(this.starts[start], 'a space has an initial state')
+
     const choices: number[] = []
     for (;;) {
       this.visit(state, start, choices)
       if (this.isBroken || choices.length === steps) return
+
       const next = this.successors(state)
       if (next.length === 0) {
         this.ends++
         return
       }
+
       const chosen = choose(stream, next.length)
       choices.push(chosen)
       state = present(next[chosen], 'the chosen successor must exist')
     }
   }
 
+  /** Checks and counts a state. The walk reached it from initial state number `start`, by these choices of successors. */
   private visit(state: Int32Array, start: number, choices: readonly number[]): void {
     const { space, findings, decided } = this
-    const { representative = (one) => one } = space
+    const { representative = (same) => same } = space
     this.depth = Math.max(this.depth, choices.length + 1)
     // The last state is checked even if there is no memory for it.
     this.isBroken = decided.examine(state, 0, 'violation')
-    while (findings.length < decided.indexes.length)
-      findings.push(described(space, decided.indexes[findings.length]?.[0] ?? 0, start, choices))
+    while (findings.length < decided.indexes.length) {
+      const [property] = present(decided.indexes[findings.length], 'a decided property must lack its finding')
+      findings.push(describeWalk(space, property, start, choices))
+    }
     this.known.add(representative(state))
   }
 
@@ -107,10 +118,11 @@ class Walker {
 }
 
 /** Repeats the walk, and describes each step. */
-function described(space: Space, property: number, start: number, choices: readonly number[]): Finding {
+function describeWalk(space: Space, property: number, start: number, choices: readonly number[]): Finding {
   const begin = startAt(space, start)
   const steps: Step[] = []
   let { state } = begin
+
   for (const choice of choices) {
     let at = 0
     const step = stepTo(space, state, () => at++ === choice)

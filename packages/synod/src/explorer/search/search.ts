@@ -1,5 +1,6 @@
 import { checkReleasedOptions, oneOf, type Rules } from '../../core/index.ts'
 import { Batch } from '../batch.ts'
+import { lowestBit } from '../bits.ts'
 import { Fingerprints } from '../fingerprints.ts'
 import { withinMemory } from '../memory.ts'
 import { bitsOf, type Space } from '../space.ts'
@@ -76,6 +77,7 @@ export function search(space: Space, options: SearchOptions = {}): SearchReport 
   return runToEnd(searching(space, options))
 }
 
+/** Runs a search without interruption, and returns its report. */
 export function runToEnd(run: Searching): SearchReport {
   for (;;) {
     const { done, value } = run.next()
@@ -87,36 +89,51 @@ export function runToEnd(run: Searching): SearchReport {
 export function* searching(space: Space, options: SearchOptions = {}): Searching {
   checkReleasedOptions('search', options, rules, searchAdvice)
   const { order = 'breadth', stop = 'violation', maxStates = Infinity } = options
+
   const frontier = new Frontier(space, order, options.seed)
   const decided = new Decided(space)
   const { known, pending } = frontier
+
   let isDecided = false
+  // Expand states until none is left, one of them ends the search, or a limit is reached.
   let continues = frontier.begin()
   for (let expanded = 1; pending.size > 0 && continues && !isDecided; expanded++) {
     const index = frontier.take()
     isDecided = decided.examine(frontier.state, index, stop)
     if (isDecided) break
+
     continues = frontier.expand(index, maxStates) && known.size <= maxStates
     if (!continues || expanded % statesPerProgress !== 0) continue
-    continues = frontier.settle() && (yield { states: known.size, depth: frontier.depth }) !== false
+
+    continues = frontier.settle()
+    if (continues) continues = (yield { states: known.size, depth: frontier.depth }) !== false
   }
+
   continues = frontier.settle() && continues
   // One more state is pending if there was no memory for its successors.
-  const left = pending.size + (frontier.outOfMemory ? 1 : 0)
+  const unexpanded = pending.size + (frontier.outOfMemory ? 1 : 0)
   const { depth } = frontier
+
   // Unexpanded states are checked too, so that no counted state has an unreported violation.
   for (let checked = 1; pending.size > 0 && !isDecided && !continues; checked++) {
     const index = frontier.take()
     isDecided = decided.examine(frontier.state, index, stop)
     if (checked % statesPerProgress === 0) yield { states: known.size, depth }
   }
+
   const findings = decided.indexes.map(([property, index]) =>
     finding(space, property, pathTo(space, index, frontier.parents, known)),
   )
   const complete = continues && !isDecided
+
   let liveness = unchecked(space)
-  if (complete && !findings.some(({ kind }) => kind === 'always'))
-    frontier.outOfMemory = !withinMemory(() => void (liveness = checkLiveness(space, known, frontier.parents)))
+  const violatesInvariant = findings.some(({ kind }) => kind === 'always')
+  if (complete && !violatesInvariant) {
+    frontier.outOfMemory = !withinMemory(() => {
+      liveness = checkLiveness(space, known, frontier.parents)
+    })
+  }
+
   return {
     states: known.size,
     generated: frontier.generated,
@@ -124,16 +141,20 @@ export function* searching(space: Space, options: SearchOptions = {}): Searching
     ends: frontier.ends,
     outOfMemory: frontier.outOfMemory,
     complete,
-    pending: left,
+    pending: unexpanded,
     findings: [...findings, ...liveness.findings],
     unproven: liveness.unproven,
     bytes: known.bytes,
   }
 }
 
-/** The states that were found, and those that are still to be expanded. */
+/**
+ * The states that were found, and those that are still to be expanded. A generated state first waits in `batch`. When
+ * the batch is settled, each new state gets the next index in `known`, and joins `pending`.
+ */
 class Frontier {
   readonly known: Fingerprints
+  /** For each state, the index of the state from which it was first reached, or -1 for an initial state. */
   readonly parents = new Numbers()
   readonly pending = new Pending()
   /** The state that was taken last. */
@@ -147,7 +168,9 @@ class Frontier {
   private readonly order: 'breadth' | 'depth'
   private readonly visit: (found: Int32Array) => void
   private readonly follow = (): void => this.space.successors(this.state, this.visit)
+  /** The index of the state that is being expanded. */
   private parent = -1
+  /** The index of the first state of the next breadth-first level. */
   private levelEnd = 0
 
   constructor(space: Space, order: 'breadth' | 'depth', seed: number | undefined) {
@@ -163,16 +186,18 @@ class Frontier {
     }
   }
 
+  /** Adds the initial states. Returns false if memory ran out. */
   begin(): boolean {
     this.outOfMemory = !withinMemory(() => this.space.starts(this.visit))
     return this.settle()
   }
 
-  /** Takes the next state, and returns its number. */
+  /** Moves the next pending state into `state`, and returns its index. */
   take(): number {
     const { space, pending } = this
     if (this.state.length < space.width) this.state = new Int32Array(space.width)
     const index = this.order === 'breadth' ? pending.shift(this.state) : pending.pop(this.state)
+
     if (index >= this.levelEnd) {
       this.depth++
       this.levelEnd = this.known.size
@@ -180,12 +205,13 @@ class Frontier {
     return index
   }
 
-  /** Returns false if there was no memory for the successors. */
+  /** Generates the successors of `state`, which has this index. Returns false if there was no memory for them. */
   expand(index: number, maxStates: number): boolean {
-    const { generated: before, batch, pending, known } = this
+    const { generated: generatedBefore, batch, pending, known } = this
     this.parent = index
     this.outOfMemory = !withinMemory(this.follow)
-    if (this.generated === before) this.ends++
+    if (this.generated === generatedBefore) this.ends++
+
     // The found states are looked up at once if the next step depends on which of them are new.
     const isAwaited = this.order === 'depth' || pending.size === 0 || index + 1 >= this.levelEnd
     const isDue = batch.count >= batchSize || known.size + batch.count > maxStates
@@ -194,7 +220,10 @@ class Frontier {
 
   /** Looks up the found states, and keeps the new ones for expansion. Returns false if memory ran out. */
   settle(): boolean {
-    if (this.batch.count > 0) this.outOfMemory = !withinMemory(() => this.enter()) || this.outOfMemory
+    if (this.batch.count > 0) {
+      const hadMemory = withinMemory(() => this.enter())
+      if (!hadMemory) this.outOfMemory = true
+    }
     return !this.outOfMemory
   }
 
@@ -204,6 +233,7 @@ class Frontier {
     parents.reserve(batch.count)
     pending.reserve(batch.from(batch.count), batch.count)
     known.addAll(batch)
+
     for (let i = 0; i < batch.count; i++) {
       const index = batch.numbers[i] ?? 0
       if (index < 0) continue
@@ -220,11 +250,15 @@ export function finding(space: Space, property: number, { start, steps, state }:
   return { property: name, kind, text: space.finding(state, property), start, path: steps }
 }
 
-/** The decided properties, each with the first state that decides it. */
+/**
+ * The decided properties, each with the first state that decides it. A state decides an `always` property by violating
+ * it, and a `sometimes` property by satisfying it.
+ */
 export class Decided {
   /** Pairs of a property's index and a state's index. */
   readonly indexes: (readonly [number, number])[] = []
   private readonly space: Space
+  /** Bit masks of properties: those that are not decided yet, the invariants, and those that `together` waits for. */
   private open: number
   private readonly always: number
   private readonly awaited: number
@@ -238,11 +272,13 @@ export class Decided {
 
   /** Checks a state; returns whether the search must stop at it. */
   examine(state: Int32Array, index: number, stop: SearchOptions['stop']): boolean {
-    const decided = this.space.judge(state, stop === 'together' ? -1 : this.open)
-    const bits = decided & this.open
-    for (let rest = bits; rest !== 0; rest &= rest - 1) this.indexes.push([31 - Math.clz32(rest & -rest), index])
-    this.open &= ~bits
+    const allProperties = -1
+    const decided = this.space.judge(state, stop === 'together' ? allProperties : this.open)
+    const newlyDecided = decided & this.open
+    for (let rest = newlyDecided; rest !== 0; rest &= rest - 1) this.indexes.push([lowestBit(rest), index])
+    this.open &= ~newlyDecided
+
     if (stop === 'together') return (decided & this.awaited) === this.awaited
-    return stop === 'violation' && (bits & this.always) !== 0
+    return stop === 'violation' && (newlyDecided & this.always) !== 0
   }
 }

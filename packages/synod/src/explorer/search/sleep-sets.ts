@@ -36,6 +36,10 @@ export function searchingWithSleepSets(space: Space, options: SleepOptions = {})
   return new SleepSearch(space, options.seed).run(options.stop ?? 'violation', options.maxStates ?? Infinity)
 }
 
+/**
+ * An event _sleeps_ in a state if the search need not try it there. Suppose that events a and b commute, and a was tried
+ * first. Then a sleeps in the state after b, because "b, then a" leads to the same state as "a, then b".
+ */
 class SleepSearch {
   private readonly space: Space
   private readonly independence: Independence
@@ -43,10 +47,11 @@ class SleepSearch {
   private readonly parents = new Numbers()
   private readonly pending = new Pending()
   private readonly sets = new Interner<Events>()
-  /** The sleeping events of each state. */
+  /** For each state, the ID in `sets` of its sleeping events. */
   private readonly asleep = new Numbers()
   /**
-   * Two set IDs for each pending state: its sleeping events, and the events to expand, or -1 for all that are awake.
+   * A stack with two set IDs for each pending state: its sleeping events, and the events to expand. The latter is -1 on
+   * the state's first visit, which expands all events that are awake.
    */
   private readonly tasks: number[] = []
   private generated = 0
@@ -62,26 +67,37 @@ class SleepSearch {
     const { space, known, pending, parents } = this
     const decided = new Decided(space)
     const none = this.sets.number([])
+
     let hasMemory = withinMemory(() => space.starts((state) => this.reach(state, -1, none)))
     let continues = hasMemory
     let isDecided = false
-    let left = 0
+    let unexpanded = 0
     let state = new Int32Array(space.width)
+
     for (let taken = 1; pending.size > 0 && !isDecided; taken++) {
       if (state.length < space.width) state = new Int32Array(space.width)
       const index = pending.pop(state)
-      const only = this.tasks.pop() ?? -1
+      const wokenId = this.tasks.pop() ?? -1
+      const isFirstVisit = wokenId < 0
       const sleeping = this.sets.value(this.tasks.pop() ?? none)
+
       // A found state is checked even if it is not expanded any more.
-      isDecided = only < 0 && decided.examine(state, index, stop)
+      isDecided = isFirstVisit && decided.examine(state, index, stop)
       continues &&= known.size <= maxStates
       if (continues && !isDecided) {
-        const woken = only < 0 ? undefined : this.sets.value(only)
+        const woken = isFirstVisit ? undefined : this.sets.value(wokenId)
         hasMemory = withinMemory(() => this.expand(state, index, sleeping, woken))
         continues = hasMemory
-      } else if (!continues && only < 0) left++
-      if (taken % statesPerProgress === 0) continues = (yield { states: known.size, depth: 0 }) !== false && continues
+      } else if (!continues && isFirstVisit) {
+        unexpanded++
+      }
+
+      if (taken % statesPerProgress === 0) {
+        const reply = yield { states: known.size, depth: 0 }
+        if (reply === false) continues = false
+      }
     }
+
     const findings = decided.indexes.map(([property, index]) =>
       finding(space, property, pathTo(space, index, parents, known)),
     )
@@ -93,33 +109,38 @@ class SleepSearch {
       outOfMemory: !hasMemory,
       complete: continues && !isDecided,
       // One more state is pending if there was no memory for its successors.
-      pending: left + pending.size + (hasMemory ? 0 : 1),
+      pending: unexpanded + pending.size + (hasMemory ? 0 : 1),
       findings,
       unproven: unchecked(space).unproven,
       bytes: known.bytes,
     }
   }
 
+  /** Follows the events that are awake in a state. If `only` is given, it follows just those. */
   private expand(state: Int32Array, index: number, sleeping: Events, only: Events | undefined): void {
     const done: number[] = []
     let count = 0
-    let last = -1
-    let below = 0
+    let lastEvent = -1
+    let successorSleepSet = 0
+
     this.space.successors(state, (next, event) => {
       count++
-      if (sleeping.includes(event) || (only !== undefined && !only.includes(event))) return
+      if (sleeping.includes(event)) return
+      if (only !== undefined && !only.includes(event)) return
+
       // The outcomes of a random choice belong to one event.
-      if (event !== last) {
-        if (last >= 0) done.push(last)
-        last = event
+      if (event !== lastEvent) {
+        if (lastEvent >= 0) done.push(lastEvent)
+        lastEvent = event
         const commuting = [...sleeping, ...done].filter((other) => this.independence.commute(other, event, state))
-        below = this.sets.number(commuting.toSorted((a, b) => a - b))
+        successorSleepSet = this.sets.number(commuting.toSorted((a, b) => a - b))
       }
-      this.reach(next, index, below)
+      this.reach(next, index, successorSleepSet)
     })
     if (count === 0) this.ends++
   }
 
+  /** Records a successor with its sleep set, and queues it if it has events to expand. */
   private reach(state: Int32Array, parent: number, sleeping: number): void {
     this.generated++
     const index = this.known.add(state)
@@ -130,13 +151,16 @@ class SleepSearch {
       this.tasks.push(sleeping, -1)
       return
     }
+
+    // The state is known. An event that slept there before, but does not on this path, must be expanded after all.
     const slept = this.sets.value(this.asleep.at(~index))
     const sleeps = this.sets.value(sleeping)
     const woken = slept.filter((event) => !sleeps.includes(event))
     if (woken.length === 0) return
-    const still = this.sets.number(slept.filter((event) => sleeps.includes(event)))
-    this.asleep.set(~index, still)
+
+    const stillAsleep = this.sets.number(slept.filter((event) => sleeps.includes(event)))
+    this.asleep.set(~index, stillAsleep)
     this.pending.push(state, ~index)
-    this.tasks.push(still, this.sets.number(woken))
+    this.tasks.push(stillAsleep, this.sets.number(woken))
   }
 }

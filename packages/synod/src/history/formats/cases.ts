@@ -40,32 +40,40 @@ const names = new Map([
 export function readCases(value: unknown): History[] {
   if (!Array.isArray(value)) throw new MalformedHistory(`expected a list of cases, ${caseShape.expected}`)
   if (value.length === 0) throw new MalformedHistory('no history found: the list of cases is empty')
-  return value.map((one: unknown, i) => {
-    if (!caseShape.accepts(one))
-      throw new MalformedHistory(`case ${i + 1}: ${mismatch(caseShape, one, JSON.stringify(one))}`)
-    const { name, model, initial, operations } = one as Case
+
+  return value.map((item: unknown, i) => {
+    if (!caseShape.accepts(item))
+      throw new MalformedHistory(`case ${i + 1}: ${mismatch(caseShape, item, JSON.stringify(item))}`)
+
+    const { name, model, initial, operations } = item as Case
     for (const [j, operation] of operations.entries()) {
       const problem = problemOf(operation)
       if (problem !== undefined) throw new MalformedHistory(`case ${i + 1}, operation ${j + 1}: ${problem}`)
     }
+
     const byCall = operations.toSorted((a, b) => a.call - b.call || a.return - b.return)
-    return { name, model, initial, events: byCall.flatMap(eventsOf).toSorted(inOrder) }
+    const events = byCall.flatMap(eventsOf).toSorted(inOrder)
+    return { name, model, initial, events }
   })
 }
 
+/** Describes what is wrong with an operation, or returns undefined if it is valid. */
 function problemOf({ call, return: returned, op, result }: TimedOperation): string | undefined {
   if (returned < call) return `it returns at ${returned}, before its call at ${call}`
-  return (op === 'get' || op === 'read') && result === undefined ? `${op} has no result` : undefined
+
+  const isRead = op === 'get' || op === 'read'
+  return isRead && result === undefined ? `${op} has no result` : undefined
 }
 
 function eventsOf({ client: id, call, return: returned, op, value, result }: TimedOperation): HistoryEvent[] {
   const client = String(id)
-  const operation = { type: names.get(op) ?? op, ...(value === undefined ? {} : { value }) }
-  const answer: HistoryEvent =
+  const type = names.get(op) ?? op
+  const operation = value === undefined ? { type } : { type, value }
+  const response: HistoryEvent =
     result === 'unknown'
       ? { type: 'unknown', time: returned, client, reason: 'its answer is unknown' }
       : { type: 'ok', time: returned, client, result: result ?? null }
-  return [{ type: 'invoke', time: call, client, operation }, answer]
+  return [{ type: 'invoke', time: call, client, operation }, response]
 }
 
 /** Compares by time. The sort is stable, so ties keep each client's order. */

@@ -1,3 +1,6 @@
+// Readers for the history formats of two other checkers, Porcupine and Jepsen. In both, a _process_ is a client, and `f`
+// is the name of the function that it calls.
+
 import type { History, HistoryEvent } from '../history.ts'
 import { MalformedHistory } from '../history.ts'
 import type { KeyValueOperation, KeyValueResult } from '../models/key-value.ts'
@@ -17,6 +20,7 @@ export function readPorcupineKeyValue(lines: readonly Line[]): History<KeyValueO
     const unknown = [...fields.keys()].find((name) => !keyValueFields.has(name))
     if (unknown !== undefined)
       throw new MalformedHistory(`line ${line.number}: unknown field :${excerpt(unknown)}: expected ${keyValueForm}`)
+
     // Only the line order is used, so timestamps that contradict it would lead to a wrong verdict.
     for (const name of ['time', 'index'] as const) {
       const value = fields.get(name) ?? newest[name]
@@ -24,6 +28,7 @@ export function readPorcupineKeyValue(lines: readonly Line[]): History<KeyValueO
         throw malformed(line.number, `lines in the order of a numeric :${name}`, line.text)
       newest[name] = value
     }
+
     return keyValueEvent(line, fields, calls)
   })
   return { model: 'key-value', events }
@@ -37,21 +42,27 @@ function keyValueEvent(
   fields: EdnMap,
   calls: Calls<KeyValueOperation>,
 ): HistoryEvent<KeyValueOperation, KeyValueResult> {
-  const [process, key, value = null] = [fields.get('process'), fields.get('key'), fields.get('value')]
-  const [type, f] = [keyword(fields.get('type')), keyword(fields.get('f'))]
+  const process = fields.get('process')
+  const key = fields.get('key')
+  const value = fields.get('value') ?? null
+  const type = keyword(fields.get('type'))
+  const f = keyword(fields.get('f'))
   if (typeof process !== 'number' || typeof key !== 'string') throw malformed(line.number, keyValueForm, line.text)
-  const [time, client] = [line.number, String(process)]
+
+  const time = line.number
+  const client = String(process)
   if (type === 'invoke' && f === 'get' && value === null)
     return { type, time, client, operation: calls.invoke(line, client, { type: f, key }) }
   if (type === 'invoke' && (f === 'put' || f === 'append') && typeof value === 'string')
     return { type, time, client, operation: calls.invoke(line, client, { type: f, key, value }) }
+
   if (type !== 'ok' || (f === 'get' && typeof value !== 'string')) throw malformed(line.number, keyValueForm, line.text)
-  // The response to a write repeats its value, or has none.
-  calls.respond(
-    line,
-    client,
-    (call) => call.type === f && call.key === key && (call.type === 'get' || call.value === (value ?? call.value)),
-  )
+
+  calls.respond(line, client, (call) => {
+    if (call.type !== f || call.key !== key) return false
+    // The response to a write repeats its value, or has none.
+    return call.type === 'get' || value === null || value === call.value
+  })
   return { type, time, client, result: f === 'get' && typeof value === 'string' ? value : null }
 }
 
@@ -96,20 +107,23 @@ export function readJepsenLog(lines: readonly Line[]): History<RegisterOperation
     if (found === null) throw malformed(line.number, jepsenForm, line.text)
     const [, client = '', type = '', f = '', value = ''] = found
     if (client === ':nemesis') return []
+
     const time = line.number
     if (type === 'invoke')
       return [{ type, time, client, operation: calls.invoke(line, client, registerOperation(line, f, value)) }]
+
     // A response repeats the arguments of its call. One that is not :ok may give a reason instead, such as :timed-out.
     const hasReason = type !== 'ok' && !/^(?:-?\d+|\[.*\])$/.test(value)
     calls.respond(line, client, (call) =>
       hasReason ? call.type === f : JSON.stringify(call) === JSON.stringify(registerOperation(line, f, value)),
     )
+
     if (type === 'info') return [{ type: 'unknown', time, client, reason: value }]
     if (type === 'fail' && f === 'cas' && value === ':timed-out')
       return [{ type: 'unknown', time, client, reason: value }]
     if (type === 'fail' && (f !== 'cas' || hasReason)) return [{ type: 'rejected', time, client, reason: value }]
-    const result = f === 'cas' ? type === 'ok' : f === 'write' ? null : registerValue(line, value)
-    return [{ type: 'ok', time, client, result }]
+    if (f === 'cas') return [{ type: 'ok', time, client, result: type === 'ok' }]
+    return [{ type: 'ok', time, client, result: f === 'write' ? null : registerValue(line, value) }]
   })
   return { model: 'cas-register', events }
 }
@@ -117,6 +131,7 @@ export function readJepsenLog(lines: readonly Line[]): History<RegisterOperation
 function registerOperation(line: Line, f: string, value: string): RegisterOperation {
   if (f === 'read') return { type: 'read' }
   if (f === 'write') return { type: 'write', value: registerValue(line, value) }
+
   const [, from, to] = /^\[(\S+) (\S+)\]$/.exec(value) ?? []
   if (f !== 'cas' || from === undefined || to === undefined) throw malformed(line.number, jepsenForm, line.text)
   return { type: 'cas', from: registerValue(line, from), to: registerValue(line, to) }

@@ -41,6 +41,7 @@ const headerShape = record({
  */
 export function isHeader(line: string): boolean {
   if (!/"synod"\s*:\s*"history"/.test(line)) return false
+
   try {
     return Object(JSON.parse(line)).synod === 'history'
   } catch {
@@ -49,7 +50,7 @@ export function isHeader(line: string): boolean {
   }
 }
 
-/** Throws `MalformedHistory` with the line's number. */
+/** Reads the histories that `writeHistory` wrote. Throws `MalformedHistory` with the line's number. */
 export function readJsonLines(lines: readonly Line[]): History[] {
   const histories: { header: Header; events: HistoryEvent[]; reader: EventReader }[] = []
   for (const line of lines) {
@@ -58,6 +59,7 @@ export function readJsonLines(lines: readonly Line[]): History[] {
       histories.push({ header, events: [], reader: new EventReader(header.model) })
       continue
     }
+
     const current = histories.at(-1)
     if (current === undefined) throw malformed(line.number, `a history header, ${headerShape.expected}`, line.text)
     current.events.push(current.reader.read(line))
@@ -74,6 +76,7 @@ function readHeader(line: Line): Header {
   // Another version may have other fields, so they are checked after the version.
   if (!headerShape.accepts(header, []))
     throw malformed(line.number, `a history header, ${headerShape.expected}`, line.text)
+
   const { version } = header as Header
   if (version !== historyVersion) {
     throw new MalformedHistory(
@@ -81,10 +84,12 @@ function readHeader(line: Line): Header {
         `check it with the version of Synod that recorded it, or record it again`,
     )
   }
+
   expectShape(line, headerShape, header)
   return header as Header
 }
 
+// The shapes of all events but invocations, whose operation depends on the model.
 const time = number
 const outcomes = {
   ok: record({ type: literal('ok'), time, client: text, result: anything }),
@@ -126,16 +131,19 @@ class EventReader {
     const type = typeof value === 'object' && value !== null && 'type' in value ? value.type : undefined
     const shape = typeof type === 'string' && Object.hasOwn(this.shapes, type) ? this.shapes[type] : undefined
     if (shape === undefined) throw malformed(line.number, this.expected, line.text)
+
     expectShape(line, shape, value)
     const event = value as HistoryEvent
-    this.pair(event, line)
+    this.checkSequence(event, line)
     return event
   }
 
-  private pair(event: HistoryEvent, line: Line): void {
+  /** Checks that time does not go back, that calls and responses alternate, and that a result fits its operation. */
+  private checkSequence(event: HistoryEvent, line: Line): void {
     if (event.time < this.now) throw malformed(line.number, `a time of ${this.now} or later`, line.text)
     this.now = event.time
     if (event.type === 'observed') return
+
     const call = this.waiting.get(event.client)
     if (event.type === 'invoke') {
       if (call !== undefined)
@@ -144,9 +152,11 @@ class EventReader {
       this.waiting.set(event.client, { line: line.number, result })
       return
     }
+
     if (call === undefined) throw malformed(line.number, `a call by ${event.client} before its response`, line.text)
     this.waiting.delete(event.client)
     if (event.type !== 'ok' || call.result.accepts(event.result)) return
+
     const expected = `a response to the call in line ${call.line}, with the result: ${call.result.expected}`
     expectShape(line, { ...call.result, expected }, event.result)
   }

@@ -12,9 +12,9 @@ export interface Line {
 
 /** Splits at Unix or Windows line endings. If there are none, splits at bare carriage returns. */
 export function linesOf(text: string): Line[] {
-  return text
-    .split(text.includes('\n') ? '\n' : '\r')
-    .flatMap((line, i) => (line.trim() === '' ? [] : [{ number: i + 1, text: line.trim() }]))
+  const separator = text.includes('\n') ? '\n' : '\r'
+  const lines = text.split(separator).map((line, i) => ({ number: i + 1, text: line.trim() }))
+  return lines.filter((line) => line.text !== '')
 }
 
 /** Names the line, what was expected there, and what was found. */
@@ -42,21 +42,36 @@ export function parseJson(line: Line, expected: string): unknown {
 /** `JSON.stringify` is recursive in Node.js 20, and overflows the stack at a few thousand levels. */
 const depthMax = 1000
 
-/** `JSON.parse` silently rounds numbers, and keeps only the last of two equal names. The text must be valid JSON. */
+/** All numbers of up to this many digits are exact, unless an exponent makes them too large or too small. */
+const exactDigitsMax = 15
+
+/** The highest precision that `toPrecision` accepts. */
+const precisionMax = 100
+
+/**
+ * Throws `MalformedHistory` if `JSON.parse` loses information: it silently rounds numbers, and keeps only the last of
+ * two equal names. The text must be valid JSON.
+ */
 function rejectLossyJson({ number, text }: Line): void {
-  const open: Set<string>[] = []
+  // A token is a bracket, a line break, a string (with its colon if it is a field's name), or a number.
   const tokens = /[{}[\]\n]|("[^"\\]*(?:\\.[^"\\]*)*")([ \t]*:)?|(-?\d[\d.eE+-]*)/g
+  // For each object or array that encloses the token, the names of its fields so far.
+  const open: Set<string>[] = []
   let line = number
+
   for (let found = tokens.exec(text); found !== null; found = tokens.exec(text)) {
     const [token, name = '', colon, digits] = found
-    if (token === '\n') line++
-    else if (token === '{' || token === '[') {
-      if (open.push(new Set()) > depthMax)
+    if (token === '\n') {
+      line++
+    } else if (token === '{' || token === '[') {
+      open.push(new Set())
+      if (open.length > depthMax)
         throw new MalformedHistory(`line ${line}: values are nested more than ${depthMax} levels deep`)
-    } else if (token === '}' || token === ']') open.pop()
-    // All numbers of up to 15 digits are exact, unless an exponent makes them too large or too small.
-    else if (digits !== undefined && (digits.length > 15 || /e/i.test(digits))) exactNumber(line, digits)
-    else if (colon !== undefined) {
+    } else if (token === '}' || token === ']') {
+      open.pop()
+    } else if (digits !== undefined) {
+      if (digits.length > exactDigitsMax || /e/i.test(digits)) exactNumber(line, digits)
+    } else if (colon !== undefined) {
       if (open.at(-1)?.has(name) === true)
         throw new MalformedHistory(`line ${line}: the field ${excerpt(name)} appears twice`)
       open.at(-1)?.add(name)
@@ -64,12 +79,15 @@ function rejectLossyJson({ number, text }: Line): void {
   }
 }
 
-/** Throws `MalformedHistory` for a number that a double cannot hold: two different ones would become equal. */
+/** Parses a number. Throws `MalformedHistory` if a double cannot hold it, because two different ones would be equal. */
 export function exactNumber(line: number, digits: string): number {
   const value = Number(digits)
   const { significant } = decimal(digits)
-  const written = Number.isFinite(value) && significant.length <= 100 ? value.toPrecision(significant.length || 1) : ''
+  // The number is exact if printing it with as many digits gives the same number again.
+  const isPrintable = Number.isFinite(value) && significant.length <= precisionMax
+  const written = isPrintable ? value.toPrecision(significant.length || 1) : ''
   if (written !== '' && decimal(written).text === decimal(digits).text) return value
+
   const shown = digits.slice(0, 120)
   throw new MalformedHistory(
     `line ${line}: the number ${shown} cannot be represented exactly in a 64-bit float: write values as strings, such as "${shown}", ` +
@@ -77,7 +95,10 @@ export function exactNumber(line: number, digits: string): number {
   )
 }
 
-/** Returns a number's significant digits, and a canonical text that is equal only for equal numbers. */
+/**
+ * Returns a number's significant digits, and a canonical text that is equal only for equal numbers. For `0.0120` they
+ * are `120` and `12e-3`.
+ */
 function decimal(number: string): { readonly significant: string; readonly text: string } {
   const [, sign = '', whole = '', fraction = '', exponent = '0'] = /^(-?)(\d*)\.?(\d*)(?:[eE](.*))?$/.exec(number) ?? []
   const significant = `${whole}${fraction}`.replace(/^0+/, '')

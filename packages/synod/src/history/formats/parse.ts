@@ -5,7 +5,7 @@ import { readJepsenLog, readPorcupineKeyValue } from './foreign.ts'
 import { isHeader, readJsonLines } from './json-lines.ts'
 import { linesOf, malformed, parseJson } from './lines.ts'
 
-const known =
+const knownFormats =
   'a history: our own JSON lines ({"synod":"history",…}), Porcupine\'s key-value lines ({:process …}), ' +
   'a Jepsen log (INFO  jepsen.util - …), or a list of cases ([{"name":…}])'
 
@@ -15,12 +15,13 @@ const known =
 export function parseHistories(content: string): readonly History[] {
   const lines = linesOf(content)
   const [first] = lines
-  if (first === undefined) throw new MalformedHistory(`expected ${known}, found nothing`)
+  if (first === undefined) throw new MalformedHistory(`expected ${knownFormats}, found nothing`)
+
   if (isHeader(first.text)) return readJsonLines(lines)
   if (/^\{\s*:/.test(first.text)) return [readPorcupineKeyValue(lines)]
   if (/^INFO\s+jepsen\.util/.test(first.text)) return [readJepsenLog(lines)]
   if (first.text.startsWith('[')) return readCases(parseJson({ number: 1, text: content }, 'a list of cases'))
-  throw malformed(first.number, known, first.text)
+  throw malformed(first.number, knownFormats, first.text)
 }
 
 /**

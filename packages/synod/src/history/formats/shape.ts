@@ -1,4 +1,7 @@
-/** The required form of a JSON value: a test, and a text for the error message. */
+/**
+ * The required form of a JSON value in a history file: a test, and a text for the error message. The functions below
+ * combine shapes, as in `record({ key: text, 'limit?': integer })`.
+ */
 export interface Shape {
   readonly expected: string
   /** Unknown fields are a mismatch, unless the caller passes `unknown` to collect their names. */
@@ -20,7 +23,10 @@ export function oneOf(...shapes: readonly Shape[]): Shape {
     expected: shapes.map(({ expected }) => expected).join(' | '),
     accepts(value, unknown) {
       if (unknown === undefined) return shapes.some((shape) => shape.accepts(value))
-      return shapes.find((shape) => shape.accepts(value, []))?.accepts(value, unknown) === true
+
+      // Only the matching alternative may add its unknown fields to the caller's list.
+      const matching = shapes.find((shape) => shape.accepts(value, []))
+      return matching?.accepts(value, unknown) === true
     },
   }
 }
@@ -32,7 +38,7 @@ export function literals(...values: readonly string[]): Shape {
 export function list(element: Shape): Shape {
   return {
     expected: `[${element.expected}, …]`,
-    accepts: (value, unknown) => Array.isArray(value) && value.every((one) => element.accepts(one, unknown)),
+    accepts: (value, unknown) => Array.isArray(value) && value.every((item) => element.accepts(item, unknown)),
   }
 }
 
@@ -47,17 +53,19 @@ export function record(fields: Readonly<Record<string, Shape>>): Shape {
     shape,
   }))
   const known = new Set(named.map(({ name }) => name))
+  const descriptions = Object.entries(fields).map(([name, { expected }]) => `${name}: ${expected}`)
+
   return {
-    expected: `{${Object.entries(fields)
-      .map(([name, { expected }]) => `${name}: ${expected}`)
-      .join(', ')}}`,
+    expected: `{${descriptions.join(', ')}}`,
     accepts(value, unknown) {
       if (typeof value !== 'object' || value === null || Array.isArray(value)) return false
+
       const found = value as Readonly<Record<string, unknown>>
       const matches = named.every(({ name, mayBeMissing, shape }) =>
         found[name] === undefined ? mayBeMissing : shape.accepts(found[name], unknown),
       )
       if (!matches) return false
+
       for (const name in found) {
         if (known.has(name) || found[name] === undefined) continue
         if (unknown === undefined) return false
@@ -76,7 +84,8 @@ export function recursive(expected: string, shape: () => Shape): Shape {
 /** Explains why the shape rejects a value. `found` is the text to quote for it. */
 export function mismatch(shape: Shape, value: unknown, found: string): string {
   const unknown: string[] = []
-  const [field] = shape.accepts(value, unknown) ? unknown : []
+  const matchesOtherwise = shape.accepts(value, unknown)
+  const field = matchesOtherwise ? unknown[0] : undefined
   const cause = field === undefined ? '' : `unknown field ${JSON.stringify(excerpt(field))}: `
   return `${cause}expected ${shape.expected}, found ${excerpt(found)}`
 }

@@ -87,26 +87,24 @@ export const modelNames: readonly string[] = Object.keys(catalogue)
  * name that is not in the catalogue, and for an initial state, an operation or a result that does not fit the model.
  */
 export function modelOf({ model, initial, events }: History, name: string = model): Model<unknown, unknown, unknown> {
-  const found = Object.hasOwn(catalogue, name) ? catalogue[name] : undefined
-  if (found === undefined)
+  const named = Object.hasOwn(catalogue, name) ? catalogue[name] : undefined
+  if (named === undefined)
     throw new MalformedHistory(`the model '${name}' is unknown: expected ${modelNames.join(', ')}`)
-  if (initial !== undefined && !found.initial.accepts(initial))
+  if (initial !== undefined && !named.initial.accepts(initial))
     throw new MalformedHistory(
-      `the initial state of '${name}': ${mismatch(found.initial, initial, JSON.stringify(initial))}`,
+      `the initial state of '${name}': ${mismatch(named.initial, initial, JSON.stringify(initial))}`,
     )
-  const created = found.create(initial)
+
+  const created = named.create(initial)
+  // For each client, the shape of the result that its last call must have.
   const results = new Map<string, Shape>()
   for (const [i, event] of events.entries()) {
     if (event.type === 'invoke') {
-      expectFit(i, `an operation of '${name}'`, found.operation, event.operation)
-      results.set(event.client, resultOf(found, event.operation))
+      expectFit(i, `an operation of '${name}'`, named.operation, event.operation)
+      results.set(event.client, resultOf(named, event.operation))
     } else if (event.type === 'ok') {
-      expectFit(
-        i,
-        `the result of the call by client ${event.client}`,
-        results.get(event.client) ?? anything,
-        event.result,
-      )
+      const shape = results.get(event.client) ?? anything
+      expectFit(i, `the result of the call by client ${event.client}`, shape, event.result)
     } else if (event.type === 'observed' && created.observe === undefined) {
       throw new MalformedHistory(`event ${i + 1}: the model '${name}' cannot check events of the type "observed"`)
     }
@@ -119,10 +117,11 @@ export function resultOf({ results }: CatalogueEntry, operation: unknown): Shape
   return present(results[(operation as { readonly type: string }).type], 'each type of operation has a result')
 }
 
+/** Throws `MalformedHistory` unless a value of event number `i` has this shape. `role` names the value. */
 function expectFit(i: number, role: string, shape: Shape, found: unknown): void {
   if (shape.accepts(found)) return
-  const named = { ...shape, expected: `${role}, ${shape.expected}` }
-  throw new MalformedHistory(`event ${i + 1}: ${mismatch(named, found, JSON.stringify(found) ?? 'nothing')}`)
+  const described = { ...shape, expected: `${role}, ${shape.expected}` }
+  throw new MalformedHistory(`event ${i + 1}: ${mismatch(described, found, JSON.stringify(found) ?? 'nothing')}`)
 }
 
 interface TypedEntry<Operation, Result, State, Initial> {

@@ -17,17 +17,16 @@ export function set(initial: readonly Value[] = []): Model<SetOperation, SetResu
         case 'add':
           return state.includes(operation.value) ? state : sorted([...state, operation.value])
         case 'remove':
-          return state.includes(operation.value) ? state.filter((one) => one !== operation.value) : state
+          return state.includes(operation.value) ? state.filter((element) => element !== operation.value) : state
         case 'read':
-          return result === undefined || text(sorted(result ?? [])) === text(state) ? state : undefined
+          if (result === undefined) return state
+          return text(sorted(result ?? [])) === text(state) ? state : undefined
       }
     },
     encode: text,
     isPure: ({ type }) => type === 'read',
     describe: (operation, result) =>
-      operation.type === 'read'
-        ? `read${result === undefined ? '' : ` → ${text(result)}`}`
-        : `${operation.type} ${text(operation.value)}`,
+      operation.type === 'read' ? `read${resultText(result)}` : `${operation.type} ${text(operation.value)}`,
   }
 }
 
@@ -46,6 +45,7 @@ export function queue(initial: readonly Value[] = []): Model<QueueOperation, Que
     initial,
     step(state, operation, result) {
       if (operation.type === 'enqueue') return [...state, operation.value]
+
       const [first = null, ...rest] = state
       if (result !== undefined && result !== first) return undefined
       return state.length === 0 ? state : rest
@@ -54,9 +54,7 @@ export function queue(initial: readonly Value[] = []): Model<QueueOperation, Que
     isPure: ({ type }, result) => type === 'dequeue' && result === null,
     answer: (state, { type }) => (type === 'dequeue' ? (state[0] ?? null) : null),
     describe: (operation, result) =>
-      operation.type === 'enqueue'
-        ? `enqueue ${text(operation.value)}`
-        : `dequeue${result === undefined ? '' : ` → ${text(result)}`}`,
+      operation.type === 'enqueue' ? `enqueue ${text(operation.value)}` : `dequeue${resultText(result)}`,
   }
 }
 
@@ -91,9 +89,15 @@ export function lock(initial: string | null = null): Model<LockOperation, boolea
 /** Sorts values by their JSON encoding. */
 function sorted(values: readonly Value[]): readonly Value[] {
   return values.toSorted((a, b) => {
-    const [x, y] = [text(a), text(b)]
-    return x < y ? -1 : x > y ? 1 : 0
+    const textA = text(a)
+    const textB = text(b)
+    if (textA === textB) return 0
+    return textA < textB ? -1 : 1
   })
+}
+
+function resultText(result: unknown): string {
+  return result === undefined ? '' : ` → ${text(result)}`
 }
 
 function text(value: unknown): string {

@@ -34,8 +34,11 @@ export function register(initial: Value = null, name = 'register'): Model<Regist
     },
     encode: (state) => JSON.stringify(state),
     isPure: ({ type }, result) => type === 'read' || (type === 'cas' && result === false),
-    answer: (state, operation) =>
-      operation.type === 'read' ? state : operation.type === 'write' ? null : operation.from === state,
+    answer(state, operation) {
+      if (operation.type === 'read') return state
+      if (operation.type === 'write') return null
+      return operation.from === state
+    },
     describe(operation, result) {
       const answer = result === undefined ? '' : ` → ${JSON.stringify(result)}`
       switch (operation.type) {
@@ -68,16 +71,18 @@ export function nondeterministicRegister(
         case 'put-any':
           return subsetsOf(operation.value)
         case 'get-any':
-          return result === undefined || result?.every((value) => state.includes(value)) === true ? [state] : []
+          if (result === undefined) return [state]
+          return result?.every((value) => state.includes(value)) === true ? [state] : []
         case 'get-all':
-          return result === undefined || ascending(result ?? []).join() === state.join() ? [state] : []
+          if (result === undefined) return [state]
+          return ascending(result ?? []).join() === state.join() ? [state] : []
       }
     },
     encode: (state) => JSON.stringify(state),
-    describe: (operation, result) =>
-      operation.type === 'put-any'
-        ? `put-any ${JSON.stringify(operation.value)}`
-        : `${operation.type}${result === undefined ? '' : ` → ${JSON.stringify(result)}`}`,
+    describe(operation, result) {
+      if (operation.type === 'put-any') return `put-any ${JSON.stringify(operation.value)}`
+      return result === undefined ? operation.type : `${operation.type} → ${JSON.stringify(result)}`
+    },
   }
   return determinize(model)
 }
@@ -90,6 +95,7 @@ function subsetsOf(values: readonly number[]): number[][] {
   const distinct = ascending(values)
   // A single step would keep more than 65,536 states.
   if (distinct.length > 16) throw new LimitReached('memory')
+
   const subsets: number[][] = [[]]
   for (const value of distinct) subsets.push(...subsets.map((subset) => [...subset, value]))
   return subsets

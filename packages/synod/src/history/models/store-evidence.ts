@@ -6,7 +6,9 @@ import { contains } from './store-run.ts'
 type StoreCall = Call<StoreOperation, StoreResult>
 
 /**
- * Narrows down writes with an unknown outcome, using responses and observations. Each revision was created by one
+ * The `store` model's `prepare` step, which runs before the search and spares it most choices.
+ *
+ * It narrows down writes with an unknown outcome, using responses and observations. Each revision was created by one
  * write, so any relevant revision that no completed write created is a gap that an unknown write filled. An unknown
  * write that fits no gap had no visible effect, and is dropped. The others may fill only gaps that were not observed
  * with different contents.
@@ -16,26 +18,32 @@ type StoreCall = Call<StoreOperation, StoreResult>
  */
 export function patch(all: readonly StoreCall[], firstRevision: number): readonly StoreCall[] {
   const calls = withoutIdleCompactions(all)
-  const made = new Set<number>()
-  const seen = new Map<number, readonly Change[]>()
+
+  // Collect the revisions that completed writes created, and the changes that were observed.
+  const created = new Set<number>()
+  const observedChanges = new Map<number, readonly Change[]>()
   let newest = firstRevision
   for (const { operation, result, outcome } of calls) {
     if (outcome !== 'ok') continue
-    if (operation.type === 'observe') for (const { revision, changes } of operation.seen) seen.set(revision, changes)
+    if (operation.type === 'observe') {
+      for (const { revision, changes } of operation.seen) observedChanges.set(revision, changes)
+    }
     if (result === undefined || result.type === 'error') continue
     newest = Math.max(newest, result.revision)
-    if (hasWritten(result)) made.add(result.revision)
+    if (hasWritten(result)) created.add(result.revision)
   }
+
   // A call creates at most one revision, however high the revisions in the responses are.
   const length = Math.min(lastRelevantRevision(calls, newest) - firstRevision, calls.length)
-  const gaps = Array.from({ length }, (_, i) => firstRevision + 1 + i).filter((revision) => !made.has(revision))
+  const gaps = Array.from({ length }, (_, i) => firstRevision + 1 + i).filter((revision) => !created.has(revision))
 
   return mergeObservations(calls).flatMap((call) => {
     const { operation, result, outcome } = call
     if (outcome !== 'unknown' || result !== undefined || operation.type === 'compact') return [call]
     if (!isWriter(operation)) return []
+
     const revisions = gaps.filter((revision) => {
-      const changes = seen.get(revision)
+      const changes = observedChanges.get(revision)
       return changes === undefined || canMake(operation, changes)
     })
     return revisions.length === 0 ? [] : [{ ...call, operation: { type: 'within', request: operation, revisions } }]
@@ -48,19 +56,16 @@ export function patch(all: readonly StoreCall[], firstRevision: number): readonl
  * with later responses, so we may assume that it did not happen.
  */
 function withoutIdleCompactions(calls: readonly StoreCall[]): readonly StoreCall[] {
-  const answered = calls.filter(({ result }) => result?.type === 'compact')
-  const unexplained = calls.filter(
-    (call) =>
-      call.result?.type === 'error' &&
-      call.result.error === 'compacted' &&
-      !answered.some((compaction) => compaction.returned < call.invoked && explains(compaction, call)),
-  )
-  return calls.filter(
-    (call) =>
-      call.outcome !== 'unknown' ||
-      call.operation.type !== 'compact' ||
-      unexplained.some((refusal) => refusal.returned >= call.invoked && explains(call, refusal)),
-  )
+  const completed = calls.filter(({ result }) => result?.type === 'compact')
+  const unexplainedErrors = calls.filter((call) => {
+    if (call.result?.type !== 'error' || call.result.error !== 'compacted') return false
+    return !completed.some((compaction) => compaction.returned < call.invoked && explains(compaction, call))
+  })
+
+  return calls.filter((call) => {
+    if (call.outcome !== 'unknown' || call.operation.type !== 'compact') return true
+    return unexplainedErrors.some((refusal) => refusal.returned >= call.invoked && explains(call, refusal))
+  })
 }
 
 /** Whether the compaction may have caused this error. A failed transaction does not show which branch it took. */
@@ -78,11 +83,13 @@ function explains(compaction: StoreCall, { operation }: StoreCall): boolean {
  * turn an existing revision into a future one.)
  */
 function lastRelevantRevision(calls: readonly StoreCall[], newest: number): number {
-  const reachable =
-    newest + calls.filter(({ operation, outcome }) => outcome === 'unknown' && isWriter(operation)).length
+  const unknownWrites = calls.filter(({ operation, outcome }) => outcome === 'unknown' && isWriter(operation))
+  const reachable = newest + unknownWrites.length
+
   const refused = calls.filter(({ outcome, result }) => outcome === 'ok' && result?.type === 'error')
   if (refused.some(({ operation }) => operation.type === 'txn')) return reachable
   if (!refused.some(({ result }) => result?.type === 'error' && result.error === 'compacted')) return newest
+
   return calls.reduce((last, { operation, outcome }) => {
     const isCompaction = outcome === 'unknown' && operation.type === 'compact' && operation.revision <= reachable
     return isCompaction ? Math.max(last, operation.revision) : last
@@ -119,6 +126,7 @@ function canWrite(request: StoreRequest): boolean {
   return request.type !== 'get'
 }
 
+/** Whether the request could have created a revision with these changes. */
 function canMake(request: StoreRequest, changes: readonly Change[]): boolean {
   if (request.type === 'put' && changes.length !== 1) return false
   return changes.every((change) => canChange(request, change))
@@ -133,7 +141,7 @@ function canChange(request: StoreRequest, change: Change): boolean {
     case 'delete':
       return change.type === 'delete' && contains(request.key, request.end, change.key)
     case 'txn':
-      return [...request.success, ...request.failure].some((one) => canChange(one, change))
+      return [...request.success, ...request.failure].some((nested) => canChange(nested, change))
   }
 }
 
@@ -146,13 +154,16 @@ function mergeObservations(calls: readonly StoreCall[]): readonly StoreCall[] {
     seen.push(...operation.seen)
     seenAt.set(invoked, seen)
   }
+
   return calls.flatMap((call) => {
     const { operation, invoked } = call
     if (operation.type !== 'observe') return [call]
+    // The first observation of an instant takes all its revisions, and the later ones are dropped.
     const seen = seenAt.get(invoked)
     seenAt.delete(invoked)
     if (seen === undefined) return []
     if (seen.length === operation.seen.length) return [call]
+
     const revision = seen.reduce((most, one) => Math.max(most, one.revision), 0)
     return [{ ...call, operation: { type: 'observe', seen }, result: { type: 'observe', revision } }]
   })

@@ -1,3 +1,5 @@
+// Executes requests on the `store` model's state: a small, immutable version of etcd's key-value store.
+
 import type { Change } from '../history.ts'
 import type { StoreCompare, StoreKeyValue, StoreRefusal, StoreRequest, StoreResponse } from './store-operations.ts'
 
@@ -22,12 +24,14 @@ export interface Execution {
 
 /** Executes one get, put, delete or txn as in etcd's v3 API. A request creates one revision if it changes anything. */
 export function run(state: StoreState, request: StoreRequest): Execution {
-  const path = choose(state, request)
-  const refused = refusal(state, path)
+  const path = chooseBranches(state, request)
+  const refused = findRefusal(state, path)
   if (refused !== undefined) return { after: state, response: refused }
+
   const draft: Draft = { state, kvs: state.kvs, changes: [] }
   const response = perform(draft, path)
   if (draft.changes.length === 0) return { after: state, response }
+
   const { kvs, changes } = draft
   const after = { revision: state.revision + 1, compacted: state.compacted, kvs, changes, before: state }
   return { after, response }
@@ -45,25 +49,28 @@ type Path =
   | Exclude<StoreRequest, { readonly type: 'txn' }>
   | { readonly type: 'txn'; readonly succeeded: boolean; readonly taken: readonly Path[] }
 
-function choose(state: StoreState, request: StoreRequest): Path {
+function chooseBranches(state: StoreState, request: StoreRequest): Path {
   if (request.type !== 'txn') return request
   const succeeded = request.compare.every((compare) => holds(state, compare))
-  const taken = (succeeded ? request.success : request.failure).map((one) => choose(state, one))
+  const taken = (succeeded ? request.success : request.failure).map((nested) => chooseBranches(state, nested))
   return { type: 'txn', succeeded, taken }
 }
 
-function refusal(state: StoreState, path: Path): StoreRefusal | undefined {
+/** Returns the error of the first read whose revision is not available, if there is one. */
+function findRefusal(state: StoreState, path: Path): StoreRefusal | undefined {
   if (path.type === 'txn') {
-    for (const one of path.taken) {
-      const refused = refusal(state, one)
+    for (const nested of path.taken) {
+      const refused = findRefusal(state, nested)
       if (refused !== undefined) return refused
     }
   }
+
   if (path.type !== 'get' || path.revision === undefined || path.revision === 0) return undefined
   if (path.revision > state.revision) return { type: 'error', error: 'future-revision' }
   return path.revision < state.compacted ? { type: 'error', error: 'compacted' } : undefined
 }
 
+/** The keys and changes of the revision that a request is building on top of `state`. */
 interface Draft {
   readonly state: StoreState
   kvs: readonly StoreKeyValue[]
@@ -90,7 +97,7 @@ function perform(draft: Draft, path: Path): StoreResponse {
       return { type: 'delete', deleted: deleted.length }
     }
     case 'txn':
-      return { type: 'txn', succeeded: path.succeeded, responses: path.taken.map((one) => perform(draft, one)) }
+      return { type: 'txn', succeeded: path.succeeded, responses: path.taken.map((nested) => perform(draft, nested)) }
   }
 }
 
@@ -113,6 +120,7 @@ function holds({ kvs }: StoreState, compare: StoreCompare): boolean {
     // Every value comparison fails for a missing key, even `!=`.
     return found !== undefined && isOrdered(compareText(found.value, compare.operand), compare.is)
   }
+
   const field = ({ version: 'version', create: 'createRevision', mod: 'modRevision' } as const)[compare.target]
   return isOrdered((found?.[field] ?? 0) - compare.operand, compare.is)
 }
@@ -143,6 +151,7 @@ function interval(kvs: readonly StoreKeyValue[], key: string, end: string | unde
   return [from, end === '\0' ? kvs.length : Math.max(from, firstNotBelow(kvs, end))]
 }
 
+/** Returns the index of the first key that is at least `key`, by binary search. */
 function firstNotBelow(kvs: readonly StoreKeyValue[], key: string): number {
   let low = 0
   let high = kvs.length
@@ -162,9 +171,13 @@ export function compareText(a: string, b: string): number {
     const x = a.charCodeAt(i)
     const y = b.charCodeAt(i)
     if (x === y) continue
+    if (isSurrogate(x) === isSurrogate(y)) return x - y
     // Surrogates represent code points above all others.
-    const isHigh = (unit: number): boolean => (unit & 0xf800) === 0xd800
-    return isHigh(x) === isHigh(y) ? x - y : isHigh(x) ? 1 : -1
+    return isSurrogate(x) ? 1 : -1
   }
   return a.length - b.length
+}
+
+function isSurrogate(codeUnit: number): boolean {
+  return (codeUnit & 0xf800) === 0xd800
 }

@@ -1,6 +1,9 @@
+// The JSON shapes that validate a history of the `store` model. They mirror the types in store-operations.ts.
+
 import type { Shape } from '../formats/shape.ts'
 import { list, literal, literals, number, oneOf, record, recursive, text, integer, boolean } from '../formats/shape.ts'
 
+// A transaction contains requests and responses, so these two shapes are recursive.
 const request: Shape = recursive('get, put, delete or txn', () => requests)
 const response: Shape = recursive('a get, put, delete or txn response', () => oneOf(...Object.values(responses({}))))
 
@@ -36,6 +39,7 @@ const keyValue = record({
   version: integer,
 })
 
+/** The shapes of the responses, with the additional fields of `header`. Nested responses have none. */
 function responses(header: Readonly<Record<string, Shape>>): Record<'get' | 'put' | 'delete' | 'txn', Shape> {
   return {
     get: record({ type: literal('get'), ...header, kvs: list(keyValue), 'count?': integer }),

@@ -1,14 +1,19 @@
 import type { Change } from '../history.ts'
-import type { StoreCompare, StoreOperation, StoreRequest, StoreResponse, StoreResult } from './store-operations.ts'
+import type { StoreCompare, StoreKeyValue, StoreOperation, StoreRequest } from './store-operations.ts'
+import type { StoreResponse, StoreResult } from './store-operations.ts'
 import type { StoreState } from './store-run.ts'
+
+/** A state's description shows at most this many keys. */
+const keysShown = 8
 
 /** Formats an operation and its result, such as `put "a" "1" → @2`. Revisions follow `@` or are in parentheses. */
 export function describe(operation: StoreOperation, result: StoreResult | undefined): string {
-  const asked = describeOperation(operation)
-  if (result === undefined || result.type === 'observe') return asked
-  if (result.type === 'error') return `${asked} → ${result.error}`
-  const answered = result.type === 'compact' ? '' : describeResponse(result)
-  return `${asked} →${answered === '' ? '' : ` ${answered}`} @${result.revision}`
+  const request = describeOperation(operation)
+  if (result === undefined || result.type === 'observe') return request
+  if (result.type === 'error') return `${request} → ${result.error}`
+
+  const response = result.type === 'compact' ? '' : describeResponse(result)
+  return response === '' ? `${request} → @${result.revision}` : `${request} → ${response} @${result.revision}`
 }
 
 function describeOperation(operation: StoreOperation): string {
@@ -29,25 +34,26 @@ function describeOperation(operation: StoreOperation): string {
     case 'txn': {
       const { compare, success, failure } = operation
       const branch = (requests: readonly StoreRequest[]): string => requests.map(describeOperation).join('; ')
-      return `txn if ${compare.map(describeCompare).join(' and ') || 'true'} { ${branch(success)} } else { ${branch(failure)} }`
+      const condition = compare.map(describeCompare).join(' and ') || 'true'
+      return `txn if ${condition} { ${branch(success)} } else { ${branch(failure)} }`
     }
     case 'compact':
       return `compact ${operation.revision}`
     case 'within':
       return `${describeOperation(operation.request)} (revision ${operation.revisions.join(' or ')}, if it happened)`
-    case 'observe':
-      return `saw ${operation.seen.map(({ revision, changes }) => `@${revision} ${changes.map(describeChange).join(', ')}`).join('; ')}`
+    case 'observe': {
+      const seen = operation.seen.map(
+        ({ revision, changes }) => `@${revision} ${changes.map(describeChange).join(', ')}`,
+      )
+      return `saw ${seen.join('; ')}`
+    }
   }
 }
 
 function describeResponse(response: StoreResponse): string {
   switch (response.type) {
     case 'get':
-      return (
-        response.kvs
-          .map(({ key, value, modRevision }) => `${quoted(key)}=${quoted(value)}(${modRevision})`)
-          .join(' ') || 'nothing'
-      )
+      return response.kvs.map(describeKeyValue).join(' ') || 'nothing'
     case 'put':
       return ''
     case 'delete':
@@ -59,9 +65,15 @@ function describeResponse(response: StoreResponse): string {
 
 /** The newest revision and the first keys. */
 export function describeState({ revision, compacted, kvs }: StoreState): string {
-  const shown = kvs.slice(0, 8).map(({ key, value, modRevision }) => `${quoted(key)}=${quoted(value)}(${modRevision})`)
-  const more = kvs.length > 8 ? [`… ${kvs.length - 8} more`] : []
-  return [`@${revision}`, ...(compacted > 0 ? [`compacted at ${compacted}`] : []), ...shown, ...more].join(' ')
+  const parts = [`@${revision}`]
+  if (compacted > 0) parts.push(`compacted at ${compacted}`)
+  parts.push(...kvs.slice(0, keysShown).map(describeKeyValue))
+  if (kvs.length > keysShown) parts.push(`… ${kvs.length - keysShown} more`)
+  return parts.join(' ')
+}
+
+function describeKeyValue({ key, value, modRevision }: StoreKeyValue): string {
+  return `${quoted(key)}=${quoted(value)}(${modRevision})`
 }
 
 function describeCompare({ target, key, is, operand }: StoreCompare): string {

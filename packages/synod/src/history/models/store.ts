@@ -34,12 +34,15 @@ export function store(
     step,
     // Different orders of writes give the keys different revisions, so they never lead to the same state.
     encode: 'lineage',
-    isPure: ({ type }, result) =>
-      type === 'observe' || type === 'get' || (result !== undefined && type !== 'compact' && !hasWritten(result)),
-    isPast: (state, result) =>
-      result.type !== 'error' &&
-      (result.revision < state.revision ||
-        (result.revision === state.revision && (result.type === 'observe' || hasWritten(result)))),
+    isPure({ type }, result) {
+      if (type === 'observe' || type === 'get') return true
+      return result !== undefined && type !== 'compact' && !hasWritten(result)
+    },
+    isPast(state, result) {
+      if (result.type === 'error') return false
+      if (result.revision < state.revision) return true
+      return result.revision === state.revision && (result.type === 'observe' || hasWritten(result))
+    },
     sizeOf: (state) => 200 + 8 * state.kvs.length,
     describe,
     describeState,
@@ -65,38 +68,56 @@ function step(state: StoreState, operation: StoreOperation, result: StoreResult 
     case 'put':
     case 'delete':
     case 'txn':
-      return answer(state, operation, result)
+      return applyRequest(state, operation, result)
   }
 }
 
-function answer(state: StoreState, request: StoreRequest, result: StoreResult | undefined): StoreState | undefined {
+/** Returns the state after a request, or undefined if the request cannot have this result in this state. */
+function applyRequest(
+  state: StoreState,
+  request: StoreRequest,
+  result: StoreResult | undefined,
+): StoreState | undefined {
   const isStale = request.type === 'get' && request.serializable === true && result?.type === 'get'
   // A lagging member responds from an older state.
   const source = isStale ? at(state, result.revision) : state
   if (source === undefined) return undefined
+
   const { after, response } = run(source, request)
   if (result === undefined) return after
-  if (response.type === 'error' || result.type === 'error')
-    return response.type === 'error' && result.type === 'error' && response.error === result.error ? state : undefined
+  if (response.type === 'error' || result.type === 'error') {
+    const isSameError = response.type === 'error' && result.type === 'error' && response.error === result.error
+    return isSameError ? state : undefined
+  }
+
   if (result.type === 'compact' || result.type === 'observe') return undefined
   if (result.revision !== after.revision || !isSame(response, result)) return undefined
   return isStale ? state : after
 }
 
 function compact(state: StoreState, revision: number, result: StoreResult | undefined): StoreState | undefined {
-  const error = revision > state.revision ? 'future-revision' : revision <= state.compacted ? 'compacted' : undefined
-  if (error !== undefined)
-    return result === undefined || (result.type === 'error' && result.error === error) ? state : undefined
+  const error = compactionError(state, revision)
+  if (error !== undefined) {
+    const fits = result === undefined || (result.type === 'error' && result.error === error)
+    return fits ? state : undefined
+  }
+
   if (result !== undefined && (result.type !== 'compact' || result.revision !== state.revision)) return undefined
   return { ...state, compacted: revision }
 }
 
+function compactionError(state: StoreState, revision: number): 'future-revision' | 'compacted' | undefined {
+  if (revision > state.revision) return 'future-revision'
+  if (revision <= state.compacted) return 'compacted'
+  return undefined
+}
+
 /** Whether the store's history has each of these revisions, with these changes. */
 function hasRevisions(state: StoreState, seen: readonly Revision[]): boolean {
-  let place: StoreState | undefined = state
+  let earlier: StoreState | undefined = state
   for (const { revision, changes } of seen.toSorted((a, b) => b.revision - a.revision)) {
-    place = place === undefined ? undefined : at(place, revision)
-    if (place === undefined || textOf(place.changes) !== textOf(changes)) return false
+    earlier = earlier === undefined ? undefined : at(earlier, revision)
+    if (earlier === undefined || textOf(earlier.changes) !== textOf(changes)) return false
   }
   return true
 }

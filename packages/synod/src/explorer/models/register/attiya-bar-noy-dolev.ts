@@ -72,26 +72,27 @@ export class AttiyaBarNoyDolev implements Protocol<State, Message, never> {
     const { state, env } = this
     switch (message.type) {
       case 'put':
-        return this.begin(message.request, from, message.value)
+        this.begin(message.request, from, message.value)
+        break
       case 'get':
-        return this.begin(message.request, from, undefined)
+        this.begin(message.request, from, undefined)
+        break
       case 'query':
-        return env.send(from, {
-          type: 'queried',
-          request: message.request,
-          sequence: state.sequence,
-          value: state.value,
-        })
+        env.send(from, { type: 'queried', request: message.request, sequence: state.sequence, value: state.value })
+        break
       case 'queried':
-        return this.onQueried(message.request, message, from)
+        this.onQueried(message.request, message, from)
+        break
       case 'record':
         this.adopt(message)
-        return env.send(from, { type: 'recorded', request: message.request })
+        env.send(from, { type: 'recorded', request: message.request })
+        break
       case 'recorded':
-        return this.onRecorded(message.request, from)
+        this.onRecorded(message.request, from)
+        break
       case 'putOk':
       case 'getOk':
-        return undefined
+        break
     }
   }
 
@@ -99,35 +100,43 @@ export class AttiyaBarNoyDolev implements Protocol<State, Message, never> {
   private begin(request: number, client: NodeId, write: string | undefined): void {
     const { state, env } = this
     if (state.phase !== undefined) return
-    const own = { sequence: state.sequence, value: state.value }
-    state.phase = { phase: 1, request, client, write, answers: { [env.self]: own } }
+
+    const current = { sequence: state.sequence, value: state.value }
+    state.phase = { phase: 1, request, client, write, answers: { [env.self]: current } }
     this.broadcast({ type: 'query', request })
   }
 
+  /** Collects the versions of a majority, and then starts phase 2. */
   private onQueried(request: number, { sequence, value }: Versioned, from: NodeId): void {
     const { state, env } = this
     if (state.phase?.phase !== 1 || state.phase.request !== request) return
+
     const { client, write } = state.phase
     const answers = { ...state.phase.answers, [from]: { sequence, value } }
     state.phase = { ...state.phase, answers }
     if (Object.keys(answers).length !== this.majority) return
+
     const newest = Object.values(answers).reduce((a, b) => (isLater(b.sequence, a.sequence) ? b : a))
     const version =
       write === undefined ? newest : { sequence: { clock: newest.sequence.clock + 1, server: env.self }, value: write }
     this.broadcast({ type: 'record', request, ...version })
     this.adopt(version)
+
     const read = write === undefined ? newest.value : undefined
     state.phase = { phase: 2, request, client, read, acknowledged: [env.self] }
   }
 
+  /** Collects the acknowledgements of a majority, and then responds to the client. */
   private onRecorded(request: number, from: NodeId): void {
     const { state, env } = this
     if (state.phase?.phase !== 2 || state.phase.request !== request) return
+
     const { client, read } = state.phase
     if (state.phase.acknowledged.includes(from)) return
     const acknowledged = [...state.phase.acknowledged, from].toSorted()
     state.phase = { ...state.phase, acknowledged }
     if (acknowledged.length !== this.majority) return
+
     state.phase = undefined
     env.send(client, read === undefined ? { type: 'putOk', request } : { type: 'getOk', request, value: read })
   }
@@ -135,6 +144,7 @@ export class AttiyaBarNoyDolev implements Protocol<State, Message, never> {
   private adopt({ sequence, value }: Versioned): void {
     const { state } = this
     if (!isLater(sequence, state.sequence)) return
+
     state.sequence = sequence
     state.value = value
   }

@@ -14,7 +14,10 @@ export interface ClientState {
  */
 export type AnswerCounts = 'accepted' | 'delivered'
 
-/** Puts a value at one server, and then reads from the next. */
+/**
+ * A client of the register models. It puts a value at one server, and then reads from the next. `number` is its index
+ * among all nodes, of which the first `servers` are the servers.
+ */
 export class RegisterClient implements Protocol<ClientState, ClientMessage, never> {
   state: ClientState = { awaiting: undefined, operations: 0 }
   private readonly env: RegisterEnvironment<never>
@@ -32,26 +35,31 @@ export class RegisterClient implements Protocol<ClientState, ClientMessage, neve
   restore(): void {}
 
   start(): void {
+    // The first client writes A, the second B, and so on.
     const value = String.fromCharCode('A'.charCodeAt(0) + this.number - this.servers)
     this.env.invoked({ put: value })
-    this.ask((request) => ({ type: 'put', request, value }))
+    this.sendRequest((request) => ({ type: 'put', request, value }))
   }
 
   receive(message: ClientMessage, _from: NodeId): void {
     if (message.type !== 'putOk' && message.type !== 'getOk') return
+
     const isAwaited = message.request === this.state.awaiting
     if (!isAwaited && this.counts === 'accepted') return
     this.env.answered(message.type === 'getOk' ? { value: message.value } : {})
     if (!isAwaited) return
+
     this.state.awaiting = undefined
     if (message.type === 'getOk') return
+
+    // The put has finished, so the get begins.
     this.env.invoked({})
-    this.ask((request) => ({ type: 'get', request }))
+    this.sendRequest((request) => ({ type: 'get', request }))
   }
 
   timeout(): void {}
 
-  private ask(message: (request: number) => ClientMessage): void {
+  private sendRequest(message: (request: number) => ClientMessage): void {
     const { state } = this
     const server = nameOf((this.number + state.operations) % this.servers)
     state.operations++

@@ -1,8 +1,10 @@
+// Records the operations of a register model's clients as part of each state, and checks that they are linearizable.
+
 import type { NodeId } from '../../../core/index.ts'
 import type { HistoryFold, Output } from '../../actors/system.ts'
 import { nothing, type Answer, type Operation } from './messages.ts'
 
-/** How many operations each other client had finished when this one was invoked: they come before it. */
+/** How many operations each other client had finished when an operation was invoked. Those must take effect first. */
 type After = Readonly<Record<NodeId, number>>
 
 interface InFlight {
@@ -29,22 +31,24 @@ interface ClientHistory {
 /** Part of each state: a state that is reached with two histories must be checked with both. */
 export const registerHistory: HistoryFold<RegisterHistory> = {
   initial: { clients: {} },
-  record: (history, { node, call, arguments: [first] }: Output) =>
-    call === 'invoked' ? invoked(history, node, first as Operation) : answered(history, node, first as Answer),
+  record: (history, { node, call, arguments: [argument] }: Output) =>
+    call === 'invoked' ? invoked(history, node, argument as Operation) : answered(history, node, argument as Answer),
 }
 
 function invoked({ clients }: RegisterHistory, client: NodeId, operation: Operation): RegisterHistory {
   const after: Record<NodeId, number> = {}
   for (const [other, { finished }] of Object.entries(clients))
     if (other !== client && finished.length > 0) after[other] = finished.length
-  const own = { finished: clients[client]?.finished ?? [], inFlight: { operation, after } }
-  return { clients: { ...clients, [client]: own } }
+
+  const ofClient = { finished: clients[client]?.finished ?? [], inFlight: { operation, after } }
+  return { clients: { ...clients, [client]: ofClient } }
 }
 
 function answered(history: RegisterHistory, client: NodeId, answer: Answer): RegisterHistory {
-  const own = history.clients[client]
-  if (own?.inFlight === undefined) return { ...history, invalid: true }
-  const finished = [...own.finished, { ...own.inFlight, answer }]
+  const ofClient = history.clients[client]
+  if (ofClient?.inFlight === undefined) return { ...history, invalid: true }
+
+  const finished = [...ofClient.finished, { ...ofClient.inFlight, answer }]
   return { ...history, clients: { ...history.clients, [client]: { finished } } }
 }
 
@@ -53,6 +57,7 @@ function answered(history: RegisterHistory, client: NodeId, answer: Answer): Reg
  */
 export function isLinearizable({ clients, invalid }: RegisterHistory): boolean {
   if (invalid === true) return false
+
   const ids = Object.keys(clients)
   const calls = ids.map((id): Call[] => {
     const { finished = [], inFlight } = clients[id] ?? {}
@@ -64,11 +69,9 @@ export function isLinearizable({ clients, invalid }: RegisterHistory): boolean {
       after: ids.map((other) => after[other] ?? 0),
     }))
   })
-  return canPlace(
-    calls,
-    Array.from(calls, () => 0),
-    nothing,
-  )
+
+  const placed = calls.map(() => 0)
+  return canPlace(calls, placed, nothing)
 }
 
 interface Call {
@@ -81,18 +84,23 @@ interface Call {
 
 /** Whether the remaining operations can be linearized from `value`. `placed` counts each client's placed operations. */
 function canPlace(calls: readonly (readonly Call[])[], placed: number[], value: string): boolean {
-  let isOver = true
-  for (const [client, own] of calls.entries()) {
+  let isComplete = true
+  for (const [client, ofClient] of calls.entries()) {
     const count = placed[client] ?? 0
-    const next = own[count]
+    const next = ofClient[count]
     if (next === undefined) continue
-    if (!next.mayBeLeftOut) isOver = false
-    if (next.seen !== undefined && next.seen !== value) continue
-    if (next.after.some((before, other) => before > (placed[other] ?? 0))) continue
+    if (!next.mayBeLeftOut) isComplete = false
+
+    const readsOtherValue = next.seen !== undefined && next.seen !== value
+    if (readsOtherValue) continue
+    const hasUnplacedPredecessor = next.after.some((before, other) => before > (placed[other] ?? 0))
+    if (hasUnplacedPredecessor) continue
+
+    // Try this operation next, and undo that afterwards.
     placed[client] = count + 1
     const fits = canPlace(calls, placed, next.put ?? value)
     placed[client] = count
     if (fits) return true
   }
-  return isOver
+  return isComplete
 }

@@ -72,28 +72,35 @@ export class PaxosRegister implements Protocol<State, Message, never> {
     if (state.decided) {
       if (message.type !== 'get') return
       const { value } = present(state.accepted, 'a decided server must have an accepted proposal').proposal
-      return env.send(from, { type: 'getOk', request: message.request, value })
+      env.send(from, { type: 'getOk', request: message.request, value })
+      return
     }
+
     switch (message.type) {
       case 'put':
-        return this.propose({ request: message.request, client: from, value: message.value })
+        this.propose({ request: message.request, client: from, value: message.value })
+        break
       case 'prepare':
-        return this.onPrepare(message.ballot, from)
+        this.onPrepare(message.ballot, from)
+        break
       case 'prepared':
-        return this.onPrepared(message.ballot, message.accepted, from)
+        this.onPrepared(message.ballot, message.accepted, from)
+        break
       case 'accept':
-        return this.onAccept(message, from)
+        this.onAccept(message, from)
+        break
       case 'accepted':
-        return this.onAccepted(message.ballot, from)
+        this.onAccepted(message.ballot, from)
+        break
       case 'decided':
         state.ballot = message.ballot
         state.accepted = { ballot: message.ballot, proposal: message.proposal }
         state.decided = true
-        return undefined
+        break
       case 'get':
       case 'putOk':
       case 'getOk':
-        return undefined
+        break
     }
   }
 
@@ -101,6 +108,7 @@ export class PaxosRegister implements Protocol<State, Message, never> {
   private propose(proposal: Proposal): void {
     const { state, env } = this
     if (state.proposal !== undefined) return
+
     state.proposal = proposal
     state.ballot = { round: state.ballot.round + 1, server: env.self }
     state.prepares = { [env.self]: state.accepted ?? null }
@@ -112,6 +120,7 @@ export class PaxosRegister implements Protocol<State, Message, never> {
   private onPrepare(ballot: Ballot, from: NodeId): void {
     const { state, env } = this
     if (compare(ballot, state.ballot) <= 0) return
+
     state.ballot = ballot
     env.send(from, { type: 'prepared', ballot, accepted: state.accepted })
   }
@@ -120,10 +129,12 @@ export class PaxosRegister implements Protocol<State, Message, never> {
   private onPrepared(ballot: Ballot, accepted: Accepted | undefined, from: NodeId): void {
     const { state, env } = this
     if (compare(ballot, state.ballot) !== 0) return
+
     state.prepares = { ...state.prepares, [from]: accepted ?? null }
     const answers = Object.values(state.prepares)
     if (answers.length !== this.majority) return
-    const highest = answers.reduce((a, b) => (a === null || (b !== null && compare(b.ballot, a.ballot) > 0) ? b : a))
+
+    const highest = answers.reduce(laterAccepted)
     const proposal = highest?.proposal ?? present(state.proposal, 'a process that prepared has something to propose')
     state.proposal = proposal
     state.accepted = { ballot, proposal }
@@ -135,6 +146,7 @@ export class PaxosRegister implements Protocol<State, Message, never> {
   private onAccept({ ballot, proposal }: Accepted, from: NodeId): void {
     const { state, env } = this
     if (compare(ballot, state.ballot) < 0) return
+
     state.ballot = ballot
     state.accepted = { ballot, proposal }
     env.send(from, { type: 'accepted', ballot })
@@ -143,8 +155,10 @@ export class PaxosRegister implements Protocol<State, Message, never> {
   private onAccepted(ballot: Ballot, from: NodeId): void {
     const { state, env } = this
     if (compare(ballot, state.ballot) !== 0) return
+
     state.accepts = [...new Set([...state.accepts, from])].toSorted()
     if (state.accepts.length !== this.majority) return
+
     const proposal = present(state.proposal, 'a process whose value is accepted has proposed')
     state.decided = true
     this.broadcast({ type: 'decided', ballot, proposal })
@@ -156,9 +170,17 @@ export class PaxosRegister implements Protocol<State, Message, never> {
   }
 }
 
+/** Returns the proposal with the higher ballot. Null means that a server has accepted none. */
+function laterAccepted(a: Accepted | null, b: Accepted | null): Accepted | null {
+  if (a === null) return b
+  if (b === null) return a
+  return compare(b.ballot, a.ballot) > 0 ? b : a
+}
+
 function compare(a: Ballot, b: Ballot): number {
   if (a.round !== b.round) return a.round - b.round
-  return a.server < b.server ? -1 : a.server > b.server ? 1 : 0
+  if (a.server === b.server) return 0
+  return a.server < b.server ? -1 : 1
 }
 
 export function paxosRegister(bounds: RegisterBounds): RegisterSystem<State, Internal> {

@@ -19,7 +19,7 @@ export type RegisterSystem<State, Internal> = System<
   RegisterHistory
 >
 
-/** Servers of one kind, and clients that each put a value of their own and then get one. */
+/** Builds the system of a register model: servers of one kind, and clients that each put a value and then get one. */
 export function registerSystem<State, Internal extends { readonly type: string }>(
   { clients, servers, network = 'multiset', answerCounts = 'accepted' }: RegisterBounds,
   server: (env: RegisterEnvironment<Internal>, self: NodeId, peers: readonly NodeId[]) => Server<State, Internal>,
@@ -29,12 +29,11 @@ export function registerSystem<State, Internal extends { readonly type: string }
     nodes,
     make(env, self) {
       const number = nodes.indexOf(self)
-      if (number < servers)
-        return server(
-          env,
-          self,
-          nodes.slice(0, servers).filter((node) => node !== self),
-        )
+      if (number < servers) {
+        const peers = nodes.slice(0, servers).filter((node) => node !== self)
+        return server(env, self, peers)
+      }
+
       // A client ignores the servers' own messages.
       return new RegisterClient(env, number, servers, answerCounts)
     },
@@ -59,7 +58,7 @@ export function registerSystem<State, Internal extends { readonly type: string }
 
 const variants = ['put', 'get', 'putOk', 'getOk']
 
-/** Sorted by source, destination, kind and contents. */
+/** Orders deliveries by source, destination, type and contents, to reproduce a count that depends on the order. */
 export function bySourceAndDestination(
   a: Envelope<RegisterMessage<never>>,
   b: Envelope<RegisterMessage<never>>,
