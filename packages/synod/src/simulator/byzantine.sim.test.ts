@@ -146,6 +146,23 @@ describe('a Byzantine node', () => {
     expect(simulate(echo(3, Fussy), planOf({ b: 'omit' })).violation?.message).toContain('nobody broadcasts')
   })
 
+  test.each(['run', 'remember', 'first'])('accepts an input method called %s', (method) => {
+    const calls: number[] = []
+    const subject = describeProtocol({
+      name: 'echo',
+      make: (env: Env, nodes: readonly NodeId[]) =>
+        Object.assign(new Echo(env, nodes, 3), { [method]: (value: number) => calls.push(value) }),
+      inputs: { [method]: () => 1 },
+      byzantine: faults,
+    })
+    const operations = [{ at: 200, client: 'client', node: 'a', operation: { [method]: 1000 } }]
+
+    const { violation } = simulate(subject, { ...planOf({ a: 'replay' }), operations })
+
+    expect(violation).toBeUndefined()
+    expect(calls).toEqual([1000])
+  })
+
   test('is neither checked nor in the core, and signs only as itself', () => {
     const seen = new Set<NodeId>()
     const signers = new Map<NodeId, Signs>()

@@ -92,9 +92,24 @@ export interface ByzantineParts<P, Message, Durable> {
 export function byzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Durable>(
   parts: ByzantineParts<P, Message, Durable>,
 ): P {
-  const node: Protocol<unknown, Message, Durable> = new ByzantineNode(parts)
-  // The simulator calls only the handlers and the input methods, which the constructor has added by name.
-  return node as P
+  const node = new ByzantineNode(parts)
+
+  // The user names the input methods, so they go on a separate object, where they cannot replace a private member.
+  const handlers: Protocol<unknown, Message, Durable> = {
+    get state() {
+      return node.state
+    },
+    restore: (record) => node.restore(record),
+    start: () => node.start(),
+    receive: (message, from) => node.receive(message, from),
+    timeout: (timer) => node.timeout(timer),
+  }
+  for (const [method, drawArgument] of parts.inputs) {
+    Object.assign(handlers, { [method]: (argument: Json) => node.input(method, argument, drawArgument) })
+  }
+
+  // The simulator calls only the handlers and the input methods.
+  return handlers as P
 }
 
 /** The prefix that keeps the twin's timers apart from those of the first instance. */
@@ -119,20 +134,15 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
     this.parts = parts
     this.first = parts.make(this.createEnvironment(false))
     this.twin = parts.attack === 'twins' ? parts.make(this.createEnvironment(true)) : undefined
-
-    for (const [method, drawArgument] of parts.inputs) this.addInputMethod(method, drawArgument)
   }
 
-  /** Adds a method that passes a client's argument to the first instance, and a random one to the twin. */
-  private addInputMethod(method: string, drawArgument: (stream: RandomState) => Json): void {
-    const call = (instance: P, argument: Json): void =>
-      Reflect.apply(Reflect.get(instance, method) as () => void, instance, [argument])
+  /** Passes a client's argument to the first instance, and a random one to the twin. */
+  input(method: string, argument: Json, drawArgument: (stream: RandomState) => Json): void {
+    const call = (instance: P, value: Json): void =>
+      Reflect.apply(Reflect.get(instance, method) as () => void, instance, [value])
 
-    const input = (argument: Json): void => {
-      this.run(this.first, (first) => call(first, argument))
-      this.run(this.twin, (twin) => call(twin, drawArgument(this.parts.stream)))
-    }
-    Object.assign(this, { [method]: input })
+    this.run(this.first, (first) => call(first, argument))
+    this.run(this.twin, (twin) => call(twin, drawArgument(this.parts.stream)))
   }
 
   get state(): unknown {

@@ -87,7 +87,7 @@ export class Disturbances<Simulated extends SimulatedNode> {
         const others = [...world.nodes.keys()].filter((other) => other !== member)
         const bothWays = others.flatMap((other) => [`${member}>${other}`, `${other}>${member}`])
         // In a one-way partition, the member can send but not receive.
-        const names = kind === 'oneWayPartition' ? bothWays.filter((name) => name.endsWith(member)) : bothWays
+        const names = kind === 'oneWayPartition' ? bothWays.filter((name) => name.endsWith(`>${member}`)) : bothWays
         const links = names.map((name) => world.link(name))
 
         const impairment = kind === 'lossyLinks' ? poorLink : { cut: true }

@@ -1,0 +1,34 @@
+import { expect, test } from 'vitest'
+import { seeded } from '../../core/index.ts'
+import { Disturbances } from './disturbances.ts'
+
+// Method: a stand-in for the world records the links that each fault cuts. Timers are fired by hand.
+
+/** The links that the first fault of this seed cuts, between two members whose names end alike. */
+function linksCutBy(seed: number): string[] {
+  const cut: string[] = []
+  const timers: (() => void)[] = []
+  const world = {
+    now: 0,
+    nodes: new Map([
+      ['a', {}],
+      ['ba', {}],
+    ]),
+    node: () => ({ busyUntil: 0 }),
+    link: (name: string) => ({ impair: (impairment) => impairment.cut === true && cut.push(name) }),
+    draws: { for: () => seeded(seed) },
+    schedule: { after: (_delay: number, timer: () => void) => timers.push(timer) },
+  }
+
+  void new Disturbances(world, { crash: () => undefined, start: () => undefined })
+  timers[0]?.()
+
+  return cut
+}
+
+test("a one-way partition cuts only the link to the member, also if another name ends with the member's", () => {
+  const faults = Array.from({ length: 200 }, (_, seed) => linksCutBy(seed))
+
+  expect(faults).toContainEqual(['ba>a'])
+  expect(faults).toContainEqual(['a>ba'])
+})
