@@ -74,12 +74,15 @@ export interface ServerCounters {
   readonly methods: readonly MethodCounters[]
 }
 
+/** gRPC's status codes are 0 to 16. */
+const statusCodeCount = 17
+
 /** The mutable counters for one method. */
 export class MethodCounts implements MethodCounters {
   readonly path: string
   readonly kind: MethodCounters['kind']
   started = 0
-  readonly handled: number[] = Array.from({ length: 17 }, () => 0)
+  readonly handled: number[] = Array.from({ length: statusCodeCount }, () => 0)
   messagesReceived = 0
   messagesSent = 0
   readonly handling: Histogram = new Histogram(handlingBounds)
@@ -128,5 +131,6 @@ export function tenthsOf(milliseconds: number): number {
 
 /** The seconds since a time from `tenthsOf`. The result is correct for up to two days. */
 export function secondsSince(tenths: number): number {
+  // The subtraction is also in 32 bits, so it is correct even if the clock's value has wrapped around.
   return ((tenthsOf(performance.now()) - tenths) | 0) / 10_000
 }

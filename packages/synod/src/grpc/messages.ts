@@ -5,7 +5,7 @@ import { Code } from './status.ts'
 const keptBytes = 64 * 1024
 
 /** The status with which a message is rejected. */
-export interface Unacceptable {
+export interface MessageFault {
   readonly code: number
   readonly message: string
   readonly trailers?: Readonly<Record<string, string>>
@@ -25,27 +25,31 @@ function faultOfPrefix(
   length: number,
   encoding: string,
   messageBytesMax: number,
-): Unacceptable | undefined {
+): MessageFault | undefined {
   if (compressed === 1) {
     if (encoding === 'identity')
       return { code: Code.internal, message: 'grpc: compressed flag set with identity or empty encoding' }
     const message = `grpc: Decompressor is not installed for grpc-encoding ${JSON.stringify(encoding)}`
     return { code: Code.unimplemented, message, trailers: { 'grpc-accept-encoding': 'identity' } }
   }
+
   if (compressed !== 0) return { code: Code.internal, message: `the compressed flag must be 0 or 1, not ${compressed}` }
   if (length <= messageBytesMax) return undefined
   const message = `grpc: received message larger than max (${length} vs. ${messageBytesMax})`
   return { code: Code.resourceExhausted, message }
 }
 
-/** Checks the prefix of a unary request, of which `arrived` bytes were received. Both lengths include the prefix. */
+/**
+ * Checks the prefix of a unary request. `announced` is the length according to the prefix, and `arrived` is the number
+ * of bytes received. Both include the prefix, whose first byte is `compressed`.
+ */
 export function faultOfUnary(
   { encoding }: { readonly encoding: string },
   messageBytesMax: number,
   announced: number,
   arrived: number,
   compressed: number | undefined,
-): Unacceptable | undefined {
+): MessageFault | undefined {
   const fault = faultOfPrefix(compressed, announced - messagePrefixLength, encoding, messageBytesMax)
   if (fault !== undefined || arrived <= announced) return fault
   return { code: Code.internal, message: 'a unary request must contain exactly one message' }
@@ -54,6 +58,9 @@ export function faultOfUnary(
 /**
  * The base class for client and server streams. It splits incoming bytes into messages, and delivers them at the
  * receiver's pace. Bytes that are held back are not credited to the peer's window, so the peer stops sending.
+ *
+ * On the wire, a message is a prefix (a compressed flag of one byte and a length of four) and that many bytes. DATA
+ * frames may split it anywhere. The connection passes each frame to `arrive`, and the subclass gets the `on…` calls.
  */
 export abstract class MessageStream extends Stream {
   override readonly isStreaming = true
@@ -62,8 +69,9 @@ export abstract class MessageStream extends Stream {
   private pendingFrom = 0
   private pendingTo = 0
   private isPaused = false
-  private isHandingOver = false
-  private isEndTold = false
+  /** Whether `deliver` is running. A handler may call `resume` from there, which must not deliver a message again. */
+  private isDelivering = false
+  private isEndReported = false
   private readonly messageBytesMax: number
   private readonly encoding: string
 
@@ -75,13 +83,13 @@ export abstract class MessageStream extends Stream {
   }
 
   /** Delivers a message, as a view that is valid only during the call. */
-  protected abstract take(message: Uint8Array): void
+  protected abstract onMessage(message: Uint8Array): void
   /** Called when all messages have been delivered and no more will come. */
-  protected abstract takeEnd(): void
+  protected abstract onEnd(): void
   /** Called when the peer has sent a message that must be rejected. */
-  protected abstract takeFault(fault: Unacceptable): void
+  protected abstract onFault(fault: MessageFault): void
   /** Called when the handler has consumed more bytes since the last window update. */
-  protected abstract taken(): void
+  protected abstract onConsumed(): void
 
   /** The memory used by the pending bytes. */
   get reservedBytes(): number {
@@ -90,14 +98,15 @@ export abstract class MessageStream extends Stream {
 
   /** Receives a DATA frame's payload. `remoteClosed` says whether it is the last frame. */
   arrive(bytes: Buffer, from: number, to: number): void {
-    if (this.pendingTo === this.pendingFrom && !this.isPaused && !this.isHandingOver) {
-      const rest = this.handOver(bytes, from, to)
-      if (rest < to && !this.isOver) this.keep(bytes, rest, to)
+    const canDeliverDirectly = this.pendingTo === this.pendingFrom && !this.isPaused && !this.isDelivering
+    if (canDeliverDirectly) {
+      const rest = this.deliver(bytes, from, to)
+      if (rest < to && !this.isOver) this.appendPending(bytes, rest, to)
     } else {
-      this.keep(bytes, from, to)
-      this.handOverPending()
+      this.appendPending(bytes, from, to)
+      this.deliverPending()
     }
-    this.settle()
+    this.finishDelivery()
   }
 
   /** Stops delivering messages until `resume` is called. The peer stops sending once its window is used up. */
@@ -108,75 +117,85 @@ export abstract class MessageStream extends Stream {
   resume(): void {
     if (!this.isPaused) return
     this.isPaused = false
-    if (this.isOver || this.isHandingOver) return
-    this.handOverPending()
-    this.settle()
-    this.taken()
+
+    if (this.isOver || this.isDelivering) return
+    this.deliverPending()
+    this.finishDelivery()
+    this.onConsumed()
   }
 
-  private handOverPending(): void {
+  private deliverPending(): void {
     const { pending } = this
-    if (pending === undefined || this.isPaused || this.isHandingOver) return
-    this.pendingFrom = this.handOver(pending, this.pendingFrom, this.pendingTo)
+    if (pending === undefined || this.isPaused || this.isDelivering) return
+
+    this.pendingFrom = this.deliver(pending, this.pendingFrom, this.pendingTo)
     if (this.pendingFrom < this.pendingTo) return
+
     this.pendingFrom = 0
     this.pendingTo = 0
     if (pending.length > keptBytes) this.pending = undefined
   }
 
   /** Delivers complete messages, and returns the offset of the first undelivered one. */
-  private handOver(bytes: Buffer, from: number, to: number): number {
+  private deliver(bytes: Buffer, from: number, to: number): number {
     let at = from
-    this.isHandingOver = true
+    this.isDelivering = true
     try {
       while (to - at >= messagePrefixLength && !this.isPaused && !this.isOver) {
         const length = bytes.readUInt32BE(at + 1)
         const fault = faultOfPrefix(bytes[at], length, this.encoding, this.messageBytesMax)
         if (fault !== undefined) {
-          this.takeFault(fault)
+          this.onFault(fault)
           return to
         }
+
         const end = at + messagePrefixLength + length
         if (end > to) break
-        this.take(viewOf(bytes, at + messagePrefixLength, end))
+        this.onMessage(viewOf(bytes, at + messagePrefixLength, end))
         at = end
       }
     } finally {
-      this.isHandingOver = false
+      this.isDelivering = false
     }
     return at
   }
 
-  /** Called after anything was delivered or held back. */
-  private settle(): void {
+  /** Runs after anything was delivered or held back. Updates flow control, and reports the end of the stream. */
+  private finishDelivery(): void {
     if (this.isOver) {
       this.pending = undefined
       return
     }
-    const left = this.pendingTo - this.pendingFrom
+
+    const pendingLength = this.pendingTo - this.pendingFrom
     // An incomplete message must not hold back the window that the rest of it needs.
-    this.held = this.isPaused ? left : 0
-    if (!this.remoteClosed || this.isPaused || this.isEndTold) return
-    this.isEndTold = true
-    if (left === 0) this.takeEnd()
-    else this.takeFault({ code: Code.internal, message: 'unexpected EOF: the stream ends inside a message' })
+    this.held = this.isPaused ? pendingLength : 0
+
+    if (!this.remoteClosed || this.isPaused || this.isEndReported) return
+
+    this.isEndReported = true
+    if (pendingLength === 0) this.onEnd()
+    else this.onFault({ code: Code.internal, message: 'unexpected EOF: the stream ends inside a message' })
   }
 
   /** Buffers bytes. The buffer grows with the bytes received, not with the announced length. */
-  private keep(bytes: Buffer, from: number, to: number): void {
+  private appendPending(bytes: Buffer, from: number, to: number): void {
     const added = to - from
-    const left = this.pendingTo - this.pendingFrom
-    if (this.pending === undefined || left + added > this.pending.length) {
-      const larger = Buffer.allocUnsafeSlow(Math.max(left + added, 2 * left))
+    const pendingLength = this.pendingTo - this.pendingFrom
+
+    // Make space for the new bytes: in a larger buffer, or by moving the pending ones to the front.
+    if (this.pending === undefined || pendingLength + added > this.pending.length) {
+      const larger = Buffer.allocUnsafeSlow(Math.max(pendingLength + added, 2 * pendingLength))
       this.pending?.copy(larger, 0, this.pendingFrom, this.pendingTo)
       this.pending = larger
       this.pendingFrom = 0
-      this.pendingTo = left
+      this.pendingTo = pendingLength
     } else if (this.pendingTo + added > this.pending.length) {
       this.pending.copyWithin(0, this.pendingFrom, this.pendingTo)
       this.pendingFrom = 0
-      this.pendingTo = left
+      this.pendingTo = pendingLength
     }
+
     bytes.copy(this.pending, this.pendingTo, from, to)
     this.pendingTo += added
   }

@@ -11,9 +11,15 @@ export const Code = {
   unavailable: 14,
 } as const
 
+/** Two more codes, which only `codeOfHttpStatus` produces. */
+const permissionDenied = 7
+const unauthenticated = 16
+
 /** Encodes `grpc-message` as UTF-8, with %XX for the percent sign and every byte that is not printable ASCII. */
 export function encodeMessage(message: string): string {
-  if (/^[ -$&-~]*$/.test(message)) return message
+  const needsNoEscapes = /^[ -$&-~]*$/.test(message)
+  if (needsNoEscapes) return message
+
   let text = ''
   for (const byte of Buffer.from(message, 'utf8')) {
     const plain = byte >= 0x20 && byte <= 0x7e && byte !== 0x25
@@ -22,9 +28,10 @@ export function encodeMessage(message: string): string {
   return text
 }
 
-/** Never fails: a malformed escape is kept as it is, and invalid UTF-8 becomes the replacement character. */
+/** Reverses `encodeMessage`. A malformed escape is kept, and invalid UTF-8 becomes the replacement character. */
 export function decodeMessage(text: string): string {
   if (!text.includes('%')) return text
+
   const bytes: number[] = []
   for (let at = 0; at < text.length; at++) {
     const hex = text.slice(at + 1, at + 3)
@@ -71,9 +78,9 @@ export function codeOfHttpStatus(status: number): number {
     case 400:
       return Code.internal
     case 401:
-      return 16
+      return unauthenticated
     case 403:
-      return 7
+      return permissionDenied
     case 404:
       return Code.unimplemented
     case 429:

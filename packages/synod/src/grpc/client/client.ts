@@ -67,6 +67,7 @@ export function connect(host: string, port: number, options: ChannelOptions = {}
 
 function connectSocket(host: string, port: number, tls: ChannelTls | undefined): Socket {
   if (tls === undefined) return connectPlain({ host, port, lookup: lookupName, noDelay: true, ...keepAlive })
+
   const { insecureSkipVerify = false, ca, cert, key } = tls
   const socket = connectTls({
     host,
@@ -81,6 +82,7 @@ function connectSocket(host: string, port: number, tls: ChannelTls | undefined):
     ...(cert === undefined ? {} : { cert }),
     ...(key === undefined ? {} : { key }),
   })
+
   socket.setNoDelay(true)
   socket.setKeepAlive(true, keepAlive.keepAliveInitialDelay)
   return socket
@@ -105,7 +107,7 @@ const defaultMessageBytesMax = 256 * 1024 * 1024
 const silent: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }
 
 /** A call that is queued because the server has not sent its settings or accepts no more calls yet. */
-interface Waiting {
+interface QueuedCall {
   readonly call: OutgoingCall | OutgoingStream
   readonly options: CallOptions
   readonly since: number
@@ -119,6 +121,13 @@ interface CachedHeaders {
   readonly generation: number
 }
 
+/**
+ * The client's side of an HTTP/2 connection, which `connect` returns as a `GrpcChannel`. The base class handles frames
+ * and flow control, and calls the `on…` methods below.
+ *
+ * A call waits in `queue` until it can be opened, and then has a stream ID and an entry in `streams`. Every failure
+ * says whether the server may have received the request, because a write is safe to retry only if it has not.
+ */
 class ClientConnection
   extends Connection<OutgoingCall | OutgoingStream, undefined>
   implements GrpcChannel, OutgoingStreamOwner
@@ -126,15 +135,18 @@ class ClientConnection
   private readonly authority: string
   private readonly scheme: 'http' | 'https'
   private readonly messageBytesMax: number
+  /** By path. */
   private readonly headerCache = new Map<string, CachedHeaders>()
-  private readonly queue = new Map<Waiting['call'], Waiting>()
+  private readonly queue = new Map<QueuedCall['call'], QueuedCall>()
+  /** Streams whose handlers will be told at the next flush that they may send again. */
   private writableStreams: OutgoingStream[] = []
   private nextStreamId = 1
   private concurrentStreamsMax = Number.POSITIVE_INFINITY
-  /** Whether the TCP connection is established, and whether the TLS handshake is complete. */
-  private isReached = false
-  private isSecured = false
+  private isTcpConnected = false
+  private isTlsEstablished = false
+  /** Whether the connection accepts no new calls, and closes once its open calls have finished. */
   private isGoingAway = false
+  /** The error message for calls that fail because the connection is closed. */
   private reason = closedReason
 
   constructor(socket: Socket, authority: string, options: ChannelOptions) {
@@ -142,23 +154,27 @@ class ClientConnection
     this.authority = authority
     this.messageBytesMax = options.messageBytesMax ?? defaultMessageBytesMax
     this.scheme = options.tls === undefined ? 'http' : 'https'
+
     socket.on('connect', () => {
-      this.isReached = true
+      this.isTcpConnected = true
     })
     socket.on('secureConnect', () => {
-      this.isSecured = true
+      this.isTlsEstablished = true
     })
     socket.on('error', (error) => {
-      const isCut = 'code' in error && (error.code === 'ECONNRESET' || error.code === 'EPIPE')
-      this.reason = tlsFailure(error) ?? (isCut && !this.isGreeted ? closedReason : error.message)
+      const wasReset = 'code' in error && (error.code === 'ECONNRESET' || error.code === 'EPIPE')
+      // `onLost` replaces `closedReason` with a hint about TLS, which helps more than the name of the error.
+      const socketReason = wasReset && !this.hasPeerSettings ? closedReason : error.message
+      this.reason = tlsFailure(error) ?? socketReason
     })
+
     if (options.unref === true) socket.unref()
     socket.write(preface)
-    this.greet([
+    this.sendSettings([
       [Setting.enablePush, 0],
       [Setting.initialWindowSize, receiveStreamWindow],
     ])
-    this.wake()
+    this.scheduleFlush()
   }
 
   get closed(): boolean {
@@ -169,23 +185,38 @@ class ClientConnection
     return new Promise((resolve, reject) => {
       checkMetadata(options.metadata)
       const call = new OutgoingCall(resolve, reject)
-      if (this.closed) return call.fail(Code.unavailable, this.reason, false)
+
       const { timeout, signal } = options
-      if (signal?.aborted === true) return call.fail(Code.cancelled, abortedReason, false)
+      if (this.closed) {
+        call.fail(Code.unavailable, this.reason, false)
+        return
+      }
+      if (signal?.aborted === true) {
+        call.fail(Code.cancelled, abortedReason, false)
+        return
+      }
+
       if (timeout !== undefined) call.timer = startTimeout(() => this.expire(call), timeout)
-      if (signal !== undefined) call.endBy(signal, () => this.giveUp(call, Code.cancelled, abortedReason))
-      if (this.hasRoom) return this.open(call, path, message, options)
+      if (signal !== undefined) call.abortOn(signal, () => this.abortCall(call, Code.cancelled, abortedReason))
+
+      if (this.canOpenCall) {
+        this.open(call, path, message, options)
+        return
+      }
+
+      // The caller may reuse its buffer while the call is queued.
       const copy = new Uint8Array(message)
-      const open = (left: CallOptions): void => this.open(call, path, copy, left)
+      const open = (remaining: CallOptions): void => this.open(call, path, copy, remaining)
       this.queue.set(call, { call, options, since: performance.now(), open })
     })
   }
 
   ready(): Promise<void> {
     return new Promise((resolve, reject) => {
+      // This call is never sent. It only takes a place in the queue.
       const call = new OutgoingCall(() => resolve(), reject)
       if (this.closed) call.fail(Code.unavailable, this.reason, false)
-      else if (this.hasRoom) resolve()
+      else if (this.canOpenCall) resolve()
       else this.queue.set(call, { call, options: {}, since: performance.now(), open: () => resolve() })
     })
   }
@@ -193,17 +224,20 @@ class ClientConnection
   stream(path: string, handler: ClientStreamHandler, options: CallOptions = {}): ClientStream {
     checkMetadata(options.metadata)
     const stream = new OutgoingStream(this, handler, this.messageBytesMax)
+
     if (this.closed) {
       const { reason } = this
       setImmediate(() => stream.fail(Code.unavailable, reason, false))
       return stream
     }
+
     const { timeout } = options
     if (timeout !== undefined) stream.timer = startTimeout(() => this.expire(stream), timeout)
-    if (this.hasRoom) {
+
+    if (this.canOpenCall) {
       this.openStream(stream, path, options)
     } else {
-      const open = (left: CallOptions): void => this.openStream(stream, path, left)
+      const open = (remaining: CallOptions): void => this.openStream(stream, path, remaining)
       this.queue.set(stream, { call: stream, options, since: performance.now(), open })
     }
     return stream
@@ -217,9 +251,9 @@ class ClientConnection
    * Calls also wait while the socket is full. Flow control does not cover headers, so a burst of calls could otherwise
    * make both sides stop reading.
    */
-  private get hasRoom(): boolean {
+  private get canOpenCall(): boolean {
     if (this.output.backlog >= limits.unsentBytesMax / 2) return false
-    return this.isGreeted && this.streams.size < this.concurrentStreamsMax
+    return this.hasPeerSettings && this.streams.size < this.concurrentStreamsMax
   }
 
   private open(call: OutgoingCall, path: string, message: Uint8Array, options: CallOptions): void {
@@ -227,18 +261,20 @@ class ClientConnection
     call.sendWindow = this.sender.initialStreamWindow
     call.receiveWindow = receiveStreamWindow
     this.streams.set(call.id, call)
+
     this.sender.headers(call.id, 0, this.cachedHeadersOf(path, options))
     this.sender.message(call, message)
-    this.wake()
+    this.scheduleFlush()
   }
 
   private openStream(stream: OutgoingStream, path: string, options: CallOptions): void {
     const id = this.takeStreamId()
     stream.receiveWindow = receiveStreamWindow
     this.streams.set(id, stream)
+
     this.sender.headers(id, 0, this.cachedHeadersOf(path, options))
     stream.begin(id, this.sender.initialStreamWindow)
-    this.wake()
+    this.scheduleFlush()
   }
 
   /**
@@ -251,15 +287,17 @@ class ClientConnection
     if (this.nextStreamId > maxStreamId) {
       this.isGoingAway = true
       this.reason = 'this connection has run out of stream IDs: connect again'
-      this.failWaiting(Code.unavailable)
+      this.failQueuedCalls(Code.unavailable)
     }
     return id
   }
 
+  /** Returns a request's header block. Only the timeout and the metadata are encoded for each call. */
   private cachedHeadersOf(path: string, { timeout, metadata }: CallOptions): readonly number[] {
     const cached = this.headerCache.get(path)
     const block = cached?.generation === this.encoder.generation ? cached.block : this.encodeHeaders(path)
     if (timeout === undefined && metadata === undefined) return block
+
     const out = [...block]
     if (timeout !== undefined) this.encoder.literal(out, 'grpc-timeout', encodeTimeout(timeout))
     for (const [name, value] of Object.entries(metadata ?? {})) this.encoder.indexed(out, name, value)
@@ -269,6 +307,7 @@ class ClientConnection
   private encodeHeaders(path: string): readonly number[] {
     const block: number[] = []
     const { generation } = this.encoder
+
     this.encoder.begin(block)
     this.encoder.indexed(block, ':method', 'POST')
     this.encoder.indexed(block, ':scheme', this.scheme)
@@ -276,111 +315,115 @@ class ClientConnection
     this.encoder.indexed(block, ':authority', this.authority)
     this.encoder.indexed(block, 'te', 'trailers')
     this.encoder.indexed(block, 'content-type', 'application/grpc')
+
     // A block that modified the dynamic table cannot be reused, because it would mean something else next time.
     if (this.encoder.generation === generation) this.headerCache.set(path, { block, generation })
     return block
   }
 
   private expire(call: OutgoingCall | OutgoingStream): void {
-    this.giveUp(call, Code.deadlineExceeded, 'context deadline exceeded')
+    this.abortCall(call, Code.deadlineExceeded, 'context deadline exceeded')
   }
 
-  giveUp(call: OutgoingCall | OutgoingStream, code: number, message: string): void {
-    const mayHaveBeenSent = call.hasLeft
-    this.breakOff(call)
+  /** Aborts a call from this side, and reports the failure to its caller. */
+  abortCall(call: OutgoingCall | OutgoingStream, code: number, message: string): void {
+    const mayHaveBeenSent = call.mayHaveBeenSent
+    this.resetCall(call)
     call.fail(code, message, mayHaveBeenSent)
   }
 
   /** Aborts a call in any state. Nothing more is sent for it, and the server's later frames for it are ignored. */
-  private breakOff(call: OutgoingCall | OutgoingStream): void {
+  private resetCall(call: OutgoingCall | OutgoingStream): void {
     if (call.id === 0) {
       this.queue.delete(call)
       return
     }
+
     if (this.streams.get(call.id) === call) {
-      this.rstStream(call.id, ErrorCode.cancel)
+      this.sendRstStream(call.id, ErrorCode.cancel)
       if (!call.remoteClosed) this.rememberClosed(call.id)
     }
+
     this.remove(call)
     call.isOver = true
-    this.wake()
+    this.scheduleFlush()
   }
 
+  /** Forgets a call that was opened, and gives its place to a queued one. */
   private remove(call: OutgoingCall | OutgoingStream): void {
     this.streams.delete(call.id)
     this.sender.abandon(call)
-    this.openWaiting()
-    if (this.isGoingAway && this.streams.size === 0) this.hangUpSoon()
+    this.openQueuedCalls()
+    if (this.isGoingAway && this.streams.size === 0) this.hangUpIfOpen()
   }
 
-  takenBy(stream: OutgoingStream): void {
-    this.renew(stream)
-    this.wake()
+  bytesConsumed(stream: OutgoingStream): void {
+    this.replenishWindow(stream)
+    this.scheduleFlush()
   }
 
   becameWritable(stream: OutgoingStream): void {
     this.writableStreams.push(stream)
-    this.wake()
+    this.scheduleFlush()
   }
 
-  defect(error: unknown): void {
+  handlerFailed(error: unknown): void {
     this.log.error('the handler of a stream failed', { peer: this.authority, error })
   }
 
   /** Sends queued calls. A call whose deadline has passed fails immediately. */
-  private openWaiting(): void {
+  private openQueuedCalls(): void {
     if (this.queue.size === 0) return
-    for (const waiting of this.queue.values()) {
-      if (this.closed || !this.hasRoom) return
-      this.queue.delete(waiting.call)
-      const { options, since } = waiting
+
+    for (const queued of this.queue.values()) {
+      if (this.closed || !this.canOpenCall) return
+      this.queue.delete(queued.call)
+
+      const { options, since } = queued
       if (options.timeout === undefined) {
-        waiting.open(options)
+        queued.open(options)
         continue
       }
+
       const timeout = options.timeout - (performance.now() - since)
-      if (timeout > 0) waiting.open({ ...options, timeout })
-      else waiting.call.fail(Code.deadlineExceeded, 'context deadline exceeded', false)
+      if (timeout > 0) queued.open({ ...options, timeout })
+      else queued.call.fail(Code.deadlineExceeded, 'context deadline exceeded', false)
     }
   }
 
-  protected override headers(streamId: number, list: HeaderList<undefined>, endStream: boolean): void {
+  protected override onHeaders(streamId: number, list: HeaderList<undefined>, endStream: boolean): void {
     const call = this.streams.get(streamId)
     // A response to a call that this client has abandoned.
     if (call === undefined) return
+
     const fields = new Map(list.fields.map(({ name, value }) => [name, value]))
     const status = fields.get(':status')
     if (status !== undefined) call.httpStatus = Number(status)
+
     if (!endStream) return
     call.remoteClosed = true
     this.finish(call, fields)
   }
 
+  /** Ends a call whose response is complete. `fields` is the last header list, which holds the gRPC status. */
   private finish(call: OutgoingCall | OutgoingStream, fields: ReadonlyMap<string, string>): void {
     // The server may respond before it has the whole request. RST_STREAM then says that the rest will not be sent.
-    if (!call.isSent) this.rstStream(call.id, ErrorCode.cancel)
+    if (!call.isSent) this.sendRstStream(call.id, ErrorCode.cancel)
     this.remove(call)
+
     const status = fields.get('grpc-status')
     if (status === '0') {
       if (call.isStreaming) call.conclude(undefined, fields)
       else call.succeed()
       return
     }
-    const httpStatus = call.httpStatus ?? 0
-    const error =
-      status !== undefined && /^\d+$/.test(status)
-        ? new GrpcError(Number(status), decodeMessage(fields.get('grpc-message') ?? ''), true, fields)
-        : new GrpcError(
-            codeOfHttpStatus(httpStatus),
-            `the server responded with HTTP status ${httpStatus} without a gRPC status`,
-            true,
-            fields,
-          )
+
+    const error = errorOfResponse(status, call.httpStatus ?? 0, fields)
     if (call.isStreaming) call.conclude(error, fields)
     else call.fail(error.code, error.message, true, fields)
   }
 
-  protected override data(
+  protected override onData(
     call: OutgoingCall | OutgoingStream,
     bytes: Buffer,
     from: number,
@@ -391,76 +434,93 @@ class ClientConnection
       if (endStream) this.finish(call, new Map())
       // The body of an HTTP error is not a gRPC message.
       else if (call.httpStatus === 200) call.arrive(bytes, from, to)
-    } else if (!call.collect(bytes, from, to, this.messageBytesMax)) {
-      this.breakOff(call)
+      return
+    }
+
+    const isWithinLimit = call.collect(bytes, from, to, this.messageBytesMax)
+    if (!isWithinLimit) {
+      this.resetCall(call)
       call.fail(Code.resourceExhausted, `grpc: received message larger than max (${this.messageBytesMax})`, true)
-    } else if (endStream) {
-      this.finish(call, new Map())
+      return
+    }
+
+    if (endStream) this.finish(call, new Map())
+  }
+
+  protected override onReset(call: OutgoingCall | OutgoingStream, code: number): void {
+    this.remove(call)
+    call.isOver = true
+
+    if (code === ErrorCode.refusedStream) {
+      call.fail(Code.unavailable, 'the server refused the call without processing it', false)
+    } else if (code === ErrorCode.cancel) {
+      call.fail(Code.cancelled, 'the server cancelled the call', true)
+    } else if (code === ErrorCode.enhanceYourCalm) {
+      call.fail(Code.resourceExhausted, 'the server is overloaded by this client', true)
+    } else {
+      call.fail(Code.internal, `the server reset the call: HTTP/2 error ${code}`, true)
     }
   }
 
-  protected override reset(call: OutgoingCall | OutgoingStream, code: number): void {
-    this.remove(call)
-    call.isOver = true
-    if (code === ErrorCode.refusedStream)
-      call.fail(Code.unavailable, 'the server refused the call without processing it', false)
-    else if (code === ErrorCode.cancel) call.fail(Code.cancelled, 'the server cancelled the call', true)
-    else if (code === ErrorCode.enhanceYourCalm)
-      call.fail(Code.resourceExhausted, 'the server is overloaded by this client', true)
-    else call.fail(Code.internal, `the server reset the call: HTTP/2 error ${code}`, true)
-  }
-
   /** The server has not acted on calls after `lastStreamId`, and will respond to the others. */
-  protected override goingAway(lastStreamId: number, code: number, reason: string): void {
+  protected override onGoaway(lastStreamId: number, code: number, reason: string): void {
     this.isGoingAway = true
     this.reason = `the server is going away: ${reason === '' ? `HTTP/2 error ${code}` : reason}`
+
     for (const call of this.streams.values()) {
       if (call.id <= lastStreamId) continue
       this.remove(call)
       call.fail(Code.unavailable, this.reason, false)
     }
-    this.failWaiting(Code.unavailable)
-    if (this.streams.size === 0 && code === ErrorCode.noError) this.hangUpSoon()
+
+    this.failQueuedCalls(Code.unavailable)
+    if (this.streams.size === 0 && code === ErrorCode.noError) this.hangUpIfOpen()
   }
 
-  private hangUpSoon(): void {
+  private hangUpIfOpen(): void {
     if (!this.ended) this.hangUp()
   }
 
   protected override isIdle(streamId: number): boolean {
+    // Even IDs belong to streams that a server opens, which this client does not allow.
     return (streamId & 1) === 0 || streamId >= this.nextStreamId
   }
 
-  protected override setting(id: number, value: number): void {
+  protected override onSetting(id: number, value: number): void {
     if (id === Setting.maxConcurrentStreams) this.concurrentStreamsMax = value
   }
 
-  protected override settled(): void {
-    this.openWaiting()
+  protected override onSettingsApplied(): void {
+    this.openQueuedCalls()
   }
 
   /** If the server's first bytes are not an HTTP/2 frame, they show which protocol it speaks instead. */
   override receive(chunk: Buffer): void {
-    const strange = this.isGreeted || this.ended ? undefined : describeNonHttp2Answer(chunk)
-    if (strange === undefined) return super.receive(chunk)
-    this.reason = strange
-    this.socket.destroy()
+    const isFirstResponse = !this.hasPeerSettings && !this.ended
+    const wrongProtocol = isFirstResponse ? describeNonHttp2Answer(chunk) : undefined
+    if (wrongProtocol !== undefined) {
+      this.reason = wrongProtocol
+      this.socket.destroy()
+      return
+    }
+
+    super.receive(chunk)
   }
 
-  protected override pong(): void {
+  protected override onPingAck(): void {
     // The client never waits for a PING acknowledgment.
   }
 
-  protected override moved(): void {
+  protected override onSendProgress(): void {
     for (let stream = this.writableStreams.pop(); stream !== undefined; stream = this.writableStreams.pop())
-      stream.tellWritable()
-    this.openWaiting()
+      stream.notifyWritable()
+    this.openQueuedCalls()
   }
 
   protected override flush(): void {
     super.flush()
     // If the socket took everything at once, no `drain` event follows that would send the waiting calls.
-    if (this.queue.size > 0 && !this.closed && this.hasRoom) this.wake()
+    if (this.queue.size > 0 && !this.closed && this.canOpenCall) this.scheduleFlush()
   }
 
   protected override isLongLived(): boolean {
@@ -472,22 +532,26 @@ class ClientConnection
     return 0
   }
 
-  protected override lost(): void {
-    if (this.isReached && !this.isGreeted && this.reason === closedReason) {
-      let why = 'it may require TLS (use https://, and pass its CA with --cacert)'
-      if (this.scheme === 'https')
-        why = this.isSecured ? 'it may require a different client certificate' : 'it may not use TLS (use http://)'
-      this.reason = `the server closed the connection without responding: ${why}`
+  protected override onLost(): void {
+    if (this.isTcpConnected && !this.hasPeerSettings && this.reason === closedReason) {
+      this.reason = `the server closed the connection without responding: ${this.guessTlsMismatch()}`
     }
+
     for (const call of this.streams.values()) {
       this.streams.delete(call.id)
       this.sender.abandon(call)
-      call.fail(Code.unavailable, this.reason, call.hasLeft)
+      call.fail(Code.unavailable, this.reason, call.mayHaveBeenSent)
     }
-    this.failWaiting(Code.unavailable)
+    this.failQueuedCalls(Code.unavailable)
   }
 
-  private failWaiting(code: number): void {
+  /** The likely reason why a server accepted the connection, but closed it without sending its settings. */
+  private guessTlsMismatch(): string {
+    if (this.scheme === 'http') return 'it may require TLS (use https://, and pass its CA with --cacert)'
+    return this.isTlsEstablished ? 'it may require a different client certificate' : 'it may not use TLS (use http://)'
+  }
+
+  private failQueuedCalls(code: number): void {
     const calls = [...this.queue.keys()]
     this.queue.clear()
     for (const call of calls) call.fail(code, this.reason, false)
@@ -495,15 +559,32 @@ class ClientConnection
 
   close(): void {
     if (this.ended) return
+
     this.reason = 'the channel was closed'
     for (const call of this.streams.values()) {
       this.streams.delete(call.id)
       this.sender.abandon(call)
-      call.fail(Code.cancelled, this.reason, call.hasLeft)
+      call.fail(Code.cancelled, this.reason, call.mayHaveBeenSent)
     }
-    this.failWaiting(Code.cancelled)
+    this.failQueuedCalls(Code.cancelled)
+
     // If the server has not sent its settings, the connection is closed without a GOAWAY.
-    if (this.isGreeted) this.end(ErrorCode.noError, this.reason)
+    if (this.hasPeerSettings) this.end(ErrorCode.noError, this.reason)
     else this.socket.destroy()
   }
+}
+
+/** The error for a response whose `grpc-status` is not OK. Without a valid one, the HTTP status decides the code. */
+function errorOfResponse(
+  grpcStatus: string | undefined,
+  httpStatus: number,
+  fields: ReadonlyMap<string, string>,
+): GrpcError {
+  if (grpcStatus !== undefined && /^\d+$/.test(grpcStatus)) {
+    const message = decodeMessage(fields.get('grpc-message') ?? '')
+    return new GrpcError(Number(grpcStatus), message, true, fields)
+  }
+
+  const message = `the server responded with HTTP status ${httpStatus} without a gRPC status`
+  return new GrpcError(codeOfHttpStatus(httpStatus), message, true, fields)
 }

@@ -1,6 +1,6 @@
 import { framed, type Sender } from '../http2/flow.ts'
 import { Flag, FrameType } from '../http2/frames.ts'
-import { MessageStream, type Unacceptable } from '../messages.ts'
+import { MessageStream, type MessageFault } from '../messages.ts'
 import { GrpcError } from './outgoing.ts'
 import { Code } from '../status.ts'
 
@@ -36,28 +36,40 @@ export interface ClientStreamHandler {
 export interface OutgoingStreamOwner {
   readonly sender: Sender
   /** Schedules a flush after a write. */
-  wake(): void
+  scheduleFlush(): void
   /** Fails a stream that the caller or the server has aborted. */
-  giveUp(stream: OutgoingStream, code: number, message: string): void
-  takenBy(stream: OutgoingStream): void
+  abortCall(stream: OutgoingStream, code: number, message: string): void
+  /** The handler has consumed bytes that were held back, so the server may send more. */
+  bytesConsumed(stream: OutgoingStream): void
+  /** The stream can send again. The connection calls `notifyWritable` later, not from within this call. */
   becameWritable(stream: OutgoingStream): void
-  defect(error: unknown): void
+  /** Logs an exception that the stream's handler threw. */
+  handlerFailed(error: unknown): void
 }
 
-const nothing: ReadonlyMap<string, string> = new Map()
+const noTrailers: ReadonlyMap<string, string> = new Map()
 
-/** A client's stream. It gets an ID once the server accepts another stream. Until then, its messages are queued. */
+/**
+ * The client's side of a streaming call, which `GrpcChannel.stream` creates. It sends the caller's messages through the
+ * connection (its `owner`), and passes the server's messages to the caller's `handler`.
+ *
+ * Its ID is 0 until the server accepts another stream. Until then, its messages are queued.
+ */
 export class OutgoingStream extends MessageStream implements ClientStream {
   private readonly owner: OutgoingStreamOwner
   private readonly handler: ClientStreamHandler
+  /** Whether `send` has returned false, and the handler's `writable` has not been scheduled since. */
   private awaitsWritable = false
-  private isEnding = false
+  /** Whether the caller has called `end`. */
+  private isSendingClosed = false
+  /** Whether the handler's `ended` has been called. */
   private isEnded = false
   /** The argument for `ended`, which is called after all earlier messages have been delivered. */
   private outcome: GrpcError | undefined = undefined
-  private trailers: ReadonlyMap<string, string> = nothing
+  private trailers: ReadonlyMap<string, string> = noTrailers
+  /** Fails the call when its timeout expires. */
   timer: NodeJS.Timeout | undefined = undefined
-  /** END_STREAM has been written. */
+  /** Whether END_STREAM has been written. */
   isSent = false
   httpStatus: number | undefined = undefined
 
@@ -67,7 +79,8 @@ export class OutgoingStream extends MessageStream implements ClientStream {
     this.handler = handler
   }
 
-  get hasLeft(): boolean {
+  /** Whether the server may have seen this call. */
+  get mayHaveBeenSent(): boolean {
     return this.id !== 0
   }
 
@@ -75,38 +88,43 @@ export class OutgoingStream extends MessageStream implements ClientStream {
   begin(id: number, sendWindow: number): void {
     this.id = id
     this.sendWindow = sendWindow
+
     if (this.queued !== undefined) this.owner.sender.begin(this)
-    else if (this.isEnding) this.writeEnd()
+    else if (this.isSendingClosed) this.writeEnd()
   }
 
   send(message: Uint8Array): boolean {
-    if (this.isEnded || this.isEnding) return false
+    if (this.isEnded || this.isSendingClosed) return false
+
     if (this.id === 0) this.enqueue(framed(message))
     else this.owner.sender.message(this, message)
-    this.owner.wake()
+    this.owner.scheduleFlush()
+
     this.awaitsWritable = this.unsentBytes > unsentBytesMax
     return !this.awaitsWritable
   }
 
   end(): void {
-    if (this.isEnded || this.isEnding) return
-    this.isEnding = true
+    if (this.isEnded || this.isSendingClosed) return
+
+    this.isSendingClosed = true
     this.lastFlags = Flag.endStream
+    // If messages are still queued, the last of their frames ends the stream.
     if (this.id !== 0 && this.queued === undefined) this.writeEnd()
   }
 
   private writeEnd(): void {
     this.isSent = true
     this.owner.sender.output.frame(FrameType.data, Flag.endStream, this.id, 0)
-    this.owner.wake()
+    this.owner.scheduleFlush()
   }
 
   cancel(): void {
-    if (!this.isEnded) this.owner.giveUp(this, Code.cancelled, 'the call was cancelled')
+    if (!this.isEnded) this.owner.abortCall(this, Code.cancelled, 'the call was cancelled')
   }
 
   override sent(): void {
-    if (this.isEnding) {
+    if (this.isSendingClosed) {
       if (this.queued === undefined) this.isSent = true
     } else if (this.awaitsWritable && this.unsentBytes * 2 <= unsentBytesMax) {
       this.awaitsWritable = false
@@ -114,7 +132,7 @@ export class OutgoingStream extends MessageStream implements ClientStream {
     }
   }
 
-  tellWritable(): void {
+  notifyWritable(): void {
     if (!this.isEnded) this.guard(() => this.handler.writable?.())
   }
 
@@ -123,48 +141,52 @@ export class OutgoingStream extends MessageStream implements ClientStream {
     this.outcome = outcome
     this.trailers = trailers
     this.remoteClosed = true
+    // No more bytes: this only delivers the pending messages, and then the end.
     this.arrive(Buffer.alloc(0), 0, 0)
   }
 
   fail(code: number, message: string, mayHaveBeenSent: boolean): void {
     this.outcome = new GrpcError(code, message, mayHaveBeenSent)
-    this.tellEnded()
+    this.notifyEnded()
   }
 
-  private tellEnded(): void {
+  private notifyEnded(): void {
     if (this.isEnded) return
+
     this.isEnded = true
     this.isOver = true
     clearTimeout(this.timer)
+
     try {
       this.handler.ended(this.outcome, this.trailers)
     } catch (error) {
-      this.owner.defect(error)
+      this.owner.handlerFailed(error)
     }
   }
 
-  protected override take(message: Uint8Array): void {
+  protected override onMessage(message: Uint8Array): void {
     this.guard(() => this.handler.message(message))
   }
 
-  protected override takeEnd(): void {
-    this.tellEnded()
+  protected override onEnd(): void {
+    this.notifyEnded()
   }
 
-  protected override takeFault({ code, message }: Unacceptable): void {
-    this.owner.giveUp(this, code, message)
+  protected override onFault({ code, message }: MessageFault): void {
+    this.owner.abortCall(this, code, message)
   }
 
-  protected override taken(): void {
-    if (!this.isOver) this.owner.takenBy(this)
+  protected override onConsumed(): void {
+    if (!this.isOver) this.owner.bytesConsumed(this)
   }
 
+  /** Runs a method of the handler. If it throws, the call fails. */
   private guard(run: () => void): void {
     try {
       run()
     } catch (error) {
-      this.owner.defect(error)
-      this.owner.giveUp(this, Code.internal, 'the handler of a stream failed')
+      this.owner.handlerFailed(error)
+      this.owner.abortCall(this, Code.internal, 'the handler of a stream failed')
     }
   }
 }

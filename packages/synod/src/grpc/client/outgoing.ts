@@ -41,15 +41,20 @@ export interface UnaryOptions extends CallOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** A client's unary call. */
+/**
+ * The client's side of a unary call. The connection sends the request, passes the response's bytes to `collect`, and
+ * finally calls `succeed` or `fail`, which settle the promise that `GrpcChannel.unary` returned.
+ */
 export class OutgoingCall extends Stream {
   override readonly isStreaming = false
   private readonly resolve: (message: Uint8Array) => void
   private readonly reject: (error: GrpcError) => void
+  /** The response body so far, including the message's prefix. */
   private readonly pieces: Buffer[] = []
   private length = 0
+  /** Fails the call when its timeout expires. */
   timer: NodeJS.Timeout | undefined = undefined
-  private ignoreSignal: (() => void) | undefined = undefined
+  private removeAbortListener: (() => void) | undefined = undefined
   /** Whether the whole request has been written. */
   isSent = false
   /** The request ends with its one message. */
@@ -63,14 +68,14 @@ export class OutgoingCall extends Stream {
   }
 
   /** Calls `abort` when the signal is aborted, unless the call has already ended. */
-  endBy(signal: AbortSignal, abort: () => void): void {
+  abortOn(signal: AbortSignal, abort: () => void): void {
     signal.addEventListener('abort', abort)
-    this.ignoreSignal = () => signal.removeEventListener('abort', abort)
+    this.removeAbortListener = () => signal.removeEventListener('abort', abort)
   }
 
-  private settled(): void {
+  private stopWaiting(): void {
     clearTimeout(this.timer)
-    this.ignoreSignal?.()
+    this.removeAbortListener?.()
   }
 
   override sent(): void {
@@ -78,7 +83,7 @@ export class OutgoingCall extends Stream {
   }
 
   /** Whether the whole request has been sent. A server acts only on complete messages. */
-  get hasLeft(): boolean {
+  get mayHaveBeenSent(): boolean {
     return this.isSent
   }
 
@@ -90,21 +95,29 @@ export class OutgoingCall extends Stream {
     return true
   }
 
+  /** Called when the status is OK. Resolves with the response, unless the body is not exactly one plain message. */
   succeed(): void {
-    this.settled()
+    this.stopWaiting()
+
     const body = this.pieces.length === 1 ? this.pieces[0] : Buffer.concat(this.pieces)
-    if (body === undefined || body.length < messagePrefixLength)
-      return this.fail(Code.internal, 'the response has no message', true)
-    if (body[0] !== 0)
-      return this.fail(Code.internal, 'the response is compressed, but this client did not offer compression', true)
-    if (body.readUInt32BE(1) !== body.length - messagePrefixLength) {
-      return this.fail(Code.internal, `the response has ${body.length} bytes, which does not match its prefix`, true)
+    if (body === undefined || body.length < messagePrefixLength) {
+      this.fail(Code.internal, 'the response has no message', true)
+      return
     }
-    this.resolve(body.subarray(messagePrefixLength))
+
+    const isCompressed = body[0] !== 0
+    const announcedLength = body.readUInt32BE(1)
+    if (isCompressed) {
+      this.fail(Code.internal, 'the response is compressed, but this client did not offer compression', true)
+    } else if (announcedLength !== body.length - messagePrefixLength) {
+      this.fail(Code.internal, `the response has ${body.length} bytes, which does not match its prefix`, true)
+    } else {
+      this.resolve(body.subarray(messagePrefixLength))
+    }
   }
 
   fail(code: number, message: string, mayHaveBeenSent: boolean, trailers?: ReadonlyMap<string, string>): void {
-    this.settled()
+    this.stopWaiting()
     this.reject(new GrpcError(code, message, mayHaveBeenSent, trailers))
   }
 }

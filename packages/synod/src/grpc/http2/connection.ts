@@ -45,13 +45,28 @@ export interface ConnectionLimits extends FrameRates {
 const receiveWindow = 4 * 1024 * 1024
 /** A stream's receive window, once it has grown. */
 export const receiveStreamWindow: number = 1024 * 1024
+/** A WINDOW_UPDATE for fewer bytes than this counts toward the peer's rate limit. */
 const smallIncrement = 1024
+/** How long the peer has to read a GOAWAY and close the connection. */
 const goawayGraceMs = 1000
+/** A setting is an ID of two bytes and a value of four. */
+const settingLength = 6
+/** A priority is a stream dependency of four bytes and a weight of one. */
+const priorityLength = 5
+/** A GOAWAY starts with the last stream ID and an error code. The reason follows. */
+const goawayHeadLength = 8
+const goawayReasonLengthMax = 200
 
 /**
  * One HTTP/2 connection, for both client and server. It reads frames, applies flow control in both directions, decodes
  * header blocks, and closes the connection on a protocol error. All frames from one read are handled in one loop, and
  * all resulting output leaves in one write.
+ *
+ * Input goes from the socket through `receive` and `frame` to one method for each frame type. These call the abstract
+ * `on…` methods, in which `ClientConnection` and `ServerConnection` implement gRPC. Output collects in `output` until
+ * `flush`. Bytes are passed as a buffer and a range `[from, to)`, so that no slice is allocated for a frame.
+ *
+ * `S` is the subclass's type of stream, and `Meaning` is what it caches for each distinct header list.
  */
 export abstract class Connection<S extends Stream, Meaning> implements FrameSink {
   readonly socket: Socket
@@ -62,7 +77,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
   readonly streams: Map<number, S> = new Map()
   /** Once set, nothing more is read or written. Bytes that were already written are still sent. */
   protected ended = false
-  private readonly turn: WriteScheduler
+  private readonly scheduler: WriteScheduler
   private readonly limits: ConnectionLimits
   protected readonly counts: Counts
   private readonly decoder: HeaderDecoder<Meaning>
@@ -70,76 +85,90 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
 
   private readonly reader: FrameReader
   private readonly frameRateLimit: FrameRateLimit
-  private reading = false
-  private waiting = false
+  /** Whether `receive` is running. It flushes when it returns. */
+  private isReceiving = false
+  private isFlushScheduled = false
   /** Whether the socket is full, in which case the stall timeout is running. */
-  private full = false
-  private paused = false
+  private isSocketFull = false
+  /** Whether reading has stopped because the peer leaves too much output unread. */
+  private isReadingPaused = false
   /** Whether the peer's SETTINGS frame has arrived. */
-  protected isGreeted = false
+  protected hasPeerSettings = false
 
+  /** The header block that is waiting for CONTINUATION frames, if any. */
   private readonly block: HeaderBlock
   private readonly frameProgress: FrameProgress
 
+  /** How many more DATA bytes the connection's window allows the peer to send. */
   private receiveCredit = receiveWindow
   /** When bytes last arrived. */
-  heardAt: number = performance.now()
+  lastReceivedAt: number = performance.now()
 
-  protected constructor(socket: Socket, limits: ConnectionLimits, counts: Counts, turn: WriteScheduler, log: Logger) {
+  protected constructor(
+    socket: Socket,
+    limits: ConnectionLimits,
+    counts: Counts,
+    scheduler: WriteScheduler,
+    log: Logger,
+  ) {
     this.socket = socket
     this.limits = limits
     this.counts = counts
-    this.turn = turn
+    this.scheduler = scheduler
     this.log = log
+
     this.output = new Output(socket, counts)
     this.sender = new Sender(this.output, limits.backlogBytesMax, counts)
     this.decoder = new HeaderDecoder(limits.headerListBytesMax)
     this.block = new HeaderBlock(2 * limits.headerListBytesMax)
-    this.frameProgress = new FrameProgress(this.heardAt)
+    this.frameProgress = new FrameProgress(this.lastReceivedAt)
     this.reader = new FrameReader(this)
-    this.frameRateLimit = new FrameRateLimit(limits, this.heardAt)
+    this.frameRateLimit = new FrameRateLimit(limits, this.lastReceivedAt)
+
     socket.on('data', (chunk: Buffer) => this.receive(chunk))
     socket.on('drain', () => this.flush())
-    socket.on('timeout', () => this.stalled())
+    socket.on('timeout', () => this.closeStalled())
     socket.on('error', (error) =>
       this.log.debug('a connection failed', { peer: socket.remoteAddress, reason: error.message }),
     )
     socket.on('close', () => {
       this.ended = true
-      this.lost()
+      this.onLost()
     })
   }
 
   /** Receives a header list, which either opens a stream or holds its trailers. */
-  protected abstract headers(streamId: number, list: HeaderList<Meaning>, endStream: boolean): void
+  protected abstract onHeaders(streamId: number, list: HeaderList<Meaning>, endStream: boolean): void
   /** Receives the payload `bytes[from, to)` of an open stream's DATA frame. The bytes are reused after the call. */
-  protected abstract data(stream: S, bytes: Buffer, from: number, to: number, endStream: boolean): void
+  protected abstract onData(stream: S, bytes: Buffer, from: number, to: number, endStream: boolean): void
   /** The peer has reset the stream or caused a stream error, so the stream must be removed. */
-  protected abstract reset(stream: S, code: number): void
+  protected abstract onReset(stream: S, code: number): void
   /** Whether the peer may reset the stream without that counting toward its rate limit. */
   protected abstract isLongLived(stream: S): boolean
-  protected abstract goingAway(lastStreamId: number, code: number, reason: string): void
-  /** Whether the stream with this ID has not been opened yet. */
+  /** The peer has sent GOAWAY. It has not acted on the streams after `lastStreamId`. */
+  protected abstract onGoaway(lastStreamId: number, code: number, reason: string): void
+  /** Whether the stream with this ID has not been opened yet, which RFC 9113 §5.1 calls idle. */
   protected abstract isIdle(streamId: number): boolean
-  protected abstract setting(id: number, value: number): void
+  /** Receives a setting that only one side, client or server, cares about. */
+  protected abstract onSetting(id: number, value: number): void
   /** Called once all settings in a SETTINGS frame have been applied. */
-  protected abstract settled(): void
-  protected abstract pong(): void
+  protected abstract onSettingsApplied(): void
+  protected abstract onPingAck(): void
   /** Called when some of the queued bytes may have been written. */
-  protected abstract moved(): void
+  protected abstract onSendProgress(): void
   /** Called at least once when the connection is lost and can no longer send. */
-  protected abstract lost(): void
+  protected abstract onLost(): void
   /** The highest ID of a stream that the peer opened and this side has acted on. */
   protected abstract get lastStreamId(): number
 
   /** Sends SETTINGS, and a WINDOW_UPDATE for the connection's window, which has no setting. */
-  protected greet(settings: readonly (readonly [id: number, value: number])[]): void {
-    this.output.frame(FrameType.settings, 0, 0, settings.length * 6)
+  protected sendSettings(settings: readonly (readonly [id: number, value: number])[]): void {
+    this.output.frame(FrameType.settings, 0, 0, settings.length * settingLength)
     for (const [id, value] of settings) {
       this.output.uint16(id)
       this.output.uint32(value)
     }
-    this.windowUpdate(0, receiveWindow - defaultWindow)
+    this.sendWindowUpdate(0, receiveWindow - defaultWindow)
   }
 
   get isDone(): boolean {
@@ -147,37 +176,46 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
   }
 
   /** Schedules a flush at the end of this tick, for output that was written outside `receive`. */
-  wake(): void {
-    if (this.reading || this.waiting) return
-    this.waiting = true
-    this.turn.add(this)
+  scheduleFlush(): void {
+    if (this.isReceiving || this.isFlushScheduled) return
+    this.isFlushScheduled = true
+    this.scheduler.add(this)
   }
 
   /** The write scheduler calls this once per tick. */
-  endOfTurn(): void {
-    this.waiting = false
+  endOfTick(): void {
+    this.isFlushScheduled = false
     this.sender.beginTick()
     this.flush()
   }
 
+  /** Writes as much queued output as flow control, the socket and this tick's quota allow. */
   protected flush(): void {
     do {
       this.sender.pump()
-      this.moved()
+      this.onSendProgress()
       this.output.flush()
-    } while (this.sender.pending && !this.sender.isSpent)
-    if (this.sender.isSpent) this.wake()
+    } while (this.sender.pending && !this.sender.isTickQuotaUsed)
+    if (this.sender.isTickQuotaUsed) this.scheduleFlush()
+
+    this.applySocketBackPressure()
+  }
+
+  /** Runs the stall timeout while the socket is full, and stops reading from a peer that is far behind in reading. */
+  private applySocketBackPressure(): void {
     const { backlog } = this.output
-    const full = backlog >= this.limits.backlogBytesMax
-    if (full !== this.full) {
-      this.full = full
-      limitIdleTime(this.socket, full ? this.limits.stallTimeoutMs : 0)
+
+    const isFull = backlog >= this.limits.backlogBytesMax
+    if (isFull !== this.isSocketFull) {
+      this.isSocketFull = isFull
+      limitIdleTime(this.socket, isFull ? this.limits.stallTimeoutMs : 0)
     }
+
     const congested = backlog >= this.limits.unsentBytesMax
-    if (congested === this.paused) return
-    this.paused = congested
+    if (congested === this.isReadingPaused) return
+    this.isReadingPaused = congested
     if (congested) {
-      this.hit('unsent_answers')
+      this.countLimitHit('unsent_answers')
       this.socket.pause()
     } else {
       this.socket.resume()
@@ -185,12 +223,12 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
   }
 
   protected resumeUnlessCongested(): void {
-    if (!this.paused) this.socket.resume()
+    if (!this.isReadingPaused) this.socket.resume()
   }
 
   /** Called when the socket is full and no byte has been sent or received for the stall timeout. */
-  private stalled(): void {
-    this.hit('stall_timeout')
+  private closeStalled(): void {
+    this.countLimitHit('stall_timeout')
     this.log.warn('closed a connection because its peer stopped reading', {
       peer: this.socket.remoteAddress,
       waiting: this.output.backlog,
@@ -202,15 +240,18 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
   receive(chunk: Buffer): void {
     // After a GOAWAY, keep reading and discard the bytes. Closing the socket immediately could lose the GOAWAY.
     if (this.ended) return
-    this.reading = true
-    this.heardAt = performance.now()
+
+    this.isReceiving = true
+    this.lastReceivedAt = performance.now()
     this.counts.bytesReceived += chunk.length
+
     try {
       this.reader.read(chunk)
     } catch (error) {
-      this.broken(error)
+      this.closeAfterError(error)
     }
-    this.reading = false
+
+    this.isReceiving = false
     this.flush()
   }
 
@@ -220,48 +261,56 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     const flags = bytes[at + 4] ?? 0
     const streamId = readUint31(bytes, at + 5)
     const from = at + frameHeaderLength
-    const open = this.block.streamId
-    if (open === 0) this.frameProgress.begun++
-    else if (type !== FrameType.continuation || streamId !== open) {
-      throw protocolError(`a header block of stream ${open} is interrupted by a frame of type ${type}`)
+
+    // Nothing may come between the frames of a header block (RFC 9113 §6.10).
+    const blockStreamId = this.block.streamId
+    if (blockStreamId === 0) this.frameProgress.begun++
+    else if (type !== FrameType.continuation || streamId !== blockStreamId) {
+      throw protocolError(`a header block of stream ${blockStreamId} is interrupted by a frame of type ${type}`)
     }
-    if (!this.isGreeted) {
-      if (type !== FrameType.settings || (flags & Flag.ack) !== 0)
-        throw protocolError('the first frame is not SETTINGS')
-      this.isGreeted = true
+
+    if (!this.hasPeerSettings) {
+      const isSettings = type === FrameType.settings && (flags & Flag.ack) === 0
+      if (!isSettings) throw protocolError('the first frame is not SETTINGS')
+      this.hasPeerSettings = true
     }
+
     switch (type) {
       case FrameType.data:
-        return this.dataFrame(bytes, from, to, flags, streamId)
+        return this.handleData(bytes, from, to, flags, streamId)
       case FrameType.headers:
-        return this.headersFrame(bytes, from, to, flags, streamId)
+        return this.handleHeaders(bytes, from, to, flags, streamId)
       case FrameType.continuation:
-        return this.continuationFrame(bytes, from, to, flags, streamId)
+        return this.handleContinuation(bytes, from, to, flags, streamId)
       case FrameType.windowUpdate:
-        return this.windowUpdateFrame(bytes, from, to, streamId)
+        return this.handleWindowUpdate(bytes, from, to, streamId)
       case FrameType.rstStream:
-        return this.rstStreamFrame(bytes, from, to, streamId)
+        return this.handleRstStream(bytes, from, to, streamId)
       case FrameType.ping:
-        return this.pingFrame(bytes, from, to, flags, streamId)
+        return this.handlePing(bytes, from, to, flags, streamId)
       case FrameType.settings:
-        return this.settingsFrame(bytes, from, to, flags, streamId)
+        return this.handleSettings(bytes, from, to, flags, streamId)
       case FrameType.goaway:
-        return this.goawayFrame(bytes, from, to, streamId)
+        return this.handleGoaway(bytes, from, to, streamId)
       case FrameType.priority:
-        return this.priorityFrame(bytes, from, to, streamId)
+        return this.handlePriority(bytes, from, to, streamId)
       case FrameType.pushPromise:
         throw protocolError('PUSH_PROMISE was never allowed')
       default:
-        return this.spend(FrameKind.control)
+        // A frame of an unknown type is ignored (RFC 9113 §4.1).
+        return this.countFrame(FrameKind.control)
     }
   }
 
-  private dataFrame(bytes: Buffer, from: number, to: number, flags: number, streamId: number): void {
+  private handleData(bytes: Buffer, from: number, to: number, flags: number, streamId: number): void {
     if (streamId === 0) throw protocolError('DATA on stream 0')
+
     const length = to - from
     this.receiveCredit -= length
     if (this.receiveCredit < 0)
       throw new ConnectionError(ErrorCode.flowControlError, 'more DATA than the connection allows')
+
+    // In a padded frame, the first byte is the length of the padding at the end.
     let start = from
     let end = to
     if ((flags & Flag.padded) !== 0) {
@@ -269,222 +318,274 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
       end = to - (bytes[from] ?? 0)
       if (length === 0 || end < start) throw protocolError('a DATA frame consists of more padding than it has bytes')
     }
+
     // Replenish the connection's window immediately. Memory is limited per request instead, so that one request cannot
     // block the others.
     if (this.receiveCredit < receiveWindow / 2) {
-      this.windowUpdate(0, receiveWindow - this.receiveCredit)
+      this.sendWindowUpdate(0, receiveWindow - this.receiveCredit)
       this.receiveCredit = receiveWindow
     }
+
     const endStream = (flags & Flag.endStream) !== 0
-    if (end === start && !endStream) this.spend(FrameKind.empty)
+    if (end === start && !endStream) this.countFrame(FrameKind.empty)
+
     const stream = this.streams.get(streamId)
-    if (stream === undefined) return this.lateData(streamId, endStream)
-    if (stream.remoteClosed) return this.refuse(stream, ErrorCode.streamClosed)
+    if (stream === undefined) return this.handleLateData(streamId, endStream)
+    if (stream.remoteClosed) return this.failStream(stream, ErrorCode.streamClosed)
+
     stream.arrived += length
-    if (stream.arrived > stream.receiveWindow) return this.refuse(stream, ErrorCode.flowControlError)
+    if (stream.arrived > stream.receiveWindow) return this.failStream(stream, ErrorCode.flowControlError)
+
     if (endStream) stream.remoteClosed = true
-    this.data(stream, bytes, start, end, endStream)
-    if (stream.arrived >= stream.receiveWindow / 2) this.renew(stream)
+    this.onData(stream, bytes, start, end, endStream)
+    if (stream.arrived >= stream.receiveWindow / 2) this.replenishWindow(stream)
   }
 
   /** Replenishes the stream's window by the bytes that the handler has consumed, in large steps. */
-  renew(stream: S): void {
+  replenishWindow(stream: S): void {
     const taken = stream.arrived - stream.held
     if (taken < stream.receiveWindow / 2 || stream.remoteClosed || stream.isOver) return
-    this.windowUpdate(stream.id, taken + receiveStreamWindow - stream.receiveWindow)
+
+    this.sendWindowUpdate(stream.id, taken + receiveStreamWindow - stream.receiveWindow)
     stream.receiveWindow = receiveStreamWindow
     stream.arrived -= taken
   }
 
-  private lateData(streamId: number, endStream: boolean): void {
+  /** Handles DATA for a stream that is not open. */
+  private handleLateData(streamId: number, endStream: boolean): void {
     if (this.isIdle(streamId)) throw protocolError(`DATA on stream ${streamId}, which was not opened`)
-    this.spend(FrameKind.control)
-    if (!this.recentlyClosed.has(streamId)) this.rstStream(streamId, ErrorCode.streamClosed)
+
+    this.countFrame(FrameKind.control)
+    if (!this.recentlyClosed.has(streamId)) this.sendRstStream(streamId, ErrorCode.streamClosed)
     else if (endStream) this.recentlyClosed.delete(streamId)
   }
 
-  private headersFrame(bytes: Buffer, from: number, to: number, flags: number, streamId: number): void {
+  private handleHeaders(bytes: Buffer, from: number, to: number, flags: number, streamId: number): void {
     if (streamId === 0) throw protocolError('HEADERS on stream 0')
+
+    // The payload is: the padding's length (if padded), a priority (if flagged), the header block, and the padding.
     let start = from
     let end = to
     if ((flags & Flag.padded) !== 0) {
       if (to === from) throw new ConnectionError(ErrorCode.frameSizeError, 'a HEADERS frame is too short')
-      end -= bytes[start++] ?? 0
+      end -= bytes[start] ?? 0
+      start++
     }
-    const priority = (flags & Flag.priority) !== 0 ? start : undefined
-    if (priority !== undefined) start += 5
+    const priorityAt = (flags & Flag.priority) !== 0 ? start : undefined
+    if (priorityAt !== undefined) start += priorityLength
     if (end < start) throw protocolError('a HEADERS frame consists of more padding and priority than it has bytes')
-    if (priority !== undefined) checkDependency(bytes, priority, streamId)
+    if (priorityAt !== undefined) checkDependency(bytes, priorityAt, streamId)
+
     const endStream = (flags & Flag.endStream) !== 0
     if ((flags & Flag.endHeaders) !== 0) {
-      this.headerBlock(streamId, bytes, start, end, endStream)
+      this.handleHeaderBlock(streamId, bytes, start, end, endStream)
       return
     }
-    if (end === start) this.spend(FrameKind.empty)
+
+    if (end === start) this.countFrame(FrameKind.empty)
     this.block.begin(streamId, endStream, bytes, start, end)
   }
 
-  private continuationFrame(bytes: Buffer, from: number, to: number, flags: number, streamId: number): void {
+  private handleContinuation(bytes: Buffer, from: number, to: number, flags: number, streamId: number): void {
     if (this.block.streamId === 0) throw protocolError('CONTINUATION without a header block to continue')
-    this.spend(to === from ? FrameKind.empty : FrameKind.control)
+
+    this.countFrame(to === from ? FrameKind.empty : FrameKind.control)
     this.block.append(bytes, from, to)
     if ((flags & Flag.endHeaders) === 0) return
+
     const block = this.block.take()
-    this.headerBlock(streamId, block, 0, block.length, this.block.endsStream)
+    this.handleHeaderBlock(streamId, block, 0, block.length, this.block.endsStream)
   }
 
-  private headerBlock(streamId: number, bytes: Buffer, from: number, to: number, endStream: boolean): void {
+  private handleHeaderBlock(streamId: number, bytes: Buffer, from: number, to: number, endStream: boolean): void {
+    // Even the block of a closed stream is decoded, because it may change HPACK's table.
     const list = this.decoder.decode(bytes, from, to)
     if (this.recentlyClosed.has(streamId)) {
       if (endStream) this.recentlyClosed.delete(streamId)
-      this.spend(FrameKind.control)
+      this.countFrame(FrameKind.control)
       return
     }
-    this.headers(streamId, list, endStream)
+
+    this.onHeaders(streamId, list, endStream)
   }
 
-  private windowUpdateFrame(bytes: Buffer, from: number, to: number, streamId: number): void {
+  private handleWindowUpdate(bytes: Buffer, from: number, to: number, streamId: number): void {
     expectLength('WINDOW_UPDATE', from, to, 4)
     const increment = readUint31(bytes, from)
-    if (increment < smallIncrement || this.sender.queuedBytes === 0) this.spend(FrameKind.control)
+    const isNeedless = increment < smallIncrement || this.sender.queuedBytes === 0
+    if (isNeedless) this.countFrame(FrameKind.control)
+
     if (streamId === 0) {
       if (increment === 0) throw protocolError('WINDOW_UPDATE with an increment of 0')
       this.sender.widen(increment)
       return
     }
+
     const stream = this.streams.get(streamId)
     if (stream === undefined) {
       if (this.isIdle(streamId)) throw protocolError(`WINDOW_UPDATE of stream ${streamId}, which was not opened`)
       return
     }
-    if (increment === 0) this.refuse(stream, ErrorCode.protocolError)
-    else if (!this.sender.widenStream(stream, increment)) this.refuse(stream, ErrorCode.flowControlError)
+
+    if (increment === 0) {
+      this.failStream(stream, ErrorCode.protocolError)
+      return
+    }
+    const isWindowValid = this.sender.widenStream(stream, increment)
+    if (!isWindowValid) this.failStream(stream, ErrorCode.flowControlError)
   }
 
-  private rstStreamFrame(bytes: Buffer, from: number, to: number, streamId: number): void {
+  private handleRstStream(bytes: Buffer, from: number, to: number, streamId: number): void {
     expectLength('RST_STREAM', from, to, 4)
     if (streamId === 0) throw protocolError('RST_STREAM of stream 0')
+
     const stream = this.streams.get(streamId)
-    if (stream === undefined || !this.isLongLived(stream)) this.spend(FrameKind.reset)
+    if (stream === undefined || !this.isLongLived(stream)) this.countFrame(FrameKind.reset)
+
     this.recentlyClosed.delete(streamId)
-    if (stream !== undefined) this.reset(stream, readUint32(bytes, from))
+    if (stream !== undefined) this.onReset(stream, readUint32(bytes, from))
     else if (this.isIdle(streamId)) throw protocolError(`RST_STREAM of stream ${streamId}, which was not opened`)
   }
 
-  private pingFrame(bytes: Buffer, from: number, to: number, flags: number, streamId: number): void {
+  private handlePing(bytes: Buffer, from: number, to: number, flags: number, streamId: number): void {
     expectLength('PING', from, to, 8)
     if (streamId !== 0) throw protocolError('PING on a stream')
-    this.spend(FrameKind.ping)
-    if ((flags & Flag.ack) !== 0) return this.pong()
+
+    this.countFrame(FrameKind.ping)
+    if ((flags & Flag.ack) !== 0) {
+      this.onPingAck()
+      return
+    }
+
     this.output.frame(FrameType.ping, Flag.ack, 0, 8)
     this.output.bytes(bytes, from, to)
   }
 
-  private settingsFrame(bytes: Buffer, from: number, to: number, flags: number, streamId: number): void {
+  private handleSettings(bytes: Buffer, from: number, to: number, flags: number, streamId: number): void {
     if (streamId !== 0) throw protocolError('SETTINGS on a stream')
+
     if ((flags & Flag.ack) !== 0) {
       expectLength('an acknowledgement of SETTINGS', from, to, 0)
-      this.spend(FrameKind.setting)
+      this.countFrame(FrameKind.setting)
       return
     }
-    if ((to - from) % 6 !== 0) throw new ConnectionError(ErrorCode.frameSizeError, `SETTINGS of ${to - from} bytes`)
-    for (let at = from; at < to; at += 6) {
-      this.spend(FrameKind.setting)
+
+    if ((to - from) % settingLength !== 0)
+      throw new ConnectionError(ErrorCode.frameSizeError, `SETTINGS of ${to - from} bytes`)
+    for (let at = from; at < to; at += settingLength) {
+      this.countFrame(FrameKind.setting)
       const id = ((bytes[at] ?? 0) << 8) | (bytes[at + 1] ?? 0)
       const value = readUint32(bytes, at + 2)
-      if (!applySetting(id, value, this.encoder, this.sender, this.streams)) this.setting(id, value)
+      const wasApplied = applySetting(id, value, this.encoder, this.sender, this.streams)
+      if (!wasApplied) this.onSetting(id, value)
     }
-    this.spend(FrameKind.setting)
+
+    this.countFrame(FrameKind.setting)
     this.output.frame(FrameType.settings, Flag.ack, 0, 0)
-    this.settled()
+    this.onSettingsApplied()
   }
 
-  private goawayFrame(bytes: Buffer, from: number, to: number, streamId: number): void {
+  private handleGoaway(bytes: Buffer, from: number, to: number, streamId: number): void {
     if (streamId !== 0) throw protocolError('GOAWAY on a stream')
-    if (to - from < 8) throw new ConnectionError(ErrorCode.frameSizeError, `GOAWAY of ${to - from} bytes`)
-    const reason = bytes.toString('latin1', from + 8, Math.min(to, from + 8 + 200))
-    this.goingAway(readUint31(bytes, from), readUint32(bytes, from + 4), reason)
+    if (to - from < goawayHeadLength)
+      throw new ConnectionError(ErrorCode.frameSizeError, `GOAWAY of ${to - from} bytes`)
+
+    const lastStreamId = readUint31(bytes, from)
+    const code = readUint32(bytes, from + 4)
+    const reasonAt = from + goawayHeadLength
+    const reason = bytes.toString('latin1', reasonAt, Math.min(to, reasonAt + goawayReasonLengthMax))
+    this.onGoaway(lastStreamId, code, reason)
   }
 
   /** PRIORITY is deprecated (RFC 9113 §5.3.2), so only its syntax is checked. */
-  private priorityFrame(bytes: Buffer, from: number, to: number, streamId: number): void {
+  private handlePriority(bytes: Buffer, from: number, to: number, streamId: number): void {
     if (streamId === 0) throw protocolError('PRIORITY of stream 0')
-    this.spend(FrameKind.control)
-    if (to - from === 5) return checkDependency(bytes, from, streamId)
+
+    this.countFrame(FrameKind.control)
+    if (to - from === priorityLength) {
+      checkDependency(bytes, from, streamId)
+      return
+    }
+
     const stream = this.streams.get(streamId)
-    if (stream === undefined) this.rstStream(streamId, ErrorCode.frameSizeError)
-    else this.refuse(stream, ErrorCode.frameSizeError)
+    if (stream === undefined) this.sendRstStream(streamId, ErrorCode.frameSizeError)
+    else this.failStream(stream, ErrorCode.frameSizeError)
   }
 
   /**
    * Handles a stream error: the stream ends, but the connection continues. This counts as a reset, because a peer can
    * cause stream errors on purpose.
    */
-  refuse(stream: S, code: number): void {
-    this.spend(FrameKind.reset)
-    this.rstStream(stream.id, code)
+  failStream(stream: S, code: number): void {
+    this.countFrame(FrameKind.reset)
+    this.sendRstStream(stream.id, code)
     if (!stream.remoteClosed) this.rememberClosed(stream.id)
-    this.reset(stream, code)
+    this.onReset(stream, code)
   }
 
+  /** Notes that the peer may still have frames in flight for a stream that this side has closed. */
   rememberClosed(streamId: number): void {
     this.recentlyClosed.add(streamId)
   }
 
-  rstStream(streamId: number, code: number): void {
+  sendRstStream(streamId: number, code: number): void {
     this.output.frame(FrameType.rstStream, 0, streamId, 4)
     this.output.uint32(code)
   }
 
-  protected ping(): void {
+  protected sendPing(): void {
     this.output.frame(FrameType.ping, 0, 0, 8)
     this.output.uint32(0)
     this.output.uint32(0)
   }
 
-  private windowUpdate(streamId: number, increment: number): void {
+  private sendWindowUpdate(streamId: number, increment: number): void {
     this.output.frame(FrameType.windowUpdate, 0, streamId, 4)
     this.output.uint32(increment)
   }
 
-  protected goaway(lastStreamId: number, code: number, reason: string): void {
+  protected sendGoaway(lastStreamId: number, code: number, reason: string): void {
     const debug = Buffer.from(reason, 'latin1')
-    this.output.frame(FrameType.goaway, 0, 0, 8 + debug.length)
+    this.output.frame(FrameType.goaway, 0, 0, goawayHeadLength + debug.length)
     this.output.uint32(lastStreamId & maxStreamId)
     this.output.uint32(code)
     this.output.bytes(debug, 0, debug.length)
   }
 
-  protected spend(kind: Parameters<FrameRateLimit['count']>[0]): void {
-    this.frameRateLimit.count(kind, this.heardAt, this.sender.sentBytes)
+  /** Counts a frame toward the peer's rate limit. Throws `ConnectionError` if that is exceeded. */
+  protected countFrame(kind: Parameters<FrameRateLimit['count']>[0]): void {
+    this.frameRateLimit.count(kind, this.lastReceivedAt, this.sender.sentBytes)
   }
 
-  hit(limit: LimitName): void {
+  countLimitHit(limit: LimitName): void {
     this.counts.limitHits[limit]++
   }
 
   /** Called several times a second. Closes the connection if a frame or header block stays incomplete for too long. */
   protected checkProgress(now: number): void {
-    const unfinished = (this.reader.isPartial || this.block.streamId !== 0) && !this.paused
+    const unfinished = (this.reader.isPartial || this.block.streamId !== 0) && !this.isReadingPaused
     if (this.frameProgress.unfinishedFor(now, unfinished) < this.limits.headerTimeoutMs) return
-    this.hit('header_timeout')
+    this.countLimitHit('header_timeout')
     this.end(ErrorCode.enhanceYourCalm, 'timed out waiting for the rest of a frame or header block')
   }
 
-  earn(): void {
+  /** Raises the peer's rate limits, because well-behaved clients send a few control frames for each response. */
+  countResponse(): void {
     this.frameRateLimit.requestAnswered()
   }
 
-  private broken(error: unknown): void {
+  /** Ends the connection because handling a frame has thrown. */
+  private closeAfterError(error: unknown): void {
     if (error instanceof ConnectionError) {
       this.log.warn('closed a connection because of a protocol error', {
         peer: this.socket.remoteAddress,
         reason: error.message,
       })
-      if (error.limit !== undefined) this.hit(error.limit)
+      if (error.limit !== undefined) this.countLimitHit(error.limit)
       this.end(error.code, error.message)
       return
     }
+
     this.log.error('closed a connection because of an internal error', { peer: this.socket.remoteAddress, error })
     this.end(ErrorCode.internalError, 'internal error')
   }
@@ -492,9 +593,9 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
   /** Sends GOAWAY. The peer gets a short time to read it and close, and then the socket is destroyed. */
   end(code: number, reason: string): void {
     if (this.ended) return
-    this.goaway(this.lastStreamId, code, reason)
+    this.sendGoaway(this.lastStreamId, code, reason)
     this.hangUp()
-    this.lost()
+    this.onLost()
   }
 
   /** Flushes the output and ends the socket. */
@@ -503,6 +604,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     this.ended = true
     this.socket.resume()
     this.socket.end()
+
     const { socket } = this
     const timer = setTimeout(() => socket.destroy(), goawayGraceMs)
     timer.unref()

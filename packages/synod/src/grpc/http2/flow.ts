@@ -7,9 +7,15 @@ export const messagePrefixLength = 5
 /** Without this limit, a peer that reads fast would get a response of any size in one tick. */
 const queuedBytesPerTick = 2 * 1024 * 1024
 
-const nothing = new Uint8Array(0)
+const noBytes = new Uint8Array(0)
 
-/** One stream of a connection, with its flow control state in both directions. */
+/**
+ * One stream of an HTTP/2 connection, with its flow control state in both directions. It is the base class of every
+ * call, on the client and on the server. `Connection` updates the receiving fields, and `Sender` the sending ones.
+ *
+ * A window is the number of DATA bytes that the receiver still accepts. Messages that do not fit into it wait in the
+ * stream's queue. A message may have a tail: bytes that follow it on the wire, but are shared instead of copied.
+ */
 export abstract class Stream {
   /** 0 for a client's stream that is not open yet. */
   id: number
@@ -27,20 +33,22 @@ export abstract class Stream {
   remoteClosed = false
   /** Whether the stream is closed. */
   isOver = false
+
   /**
    * A message that could not be sent immediately. It ends with `queuedTail`, and its unsent part starts at `queuedAt`.
-   * More messages may follow in `further`.
+   * More messages may follow in `laterMessages`.
    */
   queued: Uint8Array | undefined = undefined
-  queuedTail: Uint8Array = nothing
+  queuedTail: Uint8Array = noBytes
   queuedAt = 0
   /** The later messages, each followed by its tail. */
-  private further: Uint8Array[] | undefined = undefined
-  private furtherAt = 0
+  private laterMessages: Uint8Array[] | undefined = undefined
+  private laterMessagesAt = 0
   /** The total length of the queued messages. */
   unsentBytes = 0
   /** Total bytes of queued messages that have been written. */
   sentBytes = 0
+
   /**
    * What limits the unsent bytes of a stream with one response: its reservation in the memory budget, or a writer that
    * waits between parts. If neither does, the connection delays further requests. Set this before queuing anything.
@@ -60,41 +68,42 @@ export abstract class Stream {
    */
   abstract sent(): void
 
-  enqueue(message: Uint8Array, tail: Uint8Array = nothing): void {
+  enqueue(message: Uint8Array, tail: Uint8Array = noBytes): void {
     this.unsentBytes += message.length + tail.length
     if (this.queued === undefined) {
       this.queued = message
       this.queuedTail = tail
       this.queuedAt = 0
     } else {
-      this.further ??= []
-      this.further.push(message, tail)
+      this.laterMessages ??= []
+      this.laterMessages.push(message, tail)
     }
   }
 
   /** Advances to the next message once the first queued one has been written. */
   dequeue(): void {
     this.queuedAt = 0
-    this.queued = this.further?.[this.furtherAt]
-    this.queuedTail = this.further?.[this.furtherAt + 1] ?? nothing
-    if (this.queued === undefined || this.further === undefined) return
-    this.furtherAt += 2
+    this.queued = this.laterMessages?.[this.laterMessagesAt]
+    this.queuedTail = this.laterMessages?.[this.laterMessagesAt + 1] ?? noBytes
+    if (this.queued === undefined || this.laterMessages === undefined) return
+
+    this.laterMessagesAt += 2
     // Remove sent messages in bulk, once they make up most of the array.
-    if (this.furtherAt * 2 <= this.further.length) return
-    this.further.splice(0, this.furtherAt)
-    this.furtherAt = 0
+    if (this.laterMessagesAt * 2 <= this.laterMessages.length) return
+    this.laterMessages.splice(0, this.laterMessagesAt)
+    this.laterMessagesAt = 0
   }
 
   dropQueue(): void {
     this.queued = undefined
-    this.queuedTail = nothing
-    this.further = undefined
-    this.furtherAt = 0
+    this.queuedTail = noBytes
+    this.laterMessages = undefined
+    this.laterMessagesAt = 0
     this.unsentBytes = 0
   }
 
   get isLastQueued(): boolean {
-    return this.further === undefined || this.furtherAt === this.further.length
+    return this.laterMessages === undefined || this.laterMessagesAt === this.laterMessages.length
   }
 }
 
@@ -107,11 +116,15 @@ export function framed(message: Uint8Array, tailLength = 0): Uint8Array {
   return bytes
 }
 
-/** The sending half of flow control. DATA is sent only if the peer's windows allow it and the socket is not full. */
+/**
+ * The sending half of flow control, one for each connection. DATA is sent only if the socket is not full, and both the
+ * stream's and the connection's window allow it. Anything else is queued on its stream, and written later by `pump`.
+ */
 export class Sender {
   readonly output: Output
   /** Above this many buffered bytes, no more DATA is written to the socket until it drains. */
   readonly backlogBytesMax: number
+  /** How many DATA bytes the connection's window still allows. It and the next two fields are set by the peer. */
   window: number = defaultWindow
   initialStreamWindow: number = defaultWindow
   maxFrameSize: number = defaultMaxFrameSize
@@ -126,12 +139,12 @@ export class Sender {
   /** The streams whose own window allows sending. They are served round-robin, one frame each. */
   private readonly ready = new Set<Stream>()
   /** The sum of `queuedBytes` over all connections. */
-  private readonly all: { queuedBytes: number }
+  private readonly totals: { queuedBytes: number }
 
-  constructor(output: Output, backlogBytesMax: number, all: { queuedBytes: number }) {
+  constructor(output: Output, backlogBytesMax: number, totals: { queuedBytes: number }) {
     this.output = output
     this.backlogBytesMax = backlogBytesMax
-    this.all = all
+    this.totals = totals
   }
 
   /** Writes HEADERS, and CONTINUATION if one frame cannot hold the block. Flow control does not apply to them. */
@@ -150,19 +163,16 @@ export class Sender {
    * Writes or copies the message before it returns, and calls `stream.sent()` now or later. `tail` is appended to the
    * message. It is not copied if it has to be queued, so that many streams can share it.
    */
-  message(stream: Stream, message: Uint8Array, tail: Uint8Array = nothing): void {
+  message(stream: Stream, message: Uint8Array, tail: Uint8Array = noBytes): void {
     const length = message.length + tail.length
     const total = messagePrefixLength + length
-    if (
-      stream.queued === undefined &&
-      total <= this.maxFrameSize &&
-      total <= stream.sendWindow &&
-      total <= this.window &&
-      !this.congested
-    ) {
+
+    // Most messages fit into one frame that can be written at once, without a copy for the queue.
+    const fitsOneFrame = total <= this.maxFrameSize && total <= stream.sendWindow && total <= this.window
+    if (stream.queued === undefined && fitsOneFrame && !this.congested) {
       const output = this.output
       output.frame(FrameType.data, stream.lastFlags, stream.id, total)
-      output.uint8(0)
+      output.uint8(0) // The prefix: not compressed, and the length.
       output.uint32(length)
       output.bytes(message, 0, message.length)
       output.bytes(tail, 0, tail.length)
@@ -171,20 +181,21 @@ export class Sender {
       stream.sent()
       return
     }
+
     this.bytes(stream, framed(message, tail.length), tail)
   }
 
   /** Starts sending the messages that were queued before the stream was opened. */
   begin(stream: Stream): void {
-    this.count(stream, stream.unsentBytes)
+    this.countQueued(stream, stream.unsentBytes)
     if (stream.sendWindow > 0) this.ready.add(stream)
     this.pump()
   }
 
   /** Sends bytes that already have their prefix, or are not a gRPC message. They are not copied. */
-  bytes(stream: Stream, bytes: Uint8Array, tail: Uint8Array = nothing): void {
+  bytes(stream: Stream, bytes: Uint8Array, tail: Uint8Array = noBytes): void {
     stream.enqueue(bytes, tail)
-    this.count(stream, bytes.length + tail.length)
+    this.countQueued(stream, bytes.length + tail.length)
     if (stream.sendWindow > 0) this.ready.add(stream)
     this.pump()
   }
@@ -195,22 +206,24 @@ export class Sender {
     const tailLength = tail.reduce((sum, part) => sum + part.length, 0)
     stream.enqueue(framed(message, tailLength))
     for (const part of tail) if (part.length > 0) stream.enqueue(part)
-    this.count(stream, stream.unsentBytes - before)
+
+    this.countQueued(stream, stream.unsentBytes - before)
     if (stream.sendWindow > 0) this.ready.add(stream)
     this.pump()
   }
 
-  private count(stream: Stream, bytes: number): void {
+  /** Adds bytes to the counts of queued bytes, or removes them if `bytes` is negative. */
+  private countQueued(stream: Stream, bytes: number): void {
     if (stream.pacedBy === 'budget') return
     this.queuedBytes += bytes
-    this.all.queuedBytes += bytes
+    this.totals.queuedBytes += bytes
     if (!stream.isStreaming && stream.pacedBy === undefined) this.answerBytes += bytes
   }
 
   /** Drops the queued messages of a stream that has ended. */
   abandon(stream: Stream): void {
     if (stream.queued === undefined) return
-    this.count(stream, -stream.unsentBytes)
+    this.countQueued(stream, -stream.unsentBytes)
     stream.dropQueue()
     this.ready.delete(stream)
   }
@@ -223,27 +236,33 @@ export class Sender {
     for (const stream of this.ready) {
       const queued = stream.queued
       if (queued === undefined) throw new Error('a stream that is ready to send has something to send')
+
       const { queuedAt, queuedTail } = stream
       const total = queued.length + queuedTail.length
       const length = Math.min(total - queuedAt, stream.sendWindow, this.window, this.maxFrameSize)
-      if (length <= 0 || this.congested || this.isSpent) return
+      if (length <= 0 || this.congested || this.isTickQuotaUsed) return
+
+      // The frame holds `[queuedAt, to)` of the message followed by its tail, so it may have a part of each.
       const to = queuedAt + length
-      const whole = to === total
-      const last = whole && stream.isLastQueued
-      this.output.frame(FrameType.data, last ? stream.lastFlags : 0, stream.id, length)
+      const endsMessage = to === total
+      const endsQueue = endsMessage && stream.isLastQueued
+      this.output.frame(FrameType.data, endsQueue ? stream.lastFlags : 0, stream.id, length)
       if (queuedAt < queued.length) this.output.bytes(queued, queuedAt, Math.min(to, queued.length))
       if (to > queued.length) this.output.bytes(queuedTail, Math.max(0, queuedAt - queued.length), to - queued.length)
+
       stream.queuedAt = to
       stream.sendWindow -= length
       stream.unsentBytes -= length
       stream.sentBytes += length
       this.sentBytes += length
       this.window -= length
-      this.count(stream, -length)
+      this.countQueued(stream, -length)
+
+      // Deleting and adding moves the stream to the end of the set, where this loop reaches it again.
       this.ready.delete(stream)
-      if (whole) stream.dequeue()
-      if (!last && stream.sendWindow > 0) this.ready.add(stream)
-      if (last || stream.isStreaming) stream.sent()
+      if (endsMessage) stream.dequeue()
+      if (!endsQueue && stream.sendWindow > 0) this.ready.add(stream)
+      if (endsQueue || stream.isStreaming) stream.sent()
     }
   }
 
@@ -253,7 +272,7 @@ export class Sender {
   }
 
   /** Whether this tick's share of the queued messages has been written. */
-  get isSpent(): boolean {
+  get isTickQuotaUsed(): boolean {
     return this.sentBytes >= this.sentBytesMax
   }
 
@@ -265,6 +284,7 @@ export class Sender {
     return this.output.backlog >= this.backlogBytesMax
   }
 
+  /** Applies the peer's WINDOW_UPDATE for the connection. */
   widen(increment: number): void {
     this.window += increment
     if (this.window > maxWindow) {
@@ -284,6 +304,7 @@ export class Sender {
   setInitialStreamWindow(size: number, streams: Iterable<Stream>): void {
     const difference = size - this.initialStreamWindow
     this.initialStreamWindow = size
+
     for (const stream of streams) {
       if (!this.widenStream(stream, difference)) {
         throw new ConnectionError(

@@ -5,17 +5,20 @@
 export class FrameProgress {
   /** The number of frames that started while no header block was open. */
   begun = 0
-  private begunBefore = 0
+  private begunAtLastCheck = 0
   private unfinishedSince: number
 
   constructor(now: number) {
     this.unfinishedSince = now
   }
 
-  /** Returns milliseconds, or 0 if nothing is unfinished. Must be called regularly. */
+  /**
+   * Returns for how many milliseconds the same frame or block has been unfinished, or 0 if none is. The connection must
+   * call this regularly, because progress is noticed only here.
+   */
   unfinishedFor(now: number, unfinished: boolean): number {
-    if (!unfinished || this.begun !== this.begunBefore) {
-      this.begunBefore = this.begun
+    if (!unfinished || this.begun !== this.begunAtLastCheck) {
+      this.begunAtLastCheck = this.begun
       this.unfinishedSince = now
     }
     return now - this.unfinishedSince

@@ -22,17 +22,18 @@ export interface FrameRates {
   readonly controlFramesPerSecondMax: number
 }
 
+/** The kinds of limited frames. Each value is an index into the arrays below. */
 export const FrameKind = { reset: 0, ping: 1, setting: 2, empty: 3, control: 4 } as const
 type FrameKind = (typeof FrameKind)[keyof typeof FrameKind]
 
-const names: readonly LimitName[] = ['resets', 'pings', 'settings', 'empty_frames', 'control_frames']
+const limitNames: readonly LimitName[] = ['resets', 'pings', 'settings', 'empty_frames', 'control_frames']
 /**
  * The extra frames of each kind that every response allows. Well-behaved clients send PINGs, window updates and resets
  * along with their calls.
  */
-const perAnswer: readonly number[] = [1, 4, 0, 4, 4]
+const allowancePerResponse: readonly number[] = [1, 4, 0, 4, 4]
 /** A long response earns the allowance of one request for each frame of this size. */
-const bytesPerAnswer = 16 * 1024
+const bytesPerResponse = 16 * 1024
 
 /**
  * Limits the work that a peer can cause without making requests (CVE-2019-9512 to 9518, CVE-2023-44487,
@@ -40,19 +41,20 @@ const bytesPerAnswer = 16 * 1024
  */
 export class FrameRateLimit {
   private readonly maxima: readonly number[]
+  /** The frames of each kind in the current period. */
   private readonly counts: number[] = [0, 0, 0, 0, 0]
   /** The total number of responses. */
-  private answered = 0
+  private responses = 0
   /**
    * The total allowance earned before the current period, and before the previous one. Allowance of the previous period
    * still counts, because a client may react to a burst of responses after the period has ended.
    */
   private earnedBeforeCurrent = 0
   private earnedBeforePrevious = 0
-  private since: number
+  private periodStart: number
 
   constructor(rates: FrameRates, now: number) {
-    this.since = now
+    this.periodStart = now
     this.maxima = [
       rates.resetsPerSecondMax,
       rates.pingsPerSecondMax,
@@ -64,18 +66,22 @@ export class FrameRateLimit {
 
   /** Throws `ConnectionError` if the peer has sent too many. `sentBytes` is the total size of long messages to it. */
   count(kind: FrameKind, now: number, sentBytes: number): void {
-    const total = this.answered + sentBytes / bytesPerAnswer
-    if (now - this.since >= periodMs) {
-      this.since = now
+    const total = this.responses + sentBytes / bytesPerResponse
+    if (now - this.periodStart >= periodMs) {
+      this.periodStart = now
       this.earnedBeforePrevious = this.earnedBeforeCurrent
       this.earnedBeforeCurrent = total
       this.counts.fill(0)
     }
+
     const counted = (this.counts[kind] ?? 0) + 1
     this.counts[kind] = counted
+
     const earned = total - this.earnedBeforePrevious
-    if (counted <= (this.maxima[kind] ?? 0) + earned * (perAnswer[kind] ?? 0)) return
-    const name = names[kind]
+    const allowed = (this.maxima[kind] ?? 0) + earned * (allowancePerResponse[kind] ?? 0)
+    if (counted <= allowed) return
+
+    const name = limitNames[kind]
     throw new ConnectionError(
       ErrorCode.enhanceYourCalm,
       `too many ${name?.replace('_', ' ')} a second: ${counted}, at most ${this.maxima[kind]} are allowed`,
@@ -84,6 +90,6 @@ export class FrameRateLimit {
   }
 
   requestAnswered(): void {
-    this.answered++
+    this.responses++
   }
 }

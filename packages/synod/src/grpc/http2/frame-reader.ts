@@ -8,7 +8,10 @@ export interface FrameSink {
   readonly isDone: boolean
 }
 
-/** Splits a byte stream into frames. Only a frame that spans two chunks is copied. */
+/**
+ * Splits the bytes that a `Connection` receives into HTTP/2 frames. A frame is a header of nine bytes, which starts
+ * with the length of the payload, followed by that payload. Only a frame that spans two chunks is copied.
+ */
 export class FrameReader {
   private readonly sink: FrameSink
   /** The frame that has arrived only in part, if any. */
@@ -27,13 +30,16 @@ export class FrameReader {
   /** Throws `ConnectionError` for a frame that is too large, and passes on the sink's errors. */
   read(chunk: Buffer): void {
     const end = chunk.length
-    let at = this.partialLength > 0 ? this.complete(chunk) : 0
+    let at = this.partialLength > 0 ? this.completePartial(chunk) : 0
+
     while (at + frameHeaderLength <= end && !this.sink.isDone) {
       const to = at + frameHeaderLength + payloadLength(chunk, at)
       if (to > end) break
       this.sink.frame(chunk, at, to)
       at = to
     }
+
+    // Keep the start of an incomplete frame for the next chunk.
     if (at >= end || this.sink.isDone) return
     if (this.partial.length === 0) this.partial = Buffer.allocUnsafeSlow(frameHeaderLength + defaultMaxFrameSize)
     chunk.copy(this.partial, 0, at, end)
@@ -41,21 +47,24 @@ export class FrameReader {
   }
 
   /** Completes the partial frame, and returns the offset of the next one. */
-  private complete(chunk: Buffer): number {
+  private completePartial(chunk: Buffer): number {
     let at = 0
     if (this.partialLength < frameHeaderLength) {
-      at = this.fill(chunk, at, frameHeaderLength)
+      at = this.fillPartial(chunk, at, frameHeaderLength)
       if (this.partialLength < frameHeaderLength) return at
     }
-    const whole = frameHeaderLength + payloadLength(this.partial, 0)
-    at = this.fill(chunk, at, whole)
-    if (this.partialLength < whole) return at
+
+    const frameLength = frameHeaderLength + payloadLength(this.partial, 0)
+    at = this.fillPartial(chunk, at, frameLength)
+    if (this.partialLength < frameLength) return at
+
     this.partialLength = 0
-    this.sink.frame(this.partial, 0, whole)
+    this.sink.frame(this.partial, 0, frameLength)
     return at
   }
 
-  private fill(chunk: Buffer, at: number, length: number): number {
+  /** Copies bytes from `at` until the partial frame has `length` bytes or the chunk ends. Returns the new offset. */
+  private fillPartial(chunk: Buffer, at: number, length: number): number {
     const copied = Math.min(length - this.partialLength, chunk.length - at)
     chunk.copy(this.partial, this.partialLength, at, at + copied)
     this.partialLength += copied
@@ -63,6 +72,7 @@ export class FrameReader {
   }
 }
 
+/** Reads the length from the frame header at `at`. Throws `ConnectionError` if it is too large. */
 function payloadLength(bytes: Buffer, at: number): number {
   const length = ((bytes[at] ?? 0) << 16) | ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0)
   if (length > defaultMaxFrameSize) {

@@ -2,8 +2,10 @@ import type { LimitName } from '../counters.ts'
 
 /** HTTP/2's constants (RFC 9113 §6 and §7), named as in the RFC. */
 
+/** The first bytes that a client sends on every connection. */
 export const preface: Uint8Array = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1')
 
+/** A frame's header holds the payload's length (3 bytes), the type (1), the flags (1) and the stream ID (4). */
 export const frameHeaderLength = 9
 
 /** The largest frame that a peer may send unless a setting raises it; Synod never does. */
@@ -64,6 +66,7 @@ export class ConnectionError extends Error {
   readonly code: number
   /** The limit that was reached, if there was one. */
   readonly limit: LimitName | undefined
+
   constructor(code: number, message: string, limit?: LimitName) {
     super(message)
     this.code = code
@@ -82,6 +85,7 @@ export function readUint31(bytes: Uint8Array, at: number): number {
   return readUint32(bytes, at) & 0x7fff_ffff
 }
 
+/** Throws `ConnectionError` unless the payload `[from, to)` of a frame has exactly this length. */
 export function expectLength(what: string, from: number, to: number, length: number): void {
   if (to - from !== length)
     throw new ConnectionError(ErrorCode.frameSizeError, `${what} of ${to - from} bytes, not ${length}`)

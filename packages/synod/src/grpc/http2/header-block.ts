@@ -1,9 +1,13 @@
 import { ConnectionError, ErrorCode } from './frames.ts'
 
-/** A header block that spans several frames, which must be consecutive (RFC 9113 §6.10). */
+/**
+ * Collects a header block that spans a HEADERS frame and CONTINUATION frames, until its `Connection` can decode it. The
+ * frames must be consecutive (RFC 9113 §6.10), so a connection needs only one of these.
+ */
 export class HeaderBlock {
   /** The block's stream, or 0 while no block is open. */
   streamId = 0
+  /** Whether the HEADERS frame had the END_STREAM flag. */
   endsStream = false
   private readonly bytesMax: number
   private pieces: Buffer[] = []
@@ -29,6 +33,7 @@ export class HeaderBlock {
       const message = `a header block of more than ${this.bytesMax} bytes`
       throw new ConnectionError(ErrorCode.enhanceYourCalm, message, 'header_block')
     }
+
     if (to > from) this.pieces.push(Buffer.from(bytes.subarray(from, to)))
   }
 

@@ -1,6 +1,19 @@
 import { ConnectionError, defaultHeaderTableSize, ErrorCode } from './frames.ts'
 import { decodeHuffman } from './huffman.ts'
 
+/*
+ * HPACK (RFC 7541) compresses HTTP/2's header lists. Each `Connection` has one decoder and one encoder.
+ *
+ * A header block is a sequence of fields. A field is either an index into a table, or a literal name and value. The
+ * static table is fixed. The dynamic table holds recent fields, and sender and receiver each keep a copy. The high bits
+ * of a field's first byte give its form, and the low bits start an integer:
+ *
+ *   1xxxxxxx  the index of a field
+ *   01xxxxxx  a literal that is added to the dynamic table; x is the index of its name, or 0 if the name follows
+ *   001xxxxx  no field, but a new size for the dynamic table
+ *   000?xxxx  a literal that is not added
+ */
+
 /** A header field. All header lists that refer to an entry of the dynamic table share its object. */
 export class Field {
   readonly name: string
@@ -10,7 +23,7 @@ export class Field {
     this.value = value
   }
 
-  /** RFC 7541 §4.1. */
+  /** The size that counts toward the limits of tables and lists (RFC 7541 §4.1). */
   get size(): number {
     return this.name.length + this.value.length + fieldOverhead
   }
@@ -88,6 +101,7 @@ const firstDynamicIndex = staticTable.length + 1
 /** The newest entry has the lowest index; the oldest entries are dropped first (RFC 7541 §2.3.2). */
 class DynamicTable {
   private readonly ring: (Field | undefined)[]
+  /** The ring's length is a power of two, so `& mask` wraps a position around. */
   private readonly mask: number
   private newest = 0
   count = 0
@@ -98,6 +112,7 @@ class DynamicTable {
   constructor(limit: number) {
     let slots = 1
     while (slots < limit / fieldOverhead) slots *= 2
+
     this.ring = Array.from({ length: slots }, () => undefined)
     this.mask = slots - 1
     this.capacity = limit
@@ -113,6 +128,7 @@ class DynamicTable {
     const size = field.size
     this.evict(this.capacity - size)
     if (size > this.capacity) return
+
     this.newest = (this.newest + 1) & this.mask
     this.ring[this.newest] = field
     this.count++
@@ -124,6 +140,7 @@ class DynamicTable {
     this.evict(capacity)
   }
 
+  /** Drops the oldest entries until the table's size is at most `target`. */
   private evict(target: number): void {
     while (this.size > target && this.count > 0) {
       const oldest = (this.newest - this.count + 1) & this.mask
@@ -144,13 +161,13 @@ export interface HeaderList<Meaning> {
 }
 
 /** A cached block and its decoded list, valid until the dynamic table changes. */
-interface Remembered<Meaning> {
+interface CachedBlock<Meaning> {
   readonly block: Uint8Array
   readonly list: HeaderList<Meaning>
 }
 
-const rememberedBlocks = 4
-const longestRememberedBlock = 64
+const cachedBlocksMax = 4
+const cachedBlockBytesMax = 64
 
 /**
  * The receiving side of HPACK. A block that does not change the dynamic table is remembered until the table changes:
@@ -159,8 +176,9 @@ const longestRememberedBlock = 64
 export class HeaderDecoder<Meaning = unknown> {
   private readonly table = new DynamicTable(defaultHeaderTableSize)
   private readonly listBytesMax: number
-  private readonly remembered: Remembered<Meaning>[] = []
-  private nextRemembered = 0
+  private readonly cache: CachedBlock<Meaning>[] = []
+  private nextCacheSlot = 0
+  /** The block that is being decoded, and its unread range `[at, end)`. */
   private bytes: Uint8Array = new Uint8Array(0)
   private at = 0
   private end = 0
@@ -172,52 +190,57 @@ export class HeaderDecoder<Meaning = unknown> {
 
   /** Decodes the complete header block `bytes[from, to)`. Throws COMPRESSION_ERROR, which ends the connection. */
   decode(bytes: Uint8Array, from: number, to: number): HeaderList<Meaning> {
-    for (let i = 0; i < this.remembered.length; i++) {
-      const known = this.remembered[i]
-      if (known !== undefined && equals(known.block, bytes, from, to)) return known.list
+    for (let i = 0; i < this.cache.length; i++) {
+      const cached = this.cache[i]
+      if (cached !== undefined && equals(cached.block, bytes, from, to)) return cached.list
     }
+
     this.bytes = bytes
     this.at = from
     this.end = to
     this.tableChanged = false
-    const list = this.read()
-    if (this.tableChanged) this.forget()
-    else if (to - from <= longestRememberedBlock) {
-      this.remembered[this.nextRemembered] = { block: Uint8Array.prototype.slice.call(bytes, from, to), list }
-      this.nextRemembered = (this.nextRemembered + 1) % rememberedBlocks
+    const list = this.readList()
+
+    if (this.tableChanged) this.clearCache()
+    else if (to - from <= cachedBlockBytesMax) {
+      this.cache[this.nextCacheSlot] = { block: Uint8Array.prototype.slice.call(bytes, from, to), list }
+      this.nextCacheSlot = (this.nextCacheSlot + 1) % cachedBlocksMax
     }
     return list
   }
 
-  private forget(): void {
-    this.remembered.length = 0
-    this.nextRemembered = 0
+  private clearCache(): void {
+    this.cache.length = 0
+    this.nextCacheSlot = 0
   }
 
-  private read(): HeaderList<Meaning> {
+  private readList(): HeaderList<Meaning> {
     const fields: Field[] = []
     let size = 0
     while (this.at < this.end) {
       const first = this.bytes[this.at] ?? 0
-      if ((first & 0xe0) === 0x20) {
+      const isSizeUpdate = (first & 0xe0) === 0x20
+      if (isSizeUpdate) {
         // The table's size may only change before the first field (RFC 7541 §4.2).
-        if (size > 0) throw broken('the table size changes inside a header block')
-        this.resize(this.integer(0x1f))
+        if (size > 0) throw compressionError('the table size changes inside a header block')
+        this.resize(this.readInteger(0x1f))
         continue
       }
-      const field = (first & 0x80) === 0 ? this.literal(first) : this.indexed(this.integer(0x7f))
+
+      const isIndexed = (first & 0x80) !== 0
+      const field = isIndexed ? this.fieldAt(this.readInteger(0x7f)) : this.readLiteral(first)
       size += field.size
       if (size <= this.listBytesMax) fields.push(field)
     }
     return { fields, tooLarge: size > this.listBytesMax, meaning: undefined }
   }
 
-  /** §6.2.1 with indexing, §6.2.2 without, §6.2.3 never indexed: the last two differ only for proxies. */
-  private literal(first: number): Field {
+  /** Reads a literal field (§6.2). The two forms that are not added to the table differ only for proxies. */
+  private readLiteral(first: number): Field {
     const indexing = (first & 0xc0) === 0x40
-    const nameIndex = this.integer(indexing ? 0x3f : 0x0f)
-    const name = nameIndex === 0 ? this.text() : this.indexed(nameIndex).name
-    const field = new Field(name, this.text())
+    const nameIndex = this.readInteger(indexing ? 0x3f : 0x0f)
+    const name = nameIndex === 0 ? this.readString() : this.fieldAt(nameIndex).name
+    const field = new Field(name, this.readString())
     if (indexing) {
       this.table.add(field)
       this.tableChanged = true
@@ -225,27 +248,29 @@ export class HeaderDecoder<Meaning = unknown> {
     return field
   }
 
-  private indexed(index: number): Field {
+  private fieldAt(index: number): Field {
     const field = index < firstDynamicIndex ? staticTable[index - 1] : this.table.at(index - firstDynamicIndex)
-    if (field === undefined) throw broken(`there is no header field with index ${index}`)
+    if (field === undefined) throw compressionError(`there is no header field with index ${index}`)
     return field
   }
 
   private resize(size: number): void {
     if (size > defaultHeaderTableSize) {
-      throw broken(`a header table of ${size} bytes, at most ${defaultHeaderTableSize} are allowed`)
+      throw compressionError(`a header table of ${size} bytes, at most ${defaultHeaderTableSize} are allowed`)
     }
     this.table.resize(size)
     this.tableChanged = true
   }
 
   /** Reads an integer (§5.1) from the low bits in `mask` and the octets that follow. */
-  private integer(mask: number): number {
+  private readInteger(mask: number): number {
     let value = (this.bytes[this.at++] ?? 0) & mask
     if (value < mask) return value
+
+    // A value that fills the mask continues with seven bits in each byte, up to a byte whose high bit is 0.
     for (let shift = 0; ; shift += 7) {
-      if (this.at >= this.end) throw broken('a header block ends inside a number')
-      if (shift > 21) throw broken('a number in a header block is too large')
+      if (this.at >= this.end) throw compressionError('a header block ends inside a number')
+      if (shift > 21) throw compressionError('a number in a header block is too large')
       const byte = this.bytes[this.at++] ?? 0
       value += (byte & 0x7f) << shift
       if (byte < 0x80) return value
@@ -253,14 +278,16 @@ export class HeaderDecoder<Meaning = unknown> {
   }
 
   /** Reads a string (§5.2) as Latin-1. */
-  private text(): string {
-    if (this.at >= this.end) throw broken('a header block ends where a string begins')
+  private readString(): string {
+    if (this.at >= this.end) throw compressionError('a header block ends where a string begins')
+
     const huffman = ((this.bytes[this.at] ?? 0) & 0x80) !== 0
-    const length = this.integer(0x7f)
+    const length = this.readInteger(0x7f)
     const from = this.at
     if (length > this.end - from)
-      throw broken(`a string of ${length} bytes, ${this.end - from} are left in the header block`)
+      throw compressionError(`a string of ${length} bytes, ${this.end - from} are left in the header block`)
     this.at = from + length
+
     if (huffman) return decodeHuffman(this.bytes, from, this.at)
     let text = ''
     for (let i = from; i < this.at; i++) text += String.fromCharCode(this.bytes[i] ?? 0)
@@ -268,7 +295,7 @@ export class HeaderDecoder<Meaning = unknown> {
   }
 }
 
-function broken(message: string): ConnectionError {
+function compressionError(message: string): ConnectionError {
   return new ConnectionError(ErrorCode.compressionError, message)
 }
 
@@ -284,9 +311,11 @@ function equals(block: Uint8Array, bytes: Uint8Array, from: number, to: number):
  */
 export class HeaderEncoder {
   private readonly table = new DynamicTable(defaultHeaderTableSize)
+  /** The table size that the peer allows, and the smallest that it has allowed since the last block. */
   private limit = defaultHeaderTableSize
   private smallestLimit = defaultHeaderTableSize
-  private announced = defaultHeaderTableSize
+  /** The table size that the peer's decoder is using. */
+  private announcedSize = defaultHeaderTableSize
   /** Increases with every change to the dynamic table. */
   generation = 0
 
@@ -297,20 +326,20 @@ export class HeaderEncoder {
   limitTable(size: number): void {
     this.limit = Math.min(size, defaultHeaderTableSize)
     this.smallestLimit = Math.min(this.smallestLimit, this.limit)
-    if (this.limit !== this.announced || this.smallestLimit < this.announced) this.generation++
+    if (this.limit !== this.announcedSize || this.smallestLimit < this.announcedSize) this.generation++
   }
 
   /** Called before the first field of each block. */
   begin(out: number[]): void {
-    if (this.smallestLimit < this.announced) this.resize(out, this.smallestLimit)
-    if (this.limit !== this.announced) this.resize(out, this.limit)
+    if (this.smallestLimit < this.announcedSize) this.resize(out, this.smallestLimit)
+    if (this.limit !== this.announcedSize) this.resize(out, this.limit)
     this.smallestLimit = this.limit
   }
 
   private resize(out: number[], size: number): void {
     writeInteger(out, 0x20, 0x1f, size)
     this.table.resize(size)
-    this.announced = size
+    this.announcedSize = size
     this.generation++
   }
 
@@ -321,12 +350,14 @@ export class HeaderEncoder {
       writeInteger(out, 0x80, 0x7f, index)
       return
     }
+
     const field = new Field(name, value)
-    if (field.size > this.announced) {
+    if (field.size > this.announcedSize) {
       this.literal(out, name, value)
       return
     }
-    this.name(out, 0x40, 0x3f, name)
+
+    this.writeName(out, 0x40, 0x3f, name)
     writeText(out, value)
     this.table.add(field)
     this.generation++
@@ -334,22 +365,24 @@ export class HeaderEncoder {
 
   /** Writes a field that will not be repeated: the table does not change. */
   literal(out: number[], name: string, value: string): void {
-    this.name(out, 0x00, 0x0f, name)
+    this.writeName(out, 0x00, 0x0f, name)
     writeText(out, value)
   }
 
-  private name(out: number[], pattern: number, mask: number, name: string): void {
+  /** Starts a literal field with the index of its name, or with 0 and the name itself. */
+  private writeName(out: number[], pattern: number, mask: number, name: string): void {
     const index = this.indexOf(name, undefined)
     writeInteger(out, pattern, mask, index)
     if (index === 0) writeText(out, name)
   }
 
-  /** Returns 0 if neither table has the field. */
+  /** Returns 0 if neither table has the field. If `value` is undefined, any field with that name matches. */
   private indexOf(name: string, value: string | undefined): number {
-    const known = staticTable.findIndex(
+    const staticPosition = staticTable.findIndex(
       (field) => field.name === name && (value === undefined || field.value === value),
     )
-    if (known >= 0) return known + 1
+    if (staticPosition >= 0) return staticPosition + 1
+
     for (let position = 0; position < this.table.count; position++) {
       const field = this.table.at(position)
       if (field?.name === name && (value === undefined || field.value === value)) return firstDynamicIndex + position
@@ -358,11 +391,13 @@ export class HeaderEncoder {
   }
 }
 
+/** Writes an integer (§5.1). Its first byte has `pattern` in the high bits, and starts the value in those of `mask`. */
 function writeInteger(out: number[], pattern: number, mask: number, value: number): void {
   if (value < mask) {
     out.push(pattern | value)
     return
   }
+
   out.push(pattern | mask)
   let rest = value - mask
   for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) out.push((rest % 0x80) | 0x80)

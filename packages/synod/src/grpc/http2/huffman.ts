@@ -1,5 +1,10 @@
 import { ConnectionError, ErrorCode } from './frames.ts'
 
+/*
+ * Decodes the Huffman code with which a peer may compress the strings in an HTTP/2 header block. `HeaderDecoder` calls
+ * `decodeHuffman`. Synod sends its own strings uncompressed, so there is no encoder.
+ */
+
 /**
  * The code lengths in bits for the symbols 0 to 255 and EOS (RFC 7541, Appendix B). The lengths determine the code,
  * because it is canonical: codes are consecutive when ordered by length and then by symbol.
@@ -22,12 +27,14 @@ const longestCode = 30
 
 /**
  * The code as a state machine that reads four bits at a time. A state is one of the 256 inner nodes of the code's tree.
- * `steps[state * 16 + bits]` holds the next state, the symbol completed on the way, and two flags. It is built on
- * first use, because a short command may never need it.
+ * `steps[state * 16 + bits]` holds the next state in its high 16 bits, the symbol completed on the way in its low byte,
+ * and the three flags below. It is built on first use, because a short command may never need it.
  */
 let builtSteps: Uint32Array | undefined
 
+/** The step completes a symbol. */
 const emits = 0x100
+/** The step completes EOS, which must not appear in a string. */
 const invalid = 0x200
 /** The string may end here: fewer than eight bits followed the last symbol, all of them ones (RFC 7541 §5.2). */
 const complete = 0x400
@@ -35,25 +42,30 @@ const stateShift = 16
 
 /** Decodes `bytes[from, to)` as Latin-1, with one character per byte. Throws COMPRESSION_ERROR for invalid input. */
 export function decodeHuffman(bytes: Uint8Array, from: number, to: number): string {
-  const steps = (builtSteps ??= buildSteps())
+  builtSteps ??= buildSteps()
+  const steps = builtSteps
+
   let text = ''
   let step = complete
   for (let at = from; at < to; at++) {
     const byte = bytes[at] ?? 0
+
     step = steps[(step >>> stateShift) * 16 + (byte >>> 4)] ?? invalid
     if ((step & emits) !== 0) text += String.fromCharCode(step & 0xff)
     if ((step & invalid) !== 0) break
+
     step = steps[(step >>> stateShift) * 16 + (byte & 0xf)] ?? invalid
     if ((step & emits) !== 0) text += String.fromCharCode(step & 0xff)
     if ((step & invalid) !== 0) break
   }
+
   if ((step & complete) === 0) {
     throw new ConnectionError(ErrorCode.compressionError, 'a Huffman-coded string is invalid')
   }
   return text
 }
 
-/** `children[node * 2 + bit]` is an inner node, or the bitwise complement of a symbol. */
+/** Builds the code's tree. `children[node * 2 + bit]` is an inner node, or the bitwise complement of a symbol. */
 function buildTree(): number[] {
   const children: number[] = [0, 0]
   let code = 0
@@ -61,6 +73,8 @@ function buildTree(): number[] {
     code *= 2
     for (let symbol = 0; symbol <= endOfString; symbol++) {
       if (codeLengths[symbol] !== length) continue
+
+      // Follow all bits of the code but the last from the root, and create the inner nodes that are missing.
       let node = 0
       for (let bit = length - 1; bit > 0; bit--) {
         const branch = node * 2 + ((code >>> bit) & 1)
@@ -80,12 +94,14 @@ function buildTree(): number[] {
 function buildSteps(): Uint32Array {
   const children = buildTree()
   const nodes = children.length / 2
+
   // Padding may end at the nodes on the all-ones path from the root that are fewer than eight levels deep.
   const padding = new Set<number>()
   for (let node = 0, depth = 0; depth < 8; depth++) {
     padding.add(node)
     node = children[node * 2 + 1] ?? 0
   }
+
   const table = new Uint32Array(nodes * 16)
   for (let node = 0; node < nodes; node++) {
     for (let bits = 0; bits < 16; bits++) table[node * 16 + bits] = stepFrom(children, padding, node, bits)
@@ -93,15 +109,17 @@ function buildSteps(): Uint32Array {
   return table
 }
 
-/** The shortest code has five bits, so four bits complete at most one symbol. */
+/** The step for four `bits` from the node `from`. The shortest code has five bits, so it emits at most one symbol. */
 function stepFrom(children: readonly number[], padding: ReadonlySet<number>, from: number, bits: number): number {
   let node = from
   let step = 0
   for (let bit = 3; bit >= 0; bit--) {
     const next = children[node * 2 + ((bits >>> bit) & 1)] ?? 0
-    if (~next === endOfString) return 0x200
-    if (next < 0) step = 0x100 | ~next
-    node = next < 0 ? 0 : next
+    if (~next === endOfString) return invalid
+
+    const isSymbol = next < 0
+    if (isSymbol) step = emits | ~next
+    node = isSymbol ? 0 : next
   }
-  return (node << 16) | step | (padding.has(node) ? 0x400 : 0)
+  return (node << stateShift) | step | (padding.has(node) ? complete : 0)
 }

@@ -1,6 +1,12 @@
+/*
+ * Explains the mistake when one side of a connection does not speak HTTP/2, or only one side uses TLS. The server sends
+ * the responses below, and the client calls `describeNonHttp2Answer`.
+ */
+
 /** The first byte of a TLS handshake and of a TLS alert (RFC 8446 §5.1). Neither can start HTTP/1.1 or HTTP/2. */
 export const tlsHandshake = 22
 const tlsAlert = 21
+/** The first byte of an HTTP/1.1 response. */
 const letterH = 72
 
 const answerLengthMax = 200
@@ -13,16 +19,16 @@ export const plaintextToTlsAnswer: string = badRequest(
 export const tlsToPlaintextAnswer: string = badRequest('This port does not use TLS: use http://.')
 export const http1ToGrpcAnswer: string = badRequest('This port speaks gRPC, over HTTP/2.')
 /** The response to an HTTP/1.1 client above the connection limit. */
-export const tooManyClientsAnswer: string = answerInText(
+export const tooManyClientsAnswer: string = plainTextResponse(
   '503 Service Unavailable',
   'This server has reached its connection limit. Try another member, or try again later.',
 )
 
 function badRequest(text: string): string {
-  return answerInText('400 Bad Request', text)
+  return plainTextResponse('400 Bad Request', text)
 }
 
-function answerInText(status: string, text: string): string {
+function plainTextResponse(status: string, text: string): string {
   const head = [`HTTP/1.1 ${status}`, 'content-type: text/plain', `content-length: ${text.length + 1}`]
   return [...head, 'connection: close', '', `${text}\n`].join('\r\n')
 }
@@ -34,7 +40,10 @@ function answerInText(status: string, text: string): string {
 export function describeNonHttp2Answer(first: Buffer): string | undefined {
   if (first[0] === tlsAlert) return 'the server requires TLS: use https://, and pass its CA with --cacert'
   if (first[0] !== letterH) return undefined
+
   const [head = '', body = ''] = first.toString('latin1').split('\r\n\r\n', 2)
-  const [line = ''] = (body === '' ? head : body).split(/[\r\n]/, 1)
-  return `the server does not speak HTTP/2: ${line.replaceAll(/[^ -~]/g, '?').slice(0, answerLengthMax)}`
+  const explanation = body === '' ? head : body
+  const [firstLine = ''] = explanation.split(/[\r\n]/, 1)
+  const printable = firstLine.replaceAll(/[^ -~]/g, '?')
+  return `the server does not speak HTTP/2: ${printable.slice(0, answerLengthMax)}`
 }

@@ -4,16 +4,19 @@ import { frameHeaderLength } from './frames.ts'
 const initialCapacity = 4096
 /** Output above this size is written without waiting for the end of the tick. A larger buffer is not kept. */
 const keptCapacity = 256 * 1024
+/** Up to this many bytes, a loop copies faster than a native call. */
+const loopCopyBytesMax = 48
 
 /**
  * Buffers the frames that a connection sends in this tick. They leave in one write, or in several if there are many
- * bytes.
+ * bytes. A writer calls `frame` and then appends the payload, and the connection calls `flush`.
  */
 export class Output {
   private buffer: Buffer = Buffer.allocUnsafeSlow(initialCapacity)
+  /** The number of bytes in `buffer`. */
   length = 0
   /** The bytes from this tick that have already been passed to the socket. */
-  private earlier = 0
+  private passedBytes = 0
   private readonly socket: Socket
   /** Whether the socket still holds the last buffer that it was given. */
   private socketKeeps = false
@@ -31,12 +34,12 @@ export class Output {
 
   /** The bytes written since the last `flush`. */
   get tickBytes(): number {
-    return this.earlier + this.length
+    return this.passedBytes + this.length
   }
 
   /** Writes a frame's header. The next calls must write its `length` bytes of payload. */
   frame(type: number, flags: number, streamId: number, length: number): void {
-    const at = this.room(frameHeaderLength + length)
+    const at = this.reserve(frameHeaderLength + length)
     const buffer = this.buffer
     buffer[at] = length >>> 16
     buffer[at + 1] = length >>> 8
@@ -64,51 +67,56 @@ export class Output {
 
   bytes(bytes: Uint8Array, from: number, to: number): void {
     const at = this.length
-    // For a few bytes, a loop is faster than a native call.
-    if (to - from <= 48) {
+    if (to - from <= loopCopyBytesMax) {
       for (let i = from; i < to; i++) this.buffer[at + i - from] = bytes[i] ?? 0
     } else {
-      this.buffer.set(from === 0 && to === bytes.length ? bytes : bytes.subarray(from, to), at)
+      const isWhole = from === 0 && to === bytes.length
+      this.buffer.set(isWhole ? bytes : bytes.subarray(from, to), at)
     }
     this.length = at + to - from
   }
 
   /** Writes a prepared frame with a different stream ID. */
   template(frame: Uint8Array, streamId: number): void {
-    const at = this.room(frame.length)
+    const at = this.reserve(frame.length)
     this.bytes(frame, 0, frame.length)
     putUint32(this.buffer, at + 5, streamId)
   }
 
   /** Passes everything to the socket. Called at the end of a tick. */
   flush(): void {
-    this.passOn()
-    this.earlier = 0
+    this.passToSocket()
+    this.passedBytes = 0
   }
 
   /**
    * The buffer is reused if the socket sent all of it immediately. A socket that holds on to its input, as a TLS socket
    * always does, gets exact-size copies instead.
    */
-  private passOn(): void {
+  private passToSocket(): void {
     const length = this.length
     if (length === 0) return
-    this.earlier += length
+
+    this.passedBytes += length
     this.length = 0
     this.counts.bytesSent += length
     if (this.socket.destroyed || this.socket.writableEnded) return
+
     const buffer = this.buffer
     const bytes = length === buffer.length ? buffer : buffer.subarray(0, length)
     const keptBefore = this.socketKeeps
     this.socket.write(keptBefore ? Buffer.from(bytes) : bytes)
     this.socketKeeps = this.socket.writableLength > 0
+
+    // Start a new buffer if the socket now holds this one, or if it has grown too large to keep.
     if ((this.socketKeeps && !keptBefore) || buffer.length > keptCapacity)
       this.buffer = Buffer.allocUnsafeSlow(initialCapacity)
   }
 
   /** Reserves space. This is called before each frame, so the buffer holds only complete frames. */
-  private room(bytes: number): number {
-    if (this.length + bytes > keptCapacity) this.passOn()
+  private reserve(bytes: number): number {
+    if (this.length + bytes > keptCapacity) this.passToSocket()
+
     const at = this.length
     if (at + bytes > this.buffer.length) {
       const larger = Buffer.allocUnsafeSlow(Math.max(Math.min(this.buffer.length * 2, keptCapacity), at + bytes))

@@ -8,6 +8,8 @@ export class RecentlyClosedStreams {
   add(streamId: number): void {
     this.ids.add(streamId)
     if (this.ids.size <= streamsMax) return
+
+    // A set iterates in order of insertion.
     for (const oldest of this.ids) {
       this.ids.delete(oldest)
       return

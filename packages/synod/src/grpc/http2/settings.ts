@@ -2,6 +2,9 @@ import type { Sender, Stream } from './flow.ts'
 import { ConnectionError, defaultMaxFrameSize, ErrorCode, maxWindow, protocolError, Setting } from './frames.ts'
 import type { HeaderEncoder } from './hpack.ts'
 
+/** A frame's length has 24 bits. */
+const largestFrameSize = 0xff_ffff
+
 /** Applies a setting that concerns both client and server (RFC 9113 §6.5.2). Returns false for any other setting. */
 export function applySetting(
   id: number,
@@ -21,7 +24,7 @@ export function applySetting(
       sender.setInitialStreamWindow(value, streams.values())
       return true
     case Setting.maxFrameSize:
-      if (value < defaultMaxFrameSize || value > 0xff_ffff) {
+      if (value < defaultMaxFrameSize || value > largestFrameSize) {
         throw protocolError(`a maximum frame size of ${value} bytes`)
       }
       // Larger frames bring no gain, and would delay other streams.

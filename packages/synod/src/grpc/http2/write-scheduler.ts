@@ -1,6 +1,6 @@
 /** A connection with output to flush at the end of this tick. */
 export interface ScheduledWriter {
-  endOfTurn(): void
+  endOfTick(): void
 }
 
 /**
@@ -10,11 +10,12 @@ export class WriteScheduler {
   private waiting: ScheduledWriter[] = []
   private scheduled = false
   private readonly schedule: (run: () => void) => void
+
   private readonly run = (): void => {
     this.scheduled = false
     const waiting = this.waiting
     this.waiting = []
-    for (const one of waiting) one.endOfTurn()
+    for (const writer of waiting) writer.endOfTick()
   }
 
   /** `schedule` must call `run` once, at the end of the tick. */
@@ -22,9 +23,10 @@ export class WriteScheduler {
     this.schedule = schedule
   }
 
-  add(one: ScheduledWriter): void {
-    this.waiting.push(one)
+  add(writer: ScheduledWriter): void {
+    this.waiting.push(writer)
     if (this.scheduled) return
+
     this.scheduled = true
     this.schedule(this.run)
   }

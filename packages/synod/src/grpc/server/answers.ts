@@ -16,15 +16,21 @@ interface EncodedStatus {
   readonly generation: number
 }
 
-/** Writes a server's header lists. The headers and trailers of a successful response are cached constants. */
+/**
+ * Writes the header lists of one connection's responses, for `OpenCalls`. A gRPC response is a list of headers, its
+ * messages, and a list of trailers with the status.
+ *
+ * Encoded frames are cached. A frame may refer to HPACK's dynamic table, so it is valid only while the encoder's
+ * `generation`, which counts the changes to that table, stays the same.
+ */
 export class Answers {
   private readonly sender: Sender
   private readonly encoder: HeaderEncoder
-  private readonly okHeaders = new Constant(Flag.endHeaders, [
+  private readonly okHeaders = new CachedHeadersFrame(Flag.endHeaders, [
     [':status', '200'],
     ['content-type', 'application/grpc'],
   ])
-  private readonly okTrailers = new Constant(Flag.endHeaders | Flag.endStream, [['grpc-status', '0']])
+  private readonly okTrailers = new CachedHeadersFrame(Flag.endHeaders | Flag.endStream, [['grpc-status', '0']])
   /** Under overload or without a leader, thousands of calls in a row fail in the same way. */
   private lastStatus: EncodedStatus | undefined = undefined
 
@@ -39,7 +45,7 @@ export class Answers {
   }
 
   /** Writes the status OK after the last message. */
-  okay(streamId: number): void {
+  okStatus(streamId: number): void {
     this.sender.output.template(this.okTrailers.frame(this.encoder), streamId)
   }
 
@@ -62,7 +68,10 @@ export class Answers {
       last.code === code &&
       last.message === message &&
       areEqual(last.trailers, trailers)
-    if (isRepeated) return this.sender.output.template(last.frame, streamId)
+    if (isRepeated) {
+      this.sender.output.template(last.frame, streamId)
+      return
+    }
 
     checkMetadata(trailers)
     const block: number[] = []
@@ -90,10 +99,10 @@ function areEqual(some: Trailers, others: Trailers): boolean {
 }
 
 /** A HEADERS frame that stays the same as long as the dynamic table does. */
-class Constant {
+class CachedHeadersFrame {
   private readonly flags: number
   private readonly fields: readonly (readonly [name: string, value: string])[]
-  private made: Uint8Array = new Uint8Array(0)
+  private encoded: Uint8Array = new Uint8Array(0)
   private generation = -1
 
   constructor(flags: number, fields: readonly (readonly [name: string, value: string])[]) {
@@ -103,17 +112,20 @@ class Constant {
 
   frame(encoder: HeaderEncoder): Uint8Array {
     const { generation } = encoder
-    if (this.generation === generation) return this.made
+    if (this.generation === generation) return this.encoded
+
     const block: number[] = []
     encoder.begin(block)
     for (const [name, value] of this.fields) encoder.indexed(block, name, value)
-    this.made = frameOf(this.flags, block)
+    this.encoded = frameOf(this.flags, block)
+
     // A block that modified the dynamic table cannot be reused, because it would mean something else next time.
     this.generation = encoder.generation === generation ? generation : -1
-    return this.made
+    return this.encoded
   }
 }
 
+/** Builds a HEADERS frame for `Output.template`, which fills in the stream ID. */
 function frameOf(flags: number, block: readonly number[]): Uint8Array {
   const frame = Buffer.alloc(frameHeaderLength + block.length)
   frame.writeUIntBE(block.length, 0, 3)

@@ -14,9 +14,9 @@ export type AnyCall = Call | StreamCall
 export type CallConnection = Connection<AnyCall, Head>
 
 /** Ends the calls that exceed a limit. */
-interface Aborting {
+interface CallAborter {
   abort(call: StreamCall, code: number, message: string): void
-  breakOff(call: AnyCall, code: number): void
+  resetCall(call: AnyCall, code: number): void
 }
 
 /** The fraction of the memory for open calls that streams may use, so that they cannot lock out unary calls. */
@@ -25,18 +25,24 @@ const streamsShare = 7 / 8
 /**
  * Bounds the memory that one client can occupy with open calls, partly received requests and unread responses. Work is
  * delayed while the client keeps up; a call is ended only if it does not.
+ *
+ * Each server connection has one, which `RequestReceiver` and `OpenCalls` inform whenever a call's memory changes. Most
+ * counts exist twice, for this connection and in `shared` for the whole server. `Limits` describes their maxima. Large
+ * messages also reserve memory in the server's `MemoryBudget`, and wait if there is none.
  */
 export class BackPressure {
   private readonly connection: CallConnection
   private readonly shared: ServerContext
-  private readonly calls: Aborting
+  private readonly calls: CallAborter
   private readonly account: MemoryAccount
+  /** The buffered request bytes that are incomplete or waiting for a handler. */
   private partialBytes = 0
+  /** The estimated memory of the open calls themselves. */
   private openCallBytes = 0
   /** Requests that wait until the client has read responses, the oldest first. */
   private deferred: Call[] = []
 
-  constructor(connection: CallConnection, shared: ServerContext, calls: Aborting) {
+  constructor(connection: CallConnection, shared: ServerContext, calls: CallAborter) {
     this.connection = connection
     this.shared = shared
     this.calls = calls
@@ -45,20 +51,25 @@ export class BackPressure {
 
   /** Charges a new call until `release`. Returns false if the call must be refused. */
   admit({ callBytes, route }: RequestHead): boolean {
-    this.charge(callBytes)
-    const allowed = this.shared.limits.openCallBytesMax * (route?.stream === undefined ? 1 : streamsShare)
+    this.countOpenCallBytes(callBytes)
+
+    // This connection counts twice, so it may use only half of what the other connections leave free.
+    const share = route?.stream === undefined ? 1 : streamsShare
+    const allowed = this.shared.limits.openCallBytesMax * share
     return this.openCallBytes + this.shared.openCallBytes <= allowed
   }
 
   release(call: AnyCall): void {
-    this.charge(-call.head.callBytes)
-    this.reserve(call.isStreaming ? -call.countedBytes : -(call.body?.length ?? 0))
+    this.countOpenCallBytes(-call.head.callBytes)
+    const bufferedBytes = call.isStreaming ? call.countedBytes : (call.body?.length ?? 0)
+    this.countPartialBytes(-bufferedBytes)
   }
 
   /** Buffers part of a request's body. Returns false if that exceeded a limit, which ends the call. */
   collect(call: Call, bytes: Buffer, from: number, to: number): boolean {
-    this.reserve(call.collect(bytes, from, to))
-    return !this.holdsTooMuch(call)
+    const growth = call.collect(bytes, from, to)
+    this.countPartialBytes(growth)
+    return !this.endIfOverPartialLimit(call)
   }
 
   get canResume(): boolean {
@@ -79,43 +90,49 @@ export class BackPressure {
   }
 
   /**
-   * A request that does not fit into the initial window gets no larger one until its memory is reserved. The reservation
-   * lasts until the call ends, so large requests arrive no faster than they are handled.
+   * A request that does not fit into the initial window gets no larger one until its memory is reserved. The
+   * reservation lasts until the call ends, so large requests arrive no faster than they are handled.
    */
   paceRequest(call: Call, expectedBytes: number): void {
     if (expectedBytes <= call.receiveWindow || call.remoteClosed || call.requestClaim !== undefined) return
+
     call.requestClaim = this.account.claim({
       get movedBytes() {
         return call.dataLength
       },
       waitsForClient: true,
-      delayed: () => this.connection.hit('unsent_answers'),
+      delayed: () => this.connection.countLimitHit('unsent_answers'),
       abort: () => {
         // A complete request, such as one that waits for a lock, only loses its reservation.
         if (call.remoteClosed) return
-        this.connection.hit('partial_requests')
+        this.connection.countLimitHit('partial_requests')
         call.fail(Code.resourceExhausted, 'the request has stalled, and other requests need its memory')
       },
     })
+
+    // Bytes that count as `held` are not credited to the window, so the client stops until the memory is granted.
     const granted = (): void => {
       call.held = 0
-      this.connection.renew(call)
-      this.connection.wake()
+      this.connection.replenishWindow(call)
+      this.connection.scheduleFlush()
     }
-    if (!call.requestClaim.reserveRequest(expectedBytes, granted)) call.held = Number.POSITIVE_INFINITY
+    const isReserved = call.requestClaim.reserveRequest(expectedBytes, granted)
+    if (!isReserved) call.held = Number.POSITIVE_INFINITY
   }
 
   /** Called after a stream has received bytes or its handler has consumed some. */
   recount(call: StreamCall): void {
     if (call.isOver) return
-    this.reserve(call.reservedBytes - call.countedBytes)
+    this.countPartialBytes(call.reservedBytes - call.countedBytes)
     call.countedBytes = call.reservedBytes
   }
 
-  holdsTooMuch(call: AnyCall): boolean {
+  /** Ends the call and returns true if too many request bytes are buffered. */
+  endIfOverPartialLimit(call: AnyCall): boolean {
     const { partialBytesMax, partialBytesInAllMax } = this.shared.limits
     if (this.partialBytes <= partialBytesMax && this.shared.partialBytes <= partialBytesInAllMax) return false
-    this.connection.hit('partial_requests')
+
+    this.connection.countLimitHit('partial_requests')
     const whose = this.partialBytes > partialBytesMax ? 'this connection' : 'all clients'
     const message = `too many requests of ${whose} are incomplete`
     if (call.isStreaming) this.calls.abort(call, Code.resourceExhausted, message)
@@ -130,10 +147,11 @@ export class BackPressure {
 
   /** Defers the request until the client has read its responses. */
   defer(call: Call): void {
-    if (this.deferred.length === 0) this.connection.hit('unsent_answers')
+    if (this.deferred.length === 0) this.connection.countLimitHit('unsent_answers')
     this.deferred.push(call)
   }
 
+  /** Creates the claim on the memory budget for a call's response or outgoing messages. */
   claimResponse(call: AnyCall): MemoryClaim {
     return this.account.claim({
       get movedBytes() {
@@ -142,7 +160,7 @@ export class BackPressure {
       get waitsForClient() {
         return call.unsentBytes > 0
       },
-      delayed: () => this.connection.hit('unsent_answers'),
+      delayed: () => this.connection.countLimitHit('unsent_answers'),
       abort: () => this.dropUnread(call),
     })
   }
@@ -150,10 +168,10 @@ export class BackPressure {
   /** Ends one call whose client does not read. The other calls of the connection continue. */
   private dropUnread(call: AnyCall): void {
     if (call.isOver) return
-    this.connection.hit('unread_answers')
+    this.connection.countLimitHit('unread_answers')
     if (call.isStreaming)
       this.calls.abort(call, Code.resourceExhausted, 'too many messages are waiting for this client to read them')
-    else this.calls.breakOff(call, Code.resourceExhausted)
+    else this.calls.resetCall(call, Code.resourceExhausted)
   }
 
   /** Charges a whole response to the memory budget, if its handler uses that. Returns false if the call has ended. */
@@ -163,42 +181,46 @@ export class BackPressure {
     return call.responseClaim.holdResponse(bytes)
   }
 
+  /** Called after a unary response was sent or queued. */
   answersGrew(): void {
     if (this.connection.sender.answerBytes > this.shared.limits.unreadBytesMax) {
-      this.cutOff()
+      this.closeForUnreadResponses()
       return
     }
-    this.relieve()
-    this.connection.wake()
+    this.enforceTotalUnreadLimit()
+    this.connection.scheduleFlush()
   }
 
+  /** Called after a stream's message, or a part of a streamed page, was sent or queued. */
   messagesGrew(call: AnyCall): void {
     if (this.connection.sender.queuedBytes > this.shared.limits.unreadBytesMax) this.dropUnread(call)
-    this.relieve()
-    this.connection.wake()
+    this.enforceTotalUnreadLimit()
+    this.connection.scheduleFlush()
   }
 
-  private relieve(): void {
+  private enforceTotalUnreadLimit(): void {
     if (this.shared.counts.queuedBytes > this.shared.limits.unreadBytesInAllMax) this.shared.relieve()
   }
 
   /** Closes the connection because its unread responses use more than their share of memory. */
-  cutOff(): void {
-    this.connection.hit('unread_answers')
+  closeForUnreadResponses(): void {
+    this.connection.countLimitHit('unread_answers')
     this.connection.end(ErrorCode.enhanceYourCalm, 'too many responses are waiting for this client to read them')
   }
 
+  /** Whether the writer of a streamed page must wait. On a congested connection, any unsent byte is too much. */
   isBacklogged({ unsentBytes }: Call): boolean {
     const { streamUnsentBytesMax, unsentBytesMax } = this.shared.limits
-    return unsentBytes > (this.connection.sender.queuedBytes > unsentBytesMax ? 0 : streamUnsentBytesMax)
+    const isConnectionCongested = this.connection.sender.queuedBytes > unsentBytesMax
+    return unsentBytes > (isConnectionCongested ? 0 : streamUnsentBytesMax)
   }
 
-  private charge(callBytes: number): void {
+  private countOpenCallBytes(callBytes: number): void {
     this.openCallBytes += callBytes
     this.shared.openCallBytes += callBytes
   }
 
-  private reserve(bytes: number): void {
+  private countPartialBytes(bytes: number): void {
     this.partialBytes += bytes
     this.shared.partialBytes += bytes
   }

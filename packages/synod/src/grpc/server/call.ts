@@ -9,22 +9,30 @@ import type { RequestHead } from './request.ts'
 export interface Answering {
   readonly peer: string
   readonly certificateName: string | undefined
+  /** Sends the response, or queues it. */
   answer(call: Call, message: Uint8Array, tail?: readonly Uint8Array[]): void
+  /** Ends the call with an error status. */
   refuseCall(call: Call, code: number, message: string, trailers: Readonly<Record<string, string>> | undefined): void
+  /** Called when the whole response has been written. */
   answered(call: Call): void
   /** A streamed response can be written again. Its writer is notified later, not from within this call. */
   becameWritable(call: Call): void
   claimResponse(call: Call): MemoryClaim
+  /** Called when the handler, or one of its listeners, has thrown. */
   failed(call: Call, error: unknown): void
 }
 
-/** The server's side of a unary call: its stream, the part of the request received so far, and its response's state. */
+/**
+ * The server's side of a unary call: its stream, the part of the request received so far, and its response's state.
+ * `RequestReceiver` creates it, and a handler sees it as a `Unary`. It also carries a plain HTTP request (a "page").
+ */
 export class Call extends Stream implements Unary {
   readonly head: RequestHead
   /** The deadline, as a `performance.now()` time. */
   readonly expiresAt: number | undefined
   override readonly isStreaming = false
   private readonly connection: Answering
+  /** When the call arrived, in tenths of a millisecond. */
   readonly began: number
   /** Whether the call has a response, which may not have been sent completely yet. */
   isAnswered = false
@@ -138,13 +146,19 @@ export class Call extends Stream implements Unary {
 
   override sent(): void {
     const { parts } = this
-    if (parts === undefined) return this.connection.answered(this)
+
+    if (parts === undefined) {
+      this.connection.answered(this)
+      return
+    }
+
+    // A streamed response is not complete yet, but its writer may continue.
     if (!parts.isWaiting) return
     parts.isWaiting = false
     this.connection.becameWritable(this)
   }
 
-  tellWritable(): void {
+  notifyWritable(): void {
     if (!this.isOver) this.parts?.writable()
   }
 
@@ -157,12 +171,14 @@ export class Call extends Stream implements Unary {
     const length = this.bodyLength + to - from
     const capacity = this.body?.length ?? 0
     if (length > capacity) {
-      const most =
-        length > defaultWindow && this.requestClaim !== undefined && !this.head.isPage ? Infinity : capacity * 2
-      const larger = Buffer.allocUnsafeSlow(Math.max(length, Math.min(most, this.announcedLength ?? length)))
+      const isReserved = length > defaultWindow && this.requestClaim !== undefined && !this.head.isPage
+      const capacityMax = isReserved ? Infinity : capacity * 2
+      const wanted = Math.min(capacityMax, this.announcedLength ?? length)
+      const larger = Buffer.allocUnsafeSlow(Math.max(length, wanted))
       this.body?.copy(larger, 0, 0, this.bodyLength)
       this.body = larger
     }
+
     if (this.body !== undefined) bytes.copy(this.body, this.bodyLength, from, to)
     this.bodyLength = length
     return (this.body?.length ?? 0) - capacity

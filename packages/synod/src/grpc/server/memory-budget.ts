@@ -24,15 +24,18 @@ type TransferClass = 'request' | 'medium' | 'large' | 'stream'
 /**
  * Bounds the memory for messages in transit by back-pressure: a call waits until its message fits. Several servers of
  * one process may share a budget.
+ *
+ * The budget has one `MemoryPool` for each class of transfer. Each connection opens a `MemoryAccount`, which has a
+ * `Share` of each pool. Each request or response gets a `MemoryClaim` from the account, and reserves memory through it.
  */
 export class MemoryBudget {
   private readonly pools: Readonly<Record<TransferClass, MemoryPool>>
 
   constructor(options: MemoryBudgetOptions = {}) {
     const { connectionBytesMax = 64 * mebibyte, totalBytesMax = 512 * mebibyte, stallTimeoutMs = 60_000 } = options
-    const pool = (): MemoryPool => new MemoryPool(connectionBytesMax, totalBytesMax, stallTimeoutMs)
+    const createPool = (): MemoryPool => new MemoryPool(connectionBytesMax, totalBytesMax, stallTimeoutMs)
     const request = new MemoryPool(connectionBytesMax / 2, totalBytesMax / 8, stallTimeoutMs)
-    this.pools = { request, medium: pool(), large: pool(), stream: pool() }
+    this.pools = { request, medium: createPool(), large: createPool(), stream: createPool() }
   }
 
   /** Bytes that are held or reserved now. */
@@ -42,6 +45,7 @@ export class MemoryBudget {
 
   /** Opens the account of a new connection. */
   account(): MemoryAccount {
+    // A share is created when the connection first uses its pool.
     const shares: Partial<Record<TransferClass, Share>> = {}
     const shareOf = (name: TransferClass): Share => (shares[name] ??= new Share(this.pools[name]))
     return { claim: (transfer) => new MemoryClaim(shareOf, transfer) }
@@ -86,13 +90,16 @@ export class MemoryClaim {
    */
   holdResponse(bytes: number): boolean {
     if (this.isReleased || (this.holder === undefined && !needsReservation(bytes))) return true
+
     const holder = this.holderIn(classOf(bytes))
     const { pool } = holder.share
-    if (bytes > 2 * holder.bytes && pool.usedBytes >= 2 * pool.totalBytesMax) {
+    const exceedsReservation = bytes > 2 * holder.bytes
+    if (exceedsReservation && pool.usedBytes >= 2 * pool.totalBytesMax) {
       this.release()
       this.transfer.abort()
       return false
     }
+
     pool.resize(holder, bytes)
     return true
   }
@@ -100,9 +107,11 @@ export class MemoryClaim {
   /** Whether a stream may send another message. If not, `ready` is called when it should ask again. */
   admitsMessage(ready: () => void): boolean {
     if (this.isReleased) return true
+
     const holder = this.holderIn('stream')
     const { share } = holder
     if (!share.isFull && !share.pool.isFull) return true
+
     share.pool.wait(holder, ready)
     return false
   }
@@ -122,12 +131,15 @@ export class MemoryClaim {
 
   private reserve(name: TransferClass, bytes: number, granted: () => void): boolean {
     if (this.isReleased) return false
+
     const holder = this.holderIn(name)
     const { pool } = holder.share
+    // A claim that already has memory is resized without waiting.
     if (holder.bytes > 0 || pool.admits(holder.share)) {
       pool.resize(holder, bytes)
       return true
     }
+
     pool.wait(holder, () => {
       pool.resize(holder, bytes)
       granted()
@@ -137,7 +149,8 @@ export class MemoryClaim {
 
   /** A claim stays in the class of its first use. */
   private holderIn(name: TransferClass): Holder {
-    return (this.holder ??= new Holder(this.shareOf(name), this.transfer))
+    this.holder ??= new Holder(this.shareOf(name), this.transfer)
+    return this.holder
   }
 }
 

@@ -9,6 +9,12 @@ const checksPerStallTimeout = 60
 /** For how many checks a full pool may serve no waiter before it aborts stalled transfers. */
 const blockedChecksMax = 5
 
+/*
+ * The queues behind `MemoryBudget`. A `MemoryPool` has a `Share` for each connection, and a share has a `Holder` for
+ * each message in transit. A holder waits if its share or the pool is full. A timer looks for holders whose client has
+ * stopped reading or sending, and aborts them if others need their memory.
+ */
+
 /** One direction of a call, as seen by the pool that holds its memory. */
 export interface Transfer {
   /** Total bytes that the client has read or sent. */
@@ -53,8 +59,8 @@ export class Holder {
 }
 
 /**
- * Memory for one class of transfers, limited per connection and in total. A transfer may start while usage is below both
- * limits, so usage exceeds a limit by at most one message, and a message larger than the limit is still served.
+ * Memory for one class of transfers, limited per connection and in total. A transfer may start while usage is below
+ * both limits, so usage exceeds a limit by at most one message, and a message larger than the limit is still served.
  * Connections take turns; within a connection, waiters are served in order of arrival.
  */
 export class MemoryPool {
@@ -65,6 +71,7 @@ export class MemoryPool {
   private readonly holders = new Set<Holder>()
   /** Shares that have waiters and are below their own limit. */
   private readonly ready = new Set<Share>()
+  /** The number of stall checks in a row at which the pool was full and no waiter had been served. */
   private blockedChecks = 0
   private isScheduled = false
   private timer: NodeJS.Timeout | undefined = undefined
@@ -89,27 +96,30 @@ export class MemoryPool {
     const { share } = holder
     if (share.waiters.size === 0) holder.transfer.delayed()
     share.waiters.set(holder, granted)
-    this.update(share)
+    this.updateReadiness(share)
   }
 
   /** Sets the bytes that a holder uses, regardless of the limits. */
   resize(holder: Holder, bytes: number): void {
     const growth = bytes - holder.bytes
     if (growth === 0) return
+
     if (bytes === 0) this.holders.delete(holder)
     else if (holder.bytes === 0) this.track(holder)
+
     holder.bytes = bytes
     holder.share.usedBytes += growth
     this.usedBytes += growth
-    this.update(holder.share)
+    this.updateReadiness(holder.share)
   }
 
   /** Frees a holder's memory, and removes it from the queue. */
   release(holder: Holder): void {
-    if (holder.share.waiters.delete(holder)) this.update(holder.share)
+    if (holder.share.waiters.delete(holder)) this.updateReadiness(holder.share)
     this.resize(holder, 0)
   }
 
+  /** Starts to watch a holder for stalls. */
   private track(holder: Holder): void {
     holder.progressMark = holder.transfer.movedBytes
     holder.stalledChecks = 0
@@ -117,56 +127,75 @@ export class MemoryPool {
     this.timer ??= startInterval(() => this.checkStalls(), this.stallTimeoutMs / checksPerStallTimeout).unref()
   }
 
-  private update(share: Share): void {
+  /** Adds a share to `ready` or removes it, and schedules `serveWaiters` if a waiter can be served. */
+  private updateReadiness(share: Share): void {
     if (share.waiters.size > 0 && !share.isFull) this.ready.add(share)
     else this.ready.delete(share)
+
     if (this.isScheduled || this.ready.size === 0 || this.isFull) return
     this.isScheduled = true
-    setImmediate(() => this.serve())
+    setImmediate(() => this.serveWaiters())
   }
 
-  private serve(): void {
+  /** Serves one waiter of each share in turn. A share with more waiters goes back to the end of `ready`. */
+  private serveWaiters(): void {
     this.isScheduled = false
-    let left = grantsPerTick
+    let grantsLeft = grantsPerTick
     for (const share of this.ready) {
       if (this.isFull) return
-      if (left-- === 0) return this.update(share)
+      if (grantsLeft === 0) {
+        // This schedules the rest for the next tick.
+        this.updateReadiness(share)
+        return
+      }
+      grantsLeft--
+
       const [first] = share.waiters
       this.ready.delete(share)
       if (first === undefined) continue
+
       const [holder, granted] = first
       share.waiters.delete(holder)
       this.blockedChecks = 0
       granted()
-      this.update(share)
+      this.updateReadiness(share)
     }
   }
 
   /** A stalled transfer is left alone as long as no other call needs its memory. */
   private checkStalls(): void {
-    this.blockedChecks = this.isFull && this.ready.size > 0 ? this.blockedChecks + 1 : 0
+    const isBlocked = this.isFull && this.ready.size > 0
+    this.blockedChecks = isBlocked ? this.blockedChecks + 1 : 0
+
     const stalled: Holder[] = []
     for (const holder of this.holders) {
       const { movedBytes, waitsForClient } = holder.transfer
       if (!waitsForClient || movedBytes - holder.progressMark >= progressBytes) {
         holder.progressMark = movedBytes
         holder.stalledChecks = 0
-      } else if (++holder.stalledChecks >= blockedChecksMax) {
-        stalled.push(holder)
+      } else {
+        holder.stalledChecks++
+        if (holder.stalledChecks >= blockedChecksMax) stalled.push(holder)
       }
     }
-    for (const holder of stalled.toSorted((a, b) => b.bytes - a.bytes)) {
+
+    const largestFirst = stalled.toSorted((a, b) => b.bytes - a.bytes)
+    for (const holder of largestFirst) {
       if (!this.blocksOthers(holder)) continue
       this.release(holder)
       holder.transfer.abort()
     }
+
     if (this.holders.size > 0) return
     clearInterval(this.timer)
     this.timer = undefined
   }
 
   private blocksOthers({ share, stalledChecks }: Holder): boolean {
+    // Once the whole pool is blocked, stalled transfers are aborted until less than half of it is used.
     if (this.blockedChecks >= blockedChecksMax && this.usedBytes * 2 >= this.totalBytesMax) return true
+
+    // A transfer that blocks only its own connection gets the full stall timeout.
     return stalledChecks >= checksPerStallTimeout && share.isFull && share.waiters.size > 0
   }
 }

@@ -1,7 +1,7 @@
 import { isInstance } from '../../core/index.ts'
 import { secondsSince } from '../counters.ts'
 import { ErrorCode, Flag, FrameType } from '../http2/frames.ts'
-import type { Unacceptable } from '../messages.ts'
+import type { MessageFault } from '../messages.ts'
 import { Code, encodeMessage } from '../status.ts'
 import { addressOf, certificateNameOf } from './address.ts'
 import { Answers, type Trailers } from './answers.ts'
@@ -13,26 +13,32 @@ import type { Refusal, RequestHead } from './request.ts'
 import type { ServerContext } from './server-context.ts'
 import type { StreamCall, StreamCallOwner } from './stream-call.ts'
 
-/** The open calls of one connection: writes their responses, and ends and counts them. */
+/**
+ * The open calls of one server connection: writes their responses, and ends and counts them.
+ *
+ * `RequestReceiver` admits each call here. The call then responds through the interface for its kind: `Answering` for a
+ * unary call, `StreamCallOwner` for a stream, and `PageRequestOwner` for a plain HTTP request (a "page"). Every call
+ * ends in `close`, or in `cancelAll` if the connection is lost.
+ */
 export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
   readonly peer: string
   readonly certificateName: string | undefined
   readonly pressure: BackPressure
   private readonly connection: CallConnection
   private readonly shared: ServerContext
-  private readonly idle: () => void
+  private readonly onIdle: () => void
   private readonly answers: Answers
-  private withDeadline = 0
+  private callsWithDeadline = 0
   /** The open calls that count toward an overload. */
-  private refusable = 0
+  private refusableCalls = 0
   /** Streams whose handlers may send again. */
   private readonly writableStreams: AnyCall[] = []
 
-  /** `idle` is called whenever the last open call has ended. */
-  constructor(connection: CallConnection, shared: ServerContext, idle: () => void) {
+  /** `onIdle` is called whenever the last open call has ended. */
+  constructor(connection: CallConnection, shared: ServerContext, onIdle: () => void) {
     this.connection = connection
     this.shared = shared
-    this.idle = idle
+    this.onIdle = onIdle
     this.peer = addressOf(connection.socket)
     this.certificateName = certificateNameOf(connection.socket)
     this.answers = new Answers(connection.sender, connection.encoder)
@@ -47,16 +53,16 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
     const { connection, shared } = this
     const refusal = route?.overloadRefusal
     // A client that makes one call at a time is not the cause, and would rarely win a place against those that are.
-    if (refusal === undefined || this.refusable === 0) return false
-    if (!shared.overload.refuses(timeoutMs, connection.heardAt)) return false
+    if (refusal === undefined || this.refusableCalls === 0) return false
+    if (!shared.overload.refuses(timeoutMs, connection.lastReceivedAt)) return false
 
     shared.counts.streamsOpened++
     counts.started++
     counts.ended(Code.resourceExhausted, 0)
-    connection.hit('open_calls')
+    connection.countLimitHit('open_calls')
 
     this.answers.status(streamId, 200, Code.resourceExhausted, refusal.message, refusal.trailers)
-    connection.earn()
+    connection.countResponse()
     if (!endStream) this.declineRest(streamId)
     return true
   }
@@ -66,17 +72,20 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
     this.shared.counts.streamsOpened++
     this.shared.counts.streamsOpen++
     head.counts.started++
-    if (head.timeoutMs !== undefined) this.withDeadline++
+
+    if (head.timeoutMs !== undefined) this.callsWithDeadline++
     if (head.route?.overloadRefusal !== undefined) {
-      this.refusable++
+      this.refusableCalls++
       this.shared.overload.opened()
     }
+
     return this.pressure.admit(head)
   }
 
   answer(call: Call, message: Uint8Array, tail?: readonly Uint8Array[]): void {
     const tailLength = tail?.reduce((sum, part) => sum + part.length, 0) ?? 0
     if (!this.pressure.holdResponse(call, message.length + tailLength)) return
+
     call.head.counts.messagesSent++
     this.answers.headers(call.id)
     if (tail === undefined) this.connection.sender.message(call, message)
@@ -86,8 +95,8 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
 
   /** Called when the response message has been written. */
   answered(call: Call): void {
-    if (call.plainCode === undefined) this.answers.okay(call.id)
-    this.connection.earn()
+    if (call.plainCode === undefined) this.answers.okStatus(call.id)
+    this.connection.countResponse()
     this.close(call, call.plainCode ?? Code.ok)
   }
 
@@ -95,15 +104,18 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
   refuseCall(call: Call, code: number, message: string, trailers: Trailers): void {
     if (call.head.isPage) {
       const httpStatus = code === Code.resourceExhausted ? 429 : 500
-      return this.refusePlainly(call, { httpStatus, code, message })
+      this.refusePlainly(call, { httpStatus, code, message })
+      return
     }
+
     this.answers.status(call.id, 200, code, message, trailers ?? call.head.route?.trailers?.(call.isTaken))
     call.isAnswered = true
-    this.connection.earn()
+    this.connection.countResponse()
     this.close(call, code)
-    this.connection.wake()
+    this.connection.scheduleFlush()
   }
 
+  /** Called when a handler has thrown. */
   failed(call: AnyCall, error: unknown): void {
     this.shared.log.error('a handler failed', { path: call.path, peer: this.peer, error })
     if (call.isStreaming) this.abort(call, Code.internal, 'internal error')
@@ -126,25 +138,28 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
     code: number = Code.ok,
   ): void {
     if (!this.pressure.holdResponse(call, body.length)) return
+
     call.isAnswered = true
     call.plainCode = code
     call.lastFlags = Flag.endStream
+
     this.answers.page(call.id, httpStatus, fields, body.length === 0)
     if (body.length === 0) this.answered(call)
     else this.connection.sender.bytes(call, body)
     this.pressure.answersGrew()
   }
 
+  /** Starts a plain HTTP response whose body follows in `writePart`, until `endPage`. */
   beginPage(call: Call, httpStatus: number, fields: Readonly<Record<string, string>>): void {
     call.isAnswered = true
     call.plainCode = Code.ok
     call.pacedBy = 'writer'
     this.answers.page(call.id, httpStatus, fields, false)
-    this.connection.wake()
+    this.connection.scheduleFlush()
   }
 
   writePart(call: Call, bytes: Uint8Array): void {
-    this.connection.earn()
+    this.connection.countResponse()
     this.connection.sender.bytes(call, bytes)
     this.pressure.messagesGrew(call)
   }
@@ -157,16 +172,18 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
       this.connection.sender.output.frame(FrameType.data, Flag.endStream, call.id, 0)
       this.answered(call)
     }
-    this.connection.wake()
+    this.connection.scheduleFlush()
   }
 
   get streamUnsentBytesMax(): number {
     return this.shared.limits.streamUnsentBytesMax
   }
 
+  /** Sends a stream's message. The response headers precede the first one. */
   sendOn(call: StreamCall, message: Uint8Array, tail?: Uint8Array | readonly Uint8Array[]): void {
     call.head.counts.messagesSent++
-    this.connection.earn()
+    this.connection.countResponse()
+
     if (!call.headersSent) this.answers.headers(call.id)
     call.headersSent = true
     if (tail === undefined || isInstance(tail, Uint8Array)) this.connection.sender.message(call, message, tail)
@@ -174,26 +191,32 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
     this.pressure.messagesGrew(call)
   }
 
+  /** Sends a stream's status, and closes the stream. */
   finish(call: StreamCall): void {
     const { headersSent, code, trailers } = call
-    if (headersSent && code === Code.ok && trailers === undefined) this.answers.okay(call.id)
+    if (headersSent && code === Code.ok && trailers === undefined) this.answers.okStatus(call.id)
     else {
       const httpStatus = headersSent ? undefined : 200
       this.answers.status(call.id, httpStatus, code, call.statusMessage, trailers)
     }
-    this.connection.earn()
+
+    this.connection.countResponse()
     this.close(call, code)
-    this.connection.wake()
+    this.connection.scheduleFlush()
   }
 
   becameWritable(call: AnyCall): void {
     this.writableStreams.push(call)
-    this.connection.wake()
+    this.connection.scheduleFlush()
   }
 
   /** Calls the handlers that may send again. It must not run inside a handler. */
-  notifyWritable(): void {
-    while (this.writableStreams.length > 0) for (const call of this.writableStreams.splice(0)) call.tellWritable()
+  notifyWritableCalls(): void {
+    // A handler that sends may add its stream to the list again.
+    while (this.writableStreams.length > 0) {
+      const calls = this.writableStreams.splice(0)
+      for (const call of calls) call.notifyWritable()
+    }
   }
 
   claimResponse(call: AnyCall): MemoryClaim {
@@ -204,21 +227,24 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
     return this.pressure.isBacklogged(call)
   }
 
-  takenBy(call: StreamCall): void {
+  bytesConsumed(call: StreamCall): void {
     this.pressure.recount(call)
-    this.connection.renew(call)
-    this.connection.wake()
+    this.connection.replenishWindow(call)
+    this.connection.scheduleFlush()
   }
 
-  limitMet(call: StreamCall, { code, message }: Unacceptable): void {
-    if (code === Code.resourceExhausted) this.connection.hit('message_size')
+  /** Called when a stream has received a message that must be rejected. */
+  rejectMessage(call: StreamCall, { code, message }: MessageFault): void {
+    if (code === Code.resourceExhausted) this.connection.countLimitHit('message_size')
     this.abort(call, code, message)
   }
 
   /** Aborts a stream and drops its queued messages. If a message has been partly sent, no status can follow. */
   abort(call: StreamCall, code: number, message: string): void {
     if (call.isOver) return
-    if (call.queuedAt === 0) {
+
+    const isBetweenMessages = call.queuedAt === 0
+    if (isBetweenMessages) {
       this.connection.sender.abandon(call)
       call.isAnswered = true
       call.code = code
@@ -226,23 +252,24 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
       call.trailers = undefined
       this.finish(call)
     } else {
-      this.breakOff(call, code)
+      this.resetCall(call, code)
     }
-    call.tellCancelled()
+
+    call.notifyCancelled()
   }
 
   /** Part of the response may have been sent, so only RST_STREAM can tell the client that the rest is missing. */
-  breakOff(call: AnyCall, code: number): void {
-    this.connection.rstStream(call.id, ErrorCode.cancel)
+  resetCall(call: AnyCall, code: number): void {
+    this.connection.sendRstStream(call.id, ErrorCode.cancel)
     if (!call.remoteClosed) this.connection.rememberClosed(call.id)
     call.remoteClosed = true
     this.close(call, code)
-    this.connection.wake()
+    this.connection.scheduleFlush()
   }
 
   /** Ends the calls whose deadline has passed. */
   expireOverdue(now: number): void {
-    if (this.withDeadline === 0) return
+    if (this.callsWithDeadline === 0) return
     for (const call of this.connection.streams.values())
       if (call.expiresAt !== undefined && call.expiresAt <= now) this.expire(call)
   }
@@ -250,22 +277,24 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
   private expire(call: AnyCall): void {
     const message = 'context deadline exceeded'
     if (call.isStreaming) this.abort(call, Code.deadlineExceeded, message)
-    else if (call.isAnswered) this.breakOff(call, Code.deadlineExceeded)
+    else if (call.isAnswered) this.resetCall(call, Code.deadlineExceeded)
     else this.refuseCall(call, Code.deadlineExceeded, message, undefined)
   }
 
+  /** Removes a call from the connection, and counts it under the gRPC status `code`. */
   close(call: AnyCall, code: number): void {
     this.connection.sender.abandon(call)
     if (call.isOver) return
-    this.forget(call, code)
+
+    this.markEnded(call, code)
     this.connection.streams.delete(call.id)
     if (!call.remoteClosed) this.declineRest(call.id)
-    if (this.connection.streams.size === 0) this.idle()
+    if (this.connection.streams.size === 0) this.onIdle()
   }
 
   /** The response is complete before the request. The rest is not needed, which is not an error (RFC 9113 §8.1). */
   private declineRest(streamId: number): void {
-    this.connection.rstStream(streamId, ErrorCode.noError)
+    this.connection.sendRstStream(streamId, ErrorCode.noError)
     this.connection.rememberClosed(streamId)
   }
 
@@ -275,21 +304,23 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
     for (const call of streams.values()) {
       streams.delete(call.id)
       sender.abandon(call)
-      this.forget(call, Code.cancelled)
-      if (call.isStreaming) call.tellCancelled()
+      this.markEnded(call, Code.cancelled)
+      if (call.isStreaming) call.notifyCancelled()
     }
     this.pressure.dropDeferred()
   }
 
-  private forget(call: AnyCall, code: number): void {
+  /** Undoes `admit`, and frees the call's memory. */
+  private markEnded(call: AnyCall, code: number): void {
     const seconds = secondsSince(call.began)
     const hasDeadline = call.head.timeoutMs !== undefined
+
     call.isOver = true
     this.shared.counts.streamsOpen--
     call.head.counts.ended(code, seconds)
-    if (hasDeadline) this.withDeadline--
+    if (hasDeadline) this.callsWithDeadline--
     if (call.head.route?.overloadRefusal !== undefined) {
-      this.refusable--
+      this.refusableCalls--
       this.shared.overload.ended(code, hasDeadline, 1000 * seconds)
     }
 

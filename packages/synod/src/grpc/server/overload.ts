@@ -3,11 +3,13 @@ import { Code } from '../status.ts'
 import type { ReadingTime } from './reading-time.ts'
 
 /** The load is judged after each period of at least this length. */
-const period: Milliseconds = 500
+const periodLength: Milliseconds = 500
 /** An overload is over after this time without a refusal. */
-const memory: Milliseconds = 2000
-/** An overload begins if this share of the calls in a period end unserved, and reading takes that share of the time. */
-const shares = { unserved: 0.2, reading: 0.2 }
+const cooldown: Milliseconds = 2000
+/** An overload begins if this share of the calls in a period end unserved… */
+const unservedShare = 0.2
+/** …while reading from clients takes this share of the time. */
+const readingShare = 0.2
 /** A call is accepted if it is expected to take at most this share of its timeout. */
 const timeoutShare = 0.5
 /** The timeout of a call without a deadline, unless clients cancel such calls sooner. */
@@ -19,18 +21,22 @@ const openMin = 256
  * Decides which calls to refuse from their headers alone, because the thread has no time for them.
  *
  * Receiving a small request and rejecting it in its handler costs a third as much as serving it. If clients retry, that
- * can take all the time there is. A long queue alone proves nothing, because a burst also causes one. Refusals therefore
- * begin only once calls end unserved while reading keeps the thread busy.
+ * can take all the time there is. A long queue alone proves nothing, because a burst also causes one. Refusals
+ * therefore begin only once calls end unserved while reading keeps the thread busy.
  *
- * Only the calls of routes with an `overloadRefusal` count.
+ * During an overload, only as many calls may be open as the server can serve within half of their timeout. A server has
+ * one instance, which `OpenCalls` asks about each new call. Only the calls of routes with an `overloadRefusal` count.
  */
 export class Overload {
   private readonly reading: Pick<ReadingTime, 'total' | 'isBehind'>
+  /** The number of open calls. */
   private open = 0
+  /** The server is overloaded until this time. */
   private activeUntil: Milliseconds = -Infinity
+  /** A moving average of the throughput. */
   private servedPerMs = 0
   /** How long clients wait for a call without a deadline. */
-  private patience: Milliseconds = timeoutMax
+  private impliedTimeout: Milliseconds = timeoutMax
   private current: Period = newPeriod(-Infinity, 0)
 
   constructor(reading: Pick<ReadingTime, 'total' | 'isBehind'>) {
@@ -39,15 +45,15 @@ export class Overload {
 
   /** Whether to refuse a call that arrives now. */
   refuses(timeout: Milliseconds | undefined, now: Milliseconds): boolean {
-    if (now - this.current.began >= period) this.endPeriod(now)
+    if (now - this.current.began >= periodLength) this.endPeriod(now)
     if (now >= this.activeUntil) return false
 
     // A call that has waited in its socket looks fresh, but its client may have left long ago.
-    const allowed = timeoutShare * Math.min(timeout ?? this.patience, timeoutMax)
-    const openMax = this.reading.isBehind ? 0 : Math.max(openMin, this.servedPerMs * allowed)
+    const allowedDuration = timeoutShare * Math.min(timeout ?? this.impliedTimeout, timeoutMax)
+    const openMax = this.reading.isBehind ? 0 : Math.max(openMin, this.servedPerMs * allowedDuration)
     if (this.open < openMax) return false
 
-    this.activeUntil = now + memory
+    this.activeUntil = now + cooldown
     return true
   }
 
@@ -75,19 +81,21 @@ export class Overload {
     this.current = newPeriod(now, this.reading.total)
     this.servedPerMs = (this.servedPerMs + served / length) / 2
 
-    const unservedMin = Math.max(1, shares.unserved * (served + unserved))
-    const isBusy = this.reading.total - readingBefore >= shares.reading * length
+    const unservedMin = Math.max(1, unservedShare * (served + unserved))
+    const isBusy = this.reading.total - readingBefore >= readingShare * length
     if (!isBusy || unserved < unservedMin) return
 
-    if (now >= this.activeUntil) this.patience = timeoutMax
-    if (cancelled >= unservedMin) this.patience = cancelledAfter / cancelled
-    this.activeUntil = now + memory
+    // If many clients cancel their calls, their average waiting time serves as the timeout of calls without a deadline.
+    if (now >= this.activeUntil) this.impliedTimeout = timeoutMax
+    if (cancelled >= unservedMin) this.impliedTimeout = cancelledAfter / cancelled
+    this.activeUntil = now + cooldown
   }
 }
 
 /** What has happened since the load was last judged. */
 interface Period {
   readonly began: Milliseconds
+  /** The total reading time when the period began. */
   readonly readingBefore: Milliseconds
   served: number
   unserved: number

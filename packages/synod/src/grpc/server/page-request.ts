@@ -50,7 +50,7 @@ export interface PageRequestOwner {
   isBacklogged(call: Call): boolean
 }
 
-/** Presents a stream as the `PageRequest` that `Pages` receives. */
+/** Presents a `Call` whose whole request has arrived as the `PageRequest` that `Pages` receives. */
 export class ReceivedPageRequest implements PageRequest {
   readonly body: Buffer
   private readonly call: Call
@@ -97,11 +97,13 @@ export class ReceivedPageRequest implements PageRequest {
   begin(status: number, headers: Readonly<Record<string, string>>, writable: () => void): PageInParts {
     const { call, owner } = this
     if (this.isOver) return { write: () => false, end: () => {} }
+
     call.parts = { isWaiting: false, writable }
     owner.beginPage(call, status, headers)
     return {
       write: (bytes) => {
         if (call.isOver) return false
+
         owner.writePart(call, bytes)
         const mustWait = call.isOver || owner.isBacklogged(call)
         if (call.parts !== undefined) call.parts.isWaiting = mustWait

@@ -6,11 +6,14 @@ const sliceMs: Milliseconds = 100
 /**
  * Measures and limits the time that a server spends on reading from its clients, which includes starting their calls.
  *
- * Node.js reads up to 2 MiB from each socket in one tick. Under overload, each tick would handle all that arrived during
- * the previous one. The ticks would grow to seconds, and timers and other sockets would starve.
+ * Node.js reads up to 2 MiB from each socket in one tick. Under overload, each tick would handle all that arrived
+ * during the previous one. The ticks would grow to seconds, and timers and other sockets would starve.
+ *
+ * Reading time is therefore divided into slices. Each connection adds its time to `total`. Once the slice is over, it
+ * pauses its socket and calls `awaitSlice`.
  */
 export class ReadingTime {
-  /** The time since the server started. */
+  /** The time spent on reading since the server started. */
   total: Milliseconds = 0
   /** A slice may span many ticks, so that a tick with little input needs no timer. */
   private sliceEnd: Milliseconds = sliceMs
@@ -30,7 +33,8 @@ export class ReadingTime {
 
   /** Calls `resume` when the next slice begins, at the end of this tick. */
   awaitSlice(resume: () => void): void {
-    if (this.waiting.length === 0 && this.slicesInRow === 0) setImmediate(() => this.endTick())
+    const isEndOfTickScheduled = this.waiting.length > 0 || this.slicesInRow > 0
+    if (!isEndOfTickScheduled) setImmediate(() => this.endTick())
     this.waiting.push(resume)
   }
 

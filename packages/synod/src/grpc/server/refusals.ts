@@ -14,21 +14,28 @@ const reason = 'the server has reached its connection limit: try another member,
  * Refuses connections above the limit. A few at a time get the reason in their own protocol. The rest are just closed.
  */
 export class Refusals {
-  private readonly told = new Set<Socket>()
+  /** The refused sockets that are still open. */
+  private readonly sockets = new Set<Socket>()
 
   refuse(socket: Socket): void {
-    if (this.told.size >= refusalsMax) return void socket.destroy()
-    this.told.add(socket)
+    if (this.sockets.size >= refusalsMax) {
+      socket.destroy()
+      return
+    }
+
+    this.sockets.add(socket)
     const timer = setTimeout(() => socket.destroy(), closeTimeoutMs)
     timer.unref()
     socket.on('error', () => socket.destroy())
     socket.on('close', () => {
       clearTimeout(timer)
-      this.told.delete(socket)
+      this.sockets.delete(socket)
     })
+
     socket.once('data', (first: Buffer) => {
       const compared = Math.min(first.length, preface.length)
-      if (first.subarray(0, compared).equals(preface.subarray(0, compared))) sayGoaway(socket)
+      const isHttp2 = first.subarray(0, compared).equals(preface.subarray(0, compared))
+      if (isHttp2) sendGoaway(socket)
       else socket.write(tooManyClientsAnswer)
       socket.end()
       socket.resume()
@@ -37,21 +44,23 @@ export class Refusals {
 
   /** Whether this socket is being refused. */
   has(socket: Socket): boolean {
-    return this.told.has(socket)
+    return this.sockets.has(socket)
   }
 
   close(): void {
-    for (const socket of this.told) socket.destroy()
+    for (const socket of this.sockets) socket.destroy()
   }
 }
 
 /** Sends a GOAWAY that says no stream was processed, so the client may retry any call on another server. */
-function sayGoaway(socket: Socket): void {
+function sendGoaway(socket: Socket): void {
   const output = new Output(socket)
   const debug = Buffer.from(reason)
+
+  // A server's first frame must be SETTINGS.
   output.frame(FrameType.settings, 0, 0, 0)
   output.frame(FrameType.goaway, 0, 0, 8 + debug.length)
-  output.uint32(0)
+  output.uint32(0) // The last stream that was processed.
   output.uint32(ErrorCode.enhanceYourCalm)
   output.bytes(debug, 0, debug.length)
   output.flush()

@@ -12,7 +12,13 @@ import { StreamCall } from './stream-call.ts'
 
 const noBytes = Buffer.alloc(0)
 
-/** Assembles the requests of one connection from their frames, checks them, and passes them to their handlers. */
+/**
+ * Assembles the requests of one connection from their frames, checks them, and passes them to their handlers.
+ *
+ * `ServerConnection` calls `open` for a stream's headers, and then `data` and `trailers`. A stream's messages go to its
+ * handler as they arrive. A unary call or a plain HTTP request (a "page") runs once it is complete, or is deferred
+ * while its client has too many unread responses.
+ */
 export class RequestReceiver {
   private readonly connection: CallConnection
   private readonly shared: ServerContext
@@ -28,87 +34,111 @@ export class RequestReceiver {
 
   open(streamId: number, head: RequestHead, endStream: boolean): void {
     const { connection, calls } = this
-    const { streams, sender, heardAt } = connection
+    const { streams, sender, lastReceivedAt } = connection
     const { route, refusal } = head
     if (calls.refuseIfOverloaded(streamId, head, endStream)) return
 
     const isAdmitted = calls.admit(head)
     if (isAdmitted && route?.stream !== undefined) {
       const { messageBytesMax } = this.shared.limits
-      const stream = new StreamCall(streamId, sender.initialStreamWindow, messageBytesMax, head, heardAt, calls)
+      const stream = new StreamCall(streamId, sender.initialStreamWindow, messageBytesMax, head, lastReceivedAt, calls)
       stream.remoteClosed = endStream
       streams.set(streamId, stream)
       stream.open(route)
       if (endStream) stream.arrive(noBytes, 0, 0)
       return
     }
-    const call = new Call(streamId, sender.initialStreamWindow, head, heardAt, calls)
+
+    const call = new Call(streamId, sender.initialStreamWindow, head, lastReceivedAt, calls)
     call.remoteClosed = endStream
     streams.set(streamId, call)
+
     if (!isAdmitted) {
-      connection.hit('open_calls')
+      connection.countLimitHit('open_calls')
       call.fail(Code.resourceExhausted, `too many open calls: this connection has ${streams.size - 1}`)
     } else if (refusal !== undefined) {
-      if (refusal.limit !== undefined) connection.hit(refusal.limit)
+      if (refusal.limit !== undefined) connection.countLimitHit(refusal.limit)
+      // A refusal with another HTTP status is sent when the request is complete.
       if (refusal.httpStatus === 200) call.fail(refusal.code, refusal.message)
     }
-    if (endStream && !call.isAnswered) this.completed(call)
+
+    if (endStream && !call.isAnswered) this.finishRequest(call)
   }
 
   trailers(call: AnyCall, head: Head, endStream: boolean): void {
-    if (!endStream || head.kind !== 'trailers') return this.connection.refuse(call, ErrorCode.protocolError)
+    if (!endStream || head.kind !== 'trailers') {
+      this.connection.failStream(call, ErrorCode.protocolError)
+      return
+    }
+
     call.remoteClosed = true
-    if (call.isStreaming) this.streamData(call, noBytes, 0, 0)
-    else if (!call.isAnswered) this.completed(call)
+    if (call.isStreaming) this.receiveStreamData(call, noBytes, 0, 0)
+    else if (!call.isAnswered) this.finishRequest(call)
   }
 
   data(call: AnyCall, bytes: Buffer, from: number, to: number, endStream: boolean): void {
     if (call.isAnswered) return
-    if (call.isStreaming) return this.streamData(call, bytes, from, to)
+    if (call.isStreaming) {
+      this.receiveStreamData(call, bytes, from, to)
+      return
+    }
+
     call.dataLength += to - from
+
+    // Without a route, the request is a page or will be refused.
     if (call.head.route === undefined) {
-      if (call.head.refusal === undefined) this.pageData(call, bytes, from, to)
-      if (endStream && !call.isAnswered) this.completed(call)
+      if (call.head.refusal === undefined) this.receivePageData(call, bytes, from, to)
+      if (endStream && !call.isAnswered) this.finishRequest(call)
       return
     }
+
+    // A request that arrives in a single frame is handled in place, without a copy.
     if (endStream && call.body === undefined && to - from >= messagePrefixLength) {
-      this.accept(call, bytes, from, to)
+      this.acceptMessage(call, bytes, from, to)
       return
     }
+
     if (to > from) {
       if (!this.pressure.collect(call, bytes, from, to)) return
       const announced = call.announcedLength
-      if (announced !== undefined && !this.checkPrefix(call, announced, call.bodyLength)) return
-      if (announced !== undefined) this.pressure.paceRequest(call, announced)
+      if (announced !== undefined) {
+        if (!this.checkPrefix(call, announced, call.bodyLength)) return
+        this.pressure.paceRequest(call, announced)
+      }
     }
-    if (endStream) this.completed(call)
+    if (endStream) this.finishRequest(call)
   }
 
-  private pageData(call: Call, bytes: Buffer, from: number, to: number): void {
+  private receivePageData(call: Call, bytes: Buffer, from: number, to: number): void {
     if (to === from) return
     if (!this.pressure.collect(call, bytes, from, to)) return
-    const { bodyBytesMax = 0 } = this.shared.pages ?? {}
-    if (call.bodyLength <= bodyBytesMax) {
-      const expected = call.head.contentLength ?? (call.arrived >= call.receiveWindow / 2 ? bodyBytesMax : 0)
-      return this.pressure.paceRequest(call, Math.min(expected, bodyBytesMax))
+
+    const bodyBytesMax = this.shared.pages?.bodyBytesMax ?? 0
+    if (call.bodyLength > bodyBytesMax) {
+      this.connection.countLimitHit('message_size')
+      const message = `the request is larger than max (${call.bodyLength} vs. ${bodyBytesMax} bytes)`
+      this.calls.refusePlainly(call, { httpStatus: 413, code: Code.resourceExhausted, message })
+      return
     }
-    this.connection.hit('message_size')
-    const message = `the request is larger than max (${call.bodyLength} vs. ${bodyBytesMax} bytes)`
-    this.calls.refusePlainly(call, { httpStatus: 413, code: Code.resourceExhausted, message })
+
+    // A body of unknown length is assumed to be as large as allowed, once it has used half of its window.
+    const assumedLength = call.arrived >= call.receiveWindow / 2 ? bodyBytesMax : 0
+    const expectedLength = call.head.contentLength ?? assumedLength
+    this.pressure.paceRequest(call, Math.min(expectedLength, bodyBytesMax))
   }
 
-  private streamData(call: StreamCall, bytes: Buffer, from: number, to: number): void {
+  private receiveStreamData(call: StreamCall, bytes: Buffer, from: number, to: number): void {
     call.arrive(bytes, from, to)
     this.pressure.recount(call)
-    if (!call.isOver) this.pressure.holdsTooMuch(call)
+    if (!call.isOver) this.pressure.endIfOverPartialLimit(call)
   }
 
   /** Called when the client has sent its whole request. */
-  private completed(call: Call): void {
+  private finishRequest(call: Call): void {
     const { body } = call
     const { contentLength, refusal } = call.head
     if (contentLength !== undefined && contentLength !== call.dataLength) {
-      this.connection.refuse(call, ErrorCode.protocolError)
+      this.connection.failStream(call, ErrorCode.protocolError)
     } else if (refusal !== undefined) {
       this.calls.refusePlainly(call, refusal)
     } else if (call.head.isPage) {
@@ -119,15 +149,18 @@ export class RequestReceiver {
     } else if (call.bodyLength < messagePrefixLength) {
       call.fail(Code.internal, 'unexpected EOF: the request ends inside the prefix of its message')
     } else {
-      this.accept(call, body, 0, call.bodyLength)
+      this.acceptMessage(call, body, 0, call.bodyLength)
     }
   }
 
-  /** Handles a body that is at least as long as a message's prefix. */
-  private accept(call: Call, bytes: Buffer, from: number, to: number): void {
+  /** Checks that a complete body is exactly one message, and runs it. The body is at least as long as a prefix. */
+  private acceptMessage(call: Call, bytes: Buffer, from: number, to: number): void {
     const { contentLength } = call.head
-    if (contentLength !== undefined && contentLength !== call.dataLength)
-      return this.connection.refuse(call, ErrorCode.protocolError)
+    if (contentLength !== undefined && contentLength !== call.dataLength) {
+      this.connection.failStream(call, ErrorCode.protocolError)
+      return
+    }
+
     const start = from + messagePrefixLength
     const announced = messagePrefixLength + bytes.readUInt32BE(from + 1)
     if (!this.checkPrefix(call, announced, to - from, bytes[from])) return
@@ -138,22 +171,28 @@ export class RequestReceiver {
       )
       return
     }
-    this.take(call, bytes, from, to)
+
+    this.runOrDefer(call, bytes, from, to)
   }
 
   /** Fails the call and returns false if its message must be rejected. */
   private checkPrefix(call: Call, announced: number, arrived: number, compressed = call.body?.[0]): boolean {
     const fault = faultOfUnary(call.head, this.shared.limits.messageBytesMax, announced, arrived, compressed)
     if (fault === undefined) return true
-    if (fault.code === Code.resourceExhausted) this.connection.hit('message_size')
+    if (fault.code === Code.resourceExhausted) this.connection.countLimitHit('message_size')
     call.fail(fault.code, fault.message, fault.trailers)
     return false
   }
 
   /** Runs or defers a complete request, whose message is `bytes[from + 5, to)`. */
-  private take(call: Call, bytes: Buffer, from: number, to: number): void {
-    if (this.pressure.hasCapacity) return this.run(call, viewOf(bytes, from + messagePrefixLength, to))
+  private runOrDefer(call: Call, bytes: Buffer, from: number, to: number): void {
+    if (this.pressure.hasCapacity) {
+      this.run(call, viewOf(bytes, from + messagePrefixLength, to))
+      return
+    }
+
     this.pressure.defer(call)
+    // The frame's bytes will be reused, so a deferred request needs its own copy.
     if (call.body === undefined) this.pressure.collect(call, bytes, from, to)
   }
 
@@ -168,6 +207,7 @@ export class RequestReceiver {
   private run(call: Call, message: Uint8Array): void {
     const { route, counts } = call.head
     if (route?.unary === undefined) throw new Error(`a unary call of ${call.path}, which is not there`)
+
     counts.messagesReceived++
     call.isTaken = true
     try {

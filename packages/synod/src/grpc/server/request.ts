@@ -3,6 +3,11 @@ import type { Field, HeaderList } from '../http2/hpack.ts'
 import type { Destination, Route } from './routes.ts'
 import { Code, decodeTimeout } from '../status.ts'
 
+/*
+ * Turns the header list of a new HTTP/2 stream into a `RequestHead`: it validates the fields, finds the route, and
+ * decides whether the request must be refused. `ServerConnection` calls `HeadReader` once for each distinct list.
+ */
+
 /** Why a request is refused. */
 export interface Refusal {
   /** Not 200 if the request is not valid gRPC. */
@@ -40,11 +45,14 @@ export type Head = RequestHead | { readonly kind: 'trailers' } | { readonly kind
 
 /** An allowance for the objects of one call, in the transport and in its handler. */
 const bytesPerCall = 4096
+/** The names of pseudo-headers, such as `:path`, start with a colon. */
+const colon = 0x3a
 
 const malformed: Head = { kind: 'malformed' }
 const trailers: Head = { kind: 'trailers' }
 
-interface Parts {
+/** The values of the header fields that the server interprets. */
+interface KnownFields {
   method: string | undefined
   scheme: string | undefined
   path: string | undefined
@@ -56,7 +64,7 @@ interface Parts {
 }
 
 /** Finds the destination for a path, for both gRPC calls and other requests. */
-type Find = (path: string, isCall: boolean) => Destination
+type FindDestination = (path: string, isCall: boolean) => Destination
 
 /**
  * Parses one connection's header lists. Go clients send the remaining time with each request, so no two lists are
@@ -64,34 +72,35 @@ type Find = (path: string, isCall: boolean) => Destination
  */
 export class HeadReader {
   private readonly listBytesMax: number
-  private readonly find: Find
+  private readonly find: FindDestination
   /** The last list that had a timeout and was not refused. */
   private last: RequestHead | undefined
 
-  constructor(listBytesMax: number, find: Find) {
+  constructor(listBytesMax: number, find: FindDestination) {
     this.listBytesMax = listBytesMax
     this.find = find
   }
 
   read(list: HeaderList<unknown>): Head {
     const { last } = this
-    const timeout = last === undefined || list.tooLarge ? undefined : onlyTimeoutOf(list.fields, last.fields)
+    const timeout = last === undefined || list.tooLarge ? undefined : timeoutIfOtherwiseEqual(list.fields, last.fields)
     const timeoutMs = timeout === undefined ? undefined : decodeTimeout(timeout)
     if (last !== undefined && timeoutMs !== undefined) return withTimeout(last, list.fields, timeoutMs)
+
     const head = readHead(list, this.listBytesMax, this.find)
     if (head.kind === 'request' && head.timeoutMs !== undefined && head.refusal === undefined) this.last = head
     return head
   }
 }
 
-/** Spread syntax would be several times slower. */
+/** Copies a head with a new timeout. Spread syntax would be several times slower. */
 function withTimeout(head: RequestHead, fields: readonly Field[], timeoutMs: number): RequestHead {
   const { kind, path, callBytes, encoding, contentLength, refusal, route, isPage, counts } = head
   return { kind, path, fields, callBytes, timeoutMs, encoding, contentLength, refusal, route, isPage, counts }
 }
 
 /** The value of `grpc-timeout` if all other fields are the same as `before`. */
-function onlyTimeoutOf(fields: readonly Field[], before: readonly Field[]): string | undefined {
+function timeoutIfOtherwiseEqual(fields: readonly Field[], before: readonly Field[]): string | undefined {
   if (fields.length !== before.length) return undefined
   let timeout: string | undefined
   for (let i = 0; i < fields.length; i++) {
@@ -103,8 +112,9 @@ function onlyTimeoutOf(fields: readonly Field[], before: readonly Field[]): stri
   return timeout
 }
 
-function readHead(list: HeaderList<unknown>, listBytesMax: number, find: Find): Head {
-  const parts: Parts = {
+/** Returns undefined if the fields are malformed, and 'trailers' if there is no pseudo-header among them. */
+function readKnownFields(fields: readonly Field[]): KnownFields | 'trailers' | undefined {
+  const known: KnownFields = {
     method: undefined,
     scheme: undefined,
     path: undefined,
@@ -114,46 +124,48 @@ function readHead(list: HeaderList<unknown>, listBytesMax: number, find: Find): 
     timeout: undefined,
     contentLength: undefined,
   }
-  let pseudo = 0
-  for (let i = 0; i < list.fields.length; i++) {
-    const field = list.fields[i]
+
+  let pseudoHeaders = 0
+  for (let i = 0; i < fields.length; i++) {
+    const field = fields[i]
     if (field === undefined) break
-    if (field.name.charCodeAt(0) === 0x3a) {
-      if (i !== pseudo || !readPseudo(parts, field)) return malformed
-      pseudo++
-    } else if (!readField(parts, field)) {
-      return malformed
+
+    if (field.name.charCodeAt(0) === colon) {
+      // Pseudo-headers must come before all other fields.
+      if (i !== pseudoHeaders || !readPseudo(known, field)) return undefined
+      pseudoHeaders++
+    } else if (!readField(known, field)) {
+      return undefined
     }
   }
-  if (pseudo === 0) return trailers
-  const contentLength = parts.contentLength === undefined ? undefined : Number(parts.contentLength)
-  if (contentLength !== undefined && !Number.isSafeInteger(contentLength)) return malformed
-  // A list that was too large is refused for that reason, even if required fields were cut off.
-  if (
-    !list.tooLarge &&
-    (parts.method === undefined || parts.scheme === undefined || parts.path === undefined || parts.path === '')
-  ) {
-    return malformed
-  }
-  const path = parts.path ?? ''
-  const isCall = parts.method === 'POST' && /^application\/grpc($|[+;])/i.test(parts.contentType ?? '')
-  const destination = find(path, isCall)
-  const { isPage } = destination
-  const timeoutMs = parts.timeout === undefined || isPage ? undefined : decodeTimeout(parts.timeout)
-  const refusal = list.tooLarge
-    ? {
-        httpStatus: isPage ? 431 : 200,
-        code: Code.resourceExhausted,
-        message: `the header list is larger than ${listBytesMax} bytes`,
-        limit: 'header_list' as const,
-      }
-    : isPage
-      ? undefined
-      : refuse(parts, isCall, timeoutMs, destination.unknown)
-  const route = refusal === undefined ? destination.route : undefined
-  const { counts } = destination
-  const { encoding } = parts
+  return pseudoHeaders === 0 ? 'trailers' : known
+}
+
+function readHead(list: HeaderList<unknown>, listBytesMax: number, find: FindDestination): Head {
   const { fields } = list
+  const known = readKnownFields(fields)
+  if (known === undefined) return malformed
+  if (known === 'trailers') return trailers
+
+  const contentLength = known.contentLength === undefined ? undefined : Number(known.contentLength)
+  if (contentLength !== undefined && !Number.isSafeInteger(contentLength)) return malformed
+
+  // A list that was too large is refused for that reason, even if required fields were cut off.
+  const path = known.path ?? ''
+  const hasRequiredFields = known.method !== undefined && known.scheme !== undefined && path !== ''
+  if (!hasRequiredFields && !list.tooLarge) return malformed
+
+  const isCall = known.method === 'POST' && /^application\/grpc($|[+;])/i.test(known.contentType ?? '')
+  const destination = find(path, isCall)
+  const { isPage, counts } = destination
+  const timeoutMs = known.timeout === undefined || isPage ? undefined : decodeTimeout(known.timeout)
+
+  let refusal: Refusal | undefined
+  if (list.tooLarge) refusal = tooLargeRefusal(isPage, listBytesMax)
+  else if (!isPage) refusal = findRefusal(known, isCall, timeoutMs, destination.unknown)
+
+  const route = refusal === undefined ? destination.route : undefined
+  const { encoding } = known
   const callBytes = fields.reduce((sum, field) => sum + bytesOf(field), bytesPerCall)
   return {
     kind: 'request',
@@ -170,59 +182,72 @@ function readHead(list: HeaderList<unknown>, listBytesMax: number, find: Find): 
   }
 }
 
-/** A timeout value is short and does not count, so lists that differ only in it have the same size. */
+/**
+ * The memory charged for a field. A short timeout value is free, so lists that differ only in it have the same size.
+ */
 function bytesOf({ name, value }: Field): number {
-  return 32 + name.length + (name === 'grpc-timeout' && value.length <= 10 ? 0 : value.length)
+  const isShortTimeout = name === 'grpc-timeout' && value.length <= 10
+  return 32 + name.length + (isShortTimeout ? 0 : value.length)
+}
+
+function tooLargeRefusal(isPage: boolean, listBytesMax: number): Refusal {
+  return {
+    httpStatus: isPage ? 431 : 200,
+    code: Code.resourceExhausted,
+    message: `the header list is larger than ${listBytesMax} bytes`,
+    limit: 'header_list',
+  }
 }
 
 /**
  * A request that is not gRPC gets a plain HTTP error. Otherwise an unknown path is reported before any other problem.
  */
-function refuse(
-  parts: Parts,
+function findRefusal(
+  known: KnownFields,
   isCall: boolean,
   timeoutMs: number | undefined,
-  unknown: string | undefined,
+  unknownPathReason: string | undefined,
 ): Refusal | undefined {
-  if (parts.method !== 'POST') {
-    return { httpStatus: 405, code: Code.internal, message: `gRPC calls are POST, not ${parts.method}` }
+  if (known.method !== 'POST') {
+    return { httpStatus: 405, code: Code.internal, message: `gRPC calls are POST, not ${known.method}` }
   }
   if (!isCall) {
     return {
       httpStatus: 415,
       code: Code.invalidArgument,
-      message: `invalid gRPC request content-type ${JSON.stringify(parts.contentType ?? '')}`,
+      message: `invalid gRPC request content-type ${JSON.stringify(known.contentType ?? '')}`,
     }
   }
-  if (unknown !== undefined) return { httpStatus: 200, code: Code.unimplemented, message: unknown }
-  if (parts.timeout !== undefined && timeoutMs === undefined) {
-    return { httpStatus: 400, code: Code.internal, message: `malformed grpc-timeout: ${JSON.stringify(parts.timeout)}` }
+  if (unknownPathReason !== undefined) return { httpStatus: 200, code: Code.unimplemented, message: unknownPathReason }
+  if (known.timeout !== undefined && timeoutMs === undefined) {
+    return { httpStatus: 400, code: Code.internal, message: `malformed grpc-timeout: ${JSON.stringify(known.timeout)}` }
   }
   return undefined
 }
 
 /** Each of these pseudo-headers may appear once, and no others are allowed (RFC 9113 §8.3). */
-function readPseudo(parts: Parts, { name, value }: Field): boolean {
+function readPseudo(known: KnownFields, { name, value }: Field): boolean {
   const key = name.slice(1)
   if (key !== 'method' && key !== 'scheme' && key !== 'path' && key !== 'authority') return false
-  if (parts[key] !== undefined) return false
-  parts[key] = value
+  if (known[key] !== undefined) return false
+  known[key] = value
   return true
 }
 
-function readField(parts: Parts, { name, value }: Field): boolean {
+/** Records a regular field if the server interprets it. Returns false if HTTP/2 forbids the field (RFC 9113 §8.2). */
+function readField(known: KnownFields, { name, value }: Field): boolean {
   switch (name) {
     case 'content-type':
-      parts.contentType = value
+      known.contentType = value
       return true
     case 'grpc-encoding':
-      parts.encoding = value
+      known.encoding = value
       return true
     case 'grpc-timeout':
-      parts.timeout = value
+      known.timeout = value
       return true
     case 'content-length':
-      parts.contentLength = value
+      known.contentLength = value
       return /^\d+$/.test(value)
     case 'te':
       return value === 'trailers'

@@ -39,6 +39,7 @@ export type Route = UnaryRoute | StreamRoute
 /** The handler for a path, or the reason why there is none. */
 export interface Destination {
   readonly route: Route | undefined
+  /** The error message for a path that has no route. */
   readonly unknown: string | undefined
   /** Whether the request goes to `Pages` because it is not a gRPC call. */
   readonly isPage: boolean
@@ -58,6 +59,7 @@ export class Routes {
     if (hasPages) {
       this.pages = { route: undefined, unknown: undefined, isPage: true, counts: new MethodCounts('', 'unary') }
     }
+
     for (const [path, route] of routes) {
       const counts = new MethodCounts(path, route.stream === undefined ? 'unary' : 'stream')
       this.destinations.set(path, { route, unknown: undefined, isPage: false, counts })
@@ -67,21 +69,24 @@ export class Routes {
 
   find(path: string, isCall = true): Destination {
     if (!isCall && this.pages !== undefined) return this.pages
+
     const found = this.destinations.get(path)
     if (found !== undefined) return found
-    return { route: undefined, unknown: this.reasonAgainst(path), isPage: false, counts: this.unknownMethods }
+    return { route: undefined, unknown: this.describeUnknownPath(path), isPage: false, counts: this.unknownMethods }
   }
 
   /** Uses grpc-go's wording, because clients match on it. */
-  private reasonAgainst(path: string): string {
+  private describeUnknownPath(path: string): string {
     const slash = path.lastIndexOf('/')
     if (slash <= 0 || !path.startsWith('/')) return `malformed method name: ${JSON.stringify(path)}`
+
     const service = path.slice(1, slash)
     if (this.services.has(service)) return `unknown method ${path.slice(slash + 1)} for service ${service}`
     return `unknown service ${service}`
   }
 
   get counts(): readonly MethodCounts[] {
-    return [...this.destinations.values()].map(({ counts }) => counts).concat(this.unknownMethods)
+    const routeCounts = [...this.destinations.values()].map(({ counts }) => counts)
+    return [...routeCounts, this.unknownMethods]
   }
 }

@@ -19,7 +19,8 @@ export interface ServerTls {
   readonly refuses: (certificate: X509Certificate) => string | undefined
 }
 
-const plaintext: ReadonlySet<string> = new Set([
+/** The codes with which a handshake fails if the client does not use TLS. */
+const plaintextErrorCodes: ReadonlySet<string> = new Set([
   'ERR_SSL_HTTP_REQUEST',
   'ERR_SSL_WRONG_VERSION_NUMBER',
   'ERR_SSL_PACKET_LENGTH_TOO_LONG',
@@ -28,7 +29,7 @@ const plaintext: ReadonlySet<string> = new Set([
 const periodMs = 60_000
 const warningsMax = 10
 
-/** Listens with TLS, and passes on the connections whose handshake succeeded. */
+/** The gRPC server's listener if TLS is enabled. It passes the connections whose handshake succeeded to `onSecured`. */
 export class SecureListener {
   readonly server: Server
   private readonly counts: Counts
@@ -44,10 +45,11 @@ export class SecureListener {
     handshakeTimeoutMs: number,
     counts: Counts,
     log: Logger,
-    welcome: (socket: Socket) => void,
+    onSecured: (socket: Socket) => void,
   ) {
     this.counts = counts
     this.log = log
+
     this.server = createServer({
       noDelay: true,
       ...keepAlive,
@@ -58,24 +60,23 @@ export class SecureListener {
       requestCert: tls.requiresCertificate,
       rejectUnauthorized: tls.requiresCertificate,
     })
+
     const setCertificates = (): void => setServerCertificates(this.server, tls.options(), tls.requiresCertificate)
     setCertificates()
     this.unwatch = tls.onRenewed(setCertificates)
-    this.server.on('connection', (socket: Socket) => this.begin(socket))
-    this.server.on('tlsClientError', (error, socket) => {
-      const isPlaintext = this.fail(error, socket)
-      const below = this.handshakes.get(keyOf(socket))
-      // Node.js leaves the socket open after a handshake timeout.
-      if (!isPlaintext || below === undefined) return void socket.destroy()
-      // No TLS record has been sent yet, so the client can read a plaintext response on the underlying socket.
-      below.on('error', (failure) => log.debug('a connection failed', { reason: failure.message }))
-      below.end(plaintextToTlsAnswer, () => below.destroy())
-    })
+
+    this.server.on('connection', (socket: Socket) => this.trackHandshake(socket))
+    this.server.on('tlsClientError', (error, socket) => this.closeFailedHandshake(error, socket))
+
     this.server.on('secureConnection', (socket) => {
       this.handshakes.delete(keyOf(socket))
       const refusal = tls.requiresCertificate ? refusalOf(socket, tls) : undefined
-      if (refusal === undefined) return welcome(socket)
-      this.fail(new Error(refusal), socket)
+      if (refusal === undefined) {
+        onSecured(socket)
+        return
+      }
+
+      this.reportFailure(new Error(refusal), socket)
       socket.destroy()
     })
   }
@@ -86,7 +87,7 @@ export class SecureListener {
     for (const socket of this.handshakes.values()) socket.destroy()
   }
 
-  private begin(socket: Socket): void {
+  private trackHandshake(socket: Socket): void {
     const key = keyOf(socket)
     this.handshakes.set(key, socket)
     socket.once('close', () => {
@@ -94,21 +95,40 @@ export class SecureListener {
     })
   }
 
+  private closeFailedHandshake(error: Error, socket: TLSSocket): void {
+    const isPlaintext = this.reportFailure(error, socket)
+    const underlying = this.handshakes.get(keyOf(socket))
+    if (!isPlaintext || underlying === undefined) {
+      // Node.js leaves the socket open after a handshake timeout.
+      socket.destroy()
+      return
+    }
+
+    // No TLS record has been sent yet, so the client can read a plaintext response on the underlying socket.
+    underlying.on('error', (failure) => this.log.debug('a connection failed', { reason: failure.message }))
+    underlying.end(plaintextToTlsAnswer, () => underlying.destroy())
+  }
+
   /** Counts and logs a failed handshake. Returns whether the client used plaintext. */
-  private fail(error: Error, socket: TLSSocket): boolean {
+  private reportFailure(error: Error, socket: TLSSocket): boolean {
     this.counts.handshakesFailed++
+
     const code = 'code' in error ? String(error.code) : ''
-    const verdict: unknown = socket.authorizationError
-    const message = `refused a client: ${handshakeFailure(error, verdict)}`
+    const certificateError: unknown = socket.authorizationError
+    const message = `refused a client: ${handshakeFailure(error, certificateError)}`
     const fields = { client: clientAddressOf(socket), failures: this.counts.handshakesFailed }
-    const isPlaintext = plaintext.has(code)
+    const isPlaintext = plaintextErrorCodes.has(code)
+
     // A load balancer's health check connects and leaves.
-    const hasLeft = code === 'ECONNRESET' && typeof verdict !== 'string'
-    if (hasLeft || !this.mayWarn(isPlaintext ? 'plaintext' : `${fields.client} ${message}`))
+    const hasHungUp = code === 'ECONNRESET' && typeof certificateError !== 'string'
+    const warningKey = isPlaintext ? 'plaintext' : `${fields.client} ${message}`
+    if (hasHungUp || !this.mayWarn(warningKey)) {
       this.log.debug(message, fields)
-    else if (isPlaintext)
+    } else if (isPlaintext) {
       this.log.warn('refused a plaintext connection on a TLS port: the client has to use https://', fields)
-    else this.log.warn(message, fields)
+    } else {
+      this.log.warn(message, fields)
+    }
     return isPlaintext
   }
 
@@ -118,6 +138,7 @@ export class SecureListener {
       this.periodEnd = now + periodMs
       this.warned.clear()
     }
+
     if (this.warned.has(warning) || this.warned.size >= warningsMax) return false
     this.warned.add(warning)
     return true
@@ -125,8 +146,8 @@ export class SecureListener {
 }
 
 /**
- * The same for a TLS socket and the socket below it. Clients of a Unix domain socket have no address, and only an
- * undocumented field connects their two sockets.
+ * Returns a key that is the same for a TLS socket and its underlying socket. Clients of a Unix domain socket have no
+ * address, and only an undocumented field connects their two sockets.
  */
 function keyOf(socket: Socket): unknown {
   return socket.remoteAddress === undefined ? (Reflect.get(socket, '_parent') ?? socket) : addressOf(socket)

@@ -25,17 +25,19 @@ export class ServerConnection extends Connection<AnyCall, Head> {
   private readonly shared: ServerContext
   private readonly heads: HeadReader
   private readonly timeouts: ConnectionTimeouts
+  /** Which of the two GOAWAY frames of a graceful shutdown has been sent. See `drain`. */
   private draining: 'no' | 'announced' | 'final' = 'no'
   private highestStreamId = 0
 
   constructor(socket: Socket, shared: ServerContext) {
     super(socket, shared.limits, shared.counts, shared.turn, shared.log)
     this.shared = shared
-    this.calls = new OpenCalls(this, shared, () => this.idle())
+    this.calls = new OpenCalls(this, shared, () => this.onLastCallEnded())
     this.requests = new RequestReceiver(this, shared, this.calls)
-    this.timeouts = new ConnectionTimeouts(shared.limits, this.heardAt)
+    this.timeouts = new ConnectionTimeouts(shared.limits, this.lastReceivedAt)
     this.heads = new HeadReader(shared.limits.headerListBytesMax, (path, isCall) => shared.routes.find(path, isCall))
-    this.greet([
+
+    this.sendSettings([
       [Setting.maxConcurrentStreams, Math.min(shared.limits.concurrentStreamsMax, maxStreamId)],
       [Setting.maxHeaderListSize, shared.limits.headerListBytesMax],
     ])
@@ -45,80 +47,96 @@ export class ServerConnection extends Connection<AnyCall, Head> {
     if (this.ended) return
     super.receive(chunk)
 
+    // Once the clients have had their share of this tick, stop reading so that timers and other sockets can run.
     const { reading } = this.shared
-    reading.total += performance.now() - this.heardAt
+    reading.total += performance.now() - this.lastReceivedAt
     if (this.ended || !reading.isSliceOver) return
 
     this.socket.pause()
     reading.awaitSlice(() => this.resumeUnlessCongested())
   }
 
-  protected override headers(streamId: number, list: HeaderList<Head>, endStream: boolean): void {
-    const open = this.streams.get(streamId)
-    if (open?.remoteClosed === true) return this.refuse(open, ErrorCode.streamClosed)
-    if (open !== undefined) return this.requests.trailers(open, (list.meaning ??= this.heads.read(list)), endStream)
-    if ((streamId & 1) === 0)
+  protected override onHeaders(streamId: number, list: HeaderList<Head>, endStream: boolean): void {
+    // A second header list on an open stream holds its trailers.
+    const openCall = this.streams.get(streamId)
+    if (openCall !== undefined) {
+      if (openCall.remoteClosed) this.failStream(openCall, ErrorCode.streamClosed)
+      else this.requests.trailers(openCall, this.parseHead(list), endStream)
+      return
+    }
+
+    // A client's stream IDs are odd, and increase.
+    if ((streamId & 1) === 0) {
       throw new ConnectionError(ErrorCode.protocolError, `a client cannot open stream ${streamId}`)
+    }
     if (streamId <= this.highestStreamId) {
       throw new ConnectionError(ErrorCode.streamClosed, `HEADERS on stream ${streamId}, which is closed`)
     }
     this.highestStreamId = streamId
-    const head = (list.meaning ??= this.heads.read(list))
+
+    const head = this.parseHead(list)
     if (head.kind !== 'request') {
-      this.spend(FrameKind.reset)
-      return this.refuseStream(streamId, ErrorCode.protocolError, endStream)
+      this.countFrame(FrameKind.reset)
+      this.refuseStream(streamId, ErrorCode.protocolError, endStream)
+    } else if (this.draining === 'final') {
+      this.refuseStream(streamId, ErrorCode.refusedStream, endStream)
+    } else if (this.streams.size >= this.shared.limits.concurrentStreamsMax) {
+      this.countLimitHit('streams')
+      this.refuseStream(streamId, ErrorCode.refusedStream, endStream)
+    } else {
+      this.requests.open(streamId, head, endStream)
     }
-    if (this.draining === 'final') return this.refuseStream(streamId, ErrorCode.refusedStream, endStream)
-    if (this.streams.size >= this.shared.limits.concurrentStreamsMax) {
-      this.hit('streams')
-      return this.refuseStream(streamId, ErrorCode.refusedStream, endStream)
-    }
-    this.requests.open(streamId, head, endStream)
+  }
+
+  /** The decoder returns the same list for a repeated header block, so the result is cached on the list. */
+  private parseHead(list: HeaderList<Head>): Head {
+    list.meaning ??= this.heads.read(list)
+    return list.meaning
   }
 
   /** Refuses a stream before it becomes a call. */
   private refuseStream(streamId: number, code: number, endStream: boolean): void {
-    this.spend(FrameKind.control)
-    this.rstStream(streamId, code)
+    this.countFrame(FrameKind.control)
+    this.sendRstStream(streamId, code)
     if (!endStream) this.rememberClosed(streamId)
   }
 
-  protected override data(call: AnyCall, bytes: Buffer, from: number, to: number, endStream: boolean): void {
+  protected override onData(call: AnyCall, bytes: Buffer, from: number, to: number, endStream: boolean): void {
     this.requests.data(call, bytes, from, to, endStream)
   }
 
-  protected override moved(): void {
-    this.calls.notifyWritable()
+  protected override onSendProgress(): void {
+    this.calls.notifyWritableCalls()
     this.requests.runDeferred()
   }
 
   protected override flush(): void {
     super.flush()
     // If the socket took everything, no 'drain' event follows that would run the deferred requests.
-    if (this.calls.pressure.canResume) this.wake()
+    if (this.calls.pressure.canResume) this.scheduleFlush()
   }
 
   protected override isLongLived(call: AnyCall): boolean {
     return secondsSince(call.began) >= longLivedSeconds
   }
 
-  protected override reset(call: AnyCall): void {
+  protected override onReset(call: AnyCall): void {
     call.remoteClosed = true
     this.calls.close(call, Code.cancelled)
-    if (call.isStreaming) call.tellCancelled()
+    if (call.isStreaming) call.notifyCancelled()
   }
 
-  protected override lost(): void {
+  protected override onLost(): void {
     this.calls.cancelAll()
     this.shared.closed(this.socket)
   }
 
-  private idle(): void {
-    this.timeouts.idleSince = this.heardAt
+  private onLastCallEnded(): void {
+    this.timeouts.idleSince = this.lastReceivedAt
     if (this.draining === 'final') this.hangUp()
   }
 
-  protected override goingAway(): void {
+  protected override onGoaway(): void {
     // The client opens no more streams. The open ones get their responses, and the client closes the connection.
   }
 
@@ -126,12 +144,12 @@ export class ServerConnection extends Connection<AnyCall, Head> {
     return (streamId & 1) === 0 || streamId > this.highestStreamId
   }
 
-  protected override setting(): void {
+  protected override onSetting(): void {
     // MAX_CONCURRENT_STREAMS concerns server pushes, which Synod never sends. MAX_HEADER_LIST_SIZE is advisory, and
     // response headers are short.
   }
 
-  protected override settled(): void {
+  protected override onSettingsApplied(): void {
     // Nothing on the server waits for the client's settings.
   }
 
@@ -146,19 +164,21 @@ export class ServerConnection extends Connection<AnyCall, Head> {
    */
   drain(why = 'the server is stopping'): void {
     if (this.ended || this.draining !== 'no') return
+
     this.draining = 'announced'
     this.timeouts.drainingSince = performance.now()
-    this.goaway(maxStreamId, ErrorCode.noError, why)
-    this.ping()
-    this.wake()
+    this.sendGoaway(maxStreamId, ErrorCode.noError, why)
+    this.sendPing()
+    this.scheduleFlush()
   }
 
-  protected override pong(): void {
+  protected override onPingAck(): void {
     this.timeouts.pingAnswered()
+
     if (this.draining !== 'announced') return
     this.draining = 'final'
     this.timeouts.drainingSince = undefined
-    this.goaway(this.highestStreamId, ErrorCode.noError, 'no later stream was processed')
+    this.sendGoaway(this.highestStreamId, ErrorCode.noError, 'no later stream was processed')
     if (this.streams.size === 0) this.hangUp()
   }
 
@@ -167,9 +187,10 @@ export class ServerConnection extends Connection<AnyCall, Head> {
     if (this.ended) return
     for (const call of this.streams.values())
       if (call.isStreaming) this.calls.abort(call, Code.unavailable, 'the server is stopping')
+
     if (this.output.length > 0) {
       this.hangUp()
-      this.lost()
+      this.onLost()
     } else {
       this.destroy()
     }
@@ -178,22 +199,25 @@ export class ServerConnection extends Connection<AnyCall, Head> {
   destroy(): void {
     this.ended = true
     this.socket.destroy()
-    this.lost()
+    this.onLost()
   }
 
   /** Called several times a second: ends calls whose deadline has passed, and connections whose client is silent. */
   tick(now: number): void {
     if (this.ended) return
+
     this.calls.expireOverdue(now)
     this.checkProgress(now)
-    const overdue = this.timeouts.expired(now, this.heardAt, this.isGreeted, this.streams.size)
+
+    const overdue = this.timeouts.expired(now, this.lastReceivedAt, this.hasPeerSettings, this.streams.size)
     if (overdue === undefined) return
     if (overdue === 'ping') {
-      this.ping()
-      this.wake()
+      this.sendPing()
+      this.scheduleFlush()
       return
     }
-    if (overdue !== 'drain') this.hit(overdue)
+
+    if (overdue !== 'drain') this.countLimitHit(overdue)
     if (overdue === 'handshake_timeout') this.end(ErrorCode.settingsTimeout, 'no SETTINGS arrived')
     else if (overdue === 'idle_timeout') this.drain('the connection was idle for too long')
     else this.destroy()
@@ -223,12 +247,15 @@ class ConnectionTimeouts {
     this.pingedAt = undefined
   }
 
-  expired(now: number, heardAt: number, isGreeted: boolean, openCalls: number): ExpiredTimeout {
+  /** Returns the timeout that has expired, if any. 'ping' means that a keepalive PING must be sent now. */
+  expired(now: number, lastReceivedAt: number, hasPeerSettings: boolean, openCalls: number): ExpiredTimeout {
     const { handshakeTimeoutMs, keepaliveIntervalMs, keepaliveTimeoutMs, idleTimeoutMs } = this.limits
-    if (!isGreeted) return now - this.openedAt >= handshakeTimeoutMs ? 'handshake_timeout' : undefined
+    if (!hasPeerSettings) return now - this.openedAt >= handshakeTimeoutMs ? 'handshake_timeout' : undefined
     if (this.drainingSince !== undefined) return now - this.drainingSince >= keepaliveTimeoutMs ? 'drain' : undefined
     if (openCalls === 0 && now - this.idleSince >= idleTimeoutMs) return 'idle_timeout'
-    if (now - heardAt < keepaliveIntervalMs) {
+
+    // Keepalive: a client that has been silent for too long gets one PING, which it must acknowledge in time.
+    if (now - lastReceivedAt < keepaliveIntervalMs) {
       this.pingedAt = undefined
       return undefined
     }

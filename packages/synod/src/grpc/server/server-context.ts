@@ -14,6 +14,7 @@ export interface ServerContext {
   readonly routes: Routes
   readonly limits: Required<Limits>
   readonly budget: MemoryBudget
+  /** Flushes the connections' output at the end of each tick. */
   readonly turn: WriteScheduler
   readonly reading: ReadingTime
   readonly overload: Overload
@@ -23,6 +24,7 @@ export interface ServerContext {
   partialBytes: number
   /** The memory charged to the open calls of all connections, compared with `openCallBytesMax`. */
   openCallBytes: number
+  /** Called when a connection is lost. */
   closed(socket: Socket): void
   /** Closes the connections with the most unread bytes until the total is within its limit. */
   relieve(): void

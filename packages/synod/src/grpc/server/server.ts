@@ -75,6 +75,7 @@ export interface ConnectionQuota {
   open: number
 }
 
+/** How often timeouts and deadlines are checked. */
 const tickMs = 100
 /** How many connections may wait to be accepted, as when all clients reconnect at once. The OS may lower this. */
 const acceptBacklog = 16_384
@@ -84,6 +85,11 @@ export function serve(options: ServeOptions): GrpcServer {
   return new ListeningServer(options)
 }
 
+/**
+ * Owns the listening socket, and everything that the connections share. A new socket passes `admit`, which applies the
+ * connection limits, then the TLS handshake if there is one, and then `detectProtocol`. An HTTP/2 socket becomes a
+ * `ServerConnection`. Any other is handed over to the `other` option.
+ */
 class ListeningServer implements GrpcServer, ServerContext {
   readonly routes: Routes
   readonly limits: Required<Limits>
@@ -104,10 +110,11 @@ class ListeningServer implements GrpcServer, ServerContext {
   private readonly clients = new Map<Socket, ServerConnection>()
   /** Sockets that were handed over to `other`. */
   private readonly others = new Set<Socket>()
-  private readonly byAddress = new Map<string, number>()
+  private readonly connectionsByAddress = new Map<string, number>()
   private readonly quota: ConnectionQuota
   private readonly refusals = new Refusals()
   private ticker: NodeJS.Timeout | undefined = undefined
+  /** Set by `drain`, which waits until the last connection has closed. */
   private whenEmpty: (() => void) | undefined = undefined
 
   constructor(options: ServeOptions) {
@@ -119,12 +126,13 @@ class ListeningServer implements GrpcServer, ServerContext {
     this.quota = options.quota ?? { max: this.limits.connectionsMax, open: 0 }
     this.log = options.log
     this.other = options.other ?? answerInHttp1
+
     const { tls, log } = options
-    const welcome = (socket: Socket): void => this.welcome(socket)
-    this.secure = tls && new SecureListener(tls, this.limits.handshakeTimeoutMs, this.counts, log, welcome)
+    const detectProtocol = (socket: Socket): void => this.detectProtocol(socket)
+    this.secure = tls && new SecureListener(tls, this.limits.handshakeTimeoutMs, this.counts, log, detectProtocol)
     this.listener = this.secure?.server ?? createServer({ noDelay: true, ...keepAlive })
     this.listener.on('connection', (socket: Socket) => this.admit(socket))
-    if (this.secure === undefined) this.listener.on('connection', welcome)
+    if (this.secure === undefined) this.listener.on('connection', detectProtocol)
   }
 
   get counters(): ServerCounters {
@@ -153,6 +161,7 @@ class ListeningServer implements GrpcServer, ServerContext {
         resolve()
       })
     })
+
     this.listener.on('error', (error) => this.log.error('the listening socket failed', { error }))
     this.ticker = setInterval(() => this.tick(), tickMs)
     this.ticker.unref()
@@ -161,20 +170,28 @@ class ListeningServer implements GrpcServer, ServerContext {
   /** Counts a connection as soon as it is accepted, and refuses it if it exceeds a limit. */
   private admit(socket: Socket): void {
     const address = socket.remoteAddress ?? 'unknown'
-    const ofAddress = (this.byAddress.get(address) ?? 0) + 1
+    const connectionsFromAddress = (this.connectionsByAddress.get(address) ?? 0) + 1
     const { connectionsPerAddressMax } = this.limits
-    if (this.quota.open >= this.quota.max) return this.refuse(socket, 'connections')
-    if (ofAddress > connectionsPerAddressMax) return this.refuse(socket, 'connections_per_address')
+    if (this.quota.open >= this.quota.max) {
+      this.refuse(socket, 'connections')
+      return
+    }
+    if (connectionsFromAddress > connectionsPerAddressMax) {
+      this.refuse(socket, 'connections_per_address')
+      return
+    }
+
     this.counts.connectionsAccepted++
     this.counts.connectionsOpen++
     this.quota.open++
-    this.byAddress.set(address, ofAddress)
+    this.connectionsByAddress.set(address, connectionsFromAddress)
+
     socket.once('close', () => {
       this.counts.connectionsOpen--
       this.quota.open--
-      const left = (this.byAddress.get(address) ?? 1) - 1
-      if (left === 0) this.byAddress.delete(address)
-      else this.byAddress.set(address, left)
+      const left = (this.connectionsByAddress.get(address) ?? 1) - 1
+      if (left === 0) this.connectionsByAddress.delete(address)
+      else this.connectionsByAddress.set(address, left)
     })
   }
 
@@ -187,16 +204,16 @@ class ListeningServer implements GrpcServer, ServerContext {
   }
 
   /** Reads the first bytes of a connection until they show its protocol. */
-  private welcome(socket: Socket): void {
+  private detectProtocol(socket: Socket): void {
     if (socket.destroyed || this.refusals.has(socket)) return
+
     this.unidentifiedSockets.set(socket, performance.now())
-    let first: Buffer = Buffer.alloc(0)
+    let received: Buffer = Buffer.alloc(0)
     const onError = (error: Error): void => this.log.debug('a connection failed', { reason: error.message })
     const onClose = (): void => void this.unidentifiedSockets.delete(socket)
     const onData = (chunk: Buffer): void => {
-      first = first.length === 0 ? chunk : Buffer.concat([first, chunk])
-      const compared = Math.min(first.length, preface.length)
-      if (this.secure === undefined && first[0] === tlsHandshake) {
+      received = received.length === 0 ? chunk : Buffer.concat([received, chunk])
+      if (this.secure === undefined && received[0] === tlsHandshake) {
         this.log.debug('refused a TLS connection on a plaintext port', {
           client: socket.remoteAddress,
         })
@@ -205,18 +222,23 @@ class ListeningServer implements GrpcServer, ServerContext {
         socket.end(tlsToPlaintextAnswer, () => socket.destroy())
         return
       }
-      const isHttp2 = first.subarray(0, compared).equals(preface.subarray(0, compared))
+
+      const compared = Math.min(received.length, preface.length)
+      const isHttp2 = received.subarray(0, compared).equals(preface.subarray(0, compared))
+      // Wait for the rest of the preface.
       if (isHttp2 && compared < preface.length) return
+
       socket.off('data', onData)
       socket.off('error', onError)
       socket.off('close', onClose)
       this.unidentifiedSockets.delete(socket)
       if (isHttp2) {
-        this.take(socket, first.subarray(preface.length))
+        this.serveHttp2(socket, received.subarray(preface.length))
       } else {
-        this.handOver(socket, first)
+        this.handOver(socket, received)
       }
     }
+
     socket.on('error', onError)
     socket.on('close', onClose)
     socket.on('data', onData)
@@ -227,36 +249,39 @@ class ListeningServer implements GrpcServer, ServerContext {
     this.others.add(socket)
     socket.once('close', () => {
       this.others.delete(socket)
-      this.tellIfEmpty()
+      this.notifyIfEmpty()
     })
     this.other(socket, firstBytes)
   }
 
-  private take(socket: Socket, rest: Buffer): void {
+  private serveHttp2(socket: Socket, rest: Buffer): void {
     const connection = new ServerConnection(socket, this)
     this.clients.set(socket, connection)
     connection.receive(rest)
   }
 
   closed(socket: Socket): void {
-    if (this.clients.delete(socket)) this.tellIfEmpty()
+    if (this.clients.delete(socket)) this.notifyIfEmpty()
   }
 
   relieve(): void {
     while (this.counts.queuedBytes > this.limits.unreadBytesInAllMax) {
-      let worst: ServerConnection | undefined
-      for (const one of this.clients.values())
-        if (!one.isDone && one.sender.queuedBytes > (worst?.sender.queuedBytes ?? 0)) worst = one
-      if (worst === undefined) return
+      let largest: ServerConnection | undefined
+      for (const connection of this.clients.values()) {
+        const mostBytes = largest?.sender.queuedBytes ?? 0
+        if (!connection.isDone && connection.sender.queuedBytes > mostBytes) largest = connection
+      }
+      if (largest === undefined) return
+
       this.log.warn('too many responses are unread: closed the connection with the most', {
-        peer: worst.calls.peer,
-        waiting: worst.sender.queuedBytes,
+        peer: largest.calls.peer,
+        waiting: largest.sender.queuedBytes,
       })
-      worst.calls.pressure.cutOff()
+      largest.calls.pressure.closeForUnreadResponses()
     }
   }
 
-  private tellIfEmpty(): void {
+  private notifyIfEmpty(): void {
     if (this.clients.size === 0 && this.others.size === 0) this.whenEmpty?.()
   }
 
@@ -267,12 +292,14 @@ class ListeningServer implements GrpcServer, ServerContext {
       this.counts.limitHits.handshake_timeout++
       socket.destroy()
     }
+
     for (const connection of this.clients.values()) connection.tick(now)
   }
 
   async drain(graceMs: number): Promise<void> {
     const stopped = this.stopListening()
     for (const connection of this.clients.values()) connection.drain()
+
     if (this.clients.size > 0 || this.others.size > 0) {
       await new Promise<void>((resolve) => {
         const timer = startTimeout(resolve, graceMs)
@@ -282,6 +309,7 @@ class ListeningServer implements GrpcServer, ServerContext {
         }
       })
     }
+
     for (const connection of this.clients.values()) connection.dismiss()
     this.stop()
     await stopped

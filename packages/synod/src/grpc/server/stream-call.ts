@@ -1,7 +1,7 @@
 import { tenthsOf } from '../counters.ts'
 import type { Streaming, StreamHandler } from './handler.ts'
 import type { MemoryClaim } from './memory-budget.ts'
-import { MessageStream, type Unacceptable } from '../messages.ts'
+import { MessageStream, type MessageFault } from '../messages.ts'
 import type { RequestHead } from './request.ts'
 import { Code } from '../status.ts'
 
@@ -14,30 +14,37 @@ export interface StreamCallOwner {
   /** Called when all messages have been sent, so that the status can follow. */
   finish(call: StreamCall): void
   /** Called when the handler has consumed bytes that were held back. */
-  takenBy(call: StreamCall): void
+  bytesConsumed(call: StreamCall): void
+  /** Called when the handler has thrown. */
   failed(call: StreamCall, error: unknown): void
   /** The handler can send again. The connection calls its `writable` later, not from within this call. */
   becameWritable(call: StreamCall): void
-  limitMet(call: StreamCall, fault: Unacceptable): void
+  /** Called when the client has sent a message that must be rejected. */
+  rejectMessage(call: StreamCall, fault: MessageFault): void
   claimResponse(call: StreamCall): MemoryClaim
 }
 
 const noHandler: StreamHandler = { message: () => {} }
 
-/** The server's side of a streaming call. */
+/**
+ * The server's side of a streaming call. `RequestReceiver` creates it, and the route sees it as a `Streaming`. It
+ * passes the client's messages to the route's `handler`, and sends through the connection's `OpenCalls` (its `owner`).
+ */
 export class StreamCall extends MessageStream implements Streaming {
   readonly head: RequestHead
   /** The deadline, as a `performance.now()` time. */
   readonly expiresAt: number | undefined
   private readonly owner: StreamCallOwner
   private handler: StreamHandler = noHandler
+  /** Whether `send` has returned false, and the handler's `writable` has not been scheduled since. */
   private awaitsWritable = false
   /** Memory for the unsent messages; created when it is first needed. */
   private claim: MemoryClaim | undefined = undefined
-  private readonly retry = (): void => this.owner.becameWritable(this)
+  private readonly onMemoryAvailable = (): void => this.owner.becameWritable(this)
   headersSent = false
   /** How much of `reservedBytes` its connection has counted. */
   countedBytes = 0
+  /** When the call arrived, in tenths of a millisecond. */
   readonly began: number
   /** Whether a status has been set. It may still be waiting behind queued messages. */
   isAnswered = false
@@ -89,18 +96,21 @@ export class StreamCall extends MessageStream implements Streaming {
 
   send(message: Uint8Array, tail?: Uint8Array | readonly Uint8Array[]): boolean {
     if (this.isOver || this.isAnswered) return false
+
     this.owner.sendOn(this, message, tail)
     if (this.unsentBytes > 0 && !this.isOver) this.memory.holdMessages(this.unsentBytes)
+
     this.awaitsWritable = this.unsentBytes > this.owner.streamUnsentBytesMax
     return !this.awaitsWritable
   }
 
   maySend(): boolean {
-    return this.isOver || this.memory.admitsMessage(this.retry)
+    return this.isOver || this.memory.admitsMessage(this.onMemoryAvailable)
   }
 
   private get memory(): MemoryClaim {
-    return (this.claim ??= this.owner.claimResponse(this))
+    this.claim ??= this.owner.claimResponse(this)
+    return this.claim
   }
 
   /** Called when the stream is closed. */
@@ -109,15 +119,17 @@ export class StreamCall extends MessageStream implements Streaming {
   }
 
   end(trailers?: Readonly<Record<string, string>>): void {
-    this.answer(Code.ok, '', trailers)
+    this.setStatus(Code.ok, '', trailers)
   }
 
   fail(code: number, message: string, trailers?: Readonly<Record<string, string>>): void {
-    this.answer(code, message, trailers)
+    this.setStatus(code, message, trailers)
   }
 
-  private answer(code: number, message: string, trailers: Readonly<Record<string, string>> | undefined): void {
+  /** The status is sent now, or by `sent` after the last queued message. */
+  private setStatus(code: number, message: string, trailers: Readonly<Record<string, string>> | undefined): void {
     if (this.isOver || this.isAnswered) return
+
     this.isAnswered = true
     this.handler = noHandler
     this.code = code
@@ -128,6 +140,7 @@ export class StreamCall extends MessageStream implements Streaming {
 
   override sent(): void {
     this.claim?.holdMessages(this.unsentBytes)
+
     if (this.isAnswered) {
       if (this.queued === undefined) this.owner.finish(this)
     } else if (this.awaitsWritable && this.unsentBytes * 2 <= this.owner.streamUnsentBytesMax) {
@@ -137,35 +150,36 @@ export class StreamCall extends MessageStream implements Streaming {
   }
 
   /** The connection calls this when it is safe to call the handler. */
-  tellWritable(): void {
+  notifyWritable(): void {
     if (!this.isOver && !this.isAnswered) this.guard(() => this.handler.writable?.())
   }
 
   /** Tells the handler that the connection, not the handler itself, has ended the call. */
-  tellCancelled(): void {
+  notifyCancelled(): void {
     const { handler } = this
     this.handler = noHandler
     this.guard(() => handler.cancelled?.())
   }
 
-  protected override take(message: Uint8Array): void {
+  protected override onMessage(message: Uint8Array): void {
     if (this.isAnswered) return
     this.head.counts.messagesReceived++
     this.guard(() => this.handler.message(message))
   }
 
-  protected override takeEnd(): void {
+  protected override onEnd(): void {
     if (!this.isAnswered) this.guard(() => this.handler.halfClosed?.())
   }
 
-  protected override takeFault(fault: Unacceptable): void {
-    if (!this.isAnswered) this.owner.limitMet(this, fault)
+  protected override onFault(fault: MessageFault): void {
+    if (!this.isAnswered) this.owner.rejectMessage(this, fault)
   }
 
-  protected override taken(): void {
-    this.owner.takenBy(this)
+  protected override onConsumed(): void {
+    this.owner.bytesConsumed(this)
   }
 
+  /** Runs a method of the handler. If it throws, the call fails. */
   private guard(run: () => void): void {
     try {
       run()
