@@ -8,18 +8,18 @@ export type LookupAddresses = (
 ) => void
 
 /** How long a connection waits for a fresh lookup before it uses the last known addresses. */
-const patienceMs = 250
+const freshLookupWaitMs = 250
 
 /** Maximum number of cached names. Evicting a name loses only its last known addresses. */
 const namesMax = 1000
 
-type Answer = (error: NodeJS.ErrnoException | null) => void
+type Waiter = (error: NodeJS.ErrnoException | null) => void
 
 interface KnownName {
   /** The result of the last successful lookup. */
   addresses: readonly LookupAddress[]
   /** Connections that wait for the lookup in flight. Undefined if there is none. */
-  waiting: Set<Answer> | undefined
+  waiting: Set<Waiter> | undefined
 }
 
 /**
@@ -40,8 +40,9 @@ export class NameLookup {
   /** The `lookup` of `net.connect` and `tls.connect`. */
   readonly lookup: LookupFunction = (name, options, callback) => {
     this.find(name, (error, found) => {
-      const family = options.family === 'IPv4' ? 4 : options.family === 'IPv6' ? 6 : (options.family ?? 0)
-      const fitting = family === 0 ? found : found.filter((one) => one.family === family)
+      const family = familyNumberOf(options.family)
+      const fitting = family === 0 ? found : found.filter((address) => address.family === family)
+
       const [first] = fitting
       if (first === undefined) callback(error ?? noAddress(name, family), '')
       else if (options.all === true) callback(null, [...fitting])
@@ -49,40 +50,51 @@ export class NameLookup {
     })
   }
 
+  /** Calls `done` when the lookup ends, or sooner with the last known addresses if it takes too long. */
   private find(
     name: string,
     done: (error: NodeJS.ErrnoException | null, addresses: readonly LookupAddress[]) => void,
   ): void {
-    const known = this.known(name)
-    const waiting = (known.waiting ??= this.begin(name, known))
-    const answer: Answer = (error) => {
+    const known = this.entryOf(name)
+    known.waiting ??= this.startLookup(name, known)
+    const { waiting } = known
+
+    const waiter: Waiter = (error) => {
       clearTimeout(timer)
-      waiting.delete(answer)
+      waiting.delete(waiter)
       done(error, known.addresses)
     }
-    const timer = known.addresses.length === 0 ? undefined : setTimeout(() => answer(null), patienceMs)
-    waiting.add(answer)
+    const timer = known.addresses.length === 0 ? undefined : setTimeout(() => waiter(null), freshLookupWaitMs)
+    waiting.add(waiter)
   }
 
-  private known(name: string): KnownName {
+  private entryOf(name: string): KnownName {
     const known = this.names.get(name)
     if (known !== undefined) return known
+
     const [oldest] = this.names.keys()
     if (this.names.size >= namesMax && oldest !== undefined) this.names.delete(oldest)
-    const made: KnownName = { addresses: [], waiting: undefined }
-    this.names.set(name, made)
-    return made
+    const entry: KnownName = { addresses: [], waiting: undefined }
+    this.names.set(name, entry)
+    return entry
   }
 
-  private begin(name: string, known: KnownName): Set<Answer> {
-    const waiting = new Set<Answer>()
+  private startLookup(name: string, known: KnownName): Set<Waiter> {
+    const waiting = new Set<Waiter>()
     this.ask(name, (error, addresses) => {
       known.waiting = undefined
       if (!error) known.addresses = addresses
-      for (const answer of waiting) answer(error)
+      for (const waiter of waiting) waiter(error)
     })
     return waiting
   }
+}
+
+/** Returns 4 or 6, or 0 if either will do. */
+function familyNumberOf(family: number | 'IPv4' | 'IPv6' | undefined): number {
+  if (family === 'IPv4') return 4
+  if (family === 'IPv6') return 6
+  return family ?? 0
 }
 
 function noAddress(name: string, family: number): NodeJS.ErrnoException {

@@ -8,7 +8,9 @@ export const longestDelay: number = 2 ** 31 - 1
  * `Infinity` it never fires.
  */
 export function startTimeout(action: () => void, delay: number): NodeJS.Timeout {
-  if (!(delay > longestDelay)) return setTimeout(action, delay)
+  const needsSplitting = delay > longestDelay
+  if (!needsSplitting) return setTimeout(action, delay)
+
   let partsLeft = Math.ceil(delay / longestDelay)
   const part = Number.isFinite(delay) ? delay / partsLeft : longestDelay
   const timer = setTimeout(() => {

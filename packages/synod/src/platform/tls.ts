@@ -7,9 +7,8 @@ import type { PeerCertificate, SecureContext, SecureContextOptions, Server, TLSS
 
 /** Creates a context that trusts every certificate in `ca`. By default, OpenSSL trusts only self-signed ones. */
 export function secureContextOf(options: SecureContextOptions): SecureContext {
-  return process
-    .getBuiltinModule('node:tls')
-    .createSecureContext({ ...options, allowPartialTrustChain: options.ca !== undefined })
+  const tls = process.getBuiltinModule('node:tls')
+  return tls.createSecureContext({ ...options, allowPartialTrustChain: options.ca !== undefined })
 }
 
 /**
@@ -20,6 +19,7 @@ export function setServerCertificates(server: Server, options: SecureContextOpti
   const { constants } = process.getBuiltinModule('node:crypto')
   const secureOptions = (options.secureOptions ?? 0) | (verifiesClients ? constants.SSL_OP_NO_TICKET : 0)
   server.setSecureContext({ ...options, secureOptions })
+
   // A server ignores `allowPartialTrustChain`. On a runtime without this field, `ca` must include the root.
   const shared = Reflect.get(server, '_sharedCreds') as { context?: { setAllowPartialTrustChain?(): void } } | undefined
   if (options.ca !== undefined) shared?.context?.setAllowPartialTrustChain?.()
@@ -39,8 +39,9 @@ export function verifiedCertificate(socket: TLSSocket): X509Certificate | undefi
 
 /** The address of a client, also after a failed handshake has closed its socket. The TCP socket remembers it. */
 export function clientAddressOf(socket: TLSSocket): string | undefined {
-  const address =
-    socket.remoteAddress ?? (Reflect.get(socket, '_parent') as TLSSocket | null | undefined)?.remoteAddress
+  const tcpSocket = Reflect.get(socket, '_parent') as TLSSocket | null | undefined
+  const address = socket.remoteAddress ?? tcpSocket?.remoteAddress
+  // A listener for both families reports an IPv4 client as ::ffff:10.0.0.1.
   return address?.replace(/^::ffff:/, '')
 }
 
@@ -52,10 +53,12 @@ export function lastCommonName({ subject }: Partial<PeerCertificate>): string | 
 
 /** Whether a subject alternative name matches this host name. */
 export function hasDnsName(certificate: X509Certificate, host: string): boolean {
-  const name = host.replace(/(?<=.)\.$/, '')
-  if ([host, name].some((one) => certificate.checkHost(one, { subject: 'never' }) !== undefined)) return true
+  const withoutTrailingDot = host.replace(/(?<=.)\.$/, '')
+  const matches = (name: string): boolean => certificate.checkHost(name, { subject: 'never' }) !== undefined
+  if (matches(host) || matches(withoutTrailingDot)) return true
+
   // OpenSSL and Node.js require two labels after a wildcard, so `*.etcd` is looked up literally.
-  const wildcard = name.replace(/^[^.]+\./, '*.')
+  const wildcard = withoutTrailingDot.replace(/^[^.]+\./, '*.')
   return certificate.checkHost(wildcard, { subject: 'never', wildcards: false }) !== undefined
 }
 
@@ -63,7 +66,8 @@ export function hasDnsName(certificate: X509Certificate, host: string): boolean 
 export function checkServerName(host: string, certificate: PeerCertificate): Error | undefined {
   const crypto = process.getBuiltinModule('node:crypto')
   const error = process.getBuiltinModule('node:tls').checkServerIdentity(host, certificate)
-  return error !== undefined && isIP(host) === 0 && hasDnsName(new crypto.X509Certificate(certificate.raw), host)
-    ? undefined
-    : error
+  if (error === undefined) return undefined
+
+  const isAccepted = isIP(host) === 0 && hasDnsName(new crypto.X509Certificate(certificate.raw), host)
+  return isAccepted ? undefined : error
 }

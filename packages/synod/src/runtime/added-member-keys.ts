@@ -4,6 +4,7 @@ import type { NodeId, Signature, Signs } from '../core/index.ts'
 import { signerIn } from '../member/index.ts'
 import { Ed25519Verifier } from './signatures.ts'
 
+/** Each member's metadata in the membership, as text. That of an added member contains its public key. */
 type Contacts = Readonly<Record<NodeId, string>>
 
 /**
@@ -26,8 +27,10 @@ export class AddedMemberKeys implements Pick<Signs, 'verify'> {
   private verifierOf(signer: NodeId): Ed25519Verifier | undefined {
     const known = this.verifiers.get(signer)
     if (known !== undefined) return known
+
     const key = signerIn(this.contacts()[signer])
     if (key === undefined) return undefined
+
     const verifier = new Ed25519Verifier({ [signer]: publicKeyIn(key) })
     this.verifiers.set(signer, verifier)
     return verifier
@@ -36,16 +39,23 @@ export class AddedMemberKeys implements Pick<Signs, 'verify'> {
 
 /**
  * Returns why a member cannot be added with this key, or undefined if it can. Each member checks this before it
- * consents. `first` has the keys of the initial members. Signatures do not name their signer, so a shared key would
- * make one vote count twice.
+ * consents. `initialKeys` has the keys of the initial members. Signatures do not name their signer, so a shared key
+ * would make one vote count twice.
  */
-export function addedKeyProblem(key: string, contacts: Contacts, first: readonly KeyObject[]): string | undefined {
+export function addedKeyProblem(
+  key: string,
+  contacts: Contacts,
+  initialKeys: readonly KeyObject[],
+): string | undefined {
   try {
     const publicKey = publicKeyIn(key)
+    // The constructor throws unless this is a sound Ed25519 key.
     void new Ed25519Verifier({ added: publicKey })
-    // Several texts in base64 are the same key.
-    const added = Object.values(contacts).flatMap((text) => signerIn(text) ?? [])
-    const isTaken = [...first, ...added.map(publicKeyIn)].some((other) => other.equals(publicKey))
+
+    // Keys are compared after parsing, because several texts in base64 can encode the same key.
+    const addedTexts = Object.values(contacts).flatMap((contact) => signerIn(contact) ?? [])
+    const keysInUse = [...initialKeys, ...addedTexts.map(publicKeyIn)]
+    const isTaken = keysInUse.some((other) => other.equals(publicKey))
     return isTaken ? 'another member already uses this key: each member needs its own' : undefined
   } catch (error) {
     const reason = isError(error) ? error.message : String(error)

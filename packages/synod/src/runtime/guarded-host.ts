@@ -14,15 +14,17 @@ import {
 /**
  * Guards all calls into a member. An exception means a broken invariant, and halts the member. After a halt or `close`,
  * all calls are dropped, so that nothing more is sent or acknowledged.
+ *
+ * `startMember` gives this object to the clock, the disk and the transport in place of the member, which is the `Host`.
  */
 export class GuardedHost implements Host {
   private host: Host | undefined
-  private inside = false
+  private isInsideCall = false
   private closed = false
   private readonly onHalt: (reason: Halt) => void
   private readonly onFrame: (from: NodeId) => void
 
-  /** `onFrame` is called for each frame, before its host is. */
+  /** `onFrame` is called for each frame from a peer, before the member receives it. */
   constructor(onHalt: (reason: Halt) => void, onFrame: (from: NodeId) => void = () => undefined) {
     this.onHalt = onHalt
     this.onFrame = onFrame
@@ -47,14 +49,15 @@ export class GuardedHost implements Host {
   /** Runs any other call into the member, such as the completion of a disk operation or the request of a client. */
   enter(call: () => void): void {
     if (this.closed) return
-    if (this.inside) throw new AssertionFailed('calls into a member are never nested')
-    this.inside = true
+    if (this.isInsideCall) throw new AssertionFailed('calls into a member are never nested')
+
+    this.isInsideCall = true
     try {
       call()
     } catch (error) {
-      this.halt(broken(error))
+      this.halt(haltReasonOf(error))
     } finally {
-      this.inside = false
+      this.isInsideCall = false
     }
   }
 
@@ -79,7 +82,9 @@ export class GuardedHost implements Host {
 
   lastSeen(peer: NodeId): Watermark | undefined {
     let watermark: Watermark | undefined
-    this.enter(() => (watermark = this.bound().lastSeen?.(peer)))
+    this.enter(() => {
+      watermark = this.bound().lastSeen?.(peer)
+    })
     return watermark
   }
 
@@ -97,7 +102,9 @@ export class GuardedHost implements Host {
 
   introduce(): Introduction | undefined {
     let introduction: Introduction | undefined
-    this.enter(() => (introduction = this.bound().introduce()))
+    this.enter(() => {
+      introduction = this.bound().introduce()
+    })
     return introduction
   }
 
@@ -106,7 +113,7 @@ export class GuardedHost implements Host {
   }
 }
 
-function broken(cause: unknown): Halt {
+function haltReasonOf(cause: unknown): Halt {
   const what = cause instanceof AssertionFailed ? 'assertion failed' : 'unexpected error'
   const message = isError(cause) ? cause.message : String(cause)
   return { code: 'assertion', message: `${what}: ${message}`, cause }

@@ -15,12 +15,16 @@ export const silent: Logger = { debug: nothing, info: nothing, warn: nothing, er
 export function guardedLogger(log: Logger): Logger {
   let failures = 0
   let nextReported = 1
-  const failed = (message: string, error: unknown): void => {
-    if (++failures < nextReported) return
+  const reportFailure = (message: string, error: unknown): void => {
+    failures++
+    if (failures < nextReported) return
+
     nextReported *= 10
     const warning = `Synod's logger failed to log ${JSON.stringify(message)} (failure ${failures})`
     process.emitWarning(warning, { detail: inspect(error) })
   }
+
+  // A logger's methods are declared to return nothing, but an async one returns a promise.
   const methods: Record<keyof Logger, (...line: Parameters<Logger['info']>) => unknown> = log
   const guarded =
     (level: keyof Logger): Logger['info'] =>
@@ -28,10 +32,11 @@ export function guardedLogger(log: Logger): Logger {
       const message = printable(text)
       try {
         const result = methods[level](message, ...fields)
-        if (isInstance(result, Promise)) result.catch((error: unknown) => failed(message, error))
+        if (isInstance(result, Promise)) result.catch((error: unknown) => reportFailure(message, error))
       } catch (error) {
-        failed(message, error)
+        reportFailure(message, error)
       }
     }
+
   return { debug: guarded('debug'), info: guarded('info'), warn: guarded('warn'), error: guarded('error') }
 }

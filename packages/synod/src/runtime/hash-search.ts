@@ -9,13 +9,14 @@ export interface HashSearchOptions {
   readonly hashRate?: number | undefined
 }
 
+/** The search for a nonce with which the header's hash is at most the target. */
 interface Search {
   readonly timer: TimerName
   readonly header: Uint8Array
   readonly target: bigint
   /** The target as the eight words of a hash. */
   readonly limit: Uint32Array
-  /** The next one to try. */
+  /** The next nonce to try, or the solution once `solved` is set. */
   nonce: number
   solved: boolean
 }
@@ -24,23 +25,23 @@ interface Search {
 const sliceMax: Milliseconds = 5
 /** How long the search rests between two slices if its rate is limited. */
 const restMax: Milliseconds = 20
-/** How many hashes are tried between two looks at the clock: a fraction of a millisecond. */
+/** How many hashes are tried between two readings of the clock. They take a fraction of a millisecond. */
 const batch = 100
-const nonces = 2 ** 32
+const nonceCount = 2 ** 32
 
 /**
  * Searches for proofs of work by trying one nonce after the other, in short slices. So messages and timers of the same
- * process wait for 5 ms at most.
+ * process wait for 5 ms at most. `runParticipant` gives it to proof-of-work protocols, which call `mine`.
  */
 export class HashSearch implements Mines {
   private readonly options: HashSearchOptions
   private readonly hasher = new DoubleSha256()
   private search: Search | undefined
-  private running = false
+  private isSliceScheduled = false
   private begun = false
   private closed = false
-  /** When the last slice began: what may be tried since then is counted from there. */
-  private last: Milliseconds = 0
+  /** When the last slice began. With a limited rate, the time since then decides how many hashes the next may try. */
+  private lastSliceAt: Milliseconds = 0
 
   constructor(options: HashSearchOptions) {
     this.options = options
@@ -49,16 +50,17 @@ export class HashSearch implements Mines {
   /** Nothing is found before this call. */
   begin(): void {
     this.begun = true
-    this.run()
+    this.startSearching()
   }
 
   mine(timer: TimerName, header: Uint8Array, target: bigint): void {
     const { search } = this
     // The nonces that were tried need not be tried again.
     if (search !== undefined && search.target === target && isSame(search.header, header)) return
+
     this.search = { timer, header: header.slice(), target, limit: wordsOf(target), nonce: 0, solved: false }
     this.hasher.header(header)
-    this.run()
+    this.startSearching()
   }
 
   minedNonce(header: Uint8Array, target: bigint): number {
@@ -71,38 +73,48 @@ export class HashSearch implements Mines {
     this.closed = true
   }
 
-  private run(): void {
-    if (this.running || this.closed || !this.begun) return
-    this.running = true
-    this.last = performance.now()
-    this.pause()
+  private startSearching(): void {
+    if (this.isSliceScheduled || this.closed || !this.begun) return
+
+    this.isSliceScheduled = true
+    this.lastSliceAt = performance.now()
+    this.scheduleSlice()
   }
 
-  private pause(): void {
-    if (this.options.hashRate === undefined) setImmediate(() => this.slice())
-    else startTimeout(() => this.slice(), restMax)
+  private scheduleSlice(): void {
+    if (this.options.hashRate === undefined) setImmediate(() => this.runSlice())
+    else startTimeout(() => this.runSlice(), restMax)
   }
 
-  private slice(): void {
+  private runSlice(): void {
     const { search, options } = this
-    this.running = false
-    // Every nonce was tried, or one was found: another header is due.
-    if (this.closed || search === undefined || search.solved || search.nonce >= nonces) return
-    const begin = performance.now()
+    this.isSliceScheduled = false
+    // If every nonce was tried, or one was found, the search waits for another header.
+    if (this.closed || search === undefined || search.solved || search.nonce >= nonceCount) return
+
+    const beganAt = performance.now()
     const { hashRate = Infinity } = options
-    let left = (hashRate * Math.min(begin - this.last, 10 * restMax)) / 1000
-    this.last = begin
-    while (left > 0 && search.nonce < nonces && performance.now() < begin + sliceMax) {
-      if (this.tryNonces(search, Math.min(batch, Math.ceil(left)))) return options.found(search.timer)
-      left -= batch
+    const creditedTime = Math.min(beganAt - this.lastSliceAt, 10 * restMax)
+    let hashesLeft = (hashRate * creditedTime) / 1000
+    this.lastSliceAt = beganAt
+
+    while (hashesLeft > 0 && search.nonce < nonceCount && performance.now() < beganAt + sliceMax) {
+      const isSolved = this.tryNonces(search, Math.min(batch, Math.ceil(hashesLeft)))
+      if (isSolved) {
+        options.found(search.timer)
+        return
+      }
+      hashesLeft -= batch
     }
-    this.running = true
-    this.pause()
+
+    this.isSliceScheduled = true
+    this.scheduleSlice()
   }
 
   private tryNonces(search: Search, count: number): boolean {
     const { hasher } = this
-    for (const end = Math.min(nonces, search.nonce + count); search.nonce < end; search.nonce++) {
+    const end = Math.min(nonceCount, search.nonce + count)
+    for (; search.nonce < end; search.nonce++) {
       hasher.nonce(search.nonce)
       search.solved = isAtMost(hasher.hash, search.limit)
       if (search.solved) return true
@@ -115,15 +127,16 @@ function isSame(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && a.every((byte, i) => byte === b[i])
 }
 
-/** The highest word first, as in the hash. */
+/** Splits a 256-bit target into eight words of 32 bits. The highest comes first, as in the hash. */
 function wordsOf(target: bigint): Uint32Array {
   return Uint32Array.from({ length: 8 }, (_, i) => Number((target >> BigInt(32 * (7 - i))) & 0xffff_ffffn))
 }
 
 function isAtMost(hash: Int32Array, limit: Uint32Array): boolean {
   for (let i = 0; i < 8; i++) {
-    const [own, most] = [(hash[i] ?? 0) >>> 0, limit[i] ?? 0]
-    if (own !== most) return own < most
+    const hashWord = (hash[i] ?? 0) >>> 0
+    const limitWord = limit[i] ?? 0
+    if (hashWord !== limitWord) return hashWord < limitWord
   }
   return true
 }

@@ -23,10 +23,13 @@ interface WithMember {
 
 /** The callbacks are called once each, in this order, while the directory is locked. Any of them may throw. */
 export interface LaunchOptions<Assembled extends WithMember> extends Omit<StartMemberOptions, 'open'> {
+  /** The cluster's election timeout, from which the member's other timeouts are derived. */
   readonly electionTimeout: Milliseconds
+  /** Decides which member of which cluster this process is. */
   identify(ports: Ports): Promise<MemberIdentity>
   /** Returns undefined if the engine does not sign its messages. */
   keys(identity: MemberIdentity): SigningKeys | undefined
+  /** Builds the member, with its engine and its state machine. */
   assemble(parts: ProcessParts, enter: RunningMember['enter']): Assembled | Promise<Assembled>
   /** Checks the membership in the directory before any peer is contacted. */
   check?(identity: MemberIdentity, membership: Membership): void
@@ -35,7 +38,9 @@ export interface LaunchOptions<Assembled extends WithMember> extends Omit<StartM
 export interface LaunchedMember<Assembled> extends RunningMember {
   readonly identity: MemberIdentity
   readonly assembled: Assembled
-  /** Hands leadership over and answers the operations in flight. Gives up after `graceMs`, or when `giveUp` resolves. */
+  /**
+   * Hands leadership over and answers the operations in flight. Gives up after `graceMs`, or when `giveUp` resolves.
+   */
   handOver(graceMs: Milliseconds, giveUp?: Promise<unknown>): Promise<void>
   /**
    * Hands over for up to `graceMs`, saves the state for as long as that makes progress, and closes. If the disk hangs,
@@ -44,13 +49,17 @@ export interface LaunchedMember<Assembled> extends RunningMember {
   saveAndClose(graceMs: Milliseconds): Promise<void>
 }
 
-/** Runs a member of a cluster in this process. Throws `StartFailed` or `HaltedAtStart`, as `startMember` does. */
+/**
+ * Runs a member of a cluster in this process, for the server and for `replicate`. To `startMember`, which provides the
+ * ports, it adds the member's identity and signatures, and a graceful stop. Throws `StartFailed` or `HaltedAtStart`.
+ */
 export async function launchMember<Assembled extends WithMember>(
   options: LaunchOptions<Assembled>,
 ): Promise<LaunchedMember<Assembled>> {
   const { electionTimeout } = options
-  const made = withResolvers<Pick<LaunchedMember<Assembled>, 'identity' | 'assembled'>>()
+  const created = withResolvers<Pick<LaunchedMember<Assembled>, 'identity' | 'assembled'>>()
   const halted = withResolvers<'stopped'>()
+
   const running = await startMember({
     ...options,
     onHalt: (reason) => {
@@ -61,6 +70,7 @@ export async function launchMember<Assembled extends WithMember>(
     open: async (ports, enter) => {
       const identity = await options.identify(ports)
       const keys = options.keys(identity)
+      // This is called only when a signature is verified, by which time `member` exists.
       const contacts = (): Membership['contacts'] => ({ ...identity.introducers, ...member.status.membership.contacts })
       const diskId = randomBytes(16).toString('hex')
       const parts = {
@@ -68,17 +78,20 @@ export async function launchMember<Assembled extends WithMember>(
         settings: { ...identity, diskId, ...memberTimeouts(electionTimeout) },
         ...(keys !== undefined && { signatures: signaturesOf(keys, contacts), digests: { digest: nativeDigest } }),
       }
+
       const assembled = await options.assemble(parts, enter)
       const member: WithMember['member'] = assembled.member
-      made.resolve({ identity, assembled })
-      const checked = open(member).then((opened) => {
+      created.resolve({ identity, assembled })
+
+      const checked = readDirectory(member).then((opened) => {
         options.check?.(identity, member.status.membership)
         return opened
       })
       return { host: member, identity: checked }
     },
   })
-  const { identity, assembled } = await made.promise
+  const { identity, assembled } = await created.promise
+
   const handOver = async (graceMs: Milliseconds, giveUp?: Promise<unknown>): Promise<void> => {
     const { promise, resolve } = withResolvers<void>()
     const timer = startTimeout(resolve, graceMs)
@@ -104,7 +117,7 @@ export async function launchMember<Assembled extends WithMember>(
 }
 
 /** Reads the member's directory. If the member halts instead, this never resolves, and its ports get the reason. */
-async function open(member: WithMember['member']): Promise<Identity> {
+async function readDirectory(member: WithMember['member']): Promise<Identity> {
   return new Promise((resolve) => {
     member.open((opened) => {
       if (opened === undefined) return
@@ -114,13 +127,17 @@ async function open(member: WithMember['member']): Promise<Identity> {
   })
 }
 
-/** The keys of members that were added later are in their contacts. */
+/**
+ * Verifies with the configured key if there is one. The keys of members that were added later are in their contacts.
+ */
 function signaturesOf({ privateKey, publicKeys }: SigningKeys, contacts: () => Membership['contacts']): Signs {
   const known = new Ed25519Signatures(privateKey, publicKeys)
   const added = new AddedMemberKeys(contacts)
   return {
     sign: (statement) => known.sign(statement),
-    verify: (signer, statement, signature) =>
-      (Object.hasOwn(publicKeys, signer) ? known : added).verify(signer, statement, signature),
+    verify: (signer, statement, signature) => {
+      const verifier = Object.hasOwn(publicKeys, signer) ? known : added
+      return verifier.verify(signer, statement, signature)
+    },
   }
 }

@@ -55,7 +55,7 @@ export function certificatesIn({ tls, tlsFiles }: CertificateOptions): MemberTls
   return tls ?? tlsFiles
 }
 
-/** Released programs may pass further fields beside the contents. */
+/** Whether `tls` has paths instead of contents. Programs for earlier releases may pass other fields beside `cert`. */
 export function namesFiles(tls: MemberTls | TlsFiles): tls is TlsFiles {
   const fields = Object(tls) as object
   return !('cert' in fields) && ['certFile', 'keyFile', 'caFile'].some((name) => name in fields)
@@ -63,27 +63,31 @@ export function namesFiles(tls: MemberTls | TlsFiles): tls is TlsFiles {
 
 /** The addresses that the options name, checked. */
 export interface Addresses {
-  /** By the names of the members: http://host:port, or https. */
+  /** Each member's URL by its name: http://host:port, or https://host:port. */
   readonly urls: Readonly<Record<string, string>>
   readonly listen: Address
 }
 
-/** Throws a `TypeError` that says what to change. */
+/** Checks and parses the addresses in the options. Throws a `TypeError` that says what to change. */
 export function checkAddresses(options: AddressOptions): Addresses {
   const { node, members, insecure = false } = options
   const tls = certificatesIn(options)
   if (!Object.hasOwn(members, node))
     throw new TypeError(`node: ${node} is not one of the members (${Object.keys(members).join(', ')})`)
+
   const scheme = tls === undefined ? 'http' : 'https'
   const urls = Object.fromEntries(Object.entries(members).map(([name, at]) => [name, `${scheme}://${at}`]))
   const addresses = Object.entries(urls).map(([name, url]) => addressOf(`members.${name}`, url))
   if (new Set(Object.values(urls)).size < addresses.length)
     throw new TypeError('members: two members have the same address')
+
   const listen = addressOf('listen', `${scheme}://${options.listen ?? members[node] ?? ''}`)
-  const open = tls === undefined && !insecure && [listen, ...addresses].find(({ host }) => !isLoopback(host))
-  if (open !== undefined && open !== false) {
+
+  const isPlaintextRestricted = tls === undefined && !insecure
+  const exposed = isPlaintextRestricted ? [listen, ...addresses].find(({ host }) => !isLoopback(host)) : undefined
+  if (exposed !== undefined) {
     throw new TypeError(
-      `${open.host}:${open.port} is not a loopback address: give the members certificates with \`tls\`, ` +
+      `${exposed.host}:${exposed.port} is not a loopback address: give the members certificates with \`tls\`, ` +
         'or set `insecure: true` in a network that you trust',
     )
   }
@@ -97,7 +101,7 @@ function addressOf(option: string, url: string): Address {
   return address
 }
 
-/** Only processes of this machine can reach it. */
+/** Whether only processes on this machine can reach the host. */
 export function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '::1' || /^127\.\d{1,3}\.\d{1,3}\.\d{1,3}$/.test(host)
 }

@@ -2,14 +2,14 @@ import type { Clock, Milliseconds } from '../core/index.ts'
 import { longestDelay } from '../platform/index.ts'
 
 /**
- * A monotonic clock with one alarm. Members move their alarm very often, nearly always to a later time. The running
- * timer is then left alone, and checks the wanted time when it fires.
+ * The `Clock` port of a real member: a monotonic clock with one alarm. Members move their alarm very often, nearly
+ * always to a later time. The running timer is then left alone, and checks the wanted time when it fires.
  */
 export class NodeClock implements Clock {
   private readonly onAlarm: () => void
-  private wanted: Milliseconds | undefined
+  private alarmAt: Milliseconds | undefined
   private timer: NodeJS.Timeout | undefined
-  private timerFires: Milliseconds = Infinity
+  private timerFiresAt: Milliseconds = Infinity
   private pendingAlarm: NodeJS.Immediate | undefined
 
   constructor(onAlarm: () => void) {
@@ -21,22 +21,22 @@ export class NodeClock implements Clock {
   }
 
   alarm(at: Milliseconds | undefined): void {
-    this.wanted = at
-    if (at !== undefined && at < this.timerFires) this.arm(at)
+    this.alarmAt = at
+    if (at !== undefined && at < this.timerFiresAt) this.arm(at)
   }
 
   close(): void {
-    this.wanted = undefined
+    this.alarmAt = undefined
     clearTimeout(this.timer)
     clearImmediate(this.pendingAlarm)
     this.timer = undefined
-    this.timerFires = Infinity
+    this.timerFiresAt = Infinity
   }
 
   private arm(at: Milliseconds): void {
     clearTimeout(this.timer)
-    this.timerFires = at
-    // rounded up: a timer never has to be armed twice for a fraction of a millisecond
+    this.timerFiresAt = at
+    // Round up, so that a timer never has to be armed again for a fraction of a millisecond.
     const delay = Math.min(longestDelay, Math.max(1, Math.ceil(at - this.now())))
     this.timer = setTimeout(() => this.fired(), delay)
   }
@@ -47,12 +47,17 @@ export class NodeClock implements Clock {
    */
   private fired(): void {
     this.timer = undefined
-    this.timerFires = Infinity
+    this.timerFiresAt = Infinity
+
     clearImmediate(this.pendingAlarm)
     this.pendingAlarm = setImmediate(() => {
-      if (this.wanted === undefined) return
-      if (this.wanted > this.now()) return this.alarm(this.wanted)
-      this.wanted = undefined
+      if (this.alarmAt === undefined) return
+      if (this.alarmAt > this.now()) {
+        this.alarm(this.alarmAt)
+        return
+      }
+
+      this.alarmAt = undefined
       this.onAlarm()
     })
   }

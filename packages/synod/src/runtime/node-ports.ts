@@ -15,7 +15,7 @@ export interface NodePortsOptions {
 export const nativeChecksum: Checksum = (bytes, seed, from = 0, to = bytes.length) =>
   crc32(bytes.subarray(from, to), seed)
 
-/** The ports of a member that runs on Node.js. */
+/** The ports through which a member on Node.js reaches its clock, disk and peers. `startMember` creates them. */
 export class NodePorts implements Ports {
   readonly clock: Clock
   readonly disk: Disk
@@ -23,7 +23,7 @@ export class NodePorts implements Ports {
   readonly log: Logger
   readonly checksum: Checksum = nativeChecksum
   private readonly host: GuardedHost
-  private flushing = false
+  private isFlushScheduled = false
 
   constructor(options: NodePortsOptions) {
     this.host = options.host
@@ -33,12 +33,13 @@ export class NodePorts implements Ports {
     this.log = options.log
   }
 
-  /** A call during a flush schedules another flush for the next tick. */
+  /** Schedules the member's flush for the end of this tick. A call during a flush schedules another for the next. */
   endOfTurn(): void {
-    if (this.flushing) return
-    this.flushing = true
+    if (this.isFlushScheduled) return
+
+    this.isFlushScheduled = true
     setImmediate(() => {
-      this.flushing = false
+      this.isFlushScheduled = false
       this.host.flush()
     })
   }

@@ -14,7 +14,11 @@ interface Join {
   readonly signs?: boolean
 }
 
-/** A participant's place in its group. */
+/**
+ * A participant's place in its group, which `runParticipant` derives from its options. The founding members are those
+ * in the option `members`. A joiner is any other node: a signer if it may sign blocks and votes, and otherwise an
+ * observer. A contact is the text in which a node publishes its name and address.
+ */
 export interface Group {
   /** The names of the founding members, sorted. */
   readonly members: readonly NodeId[]
@@ -23,22 +27,23 @@ export interface Group {
   readonly role: Role
   readonly ownContact: string
   readonly listen: Address
-  /** It is 0 for a joiner, which talks to the members only. */
+  /** How many joiners this participant serves. It is 0 for a joiner, which talks to the members only. */
   readonly joinersMax: number
 }
 
 const defaultJoinersMax = 16
 /** Each joiner takes six connections, and the disks of the signers must fit in the `peers` file. */
 const joinersLimit = 1000
-/** The limit of the handshake. */
+/** The longest name that the transport's handshake can carry. */
 const nameBytesMax = 64
 
 /** Checks the options. Throws a `TypeError` that says what to change. */
 export function groupOf(options: GroupOptions): Group {
   const { node, join, joinersMax = defaultJoinersMax } = options
   const members = Object.keys(options.members).toSorted()
-  const wrong = members.find((name) => !isNodeId(name))
-  if (wrong !== undefined) throw new TypeError(`members: ${JSON.stringify(wrong)} is not a valid participant name`)
+  const invalidName = members.find((name) => !isNodeId(name))
+  if (invalidName !== undefined)
+    throw new TypeError(`members: ${JSON.stringify(invalidName)} is not a valid participant name`)
   if (!Number.isInteger(joinersMax) || joinersMax < 0 || joinersMax > joinersLimit)
     throw new TypeError(`joinersMax: expected an integer from 0 to ${joinersLimit}, found ${joinersMax}`)
 

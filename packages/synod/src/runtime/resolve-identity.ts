@@ -50,30 +50,42 @@ const joinTimeoutMs = 5000
 const joinRetryMs = 200
 
 /**
+ * Decides at startup which member of which cluster this process is.
+ *
  * A member that has taken part in a cluster keeps the identity in its directory, whatever its settings say. Any other
- * is an initial member, or asks the seeds for its identity. Throws if the directory is unusable.
+ * is an initial member, or asks the seeds for its identity. Seeds are members of the running cluster, and each responds
+ * with an `Introduction`: the cluster's ID and membership. Throws if the directory is unusable.
  */
 export async function resolveIdentity(ports: Ports, options: IdentityOptions): Promise<MemberIdentity> {
   const stored = await storedIdentity(ports)
-  if (stored === undefined || (options.initial !== undefined && !stored.isUsed)) return options.initial ?? join(options)
+  if (stored === undefined) return options.initial ?? join(options)
+  if (options.initial !== undefined && !stored.isUsed) return options.initial
+
   const { cluster, self, introducers } = stored
   return { cluster, self, introducers }
 }
 
+/** Asks the seeds until they report a member at this process's peer URL, or the time is up. */
 async function join(options: IdentityOptions): Promise<MemberIdentity> {
   if (options.seeds.length === 0) throw options.explain({ code: 'no-seeds' })
+
   const deadline = performance.now() + joinTimeoutMs
   for (;;) {
     const { newest, self, failures, witnesses, conflict } = await askSeeds(options)
     const isLate = performance.now() > deadline
+
     // A cluster that does not expect this member may be the old one, while the recovered one has yet to respond.
-    if (newest !== undefined && self !== undefined && (isLate || failures.length === 0 || expects(newest, options)))
-      return joinAs(self, newest, options)
+    if (newest !== undefined && self !== undefined) {
+      const mayJoin = isLate || failures.length === 0 || isWaitingForThisMember(newest, options)
+      if (mayJoin) return joinAs(self, newest, options)
+    }
+
     if (isLate) {
       if (conflict !== undefined) throw options.explain({ code: 'several-clusters', seeds: conflict })
       if (newest === undefined) throw options.explain({ code: 'no-agreement', failures, witnesses })
       throw options.explain({ code: 'not-added', failures, cluster: newest.cluster })
     }
+
     await new Promise<void>((resolve) => startTimeout(resolve, joinRetryMs))
   }
 }
@@ -83,14 +95,18 @@ function joinAs(self: NodeId, introduction: Introduction, options: IdentityOptio
   if (protocol !== options.engine) throw options.explain({ code: 'other-engine', cluster, protocol })
   options.checkJoin(self, membership)
   if (readContact(membership.contacts[self]).disk !== undefined) throw options.explain({ code: 'other-disk', self })
-  const introducers = Object.fromEntries(Object.entries(membership.contacts).filter(([id]) => id !== self))
+
+  const otherContacts = Object.entries(membership.contacts).filter(([id]) => id !== self)
+  const introducers = Object.fromEntries(otherContacts)
   // The voters of a change that is not in force yet do not count.
-  return { cluster, self, introducers, voters: isJoint(membership) ? membership.outgoing : membership.voters }
+  const voters = isJoint(membership) ? membership.outgoing : membership.voters
+  return { cluster, self, introducers, voters }
 }
 
 interface SeedReport {
   /** The newest response on which at least `witnesses` seeds agree. */
   readonly newest: Introduction | undefined
+  /** How many seeds must agree. It is more than one if members may be Byzantine. */
   readonly witnesses: number
   /** The member that `newest` has at this member's peer URL. */
   readonly self: NodeId | undefined
@@ -105,18 +121,29 @@ export async function askSeeds(discovery: Discovery): Promise<SeedReport> {
   return reportOf(responses, discovery)
 }
 
-/** `responses` has each seed's response, or the reason why there is none. */
+/** Chooses the cluster to join. `responses` has each seed's response, or the reason why there is none. */
 export function reportOf(responses: readonly (Introduction | string)[], discovery: Discovery): SeedReport {
   const introductions = responses.filter((response) => typeof response === 'object')
   const failures = responses.filter((response) => typeof response === 'string')
   const witnesses = faultModels[discovery.engine].witnesses(discovery.seeds.length)
   const agreed = saidBy(witnesses, introductions)
-  const clusterAt = new Map(agreed.map((one) => [discovery.seeds[responses.indexOf(one)], one.cluster]))
-  // Commit indexes are comparable only within a cluster. The last response for each cluster stays in the map.
-  const clusters = new Map(agreed.toSorted((a, b) => a.decided - b.decided).map((one) => [one.cluster, one]))
-  const current = [...clusters.values()].filter((one) => !isSuperseded(one, clusterAt))
-  const candidates = current.length > 1 ? current.filter((one) => expects(one, discovery)) : current
+
+  const clusterAt = new Map<string | undefined, string>()
+  for (const response of agreed) {
+    const seedUrl = discovery.seeds[responses.indexOf(response)]
+    clusterAt.set(seedUrl, response.cluster)
+  }
+
+  // Commit indexes are comparable only within a cluster. The newest response for each cluster stays in the map.
+  const oldestFirst = agreed.toSorted((a, b) => a.decided - b.decided)
+  const clusters = new Map(oldestFirst.map((response) => [response.cluster, response]))
+
+  // After a recovery, seeds of the old and the new cluster may both respond.
+  const current = [...clusters.values()].filter((response) => !isSuperseded(response, clusterAt))
+  const candidates =
+    current.length > 1 ? current.filter((response) => isWaitingForThisMember(response, discovery)) : current
   const newest = candidates.length === 1 ? candidates[0] : undefined
+
   const isUnclear = newest === undefined && clusters.size > 1
   const conflict = isUnclear ? Array.from(clusterAt, ([url, cluster]) => `${url}: cluster ${cluster}`) : undefined
   return { newest, witnesses, failures, conflict, self: newest && memberAt(newest.membership, discovery) }
@@ -132,7 +159,7 @@ function isSuperseded(
 }
 
 /** Whether a member was added at this member's peer URL, and has not started yet. */
-function expects({ membership }: Introduction, discovery: Discovery): boolean {
+function isWaitingForThisMember({ membership }: Introduction, discovery: Discovery): boolean {
   const self = memberAt(membership, discovery)
   return (
     self !== undefined &&
@@ -141,17 +168,19 @@ function expects({ membership }: Introduction, discovery: Discovery): boolean {
   )
 }
 
-export function memberAt(membership: Membership, own: Pick<Discovery, 'peerUrl' | 'isSelf'>): NodeId | undefined {
-  const there = membersOf(membership).filter((id) =>
-    readContact(membership.contacts[id]).peerUrls.includes(own.peerUrl),
+/** Returns the member that has this process's peer URL. If several have it, `isSelf` decides. */
+export function memberAt(membership: Membership, discovery: Pick<Discovery, 'peerUrl' | 'isSelf'>): NodeId | undefined {
+  const candidates = membersOf(membership).filter((id) =>
+    readContact(membership.contacts[id]).peerUrls.includes(discovery.peerUrl),
   )
-  return there.find((id) => own.isSelf(id)) ?? there[0]
+  return candidates.find((id) => discovery.isSelf(id)) ?? candidates[0]
 }
 
 /** Returns the seed's response, or the reason why there is none. */
 async function ask(url: string, tls: PeerTls | undefined): Promise<Introduction | string> {
   const address = addressIn(url)
   if (address === undefined) return `${url} is not an address`
+
   // A link that is too slow for this is too slow for the transport too.
   return askForIntroduction(address, defaultLimits.connectTimeout, tls).catch(
     (error: Error) => `${url}: ${error.message}`,
@@ -173,13 +202,15 @@ export async function storedIdentity({
   const identity = await new Promise<Identity | Error | undefined>((resolve) => directory.readIdentity(resolve))
   if (isError(identity)) throw identity
   if (identity === undefined) return undefined
+
   const peers = await new Promise<Peers | Error | undefined>((resolve) => directory.readPeers(resolve))
-  const names = await new Promise<readonly string[] | Error>((resolve) => disk.list(resolve))
+  const fileNames = await new Promise<readonly string[] | Error>((resolve) => disk.list(resolve))
+
   // An unreadable directory was used: opening it will report what is wrong.
   const isUnused = peers !== undefined && 'confirmed' in peers && !peers.confirmed
   return {
     ...identity,
     introducers: peers !== undefined && 'introducers' in peers ? peers.introducers : {},
-    isUsed: !isUnused || isError(names) || names.some((name) => name.startsWith('snapshot-')),
+    isUsed: !isUnused || isError(fileNames) || fileNames.some((name) => name.startsWith('snapshot-')),
   }
 }

@@ -138,10 +138,13 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
   const guardedLog = guardedLogger(log)
   const certificates = certificatesIn(options)
   const credentials = certificates && new OwnCredentials(certificates, guardedLog, node)
+
+  // These two are set once the participant has started. The search is created first, because the protocol needs it.
   let enter: (call: () => void) => void = nothing
   let opened: OpeningParticipant<P, Message, Durable> | undefined
   const stopped = withResolvers<void>()
   const search = new HashSearch({ found: (timer) => enter(() => opened?.host.timeout(timer)), hashRate })
+
   try {
     const running = await startMember({
       directory: data,
@@ -154,8 +157,12 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
         stopped.resolve()
         onHalt(reason)
       },
-      open: (ports) => (opened = openParticipant(options, group, ports, search)),
+      open: (ports) => {
+        opened = openParticipant(options, group, ports, search)
+        return opened
+      },
     })
+
     enter = (call) => running.enter(call)
     search.begin()
     credentials?.watch()
@@ -164,7 +171,9 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
     return {
       call: <Result>(input: (protocol: P) => Result) => {
         let result: Result | undefined
-        enter(() => (result = opened?.host.call(input)))
+        enter(() => {
+          result = opened?.host.call(input)
+        })
         return result
       },
       get isConnected() {
@@ -174,10 +183,12 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
         search.close()
         credentials?.close()
         clearInterval(ticker)
+
         const timeout = startTimeout(() => stopped.resolve(), closeTimeout)
         enter(() => opened?.host.onceDurable(() => stopped.resolve()))
         await stopped.promise
         clearTimeout(timeout)
+
         await running.close()
       },
     }
@@ -195,9 +206,10 @@ function watchJoiners(joiners: Joiners, running: RunningMember): NodeJS.Timeout 
   return ticker.unref()
 }
 
-/** All participants compute the same. Addresses may change. */
+/** Derives the cluster ID, which is the same on all participants. It leaves out the addresses, which may change. */
 function clusterOf(group: string, members: readonly NodeId[]): string {
-  return nativeDigest(Buffer.from(JSON.stringify(['participants', group, members]))).slice(0, 16)
+  const description = JSON.stringify(['participants', group, members])
+  return nativeDigest(Buffer.from(description)).slice(0, 16)
 }
 
 interface OpeningParticipant<P extends Protocol<unknown, Message, Durable>, Message, Durable> extends OpeningMember {
@@ -206,6 +218,7 @@ interface OpeningParticipant<P extends Protocol<unknown, Message, Durable>, Mess
   readonly joiners: Joiners | undefined
 }
 
+/** Builds the participant around the user's protocol, and starts to read its directory. */
 function openParticipant<P extends Protocol<unknown, Message, Durable> & OpenProtocol, Message, Durable>(
   options: RunParticipantOptions<P, Message, Durable>,
   group: Group,
@@ -234,9 +247,10 @@ function openParticipant<P extends Protocol<unknown, Message, Durable> & OpenPro
 
   const abilities: Dated & Mines = {
     date: () => Date.now(),
-    mine: (...wanted) => search.mine(...wanted),
-    minedNonce: (...wanted) => search.minedNonce(...wanted),
+    mine: (...args) => search.mine(...args),
+    minedNonce: (...args) => search.minedNonce(...args),
   }
+
   const host: Participant<P, Message, Durable> = new Participant({
     id,
     ports,
@@ -248,6 +262,7 @@ function openParticipant<P extends Protocol<unknown, Message, Durable> & OpenPro
     segmentBytes,
     waitsForLinks: true,
   })
+
   if (role !== 'member' && !isOpen())
     throw new TypeError(`join: ${protocol} has a fixed set of participants, so ${id} must be one of the members`)
   if (role === 'observer') host.protocol.abstain?.()

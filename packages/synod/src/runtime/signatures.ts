@@ -7,6 +7,10 @@ export function nativeDigest(bytes: Uint8Array): Digest {
   return hash('sha256', bytes, 'hex')
 }
 
+/** A signature is an encoded point, followed by a scalar of the same length. */
+const pointLength = 32
+const signatureLength = 64
+
 /**
  * Verifies Ed25519 signatures with the crypto module of Node.js.
  *
@@ -25,6 +29,7 @@ export class Ed25519Verifier implements Pick<Signs, 'verify'> {
     for (const [id, key] of this.publicKeys) {
       if (key.type !== 'public' || key.asymmetricKeyType !== 'ed25519')
         throw new TypeError(`the key for "${id}" is not an Ed25519 public key`)
+
       const { x = '' } = key.export({ format: 'jwk' })
       if (hasSmallOrder(Buffer.from(x, 'base64url')))
         throw new TypeError(
@@ -35,7 +40,8 @@ export class Ed25519Verifier implements Pick<Signs, 'verify'> {
 
   verify(signer: NodeId, statement: Uint8Array, signature: Signature): boolean {
     const key = this.publicKeys.get(signer)
-    if (key === undefined || signature.length !== 64 || hasSmallOrder(signature.subarray(0, 32))) return false
+    if (key === undefined || signature.length !== signatureLength) return false
+    if (hasSmallOrder(signature.subarray(0, pointLength))) return false
     return verify(null, statement, key, signature)
   }
 }
@@ -44,16 +50,16 @@ export class Ed25519Verifier implements Pick<Signs, 'verify'> {
  * Size of the signature caches. A PBFT certificate repeats signatures that its receiver has already verified, and a
  * view change contains thousands of them.
  */
-const remembered = 8192
+const cacheSize = 8192
 
 /** Implements `Signs` with Ed25519, for use in production. Recent results are cached. */
 export class Ed25519Signatures extends Ed25519Verifier implements Signs {
   private readonly privateKey: KeyObject
   private readonly self: NodeId | undefined
-  /** Statements with their signer, by valid signatures. */
-  private readonly verified = new Recent<string, string>(remembered)
-  /** Own signatures by their statements. */
-  private readonly signed = new Recent<string, Signature>(remembered)
+  /** Maps each valid signature to its signer and statement. */
+  private readonly verified = new Recent<string, string>(cacheSize)
+  /** Maps each statement that this node has signed to its signature. */
+  private readonly signed = new Recent<string, Signature>(cacheSize)
 
   /**
    * `publicKeys` must have the key of every node, including this one. Throws a `TypeError` if a key is not an Ed25519
@@ -65,33 +71,36 @@ export class Ed25519Signatures extends Ed25519Verifier implements Signs {
         'the signing key must be an Ed25519 private key: create one with generateKeyPairSync("ed25519")',
       )
     super(publicKeys)
+
     this.privateKey = privateKey
-    const own = createPublicKey(privateKey)
-    this.self = Object.keys(publicKeys).find((id) => publicKeys[id]?.equals(own) === true)
+    const ownPublicKey = createPublicKey(privateKey)
+    this.self = Object.keys(publicKeys).find((id) => publicKeys[id]?.equals(ownPublicKey) === true)
   }
 
   /** Signs a statement. The same statement always gives the same signature (RFC 8032). */
   sign(statement: Uint8Array): Signature {
-    const said = textOf(statement)
-    const known = this.signed.get(said)
+    const statementText = textOf(statement)
+    const known = this.signed.get(statementText)
     if (known !== undefined) return known
+
     const signature = sign(null, statement, this.privateKey)
-    this.signed.set(said, signature)
-    if (this.self !== undefined) this.verified.set(textOf(signature), `${this.self} ${said}`)
+    this.signed.set(statementText, signature)
+    if (this.self !== undefined) this.verified.set(textOf(signature), `${this.self} ${statementText}`)
     return signature
   }
 
   override verify(signer: NodeId, statement: Uint8Array, signature: Signature): boolean {
-    const said = `${signer} ${textOf(statement)}`
-    const key = textOf(signature)
-    if (this.verified.get(key) === said) return true
+    const signerAndStatement = `${signer} ${textOf(statement)}`
+    const signatureText = textOf(signature)
+    if (this.verified.get(signatureText) === signerAndStatement) return true
+
     const isValid = super.verify(signer, statement, signature)
-    if (isValid) this.verified.set(key, said)
+    if (isValid) this.verified.set(signatureText, signerAndStatement)
     return isValid
   }
 }
 
-/** A character for each byte. */
+/** Converts bytes to a string with one character for each, which can be the key of a map. */
 function textOf(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1')
 }
@@ -113,8 +122,9 @@ const smallOrder: ReadonlySet<string> = new Set([
 /** Whether 32 bytes are an encoded point of small order. */
 export function hasSmallOrder(point: Uint8Array): boolean {
   // The last byte but one rules out almost every point.
-  const last = point[30]
-  if (last !== 0x00 && last !== 0xff && last !== 0xfc && last !== 0x03) return false
+  const byte = point[30]
+  if (byte !== 0x00 && byte !== 0xff && byte !== 0xfc && byte !== 0x03) return false
+
   const unsigned = Buffer.from(point)
   unsigned[31] = (unsigned[31] ?? 0) & 0x7f
   return smallOrder.has(unsigned.toString('hex'))

@@ -90,13 +90,16 @@ export async function startMember(options: StartMemberOptions): Promise<RunningM
   }
 }
 
+/** Creates the clock, the disk and the transport, which all call into the member through one `GuardedHost`. */
 async function startLocked(options: StartMemberOptions, directory: DataDirectory): Promise<RunningMember> {
   const { log } = options
   let started = false
   const halted = withResolvers<never>()
+
   const guard = new GuardedHost((reason) => {
     transport.destroy()
     clock.close()
+
     // A member that was removed has ended as intended: that is no error.
     if (reason.code === 'removed') log.info(`halted: ${reason.message}`)
     else log.error(`halted (${reason.code}): ${reason.message}`, { cause: reason.cause })
@@ -104,6 +107,7 @@ async function startLocked(options: StartMemberOptions, directory: DataDirectory
     else halted.reject(new HaltedAtStart(reason))
   }, options.onHeard?.bind(options))
   const enter = (call: () => void): void => guard.enter(call)
+
   const clock = new NodeClock(() => guard.alarm())
   const disk = directory.openDisk(enter, options.mayBlock)
   // Messages to peers leave before this member writes to its own journal, so that all of them write at the same time.
@@ -123,8 +127,10 @@ async function startLocked(options: StartMemberOptions, directory: DataDirectory
       estrange: (peer) => transport.requireHandshake(peer),
     },
   })
+
   const refuseFirstRelease = (): string | undefined => options.refuseFirstRelease?.()
   const transport = new Transport({ ...options, refuseFirstRelease, host: guard, random: () => ports.random() })
+
   const close = async (): Promise<void> => {
     guard.close()
     clock.close()
@@ -133,6 +139,7 @@ async function startLocked(options: StartMemberOptions, directory: DataDirectory
     options.release?.()
     directory.release()
   }
+
   try {
     // A halted member gets no more callbacks, so a step that waits for one would never finish.
     const open = async (): Promise<OpeningMember> => options.open(ports, enter)

@@ -7,9 +7,14 @@ export interface SystemFailure {
   readonly message: string
 }
 
-/** The error of a name with several addresses has no message of its own, so its code is used. */
+/**
+ * Extracts the code and the message of anything that was thrown. A failed connection to a name with several addresses
+ * has no message, so its code is used.
+ */
 export function systemFailure(error: unknown): SystemFailure {
   if (!isError(error)) return { code: undefined, message: String(error) }
+
   const code = 'code' in error && typeof error.code === 'string' ? error.code : undefined
-  return { code, message: error.message === '' ? (code ?? error.name) : error.message }
+  if (error.message === '') return { code, message: code ?? error.name }
+  return { code, message: error.message }
 }

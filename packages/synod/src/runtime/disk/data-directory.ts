@@ -12,6 +12,7 @@ export interface DataDirectory {
 }
 
 interface DataDirectories {
+  /** Creates the directory if it is missing, and locks it. Throws `StartFailed` if it is in use or cannot be used. */
   lock(directory: string, log: Logger): Promise<DataDirectory>
   /** The path for a storage that opens files itself, as SQLite does. Undefined if the directory is simulated. */
   nativePath(directory: string): string | undefined
@@ -28,13 +29,14 @@ export const dataDirectories: DataDirectories = {
   },
 }
 
-/** A new member would present the directory as an empty store. */
+/** Throws if the directory holds another store's data, because a new member would present it as an empty store. */
 function refuseForeignData(directory: string, log: Logger): void {
   const found = findForeignData(directory)
   if (found !== undefined) {
     const message = `${directory} is not an empty directory: found ${found.description} at ${found.path}. Use another directory`
     throw new StartFailed(message, { code: 'directory', directory })
   }
+
   const stray = strayEntries(directory)
   if (stray.length > 0)
     log.warn(`${directory} has no Synod data, so this member starts empty and leaves the other files untouched`, {

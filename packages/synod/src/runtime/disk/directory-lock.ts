@@ -22,6 +22,9 @@ const flockNotice = 'This directory is locked with flock on .lock-owner.\n'
  * take over a stale file. The kernel drops its locks with their process, and they work between containers that share a
  * volume. The owner's id is stored only for error messages.
  *
+ * The lock is SQLite's lock on `.lock`. Node.js before 22.13 has no SQLite, and uses what the system offers instead: on
+ * Linux an flock on `.lock-owner`, and elsewhere an exclusive open of `.lock`.
+ *
  * This process must not open `.lock` in any other way: closing any descriptor of a file drops all fcntl locks on it.
  */
 export async function lockDirectory(directory: string): Promise<DirectoryLock> {
@@ -30,27 +33,36 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   const release = (): void => {
     for (const lock of held.splice(0).toReversed()) lock.release()
   }
+
   /** Returns false if this kind of lock is unavailable. */
-  const hold = (attempt: LockAttempt): boolean => {
+  const tryHold = (attempt: LockAttempt): boolean => {
     if (attempt === 'busy') throw inUse(directory)
     if (attempt === 'unavailable') return false
     held.push(attempt)
     return true
   }
+
   try {
     createPrivately(path)
-    const owner = fs.openSync(ownerFile(directory), fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600)
-    held.push({ release: () => fs.closeSync(owner) })
+    const ownerDescriptor = fs.openSync(ownerFile(directory), fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600)
+    held.push({ release: () => fs.closeSync(ownerDescriptor) })
+
     // On Linux a process takes both locks if it can, because the next one may be able to take only one of them.
-    const hasFlock = process.platform === 'linux' && hold(lockWithFlock(owner))
+    const hasFlock = process.platform === 'linux' && tryHold(lockWithFlock(ownerDescriptor))
     if (hasFlock) removeStaleNotice(path)
-    const isLocked = hold(lockWithSqlite(path)) || hold(hasFlock ? keepSqliteOut(path, directory) : lockByOpening(path))
+
+    let isLocked = tryHold(lockWithSqlite(path))
+    if (!isLocked) {
+      const fallback = hasFlock ? keepSqliteOut(path, directory) : lockByOpening(path)
+      isLocked = tryHold(fallback)
+    }
     if (!isLocked)
       throw new Error(
         `Node.js ${process.versions.node} needs the flock program to lock a file. Install util-linux, or use Node.js 22.13 or newer`,
       )
-    fs.ftruncateSync(owner)
-    fs.writeSync(owner, `${process.pid}\n`)
+
+    fs.ftruncateSync(ownerDescriptor)
+    fs.writeSync(ownerDescriptor, `${process.pid}\n`)
     return { release }
   } catch (error) {
     release()
@@ -77,20 +89,27 @@ function removeStaleNotice(path: string): void {
   if (fs.statSync(path).size === flockNotice.length) fs.truncateSync(path)
 }
 
-/** Checks again after writing the notice, so that of two processes that start at once, at least one sees the other. */
+/**
+ * Writes the notice, unless another process has SQLite's lock. It checks again afterward, so that of two processes that
+ * start at once, at least one sees the other.
+ */
 function keepSqliteOut(path: string, directory: string): LockAttempt {
   const isLocked = (): boolean => isListedAsLocked(path, lockOwner(directory))
   if (isLocked()) return 'busy'
+
   fs.writeFileSync(path, flockNotice)
-  // By descriptor, because the directory may have been moved or removed by the time of the release.
+  // The notice is removed through a descriptor, because the directory may have been moved or removed by then.
   const descriptor = fs.openSync(path, 'r+')
   const release = (): void => {
     fs.ftruncateSync(descriptor)
     fs.closeSync(descriptor)
   }
-  if (!isLocked()) return { release }
-  release()
-  return 'busy'
+
+  if (isLocked()) {
+    release()
+    return 'busy'
+  }
+  return { release }
 }
 
 function inUse(directory: string): StartFailed {

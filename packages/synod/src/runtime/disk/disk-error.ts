@@ -1,6 +1,7 @@
 import { DiskError, type DiskErrorCode } from '../../core/index.ts'
 import { systemFailure } from '../system-error.ts'
 
+/** The system errors that a member treats specially. All others become `io`. */
 const codes: Readonly<Record<string, DiskErrorCode>> = {
   ENOSPC: 'no-space',
   EDQUOT: 'no-space',

@@ -4,6 +4,7 @@ import type { DatabaseSync } from 'node:sqlite'
 import { systemFailure } from '../system-error.ts'
 
 // Node.js has no call that locks a file. These are the ways to get a lock from the kernel without native code.
+// `lockDirectory` combines them to keep a second process out of a data directory.
 
 /** A lock that is held until it is released, or until this process ends. */
 export interface FileLock {
@@ -20,6 +21,7 @@ export type LockAttempt = FileLock | 'busy' | 'unavailable'
 export function lockWithSqlite(path: string): LockAttempt {
   const Database = loadDatabase()
   if (Database === undefined) return 'unavailable'
+
   const database = new Database(path)
   try {
     // Without this, a journal file would come and go beside the lock.
@@ -27,6 +29,7 @@ export function lockWithSqlite(path: string): LockAttempt {
     return { release: () => database.close() }
   } catch (error) {
     database.close()
+
     // Deno passes on SQLite's message, but not its result code.
     const { message } = systemFailure(error)
     if (message.includes('database is locked')) return 'busy'
@@ -42,6 +45,7 @@ function loadDatabase(): typeof DatabaseSync | undefined {
     if (!String(warning[0]).startsWith('SQLite is an experimental feature'))
       Reflect.apply(emitWarning, process, warning)
   }
+
   try {
     const sqlite = process.getBuiltinModule('node:sqlite') as { DatabaseSync: typeof DatabaseSync } | undefined
     return sqlite?.DatabaseSync
@@ -57,8 +61,11 @@ function loadDatabase(): typeof DatabaseSync | undefined {
 export function lockWithFlock(descriptor: number, kind: 'exclusive' | 'shared' = 'exclusive'): LockAttempt {
   // Deno would stop to ask for permission to run a program. It always has SQLite.
   if (process.versions['deno'] !== undefined) return 'unavailable'
+
   try {
-    const { status, stderr } = childProcess.spawnSync('flock', [kind === 'shared' ? '-s' : '-x', '-n', '0'], {
+    // `-n` fails instead of waiting, and `0` locks the program's standard input, which is the descriptor.
+    const mode = kind === 'shared' ? '-s' : '-x'
+    const { status, stderr } = childProcess.spawnSync('flock', [mode, '-n', '0'], {
       stdio: [descriptor, 'ignore', 'pipe'],
       env: { PATH: `/usr/bin:/bin:${process.env['PATH'] ?? '/usr/local/bin'}` },
     })
@@ -72,7 +79,10 @@ export function lockWithFlock(descriptor: number, kind: 'exclusive' | 'shared' =
   }
 }
 
-/** Linux: whether another program holds an exclusive flock on the file. Asks for a lock, because the kernel's list has gaps. */
+/**
+ * Linux: whether another program holds an exclusive flock on the file. It tries to take a lock, because the kernel's
+ * list is incomplete.
+ */
 export function hasExclusiveFlock(path: string): boolean {
   const descriptor = fs.openSync(path, 'r')
   try {
@@ -89,11 +99,17 @@ export function hasExclusiveFlock(path: string): boolean {
  */
 export function isListedAsLocked(path: string, owner: number | undefined): boolean {
   if (!fs.existsSync('/proc/locks')) return false
+
   const { dev, ino } = fs.statSync(path, { bigint: true })
-  const numbers = [(dev >> 8n) & 0xfffn, (dev & 0xffn) | ((dev >> 12n) & 0xfff00n)]
-  const device = numbers.map((number) => number.toString(16).padStart(2, '0')).join(':')
+  const major = (dev >> 8n) & 0xfffn
+  const minor = (dev & 0xffn) | ((dev >> 12n) & 0xfff00n)
+  const device = [major, minor].map((number) => number.toString(16).padStart(2, '0')).join(':')
+
+  // A line has the PID, the device and the inode: "1: POSIX  ADVISORY  WRITE 4711 fd:01:131090 0 EOF".
   const locks = fs.readFileSync('/proc/locks', 'utf8').matchAll(/ (-?\d+) ([\da-f]+:[\da-f]+):(\d+) /g)
-  return [...locks].some(([, pid, on, inode]) => inode === String(ino) && (on === device || Number(pid) === owner))
+  return [...locks].some(([, pid, listedDevice, inode]) => {
+    return inode === String(ino) && (listedDevice === device || Number(pid) === owner)
+  })
 }
 
 /** O_EXLOCK, which `fs.constants` lacks, as the BSDs and libuv on Windows define it. */
@@ -110,6 +126,7 @@ const exclusiveFlags: Partial<Record<NodeJS.Platform, number>> = {
 export function lockByOpening(path: string): LockAttempt {
   const exclusive = exclusiveFlags[process.platform]
   if (exclusive === undefined) return 'unavailable'
+
   try {
     const descriptor = fs.openSync(path, fs.constants.O_RDWR | exclusive)
     return { release: () => fs.closeSync(descriptor) }

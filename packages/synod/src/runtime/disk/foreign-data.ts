@@ -36,21 +36,24 @@ const bboltMagic = { offset: 16, value: 0xed0cdaed }
  */
 export function findForeignData(directory: string): ForeignData | undefined {
   if (hasMember(directory)) return undefined
+
   const path = resolve(directory)
-  return (
-    etcdAround(path) ??
-    (existsSync(path) ? etcdAround(realpathSync(path)) : undefined) ??
-    storeIn(path, 0) ??
-    fileIn(path)
-  )
+  const enclosing = findEnclosingEtcd(path)
+  if (enclosing !== undefined) return enclosing
+
+  // A symbolic link may lead into etcd's directory.
+  const enclosingTarget = existsSync(path) ? findEnclosingEtcd(realpathSync(path)) : undefined
+  return enclosingTarget ?? findStoreBelow(path, 0) ?? findEtcdFile(path)
 }
 
 /** The entries of a directory without a member that neither Synod nor a file system has put there. */
 export function strayEntries(directory: string): string[] {
   // A member that has lost its identity file does not start empty: it halts.
   if (hasMember(directory) || existsSync(join(directory, 'openings'))) return []
+
   const expected = /^(\.|lost\+found$|\$RECYCLE\.BIN$|System Volume Information$|(identity|peers|journal)\b)/
-  return entriesOf(directory).flatMap(({ name }) => (expected.test(name) ? [] : name))
+  const names = entriesOf(directory).map(({ name }) => name)
+  return names.filter((name) => !expected.test(name))
 }
 
 /**
@@ -62,45 +65,55 @@ export function hasMember(directory: string): boolean {
 }
 
 /** etcd owns its directory `member` and everything in it. A directory beside `member` is free. */
-function etcdAround(path: string): ForeignData | undefined {
+function findEnclosingEtcd(path: string): ForeignData | undefined {
   const parent = dirname(path)
   if (parent === path) return undefined
+
   const found = basename(path) === 'member' ? storeAt(parent) : undefined
-  return found?.kind === 'etcd' ? found : etcdAround(parent)
+  return found?.kind === 'etcd' ? found : findEnclosingEtcd(parent)
 }
 
+/** Recognizes this very directory by its marker. */
 function storeAt(path: string): ForeignData | undefined {
-  const [, kind, description = ''] = markers.find(([marker]) => mayExist(join(path, marker))) ?? []
-  return kind === undefined ? undefined : { kind, path, description }
+  for (const [marker, kind, description] of markers) {
+    if (mayExist(join(path, marker))) return { kind, path, description }
+  }
+  return undefined
 }
 
 /** etcd's `member` has the mode 0700, so another user sees that directory but not its contents. */
 function mayExist(path: string): boolean {
   if (existsSync(path)) return true
+
   const parent = dirname(path)
-  const isClosed = (): boolean => ifAccessible(() => readdirSync(parent)) === undefined
-  return basename(parent) === 'member' && ifAccessible(() => statSync(parent).isDirectory()) === true && isClosed()
+  if (basename(parent) !== 'member') return false
+
+  const isDirectory = ifAccessible(() => statSync(parent).isDirectory()) === true
+  return isDirectory && ifAccessible(() => readdirSync(parent)) === undefined
 }
 
-function storeIn(path: string, depth: number): ForeignData | undefined {
+/** Searches a directory and its subdirectories. Another program's data is reported in preference to Synod's. */
+function findStoreBelow(path: string, depth: number): ForeignData | undefined {
   const here = storeAt(path)
   // A member that has lost its identity file is reported when its directory is opened.
   if (here !== undefined) return depth === 0 && here.kind === 'synod' ? undefined : here
   if (depth === depthMax) return undefined
+
   // File systems keep copies of the directory in hidden ones, such as .snapshot and .zfs.
   const below = entriesOf(path).filter((entry) => !entry.isFile() && !/^(\.|lost\+found$)/.test(entry.name))
-  const found = below.slice(0, entriesMax).flatMap(({ name }) => storeIn(join(path, name), depth + 1) ?? [])
+  const found = below.slice(0, entriesMax).flatMap(({ name }) => findStoreBelow(join(path, name), depth + 1) ?? [])
   return found.find(({ kind }) => kind !== 'synod') ?? found[0]
 }
 
-function fileIn(path: string): ForeignData | undefined {
+/** Looks for a file of etcd's that was copied directly into the directory. */
+function findEtcdFile(path: string): ForeignData | undefined {
   const files = entriesOf(path).flatMap((entry) => (entry.isFile() ? join(path, entry.name) : []))
   const wal = files.find((file) => /[\da-f]{16}-[\da-f]{16}\.wal$/.test(file))
   if (wal !== undefined) return { kind: 'other', path: wal, description: "etcd's write-ahead log" }
+
   const database = files.slice(0, entriesMax).find(isBbolt)
-  return database === undefined
-    ? undefined
-    : { kind: 'bbolt', path: database, description: 'a snapshot or an etcd database' }
+  if (database === undefined) return undefined
+  return { kind: 'bbolt', path: database, description: 'a snapshot or an etcd database' }
 }
 
 function isBbolt(file: string): boolean {
@@ -120,7 +133,7 @@ function entriesOf(path: string): Dirent[] {
   return ifAccessible(() => readdirSync(path, { withFileTypes: true })) ?? []
 }
 
-/** What cannot be read cannot be recognized. If it is the data directory itself, opening it reports the error. */
+/** Returns undefined if a system call fails. If the data directory itself is unreadable, opening it reports that. */
 function ifAccessible<Result>(read: () => Result): Result | undefined {
   try {
     return read()

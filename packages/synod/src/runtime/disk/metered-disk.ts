@@ -14,7 +14,7 @@ export interface DiskCounters {
 /** From an eighth of a millisecond to eight seconds: etcd's buckets, and three smaller ones for faster disks. */
 export const durationBounds: readonly number[] = doublingBounds(0.000_125, 17)
 
-/** Counts the operations on another disk. */
+/** Wraps a member's disk, and measures its writes and syncs for the metrics. All other operations are passed on. */
 export class MeteredDisk implements Disk, DiskCounters {
   readonly journalSync: Histogram = new Histogram(durationBounds)
   readonly journalWrite: Histogram = new Histogram(durationBounds)
@@ -31,6 +31,7 @@ export class MeteredDisk implements Disk, DiskCounters {
 
   write(name: string, offset: number, bytes: Uint8Array): DiskError | undefined {
     if (!isJournal(name)) return this.disk.write(name, offset, bytes)
+
     this.beforeJournal()
     const began = performance.now()
     const error = this.disk.write(name, offset, bytes)

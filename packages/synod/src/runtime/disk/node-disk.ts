@@ -11,12 +11,13 @@ import { fillWithZeros } from './zero-fill.ts'
 /** How a completion calls into the member: guarded, and never inside another call. */
 export type Enter = (call: () => void) => void
 
-/** A file has this name until it is filled with zeros. */
-const filling = '.filling-'
+/** A new file's name has this prefix until the file is filled with zeros. */
+const fillingPrefix = '.filling-'
 
 /** A snapshot may have hundreds of files, and clients need the descriptors. */
 const openFilesMax = 32
 
+/** How often, and at which interval, a rename is retried on Windows. */
 const replaceRetries = 100
 const replaceRetryMs = 20
 
@@ -24,6 +25,9 @@ const replaceRetryMs = 20
  * The files of one directory, over the file system of Node.js. Writes go into the page cache at once, on this thread;
  * everything that may wait for the device runs in libuv's pool. Names that begin with a dot belong to the runtime and
  * are not listed.
+ *
+ * This is the `Disk` port of a real member. Each asynchronous operation starts with `begin` and calls back through
+ * `complete`, so that `close` can wait for it.
  */
 export class NodeDisk implements Disk {
   readonly directory: string
@@ -32,11 +36,11 @@ export class NodeDisk implements Disk {
   private readonly mayBlock: () => boolean
   private readonly files = new Map<string, OpenFile>()
   /**
-   * Operations on names, one at a time: the threads of the pool would run a rename and the sync of the directory in any
-   * order.
+   * Renames, removals and directory syncs that wait for their turn. They run one at a time, because the threads of the
+   * pool would run them in any order.
    */
-  private readonly names: (() => void)[] = []
-  private namesBusy = false
+  private readonly directoryOperations: (() => void)[] = []
+  private isDirectoryBusy = false
   private readonly directoryDescriptor: number | undefined
   private inFlight = 0
   private closed = false
@@ -47,9 +51,11 @@ export class NodeDisk implements Disk {
     this.directory = resolve(directory)
     this.enter = enter
     this.mayBlock = mayBlock
+
     try {
+      // Remove the files that an earlier process was still filling.
       for (const name of fs.readdirSync(this.directory)) {
-        if (name.startsWith(filling)) fs.unlinkSync(join(this.directory, name))
+        if (name.startsWith(fillingPrefix)) fs.unlinkSync(join(this.directory, name))
       }
       this.directoryDescriptor = openForSync(this.directory)
     } catch (error) {
@@ -61,7 +67,7 @@ export class NodeDisk implements Disk {
     this.begin(() => {
       fs.readdir(this.directory, (error, names) => {
         const visible = error ? undefined : names.filter((name) => !name.startsWith('.')).toSorted()
-        this.end(() => done(visible ?? diskError(error, 'list', this.directory)))
+        this.complete(() => done(visible ?? diskError(error, 'list', this.directory)))
       })
     })
   }
@@ -70,7 +76,7 @@ export class NodeDisk implements Disk {
     const path = this.path(name)
     this.begin(() => {
       fs.stat(path, (error, stats) => {
-        this.end(() => done(error ? diskError(error, 'stat', path) : stats.size))
+        this.complete(() => done(error ? diskError(error, 'stat', path) : stats.size))
       })
     })
   }
@@ -78,35 +84,42 @@ export class NodeDisk implements Disk {
   read(name: string, offset: number, length: number, done: (outcome: Uint8Array | DiskError) => void): void {
     this.begin(() => {
       const file = this.open(name, false)
-      if (file instanceof DiskError) this.later(() => done(file))
-      else file.read(offset, length, (outcome) => this.end(() => done(outcome)))
+      if (file instanceof DiskError) this.completeLater(() => done(file))
+      else file.read(offset, length, (outcome) => this.complete(() => done(outcome)))
     })
   }
 
   allocate(name: string, size: number, done: (error: DiskError | undefined) => void): void {
-    const temporaryName = join(this.directory, filling + name)
+    const temporaryPath = join(this.directory, fillingPrefix + name)
     this.begin(() => {
-      const finish = (error: DiskError | undefined): void => this.end(() => done(error))
-      fillWithZeros(temporaryName, size, (outcome) => {
-        if (typeof outcome === 'number') return this.settle(new OpenFile(temporaryName, outcome), name, finish)
-        // a full disk gets its space back; the first error is reported, not one of the removal
-        fs.unlink(temporaryName, () => finish(outcome))
+      const finish = (error: DiskError | undefined): void => this.complete(() => done(error))
+      fillWithZeros(temporaryPath, size, (outcome) => {
+        if (typeof outcome === 'number') {
+          this.giveFinalName(new OpenFile(temporaryPath, outcome), name, finish)
+          return
+        }
+
+        // Give a full disk its space back. The original error is reported, even if the removal fails too.
+        fs.unlink(temporaryPath, () => finish(outcome))
       })
     })
   }
 
   /** Gives a filled file its final name. The file that had the name before is closed. */
-  private settle(file: OpenFile, name: string, done: (error: DiskError | undefined) => void): void {
-    const temporaryName = file.path
+  private giveFinalName(file: OpenFile, name: string, done: (error: DiskError | undefined) => void): void {
+    const temporaryPath = file.path
     this.inOrder((next) => {
-      this.replace(temporaryName, name, (error) => {
-        if (!error) {
-          this.forget(name)
+      this.renameWithRetries(temporaryPath, name, (error) => {
+        if (error) {
+          file.close()
+        } else {
+          this.closeFile(name)
           file.path = this.path(name)
           this.files.set(name, file)
-        } else file.close()
+        }
+
         next()
-        done(error ? diskError(error, 'rename', temporaryName) : undefined)
+        done(error ? diskError(error, 'rename', temporaryPath) : undefined)
       })
     })
   }
@@ -119,8 +132,8 @@ export class NodeDisk implements Disk {
   sync(name: string, done: (error: DiskError | undefined) => void): void {
     this.begin(() => {
       const file = this.open(name, false)
-      if (file instanceof DiskError) this.later(() => done(file))
-      else file.sync((error) => this.end(() => done(error)), this.mayBlock())
+      if (file instanceof DiskError) this.completeLater(() => done(file))
+      else file.sync((error) => this.complete(() => done(error)), this.mayBlock())
     })
   }
 
@@ -128,10 +141,10 @@ export class NodeDisk implements Disk {
     const path = this.path(from)
     this.begin(() => {
       this.inOrder((next) => {
-        this.replace(path, to, (error) => {
-          if (!error) this.moved(from, to)
+        this.renameWithRetries(path, to, (error) => {
+          if (!error) this.trackRename(from, to)
           next()
-          this.end(() => done(error ? diskError(error, 'rename', path) : undefined))
+          this.complete(() => done(error ? diskError(error, 'rename', path) : undefined))
         })
       })
     })
@@ -142,9 +155,9 @@ export class NodeDisk implements Disk {
     this.begin(() => {
       this.inOrder((next) => {
         fs.unlink(path, (error) => {
-          if (!error) this.forget(name)
+          if (!error) this.closeFile(name)
           next()
-          this.end(() => done(error ? diskError(error, 'remove', path) : undefined))
+          this.complete(() => done(error ? diskError(error, 'remove', path) : undefined))
         })
       })
     })
@@ -155,9 +168,8 @@ export class NodeDisk implements Disk {
       this.inOrder((next) => {
         const synced = (error?: Error | null): void => {
           next()
-          this.end(() =>
-            done(error && !isSyncUnsupported(error) ? diskError(error, 'sync', this.directory) : undefined),
-          )
+          const hasFailed = error && !isSyncUnsupported(error)
+          this.complete(() => done(hasFailed ? diskError(error, 'sync', this.directory) : undefined))
         }
         if (this.directoryDescriptor === undefined) setImmediate(synced)
         else fs.fsync(this.directoryDescriptor, synced)
@@ -169,13 +181,14 @@ export class NodeDisk implements Disk {
   close(): Promise<void> {
     if (this.closed) return Promise.resolve()
     this.closed = true
+
     return new Promise((done) => {
       this.whenIdle = () => {
-        for (const name of this.files.keys()) this.forget(name)
+        for (const name of this.files.keys()) this.closeFile(name)
         if (this.directoryDescriptor !== undefined) fs.closeSync(this.directoryDescriptor)
         done()
       }
-      this.ifIdle()
+      this.notifyIfIdle()
     })
   }
 
@@ -189,10 +202,12 @@ export class NodeDisk implements Disk {
 
   private open(name: string, create: boolean): OpenFile | DiskError {
     assert(!this.closed, 'a closed disk is not asked')
+
     const known = this.files.get(name)
     if (known !== undefined) return known
+
     const path = this.path(name)
-    this.closeOldest()
+    this.closeExcessFiles()
     try {
       const flags = create ? fs.constants.O_RDWR | fs.constants.O_CREAT : fs.constants.O_RDWR
       const file = new OpenFile(path, fs.openSync(path, flags, 0o600))
@@ -203,59 +218,70 @@ export class NodeDisk implements Disk {
     }
   }
 
-  private closeOldest(): void {
+  /** Closes the oldest files that are safe to close, until there is a descriptor for another one. */
+  private closeExcessFiles(): void {
     // A file could not be opened again by a name that is being changed.
-    if (this.namesBusy) return
-    for (const [name, file] of this.files) if (this.files.size >= openFilesMax && file.isSettled) this.forget(name)
+    if (this.isDirectoryBusy) return
+
+    for (const [name, file] of this.files) {
+      if (this.files.size >= openFilesMax && file.isSettled) this.closeFile(name)
+    }
   }
 
   /**
    * Renames the file at `path` to `name`. Windows refuses to replace a file that is open: in this process, or for a
    * moment in a virus scanner.
    */
-  private replace(path: string, name: string, done: fs.NoParamCallback, retries = replaceRetries): void {
-    if (process.platform !== 'win32') return fs.rename(path, this.path(name), done)
-    this.forget(name)
+  private renameWithRetries(path: string, name: string, done: fs.NoParamCallback, retries = replaceRetries): void {
+    if (process.platform !== 'win32') {
+      fs.rename(path, this.path(name), done)
+      return
+    }
+
+    this.closeFile(name)
     fs.rename(path, this.path(name), (error) => {
       const isOpen = ['EPERM', 'EACCES', 'EBUSY'].includes(error?.code ?? '')
-      if (isOpen && retries > 0) setTimeout(() => this.replace(path, name, done, retries - 1), replaceRetryMs)
+      if (isOpen && retries > 0) setTimeout(() => this.renameWithRetries(path, name, done, retries - 1), replaceRetryMs)
       else done(error)
     })
   }
 
-  private moved(from: string, to: string): void {
-    this.forget(to)
+  private trackRename(from: string, to: string): void {
+    this.closeFile(to)
     const file = this.files.get(from)
     if (file === undefined) return
+
     this.files.delete(from)
     file.path = this.path(to)
     this.files.set(to, file)
   }
 
-  private forget(name: string): void {
+  private closeFile(name: string): void {
     this.files.get(name)?.close()
     this.files.delete(name)
   }
 
+  /** Queues an operation on the directory. It must call `next` when it has finished. */
   private inOrder(operation: (next: () => void) => void): void {
-    this.names.push(() => {
+    this.directoryOperations.push(() => {
       operation(() => {
-        this.namesBusy = false
-        this.nextName()
+        this.isDirectoryBusy = false
+        this.runNextDirectoryOperation()
       })
     })
-    this.nextName()
+    this.runNextDirectoryOperation()
   }
 
-  private nextName(): void {
-    if (this.namesBusy) return
-    const operation = this.names.shift()
+  private runNextDirectoryOperation(): void {
+    if (this.isDirectoryBusy) return
+    const operation = this.directoryOperations.shift()
     if (operation === undefined) return
-    this.namesBusy = true
+
+    this.isDirectoryBusy = true
     operation()
   }
 
-  /** An operation that throws instead of starting never ends, so `close` must not wait for it. */
+  /** Counts the operation only after `start`: one that throws there never ends, so `close` must not wait for it. */
   private begin(start: () => void): void {
     assert(!this.closed, 'a closed disk is not asked')
     start()
@@ -263,18 +289,18 @@ export class NodeDisk implements Disk {
   }
 
   /** Calls back from a libuv callback, which already runs in its own tick. */
-  private end(call: () => void): void {
+  private complete(call: () => void): void {
     this.inFlight--
     this.enter(call)
-    this.ifIdle()
+    this.notifyIfIdle()
   }
 
   /** Calls back in a later tick, even if the result is known immediately. */
-  private later(call: () => void): void {
-    setImmediate(() => this.end(call))
+  private completeLater(call: () => void): void {
+    setImmediate(() => this.complete(call))
   }
 
-  private ifIdle(): void {
+  private notifyIfIdle(): void {
     if (this.inFlight === 0 && this.whenIdle !== undefined) {
       const idle = this.whenIdle
       this.whenIdle = undefined
@@ -287,13 +313,14 @@ export class NodeDisk implements Disk {
 export function createDirectory(directory: string): void {
   const path = resolve(directory)
   try {
-    // Level by level: if the system refuses a name with ENOENT, as below /proc, the recursion of Node.js never ends.
+    // Not with `recursive`: if the system refuses a name with ENOENT, as below /proc, Node.js then never returns.
     const missing: string[] = []
     for (let level = path; !fs.existsSync(level); level = dirname(level)) {
       // On Windows even the root may be missing.
       if (level === dirname(level)) throw new Error(`${level} does not exist`)
       missing.unshift(level)
     }
+
     if (missing.length === 0 && !fs.statSync(path).isDirectory()) throw new Error('it is not a directory')
     for (const level of missing) createLevel(level)
   } catch (error) {

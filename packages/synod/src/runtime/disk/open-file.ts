@@ -5,24 +5,28 @@ import { loopTime, QuickSyncs } from './quick-syncs.ts'
 
 type SyncDone = (error: DiskError | undefined) => void
 
-/** An open file, with its length, the sync in progress, and the callbacks that wait for the next one. */
+/**
+ * One of `NodeDisk`'s open files. Only one sync runs at a time, and all requests that arrive during it share the next
+ * one. A sync runs in libuv's pool, unless `QuickSyncs` expects it to be cheaper on the main thread.
+ */
 export class OpenFile {
   path: string
   private readonly descriptor: number
   private length: number
   /** The next sync must include the metadata: the file is new to this process, or has grown. */
-  private lengthened = true
+  private needsMetadataSync = true
   /** Bytes that were written since the last sync began. */
-  private unsynced = 0
+  private unsyncedBytes = 0
   private readonly quickSyncs = new QuickSyncs()
   private syncing = false
+  /** The callbacks for the next sync. */
   private waiting: SyncDone[] = []
   /**
    * Kept for all later syncs: after a failed one the kernel may mark the lost pages clean, and a later success would
    * prove nothing.
    */
   private syncFailure: DiskError | undefined
-  private busy = 0
+  private operationsInFlight = 0
   private closing = false
 
   constructor(path: string, descriptor: number) {
@@ -35,27 +39,28 @@ export class OpenFile {
    * Whether it is safe to close. The kernel may report a failed write only to a descriptor that was open at the time.
    */
   get isSettled(): boolean {
-    return this.busy === 0 && this.unsynced === 0 && this.syncFailure === undefined
+    return this.operationsInFlight === 0 && this.unsyncedBytes === 0 && this.syncFailure === undefined
   }
 
   /** Writes into the page cache at once. A short write is continued until everything is written, or fails. */
   write(offset: number, bytes: Uint8Array): DiskError | undefined {
     assert(!this.closing, 'a closed file is not written')
+
     let written = 0
     try {
       while (written < bytes.length) {
-        const more = fs.writeSync(this.descriptor, bytes, written, bytes.length - written, offset + written)
-        if (more === 0) throw new Error(`${bytes.length - written} of ${bytes.length} bytes were not accepted`)
-        written += more
+        const accepted = fs.writeSync(this.descriptor, bytes, written, bytes.length - written, offset + written)
+        if (accepted === 0) throw new Error(`${bytes.length - written} of ${bytes.length} bytes were not accepted`)
+        written += accepted
       }
       return undefined
     } catch (error) {
       return diskError(error, `write ${bytes.length} bytes at offset ${offset} to`, this.path)
     } finally {
-      this.unsynced += written
+      this.unsyncedBytes += written
       if (offset + written > this.length) {
         this.length = offset + written
-        this.lengthened = true
+        this.needsMetadataSync = true
       }
     }
   }
@@ -64,21 +69,27 @@ export class OpenFile {
   read(offset: number, length: number, done: (outcome: Uint8Array | DiskError) => void): void {
     const bytes = new Uint8Array(Math.max(0, Math.min(length, this.length - offset)))
     let filled = 0
-    this.busy++
-    const step = (): void => {
+    this.operationsInFlight++
+
+    const readMore = (): void => {
       fs.read(this.descriptor, bytes, filled, bytes.length - filled, offset + filled, (error, count) => {
         if (!error && count > 0 && filled + count < bytes.length) {
           filled += count
-          return step()
+          readMore()
+          return
         }
-        this.idle()
+        this.endOperation()
         done(error ? readError(error, offset, this.path) : bytes.subarray(0, filled + count))
       })
     }
-    if (bytes.length > 0) return step()
+    if (bytes.length > 0) {
+      readMore()
+      return
+    }
+
     // The callback must come in a later tick, even if there is nothing to read.
     setImmediate(() => {
-      this.idle()
+      this.endOperation()
       done(bytes)
     })
   }
@@ -93,32 +104,36 @@ export class OpenFile {
     const covered = this.waiting
     this.waiting = []
     this.syncing = true
-    this.busy++
-    const lengthened = this.lengthened
+    this.operationsInFlight++
+
+    const needsMetadataSync = this.needsMetadataSync
     const began = loopTime()
-    const isQuick = mayBlock && !lengthened && this.quickSyncs.allows(this.unsynced, began)
-    this.lengthened = false
-    this.unsynced = 0
+    const isQuick = mayBlock && !needsMetadataSync && this.quickSyncs.allows(this.unsyncedBytes, began)
+    this.needsMetadataSync = false
+    this.unsyncedBytes = 0
+
     const finished = (error?: Error | null): void => {
       this.syncing = false
       if (error) this.syncFailure ??= diskError(error, 'sync', this.path)
-      // the next sync starts before the callbacks run, since they take their time
+      // Start the next sync before the callbacks run, because they take time.
       if (this.waiting.length > 0) this.startSync(false)
       for (const done of covered) done(this.syncFailure)
-      this.idle()
+      this.endOperation()
     }
-    const timed = (error?: Error | null): void => {
+
+    const recordAndFinish = (error?: Error | null): void => {
       this.quickSyncs.ended(began, loopTime())
       // The callback must come in a later tick, wherever the sync ran.
       if (isQuick) setImmediate(finished, error)
       else finished(error)
     }
-    if (isQuick) timed(this.syncHere())
-    else if (lengthened) fs.fsync(this.descriptor, timed)
-    else fs.fdatasync(this.descriptor, timed)
+
+    if (isQuick) recordAndFinish(this.syncOnMainThread())
+    else if (needsMetadataSync) fs.fsync(this.descriptor, recordAndFinish)
+    else fs.fdatasync(this.descriptor, recordAndFinish)
   }
 
-  private syncHere(): Error | undefined {
+  private syncOnMainThread(): Error | undefined {
     try {
       fs.fdatasyncSync(this.descriptor)
       return undefined
@@ -131,12 +146,13 @@ export class OpenFile {
   close(): void {
     assert(!this.closing, 'a file is closed once')
     this.closing = true
-    this.busy++
-    this.idle()
+    // As an operation of its own, this closes the descriptor now if no other is in flight.
+    this.operationsInFlight++
+    this.endOperation()
   }
 
-  private idle(): void {
-    this.busy--
-    if (this.busy === 0 && this.closing) fs.closeSync(this.descriptor)
+  private endOperation(): void {
+    this.operationsInFlight--
+    if (this.operationsInFlight === 0 && this.closing) fs.closeSync(this.descriptor)
   }
 }

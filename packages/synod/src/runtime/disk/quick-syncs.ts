@@ -4,8 +4,9 @@ const quickSync = 0.75
 const weight = 1 / 16
 /** A disk that was idle for longer may have gone to sleep. */
 const pauseMax = 100
-/** More bytes, or more work between two syncs, come from other clients, which must not wait for the disk. */
+/** More bytes than this in one sync mean that there are other clients, which must not wait for the disk. */
 const bytesMax = 2048
+/** So does more work than this between two syncs. */
 const workMax = 1
 
 /** An instant, and how long the event loop has waited for events until then. */
@@ -28,6 +29,7 @@ export function loopTime(): LoopTime {
 export class QuickSyncs {
   /** A disk counts as slow until it has shown otherwise. */
   private average = 10 * quickSync
+  /** When the last sync ended. */
   private last: LoopTime = { now: -Infinity, idle: 0 }
 
   /** Whether a sync of this many bytes, starting now, is likely to be quick and to delay no other request. */
@@ -37,6 +39,7 @@ export class QuickSyncs {
     return this.average <= quickSync && bytes <= bytesMax && pause <= pauseMax && work <= workMax
   }
 
+  /** Records a sync's duration, wherever it ran. */
   ended(began: LoopTime, ended: LoopTime): void {
     this.average += weight * (ended.now - began.now - this.average)
     this.last = ended

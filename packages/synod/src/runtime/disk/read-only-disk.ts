@@ -2,7 +2,7 @@ import { close, open, read, readdir, stat } from 'node:fs'
 import { join } from 'node:path'
 import { DiskError, type Disk } from '../../core/index.ts'
 
-type Failed = (error: DiskError | undefined) => void
+type Done = (error: DiskError | undefined) => void
 
 /** A read-only view of a member's data directory. The member may be running. */
 export class ReadOnlyDisk implements Disk {
@@ -13,64 +13,78 @@ export class ReadOnlyDisk implements Disk {
   }
 
   list(done: (outcome: readonly string[] | DiskError) => void): void {
-    readdir(this.directory, (error, names) =>
-      done(error === null ? names.filter((name) => !name.startsWith('.')) : failed(error)),
-    )
-  }
-
-  size(name: string, done: (outcome: number | DiskError) => void): void {
-    stat(join(this.directory, name), (error, stats) => done(error === null ? stats.size : failed(error)))
-  }
-
-  read(name: string, offset: number, length: number, done: (outcome: Uint8Array | DiskError) => void): void {
-    open(join(this.directory, name), 'r', (unopened, descriptor) => {
-      if (unopened !== null) return done(failed(unopened))
-      const bytes = new Uint8Array(length)
-      let filled = 0
-      const end = (outcome: Uint8Array | DiskError): void =>
-        close(descriptor, (error) => done(error === null ? outcome : failed(error)))
-      const step = (): void =>
-        read(descriptor, bytes, filled, length - filled, offset + filled, (error, count) => {
-          if (error !== null) return end(failed(error, 'unreadable'))
-          filled += count
-          if (count > 0 && filled < length) return step()
-          end(bytes.subarray(0, filled))
-        })
-      step()
+    readdir(this.directory, (error, names) => {
+      if (error === null) done(names.filter((name) => !name.startsWith('.')))
+      else done(toDiskError(error))
     })
   }
 
-  allocate(_name: string, _size: number, done: Failed): void {
-    done(refused())
+  size(name: string, done: (outcome: number | DiskError) => void): void {
+    stat(join(this.directory, name), (error, stats) => done(error === null ? stats.size : toDiskError(error)))
+  }
+
+  read(name: string, offset: number, length: number, done: (outcome: Uint8Array | DiskError) => void): void {
+    open(join(this.directory, name), 'r', (openError, descriptor) => {
+      if (openError !== null) {
+        done(toDiskError(openError))
+        return
+      }
+
+      const bytes = new Uint8Array(length)
+      let filled = 0
+      const closeWith = (outcome: Uint8Array | DiskError): void => {
+        close(descriptor, (error) => done(error === null ? outcome : toDiskError(error)))
+      }
+
+      // A read may return fewer bytes than requested. It returns none at the end of the file.
+      const readMore = (): void => {
+        read(descriptor, bytes, filled, length - filled, offset + filled, (error, count) => {
+          if (error !== null) {
+            closeWith(toDiskError(error, 'unreadable'))
+            return
+          }
+
+          filled += count
+          if (count > 0 && filled < length) readMore()
+          else closeWith(bytes.subarray(0, filled))
+        })
+      }
+      readMore()
+    })
+  }
+
+  allocate(_name: string, _size: number, done: Done): void {
+    done(readOnlyError())
   }
 
   write(): DiskError {
-    return refused()
+    return readOnlyError()
   }
 
-  sync(_name: string, done: Failed): void {
-    done(refused())
+  sync(_name: string, done: Done): void {
+    done(readOnlyError())
   }
 
-  rename(_from: string, _to: string, done: Failed): void {
-    done(refused())
+  rename(_from: string, _to: string, done: Done): void {
+    done(readOnlyError())
   }
 
-  remove(_name: string, done: Failed): void {
-    done(refused())
+  remove(_name: string, done: Done): void {
+    done(readOnlyError())
   }
 
-  syncDirectory(done: Failed): void {
-    done(refused())
+  syncDirectory(done: Done): void {
+    done(readOnlyError())
   }
 }
 
-/** `inputOutput` is the code to use for EIO. During a read, EIO means that the data is unreadable. */
-function failed(error: NodeJS.ErrnoException, inputOutput: 'io' | 'unreadable' = 'io'): DiskError {
-  const code = error.code === 'ENOENT' ? 'not-found' : error.code === 'EIO' ? inputOutput : 'io'
-  return new DiskError(code, error.message, error)
+/** The caller chooses the code for EIO, because during a read it means that the data is unreadable. */
+function toDiskError(error: NodeJS.ErrnoException, codeForEio: 'io' | 'unreadable' = 'io'): DiskError {
+  if (error.code === 'ENOENT') return new DiskError('not-found', error.message, error)
+  if (error.code === 'EIO') return new DiskError(codeForEio, error.message, error)
+  return new DiskError('io', error.message, error)
 }
 
-function refused(): DiskError {
+function readOnlyError(): DiskError {
   return new DiskError('io', 'the directory is opened read-only')
 }

@@ -27,6 +27,7 @@ export function isSyncUnsupported(error: unknown): boolean {
 export function syncDirectory(directory: string): void {
   const descriptor = openForSync(directory)
   if (descriptor === undefined) return
+
   try {
     fs.fsyncSync(descriptor)
   } catch (error) {
@@ -39,6 +40,7 @@ export function syncDirectory(directory: string): void {
 /** Like `syncDirectory`, for a directory on another mount, which must not block the member if it hangs. */
 export async function syncDirectoryAsync(directory: string): Promise<void> {
   if (!canSyncDirectories()) return
+
   const handle = await fs.promises.open(directory, 'r')
   try {
     await handle.sync()

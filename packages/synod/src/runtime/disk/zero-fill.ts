@@ -2,18 +2,18 @@ import fs from 'node:fs'
 import type { DiskError } from '../../core/index.ts'
 import { diskError } from './disk-error.ts'
 
-/** How much is in flight at once. */
-const slice = 1024 * 1024
+/** How many bytes are being written at once. */
+const sliceBytes = 1024 * 1024
 /**
  * Linux makes the page cache's folios as large as the write that creates them. Each later write and sync of a few bytes
  * would process the whole folio, and be charged for it in `/proc/PID/io`.
  */
 const zeros = new Uint8Array(16 * 1024)
 /** One sync of a large new file would delay those of the journal for as long as it takes; many short ones do not. */
-const bytesPerSync = 8 * slice
+const bytesPerSync = 8 * sliceBytes
 
 /**
- * Writes a file of `size` zeros and syncs it, slice after slice.
+ * Writes a file of `size` zeros and syncs it, for `NodeDisk.allocate`. Calls `done` with its descriptor or an error.
  *
  * Real zeros, and not a sparse file or `fallocate`: a later write then finds its blocks allocated and initialised, and
  * its sync has no metadata to write.
@@ -23,10 +23,14 @@ const bytesPerSync = 8 * slice
  */
 export function fillWithZeros(path: string, size: number, done: (outcome: number | DiskError) => void): void {
   fs.open(path, 'w+', 0o600, (failure, descriptor) => {
-    if (failure) return done(diskError(failure, 'create', path))
+    if (failure) {
+      done(diskError(failure, 'create', path))
+      return
+    }
+
     fill(descriptor, size, (error) => {
-      if (!error) return done(descriptor)
-      fs.close(descriptor, () => done(diskError(error, 'zero-fill', path)))
+      if (error) fs.close(descriptor, () => done(diskError(error, 'zero-fill', path)))
+      else done(descriptor)
     })
   })
 }
@@ -34,27 +38,39 @@ export function fillWithZeros(path: string, size: number, done: (outcome: number
 function fill(descriptor: number, size: number, done: (error: Error | null) => void): void {
   let at = 0
   let synced = 0
+
+  // Runs after each slice: finishes, writes the next slice, or syncs first.
   const step = (): void => {
-    if (at >= size) return fs.fsync(descriptor, done)
-    if (at - synced < bytesPerSync) return writeSlice()
-    synced = at
-    fs.fdatasync(descriptor, (error) => (error ? done(error) : writeSlice()))
+    if (at >= size) {
+      fs.fsync(descriptor, done)
+    } else if (at - synced < bytesPerSync) {
+      writeSlice()
+    } else {
+      synced = at
+      fs.fdatasync(descriptor, (error) => (error ? done(error) : writeSlice()))
+    }
   }
+
+  // Starts all writes of one slice, and continues when the last one has ended.
   const writeSlice = (): void => {
-    const end = Math.min(size, at + slice)
+    const end = Math.min(size, at + sliceBytes)
     let inFlight = 0
     let failure: Error | null = null
     const written = (error: Error | null): void => {
       failure ??= error
-      if (--inFlight > 0) return
+      inFlight--
+      if (inFlight > 0) return
+
       if (failure) done(failure)
       else step()
     }
+
     for (; at < end; at += zeros.length) {
       inFlight++
       writeZeros(descriptor, at, Math.min(end, at + zeros.length), written)
     }
   }
+
   step()
 }
 

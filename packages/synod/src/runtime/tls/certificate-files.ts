@@ -18,15 +18,18 @@ export interface FileStates {
 /**
  * Decides when a certificate, its key and its CA are read again. If the new files cannot be used, the old ones stay in
  * effect, so connections still succeed while the operator fixes the problem.
+ *
+ * Its owner calls `check` periodically. If that returns the files' states, it reads the files and calls `load`.
  */
 export class CertificateFiles {
   /** The states before the files were first read. */
   readonly initial: FileStates
   private readonly paths: readonly string[]
   private readonly log: Logger
-  /** The fingerprint at the last attempt to load the files. `seen` is the one at the last check. */
-  private tried: string
-  private seen: string
+  /** The fingerprint at the last attempt to load the files. */
+  private triedFingerprint: string
+  /** The fingerprint at the last check. */
+  private seenFingerprint: string
   /** When the last attempt failed, if it did. */
   private failedAt: number | undefined
 
@@ -35,8 +38,8 @@ export class CertificateFiles {
     this.paths = paths
     this.log = log
     this.initial = this.examineSync()
-    this.tried = this.initial.fingerprint
-    this.seen = this.initial.fingerprint
+    this.triedFingerprint = this.initial.fingerprint
+    this.seenFingerprint = this.initial.fingerprint
   }
 
   examineSync(): FileStates {
@@ -60,24 +63,26 @@ export class CertificateFiles {
     for (const path of this.paths) stats.push(await stat(path).catch(messageOf))
 
     const states = statesOf(stats)
-    const isNew = states.fingerprint !== this.tried
-    const isSettled = states.fingerprint === this.seen
-    this.seen = states.fingerprint
+    const isNew = states.fingerprint !== this.triedFingerprint
+    const isSettled = states.fingerprint === this.seenFingerprint
+    this.seenFingerprint = states.fingerprint
 
     if (isForced || (isNew && isSettled)) return states
-    return !isNew && this.isRetryDue ? { ...states, isRetry: true } : undefined
+    if (!isNew && this.isRetryDue) return { ...states, isRetry: true }
+    return undefined
   }
 
   /** Returns the result of `parse`. If that throws, it logs why, and that the old certificate is valid `until` then. */
   load<Loaded>(states: FileStates, until: string, parse: () => Loaded): Loaded | undefined {
-    this.tried = states.fingerprint
+    this.triedFingerprint = states.fingerprint
     try {
       const loaded = parse()
       this.failedAt = undefined
       return loaded
     } catch (error) {
       this.failedAt = Date.now()
-      this.log[states.isRetry === true ? 'debug' : 'error'](
+      const level = states.isRetry === true ? 'debug' : 'error'
+      this.log[level](
         `cannot use the new certificates; the old ones stay in effect (until ${until}): ${messageOf(error)}`,
       )
       return undefined
@@ -91,8 +96,10 @@ export class CertificateFiles {
 }
 
 function statesOf(stats: FileStates['stats']): FileStates {
-  const prints = stats.map((one) => (typeof one === 'string' ? one : [one.ino, one.size, one.mtimeMs, one.ctimeMs]))
-  return { stats, fingerprint: prints.join(' ') }
+  const fingerprints = stats.map((file) =>
+    typeof file === 'string' ? file : [file.ino, file.size, file.mtimeMs, file.ctimeMs],
+  )
+  return { stats, fingerprint: fingerprints.join(' ') }
 }
 
 export function messageOf(error: unknown): string {

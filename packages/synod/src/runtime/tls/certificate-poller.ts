@@ -12,7 +12,7 @@ const stalledIntervals = 10
 
 /** Checks TLS files for changes. Only one check runs at a time, so files that hang occupy one thread. */
 export class CertificatePoller {
-  private readonly all: readonly Reloadable[]
+  private readonly credentialsList: readonly Reloadable[]
   private readonly log: Logger
   private readonly failed: (error: unknown) => void
   private readonly timer: NodeJS.Timeout
@@ -21,8 +21,8 @@ export class CertificatePoller {
   private isReloadWanted = false
 
   /** `failed` receives the unexpected errors of a check. */
-  constructor(all: readonly Reloadable[], log: Logger, failed: (error: unknown) => void) {
-    this.all = all
+  constructor(credentialsList: readonly Reloadable[], log: Logger, failed: (error: unknown) => void) {
+    this.credentialsList = credentialsList
     this.log = log
     this.failed = failed
     this.timer = setInterval(() => this.tick(), checkMs).unref()
@@ -39,7 +39,10 @@ export class CertificatePoller {
   }
 
   private tick(): void {
-    if (!this.isChecking) return void this.check()
+    if (!this.isChecking) {
+      void this.check()
+      return
+    }
 
     this.intervalsInCheck++
     if (this.intervalsInCheck === stalledIntervals)
@@ -53,7 +56,7 @@ export class CertificatePoller {
     this.intervalsInCheck = 0
 
     try {
-      for (const credentials of this.all) await credentials.check(isForced)
+      for (const credentials of this.credentialsList) await credentials.check(isForced)
     } catch (error) {
       this.failed(error)
     }

@@ -11,6 +11,7 @@ import { CertificateFiles, messageOf } from './certificate-files.ts'
 import { CertificatePoller } from './certificate-poller.ts'
 import { certificatesIn, dateProblem, isOf } from './certificates.ts'
 
+/** One generation of certificate, key and CA, parsed for use. */
 interface Material {
   readonly options: SecureContextOptions
   readonly context: SecureContext
@@ -19,7 +20,10 @@ interface Material {
 
 const fileOptions = ['certFile', 'keyFile', 'caFile'] as const
 
-/** The certificate, key and CA of the option `tls`. If that names files, they are reloaded while `watch` is in effect. */
+/**
+ * This process's certificate, key and CA, from the option `tls` or `tlsFiles` of `replicate`, `connect` or
+ * `runParticipant`. Files are reloaded between `watch` and `close`.
+ */
 export class OwnCredentials {
   private readonly log: Logger
   private readonly member: string | undefined
@@ -28,7 +32,9 @@ export class OwnCredentials {
   private material: Material
   private poller: CertificatePoller | undefined
 
-  /** `member` is the name that a renewed certificate must have, if any. Throws a `TypeError` that says what to change. */
+  /**
+   * `member` is the name that a renewed certificate must have, if any. Throws a `TypeError` that says what to change.
+   */
   constructor(tls: MemberTls | TlsFiles, log: Logger, member?: string) {
     this.log = log
     this.member = member
@@ -77,8 +83,10 @@ export class OwnCredentials {
     const states = await files.check(isForced)
     if (states === undefined) return
 
-    const read = await readAll(paths)
-    const renewed = files.load(states, this.certificate.validTo, () => this.renewal(paths, contentsOf(paths, read)))
+    const contentOfFile = await readAll(paths)
+    const renewed = files.load(states, this.certificate.validTo, () =>
+      this.parseRenewal(paths, contentsOf(paths, contentOfFile)),
+    )
     if (renewed === undefined) return
 
     this.material = renewed
@@ -87,8 +95,10 @@ export class OwnCredentials {
     for (const listener of this.listeners) listener()
   }
 
-  /** Throws unless the other side would accept the new files. At a start there are no better ones, so it is lenient. */
-  private renewal(paths: TlsFiles, contents: MemberTls): Material {
+  /**
+   * Throws unless peers would accept the new files. The constructor checks less, because it has no older files to keep.
+   */
+  private parseRenewal(paths: TlsFiles, contents: MemberTls): Material {
     // OpenSSL ignores a CA that is cut off.
     if (!isComplete(contents.ca)) throw new Error(`${paths.caFile} ends in the middle of a certificate`)
 
@@ -104,7 +114,8 @@ export class OwnCredentials {
       throw new Error(`${paths.certFile} was not issued to member ${this.member}`)
 
     const authorities = certificatesIn(contents.ca)
-    const isTrusted = certificatesIn(contents.cert).some((own) => authorities.some((one) => isOf(own, one)))
+    const chain = certificatesIn(contents.cert)
+    const isTrusted = chain.some((link) => authorities.some((authority) => isOf(link, authority)))
     if (!isTrusted) throw new Error(`${paths.certFile} is not signed by a CA in ${paths.caFile}`)
     return material
   }
@@ -147,8 +158,10 @@ function contentsOf(paths: TlsFiles, read: (path: string) => string): MemberTls 
   return { cert: contentOf('certFile'), key: contentOf('keyFile'), ca: contentOf('caFile') }
 }
 
+/** Whether every certificate that begins in the text also ends. */
 function isComplete(pem: string): boolean {
-  return pem.split('-----BEGIN CERTIFICATE').length - 1 === certificatesIn(pem).length
+  const begun = pem.split('-----BEGIN CERTIFICATE').length - 1
+  return begun === certificatesIn(pem).length
 }
 
 function materialOf(contents: MemberTls): Material {

@@ -34,7 +34,9 @@ export interface PeerTls {
   readonly refuses: (certificate: X509Certificate) => string | undefined
 }
 
-/** What a peer claims to be: its id and its contact. */
+/**
+ * What a peer claims to be: its ID, and its contact, which is the text in which a member publishes its name and URLs.
+ */
 export interface Claim {
   readonly id: NodeId
   readonly contact: string
@@ -50,7 +52,7 @@ export interface HostDirectory {
 /**
  * Checks that a peer is the member that it claims to be. The CA's signature shows that the peer belongs to this cluster
  * or may join it, and the name in the certificate shows which member it is. Certificates cannot contain IDs, because a
- * member that is added later gets its ID from the cluster.
+ * member that is added later gets its ID from the cluster. Both ends of a connection check this during its handshake.
  *
  * With `identifiesByHost`, the CA's signature shows less, because clients have it too. A certificate that names no
  * member must then be valid for both servers and clients, and name a host at which the member is known to be.
@@ -69,56 +71,75 @@ export class Authentication {
   /** Returns why this peer cannot be that member, or undefined if it can. */
   identityProblem(socket: Socket, claim: Claim): string | undefined {
     if (this.tls.trustsAnybody === true) return undefined
+
     const certificate = certificateOf(socket)
     if (certificate === undefined) return 'it presented no certificate'
     const problem = certificateProblem(certificate, this.tls)
     if (problem !== undefined) return problem
+
     const isNamed = memberNamesIn(certificate).length > 0
     return isNamed ? this.nameProblem(certificate, claim) : this.hostProblem(certificate, claim)
   }
 
-  /** The address that the peer claims does not count: a client could claim the host in its own certificate. */
+  /**
+   * Checks a certificate that names no member. The address that the peer claims does not count, because a client could
+   * claim the host in its own certificate.
+   */
   private hostProblem(certificate: X509Certificate, { id, contact }: Claim): string | undefined {
     const contacts = this.contacts()
     const name = Object.hasOwn(contacts, id) ? this.nameOf(id, contacts[id]) : (contactIn(contact)?.name ?? '')
     const hosts = this.directory.hostsOf(id, name)
     if (hosts.some((host) => namesHost(certificate, host))) return undefined
+
     this.directory.refresh()
     if (hosts.length > 0) return `its certificate is not valid for ${hosts.join(' or ')}, where member ${id} is`
     return `its certificate names no member, and no known member has confirmed the address of ${id} yet`
   }
 
+  /** Checks a certificate that names one or more members. */
   private nameProblem(certificate: X509Certificate, { id, contact }: Claim): string | undefined {
     const contacts = this.contacts()
-    const known = Object.hasOwn(contacts, id) ? contacts[id] : undefined
-    const named = memberNamesIn(certificate)
-    const shown = `its certificate was issued to member ${named.join(' and ')}`
-    const name = this.nameOf(id, known)
-    if (name !== '') return named.includes(name) ? undefined : `${shown}, but member ${id} is named ${name}`
+    const knownContact = Object.hasOwn(contacts, id) ? contacts[id] : undefined
+    const certified = memberNamesIn(certificate)
+    const issuedTo = `its certificate was issued to member ${certified.join(' and ')}`
+
+    const name = this.nameOf(id, knownContact)
+    if (name !== '') return certified.includes(name) ? undefined : `${issuedTo}, but member ${id} is named ${name}`
+
     // The member has not published a name yet, or is unknown here: it is checked by the address with which it was
     // added, or which it claims.
-    const said = contactIn(known ?? contact)
-    const hosts = said?.peerUrls.flatMap((url) => addressIn(url)?.host ?? []) ?? []
+    const parsed = contactIn(knownContact ?? contact)
+    const hosts = parsed?.peerUrls.flatMap((url) => addressIn(url)?.host ?? []) ?? []
     if (!hosts.some((host) => namesHost(certificate, host)))
       return `its certificate is not valid for ${hosts.join(' or ')}, where member ${id} is`
-    if (known === undefined) {
-      const own = said?.name ?? ''
-      return own === '' || named.includes(own) ? undefined : `${shown}, but it claims to be ${own}`
+
+    if (knownContact === undefined) {
+      const claimedName = parsed?.name ?? ''
+      if (claimedName === '' || certified.includes(claimedName)) return undefined
+      return `${issuedTo}, but it claims to be ${claimedName}`
     }
-    const other = Object.keys(contacts).find((one) => one !== id && named.includes(this.nameOf(one, contacts[one])))
-    return other === undefined ? undefined : `${shown}, whose ID is ${other}, not ${id}`
+
+    // Another member on the same host must not pose as this one.
+    const isCertified = (other: NodeId): boolean => certified.includes(this.nameOf(other, contacts[other]))
+    const actualId = Object.keys(contacts).find((other) => other !== id && isCertified(other))
+    return actualId === undefined ? undefined : `${issuedTo}, whose ID is ${actualId}, not ${id}`
   }
 
+  /** A member's published name, or else its name as an initial member. It is empty if there is neither. */
   private nameOf(id: NodeId, contact: string | undefined): string {
-    const said = contactIn(contact ?? '')?.name ?? ''
-    if (said !== '') return said
-    return (Object.hasOwn(this.tls.firstNames, id) ? this.tls.firstNames[id] : undefined) ?? ''
+    const published = contactIn(contact ?? '')?.name ?? ''
+    if (published !== '') return published
+
+    const { firstNames } = this.tls
+    const initial = Object.hasOwn(firstNames, id) ? firstNames[id] : undefined
+    return initial ?? ''
   }
 }
 
 /** Returns why this is not a member's certificate, as with a client certificate, or undefined if it may be one. */
 function certificateProblem(certificate: X509Certificate, tls: PeerTls): string | undefined {
   if (memberNamesIn(certificate).length > 0) return tls.refuses(certificate)
+
   if (tls.identifiesByHost !== true)
     return 'its certificate names no member: create a member certificate with `synod certificates create`'
   if (tls.acceptsOneUsage !== true && !isForBothSides(certificate))
@@ -137,9 +158,10 @@ function isForBothSides(certificate: X509Certificate): boolean {
   return usages === undefined || bothSides.every((usage) => usages.includes(usage))
 }
 
-/** The same check for a connection that claims no id. */
+/** Returns why the peer cannot be any member, or undefined if it can. It suits a connection that claims no ID. */
 export function membershipProblem(socket: Socket, tls: PeerTls): string | undefined {
   if (tls.trustsAnybody === true) return undefined
+
   const certificate = certificateOf(socket)
   return certificate === undefined ? 'it presented no certificate' : certificateProblem(certificate, tls)
 }
@@ -165,10 +187,12 @@ export function dialPeer(
   tls: PeerTls | undefined,
 ): { readonly socket: Socket; readonly ready: 'connect' | 'secureConnect' } {
   const { host, port, secure } = address
+
   if (!secure) {
     const socket = connectPlain({ host, port, lookup: lookupName, noDelay: true, ...keepAlive })
     return { socket, ready: 'connect' }
   }
+
   if (tls === undefined) throw new Error(dialProblem(address, tls))
   // No SNI for an IP address (RFC 6066 §3).
   const servername = isIP(host) === 0 ? host : ''

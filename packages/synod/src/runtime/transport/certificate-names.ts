@@ -9,28 +9,29 @@ import { hasDnsName } from '../../platform/index.ts'
  */
 const scheme = 'synod:member:'
 
+/** The subject alternative name that identifies a member in its certificate, such as `synod:member:a`. */
 export function memberUri(name: string): string {
   return `${scheme}${encodeURIComponent(name).replaceAll("'", '%27')}`
 }
 
 /** The members that a certificate names: several while one of them is being renamed. */
 export function memberNamesIn(certificate: X509Certificate): string[] {
-  return alternativeNames(certificate).flatMap((entry) => {
-    const uri = entry.startsWith(`URI:${scheme}`) ? entry.slice(`URI:${scheme}`.length) : undefined
-    return uri === undefined ? [] : (decoded(uri) ?? [])
-  })
+  const prefix = `URI:${scheme}`
+  const entries = alternativeNames(certificate).filter((entry) => entry.startsWith(prefix))
+  const names = entries.map((entry) => decodeName(entry.slice(prefix.length)))
+  return names.filter((name) => name !== undefined)
 }
 
 /**
- * `DNS:a.example`, `IP Address:10.0.0.1`, `URI:…`. Node.js quotes entries with special characters, which a name of ours
- * never has.
+ * Lists the subject alternative names, such as `DNS:a.example` and `IP Address:10.0.0.1`. Node.js separates them with
+ * commas, and quotes those with special characters, which a `memberUri` never has.
  */
 export function alternativeNames(certificate: X509Certificate): string[] {
   const text = certificate.subjectAltName ?? ''
   return Array.from(text.matchAll(/(?:^|, )((?:[^",]|"(?:[^"\\]|\\.)*")+)/g), ([, entry = '']) => entry)
 }
 
-function decoded(text: string): string | undefined {
+function decodeName(text: string): string | undefined {
   try {
     return decodeURIComponent(text)
   } catch (error) {
@@ -40,12 +41,12 @@ function decoded(text: string): string | undefined {
   }
 }
 
-/** The common name of the subject does not count: it is no longer used for hosts (RFC 9110 §4.3.4). */
+/** Whether the certificate is valid for this host. The subject's common name does not count (RFC 9110 §4.3.4). */
 export function namesHost(certificate: X509Certificate, host: string): boolean {
   return isIP(host) === 0 ? hasDnsName(certificate, host) : certificate.checkIP(withoutZone(host)) !== undefined
 }
 
-/** `fe80::1%eth0`: the zone has a meaning on one machine alone, and no certificate contains it (RFC 4007 §6). */
+/** Removes the zone from an address such as `fe80::1%eth0`. No certificate contains one (RFC 4007 §6). */
 export function withoutZone(host: string): string {
   return host.replace(/%.*$/, '')
 }

@@ -24,11 +24,12 @@ export class ConnectionWarnings {
       this.suppressed++
       return
     }
+
     this.logged.add(warning)
     this.log.warn(message, fields)
   }
 
-  /** Begins a new period. */
+  /** Reports how many warnings were suppressed, and begins a new period. The listener's timer calls this. */
   beginPeriod(): void {
     if (this.suppressed > 0)
       this.log.warn(`suppressed ${this.suppressed} more warnings about connections to the ${this.role} address`)

@@ -1,7 +1,10 @@
 import { Malformed } from '../../core/index.ts'
 import { readContact, type Contact } from '../../member/index.ts'
 
-/** Parses a contact. Returns undefined if this release cannot read it. */
+/**
+ * Parses a contact: the text in which a member publishes its name and addresses. Returns undefined if this release
+ * cannot read it.
+ */
 export function contactIn(text: string): Contact | undefined {
   try {
     return readContact(text)

@@ -2,7 +2,9 @@ import type { NodeId } from '../../core/index.ts'
 
 /** What a connection shows of the process at its other end. */
 export interface ProcessConnection {
+  /** The member that the process claims to be. */
   readonly from: NodeId | undefined
+  /** A random ID for each start of a process. Earlier releases send none. */
   readonly process: string | undefined
   /** Bytes received so far. A live process sends something in nearly every tick. */
   readonly received: number
@@ -12,25 +14,30 @@ export interface ProcessConnection {
  * The older process counts as alive if it sends something in this many ticks. One is not enough, since bytes may have
  * been in flight when the newer process connected.
  */
-const ticksHeard = 2
+const activeTicksMin = 2
 /** After this many ticks without that proof, the older process counts as dead, and the newer one replaces it. */
-const ticksWaited = 5
+const waitedTicksMax = 5
 
-interface Question<Connection> {
+/** A new connection that waits until it is clear whether the member's older process, its rival, is alive. */
+interface PendingCheck<Connection> {
   readonly newer: Connection
   readonly answer: (rival: Connection | undefined) => void
+  /** The rival's `received` at the last tick. */
   received: number
-  heard: number
-  waited: number
+  /** The number of ticks in which the rival has sent something. */
+  activeTicks: number
+  waitedTicks: number
 }
 
 /**
  * Distinguishes a restarted member from two processes that run on copies of one directory. The second process is
  * refused while the first is alive. Otherwise they would keep taking over each other's connections.
+ *
+ * The transport calls `ask` for each connection that a peer opens, and `tick` from its timer.
  */
 export class DuplicateProcesses<Connection extends ProcessConnection> {
   private readonly current: (from: NodeId) => Connection | undefined
-  private questions: Question<Connection>[] = []
+  private pendingChecks: PendingCheck<Connection>[] = []
 
   /** `current`: returns the present connection of a member, if there is one. */
   constructor(current: (from: NodeId) => Connection | undefined) {
@@ -40,24 +47,27 @@ export class DuplicateProcesses<Connection extends ProcessConnection> {
   /** Calls `answer` with the connection of another live process, or with undefined if there is none. */
   ask(newer: Connection, answer: (rival: Connection | undefined) => void): void {
     const rival = this.duplicateOf(newer)
-    if (rival === undefined) return answer(undefined)
-    this.questions.push({ newer, answer, received: rival.received, heard: 0, waited: 0 })
+    if (rival === undefined) answer(undefined)
+    else this.pendingChecks.push({ newer, answer, received: rival.received, activeTicks: 0, waitedTicks: 0 })
   }
 
   tick(): void {
-    const questions = this.questions
-    this.questions = []
-    for (const question of questions) {
-      const rival = this.duplicateOf(question.newer)
-      if (rival !== undefined && rival.received > question.received) question.heard++
-      question.received = rival?.received ?? 0
-      question.waited++
-      if (rival !== undefined && question.heard >= ticksHeard) question.answer(rival)
-      else if (rival === undefined || question.waited >= ticksWaited) question.answer(undefined)
-      else this.questions.push(question)
+    const pendingChecks = this.pendingChecks
+    this.pendingChecks = []
+
+    for (const check of pendingChecks) {
+      const rival = this.duplicateOf(check.newer)
+      if (rival !== undefined && rival.received > check.received) check.activeTicks++
+      check.received = rival?.received ?? 0
+      check.waitedTicks++
+
+      if (rival !== undefined && check.activeTicks >= activeTicksMin) check.answer(rival)
+      else if (rival === undefined || check.waitedTicks >= waitedTicksMax) check.answer(undefined)
+      else this.pendingChecks.push(check)
     }
   }
 
+  /** Returns the member's current connection if it comes from another process. */
   private duplicateOf({ from = '', process }: Connection): Connection | undefined {
     const current = this.current(from)
     const isOther = process !== undefined && current?.process !== undefined && current.process !== process

@@ -1,5 +1,10 @@
 import { Malformed } from '../../core/index.ts'
 
+/*
+ * After its handshake, a connection between members carries frames: a length of four bytes, and then that many bytes.
+ * `IncomingConnection` reads them with `FrameReader`, and `OutgoingConnection` writes them with `FrameBatch`.
+ */
+
 /** The greatest length of a frame, in both directions. Earlier releases accept only 16 MiB. */
 export const frameMax: number = 40 * 1024 * 1024
 
@@ -12,6 +17,7 @@ export const frameHead = 4
  * which is counted but not delivered.
  */
 export class FrameReader {
+  /** A frame's length that spans chunks, and how much of it has arrived. */
   private readonly head = new Uint8Array(frameHead)
   private headLength = 0
   /** The frame that spans chunks, and how much of it has arrived. */
@@ -24,40 +30,50 @@ export class FrameReader {
   push(chunk: Uint8Array, deliver: (frame: Uint8Array) => void): void {
     let at = this.finishPartial(chunk, deliver)
     while (at < chunk.length) {
-      if (this.headLength > 0 || chunk.length - at < frameHead) {
-        this.head[this.headLength++] = chunk[at++] ?? 0
+      const isHeadSplit = this.headLength > 0 || chunk.length - at < frameHead
+      if (isHeadSplit) {
+        this.head[this.headLength] = chunk[at] ?? 0
+        this.headLength++
+        at++
         if (this.headLength < frameHead) continue
+
         this.headLength = 0
-        at = this.body(chunk, at, lengthAt(this.head, 0), deliver)
+        at = this.readBody(chunk, at, lengthAt(this.head, 0), deliver)
       } else {
-        at = this.body(chunk, at + frameHead, lengthAt(chunk, at), deliver)
+        at = this.readBody(chunk, at + frameHead, lengthAt(chunk, at), deliver)
       }
     }
   }
 
-  private body(chunk: Uint8Array, at: number, length: number, deliver: (frame: Uint8Array) => void): number {
+  /** Delivers the frame whose bytes start at `at`, or keeps its beginning. Returns the offset after it. */
+  private readBody(chunk: Uint8Array, at: number, length: number, deliver: (frame: Uint8Array) => void): number {
     if (length > frameMax) throw new Malformed(`a frame of ${length} bytes exceeds the limit of ${frameMax}`)
     if (length === 0) {
       this.probes++
       return at
     }
+
     if (length <= chunk.length - at) {
-      // a plain array, not a Buffer: a Buffer's `slice` shares its memory where an array's copies
+      // Not a Buffer: receivers call `slice` to copy, and a Buffer's `slice` would share its memory.
       deliver(new Uint8Array(chunk.buffer, chunk.byteOffset + at, length))
       return at + length
     }
+
     this.partial = new Uint8Array(length)
     this.partial.set(chunk.subarray(at))
     this.partialLength = chunk.length - at
     return chunk.length
   }
 
+  /** Continues the frame that spans chunks, if any. Returns how many bytes of the chunk belong to it. */
   private finishPartial(chunk: Uint8Array, deliver: (frame: Uint8Array) => void): number {
     const frame = this.partial
     if (frame === undefined) return 0
+
     const taken = Math.min(frame.length - this.partialLength, chunk.length)
     frame.set(chunk.subarray(0, taken), this.partialLength)
     this.partialLength += taken
+
     if (this.partialLength === frame.length) {
       this.partial = undefined
       deliver(frame)
@@ -75,6 +91,11 @@ function lengthAt(bytes: Uint8Array, at: number): number {
 /** A smaller part costs less to copy than to write as a separate piece. */
 const sharedMin = 32 * 1024
 
+/** The sizes of a batch's buffer: at first, at most after `replace`, and at most after `clear`. */
+const initialCapacity = 16 * 1024
+const replacedCapacityMax = 256 * 1024
+const keptCapacityMax = 1024 * 1024
+
 /** A part that is sent from its own memory. It follows the first `at` copied bytes. */
 interface SharedPart {
   readonly at: number
@@ -90,7 +111,7 @@ export class FrameBatch {
   /** The size of all frames, including the shared parts. */
   length = 0
 
-  constructor(capacity: number = 16 * 1024) {
+  constructor(capacity: number = initialCapacity) {
     this.bytes = new Uint8Array(capacity)
   }
 
@@ -99,8 +120,9 @@ export class FrameBatch {
   }
 
   /**
-   * Copies the parts: the caller may reuse them at once, while a socket may keep its bytes for long. With
-   * `isPayloadConstant`, large parts after the first are shared instead.
+   * Adds one frame, whose parts have `size` bytes in all. It copies them, because the caller may reuse them at once,
+   * while a socket may keep its bytes for long. With `isPayloadConstant`, large parts after the first are shared
+   * instead.
    */
   add(parts: readonly Uint8Array[], size: number, isPayloadConstant = false): void {
     this.length += frameHead + size
@@ -146,19 +168,19 @@ export class FrameBatch {
     return pieces
   }
 
-  /** The bytes are sent. Their memory is used again, unless there is so much of it that it should be released. */
+  /** Empties a batch whose bytes are no longer needed. Its buffer is reused, unless it has grown very large. */
   clear(): void {
-    this.forget()
-    if (this.bytes.length > 1024 * 1024) this.bytes = new Uint8Array(16 * 1024)
+    this.reset()
+    if (this.bytes.length > keptCapacityMax) this.bytes = new Uint8Array(initialCapacity)
   }
 
-  /** The socket still needs the bytes: later frames go into new memory. */
+  /** Empties a batch whose bytes the socket still needs. Later frames go into a new buffer. */
   replace(): void {
-    this.forget()
-    this.bytes = new Uint8Array(Math.min(this.bytes.length, 256 * 1024))
+    this.reset()
+    this.bytes = new Uint8Array(Math.min(this.bytes.length, replacedCapacityMax))
   }
 
-  private forget(): void {
+  private reset(): void {
     this.length = 0
     this.copied = 0
     if (this.hasSharedParts) this.shared = []

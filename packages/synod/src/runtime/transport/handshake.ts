@@ -41,7 +41,8 @@ export interface Greeting {
 /** The answer of the side that was dialed. */
 export type Answer = { readonly version: number } | { readonly refusal: Refusal }
 
-/** The magic and the numbers before a body. */
+/** The lengths of the magic and the numbers before a body. */
+const magicLength = 4
 const greetingHead = 16
 const answerHead = 12
 /**
@@ -55,6 +56,7 @@ const textMax = 900
 /** The most bytes that either side sends before the frames. */
 export const handshakeMax: number = greetingHead + bodyMax
 
+/** A channel is sent as its index in this list. */
 const channels: readonly Channel[] = ['urgent', 'bulk', 'snapshot']
 
 const refusals: readonly Refusal['code'][] = [
@@ -89,18 +91,20 @@ export function encodeGreeting(greeting: Greeting): Uint8Array {
     body.text(greeting.process)
     if (greeting.hello.lastSeen !== undefined) writeWatermark(greeting.hello.lastSeen, body)
   }
-  return message('SYNP', [greeting.versions.lowest, greeting.versions.highest], body)
+  return encodeMessage('SYNP', [greeting.versions.lowest, greeting.versions.highest], body)
 }
 
 export function encodeAnswer(answer: Answer): Uint8Array {
   const body = new Writer(256)
-  if ('version' in answer) return message('SYNA', [answer.version], body)
+  if ('version' in answer) return encodeMessage('SYNA', [answer.version], body)
+
   body.text(answer.refusal.code)
-  body.text(shortened(answer.refusal.message))
-  return message('SYNA', [0], body)
+  body.text(truncate(answer.refusal.message))
+  return encodeMessage('SYNA', [0], body)
 }
 
-function message(magic: string, numbers: readonly number[], body: Writer): Uint8Array {
+/** Writes the magic, the numbers, and the body with its length. */
+function encodeMessage(magic: string, numbers: readonly number[], body: Writer): Uint8Array {
   const out = new Writer(256)
   for (const character of magic) out.u8(character.charCodeAt(0))
   for (const number of numbers) out.u32(number)
@@ -109,7 +113,7 @@ function message(magic: string, numbers: readonly number[], body: Writer): Uint8
 }
 
 /** Cuts a text that is too long for a body. UTF-8 takes at most three bytes for each UTF-16 unit. */
-function shortened(text: string): string {
+function truncate(text: string): string {
   if (encodeUtf8(text).length <= textMax) return text
   return `${text.slice(0, Math.floor(textMax / 3) - 3).toWellFormed()}...`
 }
@@ -125,11 +129,12 @@ export interface GreetingHead {
 export function readGreetingHead(bytes: Uint8Array): GreetingHead | undefined {
   expectMagic(bytes, 'SYNP')
   if (bytes.length < greetingHead) return undefined
-  const input = new Reader(bytes.subarray(4, greetingHead))
+
+  const input = new Reader(bytes.subarray(magicLength, greetingHead))
   const lowest = input.u32()
   const highest = input.u32()
   if (lowest === 0 || lowest > highest) throw new Malformed(`invalid version range ${lowest} to ${highest}`)
-  return { versions: { lowest, highest }, length: greetingHead + bodyLength(input) }
+  return { versions: { lowest, highest }, length: greetingHead + readBodyLength(input) }
 }
 
 /** `bytes` is the whole greeting. */
@@ -137,19 +142,22 @@ export function readGreeting(bytes: Uint8Array, head: GreetingHead): Greeting {
   const input = new Reader(bytes.subarray(greetingHead, head.length))
   const cluster = input.text()
   if (!/^[0-9a-f]{16}$/u.test(cluster)) throw new Malformed('a cluster ID must have 16 hexadecimal digits')
-  const from = id(input, 'sender')
-  const to = id(input, 'receiver')
-  const diskId = id(input, 'disk')
+
+  const from = readId(input, 'sender')
+  const to = readId(input, 'receiver')
+  const diskId = readId(input, 'disk')
   const code = input.u8()
   const channel = channels[code]
   if (channel === undefined) throw new Malformed(`unknown channel ${code}`)
   const contact = input.text()
-  const protocol = id(input, 'engine')
+  const protocol = readId(input, 'engine')
   const greeting = { versions: head.versions, hello: { cluster, from, to, diskId, protocol, contact }, channel }
-  const isOver = (): boolean => input.at === head.length - greetingHead
-  if (isOver()) return greeting
-  const process = id(input, 'process')
-  const hello = isOver() ? greeting.hello : { ...greeting.hello, lastSeen: readWatermark(input) }
+
+  // Earlier releases end the greeting here, and the watermark is optional too.
+  const isAtEnd = (): boolean => input.at === head.length - greetingHead
+  if (isAtEnd()) return greeting
+  const process = readId(input, 'process')
+  const hello = isAtEnd() ? greeting.hello : { ...greeting.hello, lastSeen: readWatermark(input) }
   return { ...greeting, hello, process }
 }
 
@@ -157,18 +165,20 @@ export function readGreeting(bytes: Uint8Array, head: GreetingHead): Greeting {
 export function readAnswer(bytes: Uint8Array): { answer: Answer; length: number } | undefined {
   expectMagic(bytes, 'SYNA')
   if (bytes.length < answerHead) return undefined
-  const head = new Reader(bytes.subarray(4, answerHead))
+
+  const head = new Reader(bytes.subarray(magicLength, answerHead))
   const version = head.u32()
-  const length = answerHead + bodyLength(head)
+  const length = answerHead + readBodyLength(head)
   if (bytes.length < length) return undefined
   if (version !== 0) return { answer: { version }, length }
+
   const body = new Reader(bytes.subarray(answerHead, length))
-  const text = body.text()
-  const code = refusals.find((known) => known === text)
+  const codeText = body.text()
+  const code = refusals.find((known) => known === codeText)
   const reason = body.text()
   // A later version may have other codes, which are treated as temporary here.
   const refusal: Refusal =
-    code === undefined ? { code: 'busy', message: `${reason} (${text})` } : { code, message: reason }
+    code === undefined ? { code: 'busy', message: `${reason} (${codeText})` } : { code, message: reason }
   return { answer: { refusal }, length }
 }
 
@@ -183,15 +193,17 @@ function printable(bytes: Uint8Array): string {
   return JSON.stringify(text.join(''))
 }
 
-function bodyLength(input: Reader): number {
+function readBodyLength(input: Reader): number {
   const length = input.u32()
   if (length > bodyMax) throw new Malformed(`a body of ${length} bytes exceeds the limit of ${bodyMax}`)
   return length
 }
 
-function id(input: Reader, whose: string): string {
+function readId(input: Reader, whose: string): string {
   const bytes = input.u32()
   if (bytes === 0 || bytes > idMax) throw new Malformed(`the ${whose}'s ID has ${bytes} bytes, expected 1 to ${idMax}`)
+
+  // `text` reads the length again.
   input.at -= 4
   return input.text()
 }

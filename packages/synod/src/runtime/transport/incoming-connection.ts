@@ -17,7 +17,7 @@ import type { TransportContext } from './peer.ts'
 /** The events that an incoming connection reports to its transport. */
 export interface IncomingEvents {
   /** Asks whether another process is running as the same member. The response may take several ticks. */
-  isSecond(incoming: IncomingConnection, answer: (rival: IncomingConnection | undefined) => void): void
+  findRival(incoming: IncomingConnection, answer: (rival: IncomingConnection | undefined) => void): void
   /** This connection replaces an older one of the same peer and channel. */
   welcomed(incoming: IncomingConnection): void
   closed(incoming: IncomingConnection): void
@@ -33,19 +33,31 @@ export interface IncomingEvents {
 /** The first byte of a TLS handshake (RFC 8446 §5.1). */
 const tlsHandshake = 22
 
-/** Bytes count toward `turnBytesMax` in steps of this size, because counting costs a callback at the end of the tick. */
+/**
+ * Bytes count toward `turnBytesMax` in steps of this size, because counting costs a callback at the end of the tick.
+ */
 const bytesPerCount = 4096
 
-type State = 'greeting' | 'asked' | 'open' | 'refused' | 'closed'
+/**
+ * - `greeting`: the peer's greeting has not arrived completely.
+ * - `checking`: the transport and the member are deciding whether to accept the peer.
+ * - `open`: the peer was accepted, and sends frames.
+ * - `refused`: the last response has been sent, and the connection is about to close.
+ */
+type State = 'greeting' | 'checking' | 'open' | 'refused' | 'closed'
 
-/** A connection that a peer has opened. After the handshake, only the peer sends frames. */
+/**
+ * One channel from one peer, which `Transport` creates for each socket that it accepts. After the handshake, the peer
+ * sends frames, which go to the member. This side sends only receipts, which say how many bytes it has read: at once
+ * for a probe (an empty frame), and otherwise on the transport's timer (`tick`).
+ */
 export class IncomingConnection {
   /** Known once the greeting was read. */
   from: NodeId | undefined
   channel: Channel | undefined
   /** The peer's process ID. It is undefined for earlier releases, which do not send one. */
   process: string | undefined
-  /** A socket that has failed no longer knows it. */
+  /** The peer's address, saved because a socket that has failed no longer knows it. */
   readonly address: string
   /** The format version of the peer's frames. */
   private version: number | undefined
@@ -56,14 +68,18 @@ export class IncomingConnection {
   private state: State = 'greeting'
   private timer: NodeJS.Timeout | undefined
   private buffered: Uint8Array = new Uint8Array(0)
-  /** Bytes received so far. */
+  /** Bytes received since the handshake. */
   received = 0
+  /** The count in the last receipt. */
   private acknowledged = 0
+  /** The values of the two counts at the last tick. */
   private receivedAtTick = 0
   private acknowledgedAtTick = 0
   private silentTicks = 0
+  /** An iteration of the event loop, and how many bytes this connection has delivered in it. */
   private turn = 0
-  private handedInTurn = 0
+  private bytesInTurn = 0
+  /** The value of `received` when `bytesInTurn` was last updated. */
   private receivedAtCount = 0
 
   constructor(socket: Socket, context: TransportContext, events: IncomingEvents) {
@@ -71,23 +87,21 @@ export class IncomingConnection {
     this.address = `${socket.remoteAddress}:${socket.remotePort}`
     this.context = context
     this.events = events
+
     const { handshakeTimeout } = context.limits
     this.timer = startTimeout(
       () => this.reject(`handshake not completed within ${handshakeTimeout} ms`),
       handshakeTimeout,
     )
+
     socket.on('data', (bytes: Uint8Array) => this.receive(bytes))
-    // 'close' follows, and the peer itself has to connect again
-    socket.on('error', (error) => context.log.debug(`a peer connection failed: ${error.message}`, this.fields()))
+    // 'close' follows, and it is up to the peer to connect again.
+    socket.on('error', (error) => context.log.debug(`a peer connection failed: ${error.message}`, this.logFields()))
     socket.on('close', () => {
-      const wasOpen = this.welcome
+      const wasOpen = this.state === 'open'
       this.destroy()
       if (wasOpen && this.from !== undefined) events.lost(this.from)
     })
-  }
-
-  get welcome(): boolean {
-    return this.state === 'open'
   }
 
   destroy(): void {
@@ -105,19 +119,23 @@ export class IncomingConnection {
   /** Acknowledges everything that was read, unless a probe has had a receipt since the last tick. */
   tick(): void {
     if (this.state !== 'open') return
+
     this.silentTicks = this.received === this.receivedAtTick ? this.silentTicks + 1 : 0
     this.receivedAtTick = this.received
     if (this.silentTicks >= this.context.limits.silentTicksMax) {
-      this.context.log.debug('closing the connection of a silent peer', this.fields())
-      return this.destroy()
+      this.context.log.debug('closing the connection of a silent peer', this.logFields())
+      this.destroy()
+      return
     }
+
     if (this.acknowledged === this.acknowledgedAtTick) this.acknowledge()
     this.acknowledgedAtTick = this.acknowledged
   }
 
   private acknowledge(): void {
-    // a peer that does not read its receipts gets no more of them
+    // A peer that does not read its receipts gets no more of them.
     if (this.received === this.acknowledged || this.socket.writableLength > 0) return
+
     const receipt = new Writer(receiptLength)
     receipt.u53(this.received)
     this.socket.write(receipt.control)
@@ -127,41 +145,50 @@ export class IncomingConnection {
   /** Closes the connection, because the transport needs its slot or the peer has violated the protocol. */
   reject(reason: string): void {
     if (this.state === 'closed') return
-    this.events.warn(`a connection to the peer address was closed: ${reason}`, this.fields())
+    this.events.warn(`a connection to the peer address was closed: ${reason}`, this.logFields())
     this.destroy()
   }
 
   private receive(bytes: Uint8Array): void {
     try {
       if (this.state === 'greeting') this.readGreeting(bytes)
-      else if (this.state === 'asked')
+      else if (this.state === 'checking')
         throw new Malformed(`${bytes.length} bytes arrived before the handshake completed`)
       else if (this.state === 'open') this.readFrames(bytes)
-      // what a refused peer sends is read and dropped: closing a socket with unread bytes would discard the refusal
+      // Bytes from a refused peer are read and dropped. Closing a socket with unread bytes would discard the refusal.
     } catch (error) {
       if (!(error instanceof Malformed)) throw error
       this.reject(error.message)
     }
   }
 
+  /** Collects the first bytes until they are a complete greeting, or a joining process's request for the membership. */
   private readGreeting(bytes: Uint8Array): void {
     const buffered = Buffer.concat([this.buffered, bytes.subarray(0, handshakeMax + 1)])
     this.buffered = buffered
     if (buffered[0] === tlsHandshake) throw new Malformed('it uses TLS, but this member listens on http://')
-    const isAsking = isQuestion(buffered)
-    if (isAsking === true) return this.introduce()
-    if (isAsking === undefined) return
+
+    const asksForMembership = isQuestion(buffered)
+    if (asksForMembership === undefined) return
+    if (asksForMembership) {
+      this.introduce()
+      return
+    }
+
     const head = readGreetingHead(buffered)
     if (head === undefined) return
+
     this.version = commonVersion(head.versions, formatVersions)
     if (this.version === undefined) {
       const theirs = `${head.versions.lowest} to ${head.versions.highest}`
       const message = `the connecting member supports peer protocol versions ${theirs}, but the listening member supports ${formatVersions.lowest} to ${formatVersions.highest}: upgrade the older member, one release at a time`
-      return this.refuse({ code: 'version', message })
+      this.refuse({ code: 'version', message })
+      return
     }
+
     if (buffered.length < head.length) return
     if (buffered.length > head.length) throw new Malformed('extra bytes arrived before the handshake completed')
-    this.greeted(readGreeting(buffered, head), this.version)
+    this.checkGreeting(readGreeting(buffered, head), this.version)
   }
 
   /** Answers a process that wants to join and asks for the members, and then closes. */
@@ -170,20 +197,35 @@ export class IncomingConnection {
     this.socket.end(encodeIntroduction(this.context.host.introduce()))
   }
 
-  private greeted(greeting: Greeting, version: number): void {
+  /** Checks the peer's release and certificate, and that no other process runs as the same member. */
+  private checkGreeting(greeting: Greeting, version: number): void {
     this.buffered = new Uint8Array(0)
-    this.state = 'asked'
+    this.state = 'checking'
     this.from = greeting.hello.from
     this.channel = greeting.channel
     this.process = greeting.process
+
     const { from: id, contact } = greeting.hello
-    const tooOld = greeting.process === undefined ? this.context.refuseFirstRelease() : undefined
-    if (tooOld !== undefined) return this.refuse({ code: 'version', message: tooOld })
-    const problem = this.context.incomingAuthentication?.identityProblem(this.socket, { id, contact })
-    if (problem !== undefined) return this.refuse({ code: 'wrong-certificate', message: problem })
-    this.events.isSecond(this, (rival) => {
-      if (this.state !== 'asked') return
-      if (rival === undefined) return this.ask(greeting, version)
+    const isFirstRelease = greeting.process === undefined
+    const releaseProblem = isFirstRelease ? this.context.refuseFirstRelease() : undefined
+    if (releaseProblem !== undefined) {
+      this.refuse({ code: 'version', message: releaseProblem })
+      return
+    }
+
+    const identityProblem = this.context.incomingAuthentication?.identityProblem(this.socket, { id, contact })
+    if (identityProblem !== undefined) {
+      this.refuse({ code: 'wrong-certificate', message: identityProblem })
+      return
+    }
+
+    this.events.findRival(this, (rival) => {
+      if (this.state !== 'checking') return
+      if (rival === undefined) {
+        this.askMember(greeting, version)
+        return
+      }
+
       const message =
         `member ${id} is already running in another process, which connects from ${rival.address}: ` +
         'two processes must not run on copies of the same data directory'
@@ -191,11 +233,16 @@ export class IncomingConnection {
     })
   }
 
-  private ask(greeting: Greeting, version: number): void {
+  /** The member has the last word, because it knows the cluster's ID, its members and their disks. */
+  private askMember(greeting: Greeting, version: number): void {
     this.context.host.greeted(greeting.hello, (refusal) => {
-      // there was an answer already, or it comes too late: the peer has closed or was timed out
-      if (this.state !== 'asked') return
-      if (refusal !== undefined) return this.refuse(refusal)
+      // The member has already answered, or the connection has closed in the meantime.
+      if (this.state !== 'checking') return
+      if (refusal !== undefined) {
+        this.refuse(refusal)
+        return
+      }
+
       clearTimeout(this.timer)
       this.state = 'open'
       this.socket.write(encodeAnswer({ version }))
@@ -204,7 +251,7 @@ export class IncomingConnection {
   }
 
   private refuse(refusal: Refusal): void {
-    this.events.warn(`a peer was refused (${refusal.code}): ${refusal.message}`, this.fields())
+    this.events.warn(`a peer was refused (${refusal.code}): ${refusal.message}`, this.logFields())
     this.state = 'refused'
     this.socket.end(encodeAnswer({ refusal }))
     clearTimeout(this.timer)
@@ -215,28 +262,32 @@ export class IncomingConnection {
     this.received += bytes.length
     const from = this.from ?? ''
     this.context.traffic.of(from).receivedBytes += bytes.length
-    const { probes } = this.frames
+
+    const probesBefore = this.frames.probes
     this.frames.push(bytes, (frame) => this.context.host.arrived(from, frame, this.version))
-    // at once, since the peer may be measuring the round trip
-    if (this.frames.probes > probes) this.acknowledge()
+
+    // A probe is acknowledged at once, because the peer may be measuring the round trip.
+    if (this.frames.probes > probesBefore) this.acknowledge()
     if (this.received - this.receivedAtCount >= bytesPerCount) this.limitTurn()
   }
 
   /** Pauses the connection once it has delivered its share of this event loop iteration. */
   private limitTurn(): void {
     const turn = this.events.turn()
+
     if (turn !== this.turn) {
       this.turn = turn
-      this.handedInTurn = 0
+      this.bytesInTurn = 0
     }
-    this.handedInTurn += this.received - this.receivedAtCount
+    this.bytesInTurn += this.received - this.receivedAtCount
     this.receivedAtCount = this.received
-    if (this.handedInTurn + bytesPerCount < this.context.limits.turnBytesMax) return
+
+    if (this.bytesInTurn + bytesPerCount < this.context.limits.turnBytesMax) return
     this.socket.pause()
     this.events.paused(this)
   }
 
-  private fields(): {
+  private logFields(): {
     readonly from: NodeId | undefined
     readonly channel: Channel | undefined
     readonly address: string

@@ -22,15 +22,15 @@ import { dialPeer, membershipProblem, type PeerTls } from './authentication.ts'
  * - answer: `'SYNI'`, u32 version (0 if the membership is not known yet), u32 length, and a body that is empty or has
  *   cluster, decided, membership and protocol
  */
-const question = 'SYNQ'
-const answer = 'SYNI'
+const questionMagic = 'SYNQ'
+const answerMagic = 'SYNI'
 const version = 2
 const questionLength = 8
 const answerHead = 12
 /** More than a membership of thousands needs. */
 const bodyMax = 4 * 1024 * 1024
 
-function head(magic: string, ...numbers: readonly number[]): Writer {
+function writeHead(magic: string, ...numbers: readonly number[]): Writer {
   const out = new Writer(256)
   for (const character of magic) out.u8(character.charCodeAt(0))
   for (const number of numbers) out.u32(number)
@@ -39,8 +39,8 @@ function head(magic: string, ...numbers: readonly number[]): Writer {
 
 /** Whether the connection begins with a question instead of a greeting. Returns undefined if more bytes are needed. */
 export function isQuestion(bytes: Uint8Array): boolean | undefined {
-  for (let i = 0; i < Math.min(question.length, bytes.length); i++) {
-    if (bytes[i] !== question.charCodeAt(i)) return false
+  for (let i = 0; i < Math.min(questionMagic.length, bytes.length); i++) {
+    if (bytes[i] !== questionMagic.charCodeAt(i)) return false
   }
   return bytes.length < questionLength ? undefined : true
 }
@@ -53,37 +53,47 @@ export function encodeIntroduction(introduction: Introduction | undefined): Uint
     writeMembership(introduction.membership, body)
     body.text(introduction.protocol)
   }
-  const out = head(answer, introduction === undefined ? 0 : version)
+
+  const out = writeHead(answerMagic, introduction === undefined ? 0 : version)
   out.bytes(body.control.subarray(0, body.length))
   return out.control.slice(0, out.length)
 }
 
-/** Returns undefined if more bytes are needed. Throws `Malformed` for invalid bytes. */
+/**
+ * Returns undefined if more bytes are needed. `said` is undefined if the seed is still starting. Throws `Malformed`.
+ */
 export function readIntroduction(bytes: Uint8Array): { readonly said: Introduction | undefined } | undefined {
-  for (let i = 0; i < Math.min(answer.length, bytes.length); i++) {
-    if (bytes[i] !== answer.charCodeAt(i)) throw new Malformed('the process at this address is not a Synod peer')
+  for (let i = 0; i < Math.min(answerMagic.length, bytes.length); i++) {
+    if (bytes[i] !== answerMagic.charCodeAt(i)) throw new Malformed('the process at this address is not a Synod peer')
   }
   if (bytes.length < answerHead) return undefined
-  const input = new Reader(bytes.subarray(answer.length))
-  const spoken = input.u32()
-  if (spoken !== 0 && spoken !== version)
-    throw new Malformed(`it responds in version ${spoken}, but this release supports version ${version}`)
+
+  const input = new Reader(bytes.subarray(answerMagic.length))
+  const responseVersion = input.u32()
+  if (responseVersion !== 0 && responseVersion !== version)
+    throw new Malformed(`it responds in version ${responseVersion}, but this release supports version ${version}`)
+
   const length = input.u32()
   if (length > bodyMax) throw new Malformed(`a response of ${length} bytes exceeds the limit of ${bodyMax}`)
   if (bytes.length < answerHead + length) return undefined
-  if (spoken === 0) return { said: undefined }
+  if (responseVersion === 0) return { said: undefined }
+
   const body = new Reader(bytes.subarray(answerHead, answerHead + length))
-  const [cluster, decided, membership] = [body.text(), body.u53(), readMembership(body)]
-  return { said: { cluster, protocol: body.text(), decided, membership } }
+  const cluster = body.text()
+  const decided = body.u53()
+  const membership = readMembership(body)
+  const protocol = body.text()
+  return { said: { cluster, protocol, decided, membership } }
 }
 
 /** Returns the responses on which at least `witnesses` seeds agree. */
 export function saidBy(witnesses: number, answers: readonly Introduction[]): readonly Introduction[] {
   return answers.filter(({ cluster, protocol, membership }) => {
-    const same = answers.filter(
-      (one) => one.cluster === cluster && one.protocol === protocol && isSameMembership(one.membership, membership),
+    const agreeing = answers.filter(
+      (other) =>
+        other.cluster === cluster && other.protocol === protocol && isSameMembership(other.membership, membership),
     )
-    return same.length >= witnesses
+    return agreeing.length >= witnesses
   })
 }
 
@@ -95,23 +105,25 @@ export async function askForIntroduction(address: Address, timeoutMs: number, tl
   const { socket, ready } = dialPeer(address, tls)
   const timer = startTimeout(() => socket.destroy(new Error(`no response within ${timeoutMs} ms`)), timeoutMs)
   for (const step of ['connect', 'secureConnect']) socket.once(step, () => timer.refresh())
+
   try {
     await once(socket, ready)
-    const outsider = address.secure && tls !== undefined ? membershipProblem(socket, tls) : undefined
-    if (outsider !== undefined) throw new Error(`the process at this address is not a member: ${outsider}`)
-    socket.write(head(question, version).control.slice(0, questionLength))
-    let heard: Uint8Array = new Uint8Array(0)
+    const problem = address.secure && tls !== undefined ? membershipProblem(socket, tls) : undefined
+    if (problem !== undefined) throw new Error(`the process at this address is not a member: ${problem}`)
+    socket.write(writeHead(questionMagic, version).control.slice(0, questionLength))
+
+    let received: Uint8Array = new Uint8Array(0)
     for await (const chunk of socket) {
-      heard = Buffer.concat([heard, chunk as Uint8Array])
-      const read = readIntroduction(heard)
-      if (read === undefined) continue
-      if (read.said === undefined) throw new Error('it is still starting')
-      return read.said
+      received = Buffer.concat([received, chunk as Uint8Array])
+      const response = readIntroduction(received)
+      if (response === undefined) continue
+      if (response.said === undefined) throw new Error('it is still starting')
+      return response.said
     }
     throw new Error('it closed the connection')
   } catch (error) {
-    const why = isError(error) ? tlsFailure(error) : undefined
-    throw why === undefined ? error : new Error(why, { cause: error })
+    const tlsProblem = isError(error) ? tlsFailure(error) : undefined
+    throw tlsProblem === undefined ? error : new Error(tlsProblem, { cause: error })
   } finally {
     clearTimeout(timer)
     socket.destroy()

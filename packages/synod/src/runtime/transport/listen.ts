@@ -9,23 +9,26 @@ const adviceFor = (role: string): Readonly<Record<string, string>> => ({
   ENOTFOUND: 'the host name does not resolve; listen on an IP address of this machine',
 })
 
-/** Returns the port. Throws `StartFailed`. */
+/**
+ * Starts to listen, and resolves with the port. Rejects with a `StartFailed` that tells the operator what to change.
+ */
 export function listen(
   server: Server,
   at: { readonly host: string; readonly port: number },
   role: 'peer' | 'client',
 ): Promise<number> {
-  return new Promise((done, fail) => {
+  return new Promise((resolve, reject) => {
     const failed = (error: NodeJS.ErrnoException): void => {
       const why = adviceFor(role)[error.code ?? ''] ?? systemFailure(error).message
       const message = `cannot listen for ${role}s on ${at.host}:${at.port}: ${why}`
-      fail(new StartFailed(message, { code: 'address', ...at }, error))
+      reject(new StartFailed(message, { code: 'address', ...at }, error))
     }
+
     server.once('error', failed)
     server.listen({ host: at.host, port: at.port }, () => {
       server.off('error', failed)
       const address = server.address()
-      done(typeof address === 'object' && address !== null ? address.port : at.port)
+      resolve(typeof address === 'object' && address !== null ? address.port : at.port)
     })
   })
 }

@@ -19,6 +19,7 @@ interface MemberHostsOptions {
 
 /**
  * The hosts of the members' peer URLs, from the local membership, the operator's settings, and the other members.
+ * `Authentication` needs them to check a certificate that names a host but no member.
  *
  * The local membership is not enough. A member that was down may have missed that the present leader was added or has
  * moved, and only that leader would send it the change. It therefore asks the members that it does know.
@@ -35,9 +36,12 @@ export class MemberHosts implements HostDirectory {
 
   hostsOf(id: NodeId, name: string): readonly string[] {
     const { contacts, given } = this.options
-    const listed = [contacts(), ...this.reported].flatMap((all) => contactIn(entryOf(all, id) ?? '')?.peerUrls ?? [])
-    const urls = [...listed, ...(entryOf(given, name) ?? [])]
-    return [...new Set(urls.flatMap((url) => addressIn(url)?.host ?? []))]
+    const memberships = [contacts(), ...this.reported]
+    const publishedUrls = memberships.flatMap((membership) => contactIn(entryOf(membership, id) ?? '')?.peerUrls ?? [])
+    const configuredUrls = entryOf(given, name) ?? []
+
+    const hosts = [...publishedUrls, ...configuredUrls].flatMap((url) => addressIn(url)?.host ?? [])
+    return [...new Set(hosts)]
   }
 
   refresh(): void {
@@ -46,20 +50,22 @@ export class MemberHosts implements HostDirectory {
 
   private async askAll(): Promise<void> {
     this.isAsking = true
+
     const { contacts, given, self } = this.options
-    const addresses = Object.entries(contacts())
-      .flatMap(([id, contact]) => (id === self ? [] : (peerOf(id, contact, given)?.addresses ?? [])))
-      // A response in plaintext could come from anybody.
-      .filter(({ secure }) => secure)
-    this.reported = await Promise.all(addresses.map(async (address) => this.ask(address)))
+    const others = Object.entries(contacts()).filter(([id]) => id !== self)
+    const addresses = others.flatMap(([id, contact]) => peerOf(id, contact, given)?.addresses ?? [])
+    // A response in plaintext could come from anybody.
+    const secureAddresses = addresses.filter(({ secure }) => secure)
+    this.reported = await Promise.all(secureAddresses.map(async (address) => this.ask(address)))
+
     this.isAsking = false
   }
 
   private async ask(address: Address): Promise<Contacts> {
     const { cluster, timeoutMs, tls, log } = this.options
     try {
-      const said = await askForIntroduction(address, timeoutMs, tls)
-      return said.cluster === cluster ? said.membership.contacts : {}
+      const introduction = await askForIntroduction(address, timeoutMs, tls)
+      return introduction.cluster === cluster ? introduction.membership.contacts : {}
     } catch (error) {
       log.debug(`${address.host}:${address.port} did not report the membership`, { error })
       return {}

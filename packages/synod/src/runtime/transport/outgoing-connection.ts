@@ -30,19 +30,32 @@ const closeTimeout = 500
 /** For a peer that was never reached, a warning is logged at this consecutive failure, after about two seconds. */
 const reportedFailure = 5
 
-/** On the bulk channel, a probe follows this many bytes. To a distant peer, one also follows after this many milliseconds. */
+/**
+ * On the bulk channel, a probe follows this many bytes. To a distant peer, one also follows after this many
+ * milliseconds.
+ */
 const probeAfter = { bytes: 64 * 1024, time: 50 }
 
 type State = 'waiting' | 'connecting' | 'greeting' | 'open' | 'closed'
+
+/**
+ * When a failure is logged as a warning. With `once`, only the urgent channel warns. With `if it lasts`, it warns only
+ * after several failures, because members that start together cannot reach each other at first.
+ */
+type WarningPolicy = 'on every channel' | 'once' | 'if it lasts'
 
 /**
  * One channel to one peer. This side opens the connection, reopens it when it breaks, and only sends on it.
  *
  * The kernel accepts bytes for a dead peer for a quarter of an hour, and a suspended peer's kernel accepts more. The
  * receiver therefore acknowledges what its process has read, and the connection is closed if acknowledgements stop.
+ *
+ * An acknowledgement is called a receipt. A probe is an empty frame, which the receiver acknowledges at once, so it
+ * also measures delays. `Transport` has three of these connections to each peer: `urgent` for small messages such as
+ * votes, `bulk` for entries, and `snapshot`. It calls `tick` from its timer, and `flush` after messages were sent.
  */
 export class OutgoingConnection {
-  /** Its name and addresses may change. */
+  /** The transport replaces this when the peer's name changes. */
   peer: Peer
   readonly channel: Channel
   /** The format version that the peer chose in the last handshake. */
@@ -53,17 +66,20 @@ export class OutgoingConnection {
   private readonly flushSoon: (outgoing: OutgoingConnection) => void
   private state: State = 'waiting'
   private socket: Socket | undefined
-  /** The socket still needs the buffer that it was given last. */
+  /** Whether the socket still holds the last buffer that it was given. */
   private socketKeeps = false
   private timer: NodeJS.Timeout | undefined
   private backoff: number
-  /** Number of failures since the last successful handshake. `reported` is set once a warning was logged. */
+  /** Number of failures since the last successful handshake. */
   private failures = 0
-  private reported = false
+  /** Whether the current series of failures has been reported. */
+  private isReported = false
   /** The last attempt did not lead to a connection, and the next one has not begun. */
   private isBackingOff = false
   private readonly batch = new FrameBatch()
+  /** The start of a handshake response or a receipt that has not arrived completely. */
   private buffered: Uint8Array = new Uint8Array(0)
+  /** Bytes written since the handshake: now, at the last tick, and according to the last receipt. */
   private sent = 0
   private sentAtTick = 0
   private acknowledged = 0
@@ -98,10 +114,12 @@ export class OutgoingConnection {
     let size = 0
     for (const part of parts) size += part.length
     assert(size > 0 && size <= frameMax, `a frame has 1 to ${frameMax} bytes, not ${size}`)
+
     if (this.state !== 'open' || !this.canQueue(size)) {
       this.traffic.sendFailures++
       return false
     }
+
     if (this.batch.length === 0) this.flushSoon(this)
     this.batch.add(parts, size, isPayloadConstant)
     return true
@@ -115,17 +133,25 @@ export class OutgoingConnection {
   /** Writes everything that was sent since the last call, at once. */
   flush(): void {
     if (this.batch.length === 0) return
-    if (this.state !== 'open' || this.socket === undefined) return this.batch.clear()
+    if (this.state !== 'open' || this.socket === undefined) {
+      this.batch.clear()
+      return
+    }
+
     if (this.channel === 'bulk') this.measureBacklog()
     this.sent += this.batch.length
     this.traffic.sentBytes += this.batch.length
-    if (this.batch.hasSharedParts) return this.writePieces(this.socket)
+    if (this.batch.hasSharedParts) {
+      this.writePieces(this.socket)
+      return
+    }
 
     const bytes = this.batch.gathered()
     const keptBefore = this.socketKeeps
-    // A TLS socket keeps its input until it is encrypted. So it gets copies of exactly the bytes that there are.
+    // A socket that holds on to its input, as a TLS socket always does, gets an exact-size copy.
     this.socket.write(keptBefore ? Buffer.from(bytes) : bytes)
-    // nothing is queued: the kernel has copied everything, and the memory is free again
+
+    // If nothing is queued, the kernel has copied everything, and the batch's buffer can be reused.
     this.socketKeeps = this.socket.writableLength > 0
     if (this.socketKeeps && !keptBefore) this.batch.replace()
     else this.batch.clear()
@@ -144,12 +170,14 @@ export class OutgoingConnection {
     const { last } = this.probes
     const roundTrip = this.context.roundTrip(this.peer.id)
     const isLarge = this.sent + this.batch.length - last.end >= probeAfter.bytes
-    if (!isLarge && (roundTrip === 0 || performance.now() - last.at < probeAfter.time)) return
+    const isDue = isLarge || (roundTrip !== 0 && performance.now() - last.at >= probeAfter.time)
+    if (!isDue) return
+
     this.batch.add([], 0)
     this.probes.sent(this.sent + this.batch.length)
   }
 
-  /** The next address after each failure. */
+  /** The address to dial. Each failure moves on to the peer's next one. */
   private get address(): Address {
     const { addresses } = this.peer
     return present(addresses[this.failures % addresses.length], 'a peer has an address')
@@ -168,32 +196,27 @@ export class OutgoingConnection {
   dial(): void {
     if (this.state === 'closed') return
     this.isBackingOff = false
+
     const { connectTimeout, handshakeTimeout } = this.context.limits
     const { authentication } = this.context
-    const impossible = dialProblem(this.address, authentication?.tls)
-    if (impossible !== undefined) return this.reconnect(impossible, 'once')
+    const problem = dialProblem(this.address, authentication?.tls)
+    if (problem !== undefined) {
+      this.reconnect(problem, 'once')
+      return
+    }
+
     this.state = 'connecting'
     const { socket, ready } = dialPeer(this.address, authentication?.tls)
     this.socket = socket
     this.socketKeeps = false
-    this.startTimeout(connectTimeout, `no connection within ${connectTimeout} ms`)
+    this.reconnectAfter(connectTimeout, `no connection within ${connectTimeout} ms`)
+
+    // The listeners ignore a socket that has since been replaced or closed.
     socket.on('connect', () => {
-      if (this.socket === socket) this.startTimeout(handshakeTimeout, `no handshake within ${handshakeTimeout} ms`)
+      if (this.socket === socket) this.reconnectAfter(handshakeTimeout, `no handshake within ${handshakeTimeout} ms`)
     })
     socket.on(ready, () => {
-      if (this.socket !== socket) return
-      if (ready === 'secureConnect') {
-        const problem = authentication?.identityProblem(socket, { id: this.peer.id, contact: '' })
-        if (problem !== undefined) return this.reconnect(`a different member is at this address: ${problem}`, 'once')
-      }
-      this.state = 'greeting'
-      this.startTimeout(handshakeTimeout, `no handshake response within ${handshakeTimeout} ms`)
-      const { cluster, id, diskId, protocol } = this.context.identity
-      const lastSeen = this.context.host.lastSeen(this.peer.id)
-      const hello = { cluster, from: id, to: this.peer.id, diskId, protocol, contact: this.context.contact(), lastSeen }
-      socket.write(
-        encodeGreeting({ versions: formatVersions, hello, channel: this.channel, process: this.context.process }),
-      )
+      if (this.socket === socket) this.sendGreeting(socket, ready === 'secureConnect')
     })
     socket.on('data', (bytes: Uint8Array) => {
       if (this.socket === socket) this.receive(bytes)
@@ -206,10 +229,31 @@ export class OutgoingConnection {
     })
   }
 
+  /** Checks the peer's certificate, if there is one, and starts the handshake. */
+  private sendGreeting(socket: Socket, isSecure: boolean): void {
+    if (isSecure) {
+      const problem = this.context.authentication?.identityProblem(socket, { id: this.peer.id, contact: '' })
+      if (problem !== undefined) {
+        this.reconnect(`a different member is at this address: ${problem}`, 'once')
+        return
+      }
+    }
+
+    const { handshakeTimeout } = this.context.limits
+    this.state = 'greeting'
+    this.reconnectAfter(handshakeTimeout, `no handshake response within ${handshakeTimeout} ms`)
+
+    const { cluster, id, diskId, protocol } = this.context.identity
+    const lastSeen = this.context.host.lastSeen(this.peer.id)
+    const hello = { cluster, from: id, to: this.peer.id, diskId, protocol, contact: this.context.contact(), lastSeen }
+    const greeting = { versions: formatVersions, hello, channel: this.channel, process: this.context.process }
+    socket.write(encodeGreeting(greeting))
+  }
+
   /** With TLS 1.3, the side that dials has finished its handshake before the other side has checked its certificate. */
   private get closedByPeer(): string {
-    const hint =
-      this.address.secure && this.state === 'greeting' ? '; see its log, it may have rejected the certificate' : ''
+    const mayBeCertificate = this.address.secure && this.state === 'greeting'
+    const hint = mayBeCertificate ? '; see its log, it may have rejected the certificate' : ''
     return `the peer closed the connection${hint}`
   }
 
@@ -219,45 +263,59 @@ export class OutgoingConnection {
    */
   tick(): void {
     if (this.state !== 'open') return
-    if (this.acknowledged === this.sent) this.unacknowledgedTicks = 0
-    else if (++this.unacknowledgedTicks >= this.context.limits.unacknowledgedTicksMax) {
+
+    this.unacknowledgedTicks = this.acknowledged === this.sent ? 0 : this.unacknowledgedTicks + 1
+    const isStalled =
+      this.acknowledged !== this.sent && this.unacknowledgedTicks >= this.context.limits.unacknowledgedTicksMax
+    if (isStalled) {
       const waited = this.unacknowledgedTicks * this.context.limits.tick
       this.reconnect(
         `the peer has read nothing for ${waited} ms (${this.sent - this.acknowledged} bytes unacknowledged)`,
         'on every channel',
       )
     }
+
     this.measureRoundTrip()
-    if (this.acknowledged === this.sent && this.sent === this.sentAtTick) this.probeIdle()
+    const isIdle = this.acknowledged === this.sent && this.sent === this.sentAtTick
+    if (isIdle) this.probeIdle()
     this.sentAtTick = this.sent
   }
 
-  /** The urgent channel shows the peer in every tick that this process is alive. The others need not wake it as often. */
+  /**
+   * The urgent channel shows the peer in every tick that this process is alive. The others need not wake it as often.
+   */
   private probeIdle(): void {
     if (this.channel !== 'urgent') {
-      if (++this.ticksUnprobed < this.context.limits.silentTicksMax / 5) return
+      this.ticksUnprobed++
+      if (this.ticksUnprobed < this.context.limits.silentTicksMax / 5) return
       this.ticksUnprobed = 0
     }
-    this.probe()
+    this.sendProbe()
   }
 
   /** Sends a probe, which the peer acknowledges at once. On the urgent channel, it does not wait behind entries. */
   private measureRoundTrip(): void {
     if (this.channel !== 'urgent' || this.state !== 'open') return
-    if (++this.ticksUnprobed >= this.context.limits.probeTicks || this.probes.needsSamples) this.timeProbe()
+
+    this.ticksUnprobed++
+    if (this.ticksUnprobed >= this.context.limits.probeTicks || this.probes.needsSamples) this.sendTimedProbe()
   }
 
-  private timeProbe(): void {
+  private sendTimedProbe(): void {
     this.ticksUnprobed = 0
-    this.probe()
+    this.sendProbe()
     this.probes.sent(this.sent)
   }
 
-  /** What is queued is still sent, if the peer accepts it soon. */
+  /** Closes gracefully. Queued frames are still sent, if the peer accepts them soon. */
   async end(): Promise<void> {
     this.flush()
     const socket = this.state === 'open' ? this.socket : undefined
-    if (socket === undefined) return this.destroy()
+    if (socket === undefined) {
+      this.destroy()
+      return
+    }
+
     this.close()
     const giveUp = startTimeout(() => socket.destroy(), closeTimeout)
     await new Promise<void>((done) => {
@@ -283,21 +341,22 @@ export class OutgoingConnection {
     clearTimeout(this.timer)
   }
 
-  private probe(): void {
+  private sendProbe(): void {
     this.sent += frameHead
     this.traffic.sentBytes += frameHead
     this.socket?.write(new Uint8Array(frameHead))
   }
 
-  private startTimeout(time: number, otherwise: string): void {
+  /** Reconnects unless the next step of the handshake succeeds in time. */
+  private reconnectAfter(timeout: number, reason: string): void {
     clearTimeout(this.timer)
-    this.timer = startTimeout(() => this.reconnect(otherwise), time)
+    this.timer = startTimeout(() => this.reconnect(reason), timeout)
   }
 
   private receive(bytes: Uint8Array): void {
     try {
       if (this.buffered.length > 0) bytes = Buffer.concat([this.buffered, bytes])
-      this.buffered = this.state === 'greeting' ? this.readWelcome(bytes) : this.readReceipts(bytes)
+      this.buffered = this.state === 'greeting' ? this.readHandshakeResponse(bytes) : this.readReceipts(bytes)
     } catch (error) {
       if (!(error instanceof Malformed)) throw error
       this.reconnect(
@@ -307,103 +366,117 @@ export class OutgoingConnection {
     }
   }
 
-  private readWelcome(bytes: Uint8Array): Uint8Array {
+  /** Returns the bytes that must be kept until more arrive. */
+  private readHandshakeResponse(bytes: Uint8Array): Uint8Array {
     const read = readAnswer(bytes)
     if (read === undefined) {
       if (bytes.length > handshakeMax) throw new Malformed(`no complete handshake response in ${bytes.length} bytes`)
       return bytes
     }
+
     const { answer } = read
     if ('refusal' in answer) {
-      this.refused(answer.refusal)
+      this.onRefused(answer.refusal)
       return new Uint8Array(0)
     }
+
     const { lowest, highest } = formatVersions
     if (answer.version < lowest || answer.version > highest) {
       throw new Malformed(`it chose version ${answer.version}, but ${lowest} to ${highest} were offered`)
     }
+
     this.version = answer.version
-    this.welcomed()
+    this.onAccepted()
     return this.readReceipts(bytes.subarray(read.length))
   }
 
-  private welcomed(): void {
+  private onAccepted(): void {
     clearTimeout(this.timer)
     this.state = 'open'
     this.backoff = this.context.limits.backoffMin
     this.failures = 0
-    this.reported = false
+    this.isReported = false
+
     this.sent = 0
     this.sentAtTick = 0
     this.acknowledged = 0
     this.unacknowledgedTicks = 0
     this.measureRoundTrip()
+
     if (this.channel !== 'urgent') return
     this.traffic.connected = true
-    this.context.log.info(`connected to ${this.peer.name}`, this.fields())
+    this.context.log.info(`connected to ${this.peer.name}`, this.logFields())
     this.context.host.connected(this.peer.id)
   }
 
   /** Only the urgent channel reports a refusal: otherwise the member, and its log, would get it three times. */
-  private refused(refusal: Refusal): void {
+  private onRefused(refusal: Refusal): void {
     this.reconnect(`refused (${refusal.code}): ${refusal.message}`, refusal.code === 'busy' ? 'if it lasts' : 'once')
     if (this.channel === 'urgent') this.context.host.refused(this.peer.id, refusal)
   }
 
+  /** Returns the bytes of an incomplete receipt. Receipts are cumulative, so only the last complete one is read. */
   private readReceipts(bytes: Uint8Array): Uint8Array {
-    const whole = bytes.length - (bytes.length % receiptLength)
-    if (whole > 0) {
-      const count = new Reader(bytes.subarray(whole - receiptLength, whole)).u53()
+    const completeLength = bytes.length - (bytes.length % receiptLength)
+    if (completeLength > 0) {
+      const count = new Reader(bytes.subarray(completeLength - receiptLength, completeLength)).u53()
       if (count < this.acknowledged || count > this.sent) {
         throw new Malformed(`it acknowledges ${count} bytes, expected ${this.acknowledged} to ${this.sent}`)
       }
+
       if (count > this.acknowledged) this.unacknowledgedTicks = 0
       this.acknowledged = count
       this.recordRoundTrip()
     }
-    return bytes.subarray(whole)
+    return bytes.subarray(completeLength)
   }
 
   private recordRoundTrip(): void {
     const took = this.probes.acknowledged(this.acknowledged)
     if (took === undefined || this.channel !== 'urgent') return
+
     this.traffic.roundTrip.record(took / 1000)
     this.traffic.lastRoundTrip = took / 1000
     this.traffic.shortestRoundTrip = this.probes.shortest / 1000
-    if (this.probes.needsConfirmation) this.timeProbe()
+    if (this.probes.needsConfirmation) this.sendTimedProbe()
   }
 
-  /**
-   * Schedules a reconnection and logs the failure. With `once`, only the urgent channel warns. With `if it lasts`, it
-   * warns only after several failures, because members that start together cannot reach each other at first.
-   */
-  private reconnect(reason: string, report: 'on every channel' | 'once' | 'if it lasts' = 'if it lasts'): void {
-    const { limits, log, random } = this.context
-    const working = this.state === 'open'
-    if (working) this.traffic.disconnections++
+  /** Closes the socket, schedules the next attempt, and logs the failure. */
+  private reconnect(reason: string, policy: WarningPolicy = 'if it lasts'): void {
+    const { limits, random } = this.context
+    const wasOpen = this.state === 'open'
+    if (wasOpen) this.traffic.disconnections++
     if (this.channel === 'urgent') this.traffic.connected = false
+
     clearTimeout(this.timer)
     this.state = 'waiting'
-    this.isBackingOff = !working
+    this.isBackingOff = !wasOpen
     const socket = this.socket
     this.socket = undefined
     this.probes = new Probes()
     socket?.destroy()
     this.batch.clear()
     this.buffered = new Uint8Array(0)
+
     const delay = this.backoff * (0.5 + random() / 2)
     this.backoff = Math.min(this.backoff * 2, limits.backoffMax)
     this.timer = startTimeout(() => this.dial(), delay)
+
     this.failures++
-    const due = working || report === 'once' || this.failures >= reportedFailure
-    const isWarning = report === 'on every channel' || (this.channel === 'urgent' && due && !this.reported)
-    this.reported ||= due
-    const message = `${working ? 'lost' : 'no'} connection to ${this.peer.name}, retrying: ${reason}`
-    if (isWarning) log.warn(message, this.fields())
-    else log.debug(message, this.fields())
+    this.logFailure(reason, policy, wasOpen)
   }
 
-  private fields(): object {
+  private logFailure(reason: string, policy: WarningPolicy, wasOpen: boolean): void {
+    const isDue = wasOpen || policy === 'once' || this.failures >= reportedFailure
+    const isWarning = policy === 'on every channel' || (this.channel === 'urgent' && isDue && !this.isReported)
+    this.isReported ||= isDue
+
+    const message = `${wasOpen ? 'lost' : 'no'} connection to ${this.peer.name}, retrying: ${reason}`
+    if (isWarning) this.context.log.warn(message, this.logFields())
+    else this.context.log.debug(message, this.logFields())
+  }
+
+  private logFields(): object {
     const { host, port } = this.address
     return { peer: this.peer.id, channel: this.channel, address: `${host}:${port}` }
   }

@@ -18,21 +18,24 @@ export interface Peer {
 export type AddressBook = Readonly<Record<string, readonly string[]>>
 
 /**
- * Returns the peer that a contact describes, or undefined if the contact has no address or is unreadable. An address
- * that the operator has configured for that name is tried last, because the member may have moved while it could not
- * tell the cluster.
+ * Returns the peer that a contact describes, or undefined if the contact has no address or is unreadable. A contact is
+ * the text in which a member publishes its name and URLs. An address that the operator has `given` for that name is
+ * tried last, because the member may have moved while it could not tell the cluster.
  */
 export function peerOf(id: NodeId, text: string, given: AddressBook = {}): Peer | undefined {
   const contact = contactIn(text)
   if (contact === undefined) return undefined
-  const known = contact.name === '' ? (signerIn(text) ?? '') : contact.name
-  const alsoAt = Object.hasOwn(given, known) ? (given[known] ?? []) : []
-  const urls = new Set([...contact.peerUrls, ...alsoAt])
+
+  const addressBookKey = contact.name === '' ? (signerIn(text) ?? '') : contact.name
+  const givenUrls = Object.hasOwn(given, addressBookKey) ? (given[addressBookKey] ?? []) : []
+  const urls = new Set([...contact.peerUrls, ...givenUrls])
   const addresses = [...urls].map(addressIn).filter((address) => address !== undefined)
   if (addresses.length === 0) return undefined
+
   // Until the member has published its name, use the one that the operator has configured for its address.
-  const configured = Object.keys(given).find((name) => given[name]?.some((url) => urls.has(url)) === true)
-  return { id, name: contact.name === '' ? (configured ?? id) : contact.name, addresses }
+  const configuredName = Object.keys(given).find((key) => given[key]?.some((url) => urls.has(url)) === true)
+  const name = contact.name === '' ? (configuredName ?? id) : contact.name
+  return { id, name, addresses }
 }
 
 /** The identity that this member sends on every new connection. */

@@ -10,9 +10,12 @@ const samplesMin = 4
  */
 const longerRoute = { samples: 3, factor: 1.5, spread: 1.15 }
 
-/** Times the probes on one connection. The peer acknowledges a probe as soon as it has read everything before it. */
+/**
+ * Times the probes on one `OutgoingConnection`. A probe is an empty frame, which the peer acknowledges as soon as it
+ * has read everything before it. Probes and acknowledgements are matched by their byte offset in the stream.
+ */
 export class Probes {
-  /** See `LinkDelays.roundTrip`. */
+  /** The round-trip time to the peer, or 0 if it is unknown or as short as on a local network. */
   roundTrip: Milliseconds = 0
   /** Where in the stream the last probe ended, and when it was sent. */
   last: { readonly end: number; readonly at: Milliseconds } = { end: 0, at: -Infinity }
@@ -35,12 +38,13 @@ export class Probes {
     return Math.min(...this.samples)
   }
 
-  /** See `LinkDelays.backlog`. */
+  /** How long the oldest unacknowledged probe has waited, or 0 if there is none. */
   get backlog(): Milliseconds {
     const [oldest] = this.inFlight
     return oldest === undefined ? 0 : Math.max(1, performance.now() - oldest.at)
   }
 
+  /** Records a probe that ends at this offset. */
   sent(end: number): void {
     this.last = { end, at: performance.now() }
     this.inFlight.push(this.last)
@@ -51,18 +55,25 @@ export class Probes {
     let newest: Probes['last'] | undefined
     while ((this.inFlight[0]?.end ?? Infinity) <= bytes) newest = this.inFlight.shift()
     if (newest === undefined) return undefined
+
     const took = performance.now() - newest.at
-    if (this.samples.push(took) > samplesMax) this.samples.shift()
+    this.samples.push(took)
+    if (this.samples.length > samplesMax) this.samples.shift()
     this.followRoute(took)
     this.roundTrip = significantRoundTrip(this.shortest)
     return took
   }
 
+  /** Discards the old samples once the route has become longer. Otherwise their minimum would hide that for long. */
   private followRoute(took: Milliseconds): void {
     const longer = [...this.longer, took]
     this.longer = []
-    if (significantRoundTrip(took) <= longerRoute.factor * this.shortest) return
-    if (Math.max(...longer) > longerRoute.spread * Math.min(...longer)) return
+
+    const isMuchLonger = significantRoundTrip(took) > longerRoute.factor * this.shortest
+    if (!isMuchLonger) return
+    const isUneven = Math.max(...longer) > longerRoute.spread * Math.min(...longer)
+    if (isUneven) return
+
     if (longer.length < longerRoute.samples) this.longer = longer
     else this.samples = longer
   }

@@ -26,10 +26,12 @@ const roundTripBounds = doublingBounds(0.0001, 16)
 export class Traffic {
   readonly peers: Map<NodeId, Writable<PeerTraffic>> = new Map()
 
+  /** Returns a peer's counters, which the connections update. They are created on first use. */
   of(peer: NodeId): Writable<PeerTraffic> {
     const known = this.peers.get(peer)
     if (known !== undefined) return known
-    const made: Writable<PeerTraffic> = {
+
+    const counters: Writable<PeerTraffic> = {
       sentBytes: 0,
       receivedBytes: 0,
       sendFailures: 0,
@@ -39,7 +41,7 @@ export class Traffic {
       shortestRoundTrip: undefined,
       connected: false,
     }
-    this.peers.set(peer, made)
-    return made
+    this.peers.set(peer, counters)
+    return counters
   }
 }

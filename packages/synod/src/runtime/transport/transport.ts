@@ -49,28 +49,36 @@ const warningPeriodTicks = 120
 /**
  * Links to the peers over TCP. Each pair of members has one connection per channel and direction, opened by the sender.
  * A vote therefore never waits behind entries, nor entries behind a snapshot.
+ *
+ * This is the `Links` port of a real member, which `startMember` creates. The member names its peers in `reconfigure`,
+ * and sends through `OutgoingConnection`s. Each `IncomingConnection` passes the frames that arrive to `options.host`.
  */
 export class Transport implements Links {
   private readonly options: TransportOptions
   private readonly limits: TransportLimits
   readonly traffic: Traffic = new Traffic()
   private readonly outgoing = new Map<NodeId, Readonly<Record<Channel, OutgoingConnection>>>()
-  private readonly unwelcomed = new Set<IncomingConnection>()
+  /** Incoming connections whose greeting has not been accepted. */
+  private readonly pending = new Set<IncomingConnection>()
   /** Connections whose TLS handshake is in progress, by remote address and port. */
   private readonly handshakes = new Map<string, Socket>()
-  private readonly welcomed = new Map<string, IncomingConnection>()
+  /** Incoming connections that deliver frames, by `connectionKey`. */
+  private readonly accepted = new Map<string, IncomingConnection>()
   private readonly unflushed: OutgoingConnection[] = []
+  /** Incoming connections that have used up their share of this iteration of the event loop. */
   private readonly paused: IncomingConnection[] = []
   private readonly servers: Server[] = []
+  /** Each removes a listener for renewed certificates. */
   private readonly unwatchers: (() => void)[] = []
   /** Set by `start`. */
   private context: TransportContext | undefined
   private contacts: Readonly<Record<NodeId, string>> = {}
   private ticker: NodeJS.Timeout | undefined
+  /** Counts the iterations of the event loop in which a connection has asked for that number. */
   private turn = 1
-  private turnEnding = false
+  private isTurnEndScheduled = false
   private readonly warnings: ConnectionWarnings
-  private readonly duplicateProcesses = new DuplicateProcesses((from) => this.welcomed.get(`urgent ${from}`))
+  private readonly duplicateProcesses = new DuplicateProcesses((from) => this.accepted.get(`urgent ${from}`))
   private ticks = 0
   private closed = false
 
@@ -99,9 +107,13 @@ export class Transport implements Links {
       roundTrip: (to) => this.roundTrip(to),
       process: randomBytes(8).toString('hex'),
     }
+
     const port = await this.open(this.options.listen, context)
-    for (const at of this.options.alsoListen ?? []) if (!this.closed) await this.open(at, context)
+    for (const at of this.options.alsoListen ?? []) {
+      if (!this.closed) await this.open(at, context)
+    }
     if (this.closed) return port
+
     this.context = context
     this.reconfigure(this.contacts)
     this.ticker = startInterval(() => this.tick(), this.limits.tick)
@@ -113,7 +125,7 @@ export class Transport implements Links {
     this.servers.push(server)
     const port = await listen(server, at, 'peer')
     if (this.closed) server.close()
-    // such as too many open files: the connection is lost, and the peer tries again
+    // Accepting can fail, for example with too many open files. That connection is lost, and the peer tries again.
     server.on('error', (error) =>
       this.options.log.error(`failed to accept a peer connection: ${systemFailure(error).message}`),
     )
@@ -133,6 +145,7 @@ export class Transport implements Links {
     if (at.secure !== true) {
       return createServer(socketOptions).on('connection', (socket) => this.accept(socket, context))
     }
+
     if (tls === undefined) throw new Error('listening for peers with TLS requires a certificate')
     const server = createTlsServer({
       ...socketOptions,
@@ -141,16 +154,18 @@ export class Transport implements Links {
       rejectUnauthorized: tls.trustsAnybody !== true,
       handshakeTimeout: Math.min(this.limits.handshakeTimeout, longestDelay),
     })
+
     const setCertificates = (): void => setServerCertificates(server, tls.options(), true)
     setCertificates()
     this.unwatchers.push(tls.onRenewed(setCertificates))
-    server.on('connection', (socket: Socket) => this.guardHandshake(socket))
+
+    server.on('connection', (socket: Socket) => this.trackHandshake(socket))
     server.on('tlsClientError', (error, socket) => this.refuseHandshake(error, socket))
     server.on('secureConnection', (socket) => {
       this.handshakes.delete(socketKey(socket))
-      const why = membershipProblem(socket, tls)
-      if (why === undefined) return this.accept(socket, context)
-      this.refuseHandshake(new Error(why), socket)
+      const problem = membershipProblem(socket, tls)
+      if (problem === undefined) this.accept(socket, context)
+      else this.refuseHandshake(new Error(problem), socket)
     })
     return server
   }
@@ -175,11 +190,13 @@ export class Transport implements Links {
     this.contacts = contacts
     const { context } = this
     if (context === undefined || this.closed) return
+
     for (const id of this.outgoing.keys()) {
       if (id in contacts) continue
       this.disconnect(id)
       if (this.options.forgetsFormerPeers === true) this.traffic.peers.delete(id)
     }
+
     for (const [id, contact] of Object.entries(contacts)) {
       if (id !== context.identity.id) this.connect(id, peerOf(id, contact, this.options.given), context)
     }
@@ -187,21 +204,27 @@ export class Transport implements Links {
 
   /** Frames that are queued for a former member are still sent. */
   private disconnect(id: NodeId): void {
-    for (const one of Object.values(this.outgoing.get(id) ?? {})) void one.end()
+    for (const connection of Object.values(this.outgoing.get(id) ?? {})) void connection.end()
     this.outgoing.delete(id)
   }
 
+  /** Keeps the connections to a peer whose addresses are unchanged, and replaces them otherwise. */
   private connect(id: NodeId, peer: Peer | undefined, context: TransportContext): void {
     const channels = this.outgoing.get(id)
-    const stays = JSON.stringify(channels?.urgent.peer.addresses) === JSON.stringify(peer?.addresses)
-    if (!stays) this.disconnect(id)
+    const hasSameAddresses = JSON.stringify(channels?.urgent.peer.addresses) === JSON.stringify(peer?.addresses)
+    if (!hasSameAddresses) this.disconnect(id)
     if (peer === undefined) return
-    if (!stays) this.outgoing.set(id, this.channelsTo(peer, context))
-    else for (const one of Object.values(channels ?? {})) one.peer = peer
+
+    if (hasSameAddresses) {
+      for (const connection of Object.values(channels ?? {})) connection.peer = peer
+    } else {
+      this.outgoing.set(id, this.channelsTo(peer, context))
+    }
   }
 
+  /** Closes the peer's incoming connections, so that it must be accepted again. */
   requireHandshake(peer: NodeId): void {
-    for (const incoming of this.welcomed.values()) if (incoming.from === peer) incoming.destroy()
+    for (const incoming of this.accepted.values()) if (incoming.from === peer) incoming.destroy()
   }
 
   /** Bytes that wait for a peer in this process. */
@@ -212,15 +235,16 @@ export class Transport implements Links {
   /** Briefly flushes the queued frames, stops accepting frames, and releases the port. */
   async close(): Promise<void> {
     this.stop()
-    await Promise.all(this.everyOutgoing().map((one) => one.end()))
-    const open = this.servers.filter(({ listening }) => listening)
-    await Promise.all(open.map(async (server) => new Promise<void>((done) => server.close(() => done()))))
+    await Promise.all(this.everyOutgoing().map((connection) => connection.end()))
+
+    const listeners = this.servers.filter(({ listening }) => listening)
+    await Promise.all(listeners.map(async (server) => new Promise<void>((done) => server.close(() => done()))))
   }
 
   /** Closes at once; nothing more is sent. */
   destroy(): void {
     this.stop()
-    for (const one of this.everyOutgoing()) one.destroy()
+    for (const connection of this.everyOutgoing()) connection.destroy()
     for (const server of this.servers) server.close()
   }
 
@@ -233,27 +257,27 @@ export class Transport implements Links {
     for (const unwatch of this.unwatchers) unwatch()
     clearInterval(this.ticker)
     for (const socket of this.handshakes.values()) socket.destroy()
-    for (const incoming of [...this.unwelcomed, ...this.welcomed.values()]) incoming.destroy()
+    for (const incoming of [...this.pending, ...this.accepted.values()]) incoming.destroy()
   }
 
   private channelsTo(peer: Peer, context: TransportContext): Readonly<Record<Channel, OutgoingConnection>> {
-    const flushSoon = (one: OutgoingConnection): void => this.flushSoon(one)
+    const flushSoon = (connection: OutgoingConnection): void => this.flushSoon(connection)
     const channel = (name: Channel): OutgoingConnection => new OutgoingConnection(peer, name, context, flushSoon)
     const channels = { urgent: channel('urgent'), bulk: channel('bulk'), snapshot: channel('snapshot') }
-    for (const one of Object.values(channels)) one.dial()
+    for (const connection of Object.values(channels)) connection.dial()
     return channels
   }
 
   /** Writes once for each channel, after the member's flush has returned and before the event loop goes on. */
-  private flushSoon(one: OutgoingConnection): void {
-    this.unflushed.push(one)
+  private flushSoon(connection: OutgoingConnection): void {
+    this.unflushed.push(connection)
     if (this.unflushed.length > 1) return
     process.nextTick(() => this.flush())
   }
 
   /** Sends at once what is queued so far. Called before a slow operation, so that the peers can begin meanwhile. */
   flush(): void {
-    for (const each of this.unflushed.splice(0)) each.flush()
+    for (const connection of this.unflushed.splice(0)) connection.flush()
   }
 
   private accept(socket: Socket, context: TransportContext): void {
@@ -261,24 +285,27 @@ export class Transport implements Links {
       socket.destroy()
       return
     }
-    if (this.unwelcomed.size >= this.limits.strangersMax) {
-      const [oldest] = this.unwelcomed
+
+    if (this.pending.size >= this.limits.strangersMax) {
+      const [oldest] = this.pending
       oldest?.reject(
         `more than ${this.limits.strangersMax} connections are waiting for a handshake, and this was the oldest`,
       )
     }
-    this.unwelcomed.add(new IncomingConnection(socket, context, this.incomingEvents))
+
+    this.pending.add(new IncomingConnection(socket, context, this.incomingEvents))
   }
 
   /**
    * Limits the number of TLS handshakes in progress, because each costs memory and CPU time and any process can start
    * one.
    */
-  private guardHandshake(socket: Socket): void {
+  private trackHandshake(socket: Socket): void {
     if (this.handshakes.size >= this.limits.strangersMax) {
       const [oldest] = this.handshakes.values()
       oldest?.destroy()
     }
+
     const key = socketKey(socket)
     this.handshakes.set(key, socket)
     socket.once('close', () => {
@@ -287,8 +314,8 @@ export class Transport implements Links {
   }
 
   private refuseHandshake(error: Error, socket: TLSSocket): void {
-    const why = handshakeFailure(error, socket.authorizationError)
-    this.warnings.warn(`a connection to the peer address was refused: ${why}`, {
+    const problem = handshakeFailure(error, socket.authorizationError)
+    this.warnings.warn(`a connection to the peer address was refused: ${problem}`, {
       from: undefined,
       address: clientAddressOf(socket),
     })
@@ -297,48 +324,52 @@ export class Transport implements Links {
   }
 
   private readonly incomingEvents: IncomingEvents = {
-    isSecond: (incoming, answer) => this.duplicateProcesses.ask(incoming, answer),
+    findRival: (incoming, answer) => this.duplicateProcesses.ask(incoming, answer),
     welcomed: (incoming) => {
-      this.unwelcomed.delete(incoming)
+      this.pending.delete(incoming)
       const key = connectionKey(incoming)
-      const older = this.welcomed.get(key)
-      this.welcomed.set(key, incoming)
+      const older = this.accepted.get(key)
+      this.accepted.set(key, incoming)
       older?.destroy()
+
       const { from, channel } = incoming
       if (from !== undefined && channel !== undefined) this.outgoing.get(from)?.[channel].endBackoff()
     },
     closed: (incoming) => {
-      this.unwelcomed.delete(incoming)
+      this.pending.delete(incoming)
       const key = connectionKey(incoming)
-      if (this.welcomed.get(key) === incoming) this.welcomed.delete(key)
+      if (this.accepted.get(key) === incoming) this.accepted.delete(key)
     },
     // Waits for the last channel, because a frame that arrives after the report would look like a sign of life.
     lost: (from) => {
-      if (![...this.welcomed.values()].some((incoming) => incoming.from === from)) this.options.host.disconnected(from)
+      const hasOtherChannel = [...this.accepted.values()].some((incoming) => incoming.from === from)
+      if (!hasOtherChannel) this.options.host.disconnected(from)
     },
     warn: (message, fields) => this.warnings.warn(message, fields),
     turn: () => {
-      this.endTurn()
+      this.scheduleEndOfTurn()
       return this.turn
     },
     paused: (incoming) => this.paused.push(incoming),
   }
 
-  private endTurn(): void {
-    if (this.turnEnding) return
-    this.turnEnding = true
+  private scheduleEndOfTurn(): void {
+    if (this.isTurnEndScheduled) return
+    this.isTurnEndScheduled = true
     setImmediate(() => {
-      this.turnEnding = false
+      this.isTurnEndScheduled = false
       this.turn++
       for (const incoming of this.paused.splice(0)) incoming.resume()
     })
   }
 
   private tick(): void {
-    for (const one of this.everyOutgoing()) one.tick()
-    for (const incoming of this.welcomed.values()) incoming.tick()
+    for (const connection of this.everyOutgoing()) connection.tick()
+    for (const incoming of this.accepted.values()) incoming.tick()
     this.duplicateProcesses.tick()
-    if (++this.ticks % warningPeriodTicks === 0) this.warnings.beginPeriod()
+
+    this.ticks++
+    if (this.ticks % warningPeriodTicks === 0) this.warnings.beginPeriod()
   }
 }
 
