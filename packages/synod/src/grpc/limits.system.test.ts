@@ -1,4 +1,5 @@
-/** Tests of connection limits, path matching, protocol detection and counters. */
+// Tests of the server's connection limits, path matching, protocol detection and counters. `dial` opens a raw socket,
+// to which a test writes HTTP/2 frames; `hello` is a client's preface and SETTINGS.
 import { createServer as createHttpServer, request as httpRequest } from 'node:http'
 import { afterEach, describe, expect, test } from 'vitest'
 import { Flag, FrameType } from './http2/frames.ts'
@@ -20,11 +21,14 @@ afterEach(closeAll)
 describe('connections', () => {
   test('connections above the per-address limit are closed, and a freed slot is reused', async () => {
     const { server, port } = await start({ connectionsPerAddressMax: 2 })
-    const [first] = [dial(port), dial(port)]
+    const first = dial(port)
+    dial(port)
     await eventually(() => server.counters.connectionsOpen === 2)
+
     await dial(port).untilClosed()
     expect(server.counters.limitHits.connections_per_address).toBe(1)
-    first?.socket.destroy()
+
+    first.socket.destroy()
     await eventually(() => server.counters.connectionsOpen === 1)
     await expectServed(port)
   })
@@ -34,7 +38,9 @@ describe('connections', () => {
     const first = dial(port)
     first.socket.write(Buffer.concat([hello, request(1)]))
     await first.until(isAnswer(1))
+
     await dial(port).untilClosed()
+
     expect(server.counters).toMatchObject({ connectionsAccepted: 1, connectionsOpen: 1 })
     expect(server.counters.limitHits.connections).toBe(1)
   })
@@ -44,7 +50,9 @@ describe('connections', () => {
     const other = dial(port)
     other.socket.write('GET / HTTP/1.1\r\n\r\n')
     await eventually(() => server.counters.connectionsOpen === 1)
+
     await dial(port).untilClosed()
+
     other.socket.end()
     await eventually(() => server.counters.connectionsOpen === 0)
     await expectServed(port)
@@ -65,11 +73,15 @@ describe('paths', () => {
   ])('%s matches no route, and fails with code 12 before its body is read', async (path, text) => {
     const { server, port } = await start()
     const wire = dial(port)
+
     wire.socket.write(Buffer.concat([hello, open(1, path), frame(FrameType.ping, 0, 0, Buffer.alloc(8))]))
+    // The response must precede the acknowledgment of the PING, although no body was sent.
     const frames = await wire.until((seen) => seen.some(({ type }) => type === FrameType.ping))
+
     const answer = frames.find(({ type }) => type === FrameType.headers)?.payload.toString('latin1')
     expect(answer).toContain('12')
     expect(answer).toContain(text)
+    // The last entry counts all unknown paths.
     expect(server.counters.methods.at(-1)).toMatchObject({ path: '', started: 1 })
     expect(server.counters.methods.at(-1)?.handled[12]).toBe(1)
   })
@@ -78,21 +90,26 @@ describe('paths', () => {
     const { port } = await start()
     const wire = dial(port)
     const headers = block('/t.T/Nope', [['grpc-timeout', 'soon']])
+
     wire.socket.write(Buffer.concat([hello, frame(FrameType.headers, Flag.endHeaders, 1, headers)]))
     const frames = await wire.until(isAnswer(1))
-    expect(frames.find(({ type }) => type === FrameType.headers)?.payload.toString('latin1')).toContain(
-      'unknown method',
-    )
+
+    const response = frames.find(({ type }) => type === FrameType.headers)?.payload.toString('latin1')
+    expect(response).toContain('unknown method')
   })
 })
 
 describe('the first bytes', () => {
-  async function beside(): Promise<{ server: GrpcServer; port: number }> {
-    const http = createHttpServer((asked, answer) => {
+  /**
+   * Starts a gRPC server that hands other protocols to node:http, which reports each request's method, URL and size.
+   */
+  async function startWithHttp(): Promise<{ server: GrpcServer; port: number }> {
+    const http = createHttpServer((incoming, response) => {
       const pieces: Buffer[] = []
-      asked.on('data', (piece: Buffer) => pieces.push(piece))
-      asked.on('end', () => answer.end(`${asked.method} ${asked.url} ${Buffer.concat(pieces).length}`))
+      incoming.on('data', (piece: Buffer) => pieces.push(piece))
+      incoming.on('end', () => response.end(`${incoming.method} ${incoming.url} ${Buffer.concat(pieces).length}`))
     })
+
     atEnd(() => void http.close())
     return start(
       {},
@@ -107,48 +124,55 @@ describe('the first bytes', () => {
   }
 
   test('select the protocol, and all reach node:http however they are split', async () => {
-    const { port } = await beside()
-    const asked = 'PUT /v3/kv HTTP/1.1\r\nhost: x\r\ncontent-length: 5\r\nconnection: close\r\n\r\nhello'
-    for (const cut of [1, 2, 3, 10, asked.length - 2]) {
+    const { port } = await startWithHttp()
+    const rawRequest = 'PUT /v3/kv HTTP/1.1\r\nhost: x\r\ncontent-length: 5\r\nconnection: close\r\n\r\nhello'
+
+    for (const cut of [1, 2, 3, 10, rawRequest.length - 2]) {
       const wire = dial(port)
-      wire.socket.write(asked.slice(0, cut))
+      wire.socket.write(rawRequest.slice(0, cut))
       await pause(5)
-      wire.socket.write(asked.slice(cut))
+      wire.socket.write(rawRequest.slice(cut))
       await wire.untilClosed()
       expect(wire.bytes.toString()).toMatch(/PUT \/v3\/kv 5$/)
     }
+
     await expectServed(port)
   })
 
   test('a large body arrives complete, and a keep-alive connection is reused', async () => {
-    const { port } = await beside()
-    const ask = (length: number): Promise<string> =>
+    const { port } = await startWithHttp()
+    const post = (length: number): Promise<string> =>
       new Promise((resolve, reject) => {
         const options = { port, host: '127.0.0.1', method: 'POST', path: '/x', headers: { 'content-length': length } }
-        const asked = httpRequest(options, (answer) => {
+        const outgoing = httpRequest(options, (answer) => {
           let text = ''
           answer.on('data', (piece: Buffer) => (text += piece.toString()))
           answer.on('end', () => resolve(text))
         })
-        asked.on('error', reject)
-        asked.end(Buffer.alloc(length))
+        outgoing.on('error', reject)
+        outgoing.end(Buffer.alloc(length))
       })
-    expect(await ask(3_000_000)).toBe('POST /x 3000000')
-    expect(await ask(10)).toBe('POST /x 10')
+
+    expect(await post(3_000_000)).toBe('POST /x 3000000')
+    expect(await post(10)).toBe('POST /x 10')
   })
 })
 
 test('bytes, streams, messages and status codes are counted', async () => {
   const { server, port } = await start()
   const channel = channelTo(port)
+
   for (let i = 0; i < 10; i++) await channel.unary('/t.T/Echo', new Uint8Array(1000))
   await expect(channel.unary('/t.T/Nope', new Uint8Array(0))).rejects.toMatchObject({ code: Code.unimplemented })
+
   const { counters } = server
   expect(counters).toMatchObject({ connectionsAccepted: 1, connectionsOpen: 1, streamsOpened: 11, streamsOpen: 0 })
   expect(counters.bytesReceived).toBeGreaterThan(10_000)
   expect(counters.bytesSent).toBeGreaterThan(10_000)
+
   const [echo] = counters.methods
   expect(echo).toMatchObject({ path: '/t.T/Echo', started: 10, messagesReceived: 10, messagesSent: 10 })
-  expect([echo?.handled[Code.ok], counters.methods.at(-1)?.handled[Code.unimplemented]]).toEqual([10, 1])
+  expect(echo?.handled[Code.ok]).toBe(10)
+  expect(counters.methods.at(-1)?.handled[Code.unimplemented]).toBe(1)
   expect(Object.values(counters.limitHits).every((hits) => hits === 0)).toBe(true)
 })

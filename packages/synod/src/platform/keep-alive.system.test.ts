@@ -12,37 +12,47 @@ const table = '/proc/net/tcp'
 /** In the table's unit, a hundredth of a second. */
 const delay = keepAlive.keepAliveInitialDelay / 10
 
+/** The table's codes for an established connection, and for a running keepalive timer. */
+const established = '01'
+const keepAliveTimer = '02'
+
 afterEach(cleanUp)
 
 /**
  * Returns the time until the next keepalive probe for each side of the connections to this port, or undefined for none.
  */
-function untilAsked(port: number): (number | undefined)[] {
-  const end = `:${port.toString(16).toUpperCase().padStart(4, '0')}`
-  return readFileSync(table, 'utf8')
-    .split('\n')
-    .map((line) => line.trim().split(/\s+/))
-    .filter(([, local = '', remote = '', state]) => state === '01' && (local.endsWith(end) || remote.endsWith(end)))
-    .map(([, , , , , timer = '']) => {
-      const [kind, left = ''] = timer.split(':')
-      return kind === '02' ? Number.parseInt(left, 16) : undefined
-    })
+function timesUntilProbe(port: number): (number | undefined)[] {
+  const portSuffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`
+  const times: (number | undefined)[] = []
+
+  for (const line of readFileSync(table, 'utf8').split('\n')) {
+    // The columns are: number, local address, remote address, state, queue lengths, timer.
+    const [, local = '', remote = '', state, , timer = ''] = line.trim().split(/\s+/)
+    const usesPort = local.endsWith(portSuffix) || remote.endsWith(portSuffix)
+    if (state !== established || !usesPort) continue
+
+    const [kind, timeLeft = ''] = timer.split(':')
+    times.push(kind === keepAliveTimer ? Number.parseInt(timeLeft, 16) : undefined)
+  }
+  return times
 }
 
 async function expectKeptAlive(port: number, sockets: number): Promise<void> {
-  const left = await eventually(() => {
-    const all = untilAsked(port)
-    expect(all).toHaveLength(sockets)
-    expect(all).not.toContain(undefined)
-    return all
+  const timesLeft = await eventually(() => {
+    const times = timesUntilProbe(port)
+    expect(times).toHaveLength(sockets)
+    expect(times).not.toContain(undefined)
+    return times
   })
-  for (const one of left) expect(one).toBeLessThanOrEqual(delay)
+  for (const timeLeft of timesLeft) expect(timeLeft).toBeLessThanOrEqual(delay)
 }
 
 test.runIf(existsSync(table))('connections of peers are kept alive on both sides', async () => {
   const b = await start('b')
   await start('a', { b: b.port })
   await eventually(() => expect(b.recorder.greetings).toHaveLength(3))
+
+  // Each of the three channels has two sockets.
   await expectKeptAlive(b.port, 6)
 })
 
@@ -51,7 +61,9 @@ test.runIf(existsSync(table))('connections of clients are kept alive on both sid
   const server = serve({ routes: new Map(), log: { debug: quiet, info: quiet, warn: quiet, error: quiet } })
   const { port } = await server.listen('127.0.0.1', 0)
   const channel = connect('127.0.0.1', port)
+
   await expectKeptAlive(port, 2)
+
   channel.close()
   await server.close()
 })

@@ -7,62 +7,71 @@ import { NameLookup, type LookupAddresses } from './name-lookup.ts'
 // known address still works. Method: a fake name server, and real sockets.
 
 type Done = Parameters<LookupAddresses>[1]
-const asked: { readonly name: string; readonly done: Done }[] = []
-const names = (): readonly string[] => asked.map(({ name }) => name)
+/** The queries that the name server has received. A test responds to one by calling its `done`. */
+const queries: { readonly name: string; readonly done: Done }[] = []
+const queriedNames = (): readonly string[] => queries.map(({ name }) => name)
 let lookups: NameLookup
 
 beforeEach(() => {
-  asked.length = 0
-  lookups = new NameLookup((name, done) => void asked.push({ name, done }))
+  queries.length = 0
+  lookups = new NameLookup((name, done) => void queries.push({ name, done }))
 })
 afterEach(() => void vi.useRealTimers())
 
 const timedOut = Object.assign(new Error('getaddrinfo EAI_AGAIN'), { code: 'EAI_AGAIN' })
 const found = (address: string): { address: string; family: number }[] => [{ address, family: 4 }]
 
-/** The result of a lookup: an address, or an error code. */
-function look(name: string): string[] {
-  const told: string[] = []
-  lookups.lookup(
-    name,
-    {},
-    (error, address) => void told.push(error?.code ?? (typeof address === 'string' ? address : 'a list')),
-  )
-  return told
+/** Returns a list that is empty until the lookup has ended, and then has the address or the error's code. */
+function startLookup(name: string): string[] {
+  const results: string[] = []
+  lookups.lookup(name, {}, (error, address) => {
+    const result = typeof address === 'string' ? address : 'a list'
+    results.push(error?.code ?? result)
+  })
+  return results
 }
 
 test('only one lookup per name is in flight', () => {
-  const attempts = Array.from({ length: 50 }, () => look('dead'))
-  const healthy = look('healthy')
-  expect(names()).toEqual(['dead', 'healthy'])
-  asked[1]?.done(null, found('10.0.0.1'))
+  const attempts = Array.from({ length: 50 }, () => startLookup('dead'))
+  const healthy = startLookup('healthy')
+  expect(queriedNames()).toEqual(['dead', 'healthy'])
+
+  queries[1]?.done(null, found('10.0.0.1'))
   expect(healthy).toEqual(['10.0.0.1'])
-  asked[0]?.done(timedOut, [])
+
+  queries[0]?.done(timedOut, [])
   expect(attempts.flat()).toEqual(Array.from({ length: 50 }, () => 'EAI_AGAIN'))
-  look('dead')
-  expect(names()).toEqual(['dead', 'healthy', 'dead'])
+
+  startLookup('dead')
+  expect(queriedNames()).toEqual(['dead', 'healthy', 'dead'])
 })
 
 test('the last known address is used while the name server is silent or failing', () => {
   vi.useFakeTimers()
-  look('peer')
-  asked[0]?.done(null, found('10.0.0.1'))
-  const first = look('peer')
+  startLookup('peer')
+  queries[0]?.done(null, found('10.0.0.1'))
+
+  // The name server stays silent.
+  const first = startLookup('peer')
   expect(first).toEqual([])
   vi.advanceTimersByTime(1000)
   expect(first).toEqual(['10.0.0.1'])
-  const second = look('peer')
-  expect(asked).toHaveLength(2)
-  asked[1]?.done(timedOut, [])
+
+  // The same query is still in flight, and now fails.
+  const second = startLookup('peer')
+  expect(queries).toHaveLength(2)
+  queries[1]?.done(timedOut, [])
   expect([first, second]).toEqual([['10.0.0.1'], ['10.0.0.1']])
   expect(vi.getTimerCount()).toBe(0)
 })
 
 test('a peer that has moved is found at its new address', () => {
-  look('peer')
-  asked[0]?.done(null, found('10.0.0.1'))
-  const later = look('peer')
-  asked[1]?.done(null, found('10.0.0.2'))
+  startLookup('peer')
+  queries[0]?.done(null, found('10.0.0.1'))
+
+  const later = startLookup('peer')
+  queries[1]?.done(null, found('10.0.0.2'))
+
   expect(later).toEqual(['10.0.0.2'])
 })
 
@@ -70,11 +79,15 @@ test.each([true, false])('a socket connects through the resolver (autoSelectFami
   const server = createServer((socket) => socket.end()).listen(0, '127.0.0.1')
   await once(server, 'listening')
   const { port } = server.address() as AddressInfo
+
   const socket = connect({ host: 'peer.test', port, lookup: lookups.lookup, autoSelectFamily })
-  expect(names()).toEqual(['peer.test'])
-  asked[0]?.done(null, [{ address: '::1', family: 6 }, ...found('127.0.0.1')].slice(autoSelectFamily ? 0 : 1))
+  expect(queriedNames()).toEqual(['peer.test'])
+
+  const ipv6 = autoSelectFamily ? [{ address: '::1', family: 6 }] : []
+  queries[0]?.done(null, [...ipv6, ...found('127.0.0.1')])
   await once(socket, 'connect')
   expect(socket.remoteAddress).toBe('127.0.0.1')
+
   socket.destroy()
   server.close()
 })

@@ -7,12 +7,14 @@ import { limitIdleTime, longestDelay, startInterval, startTimeout } from './time
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
 
-test.each([100, longestDelay, longestDelay + 1, 10 * longestDelay])('a delay of %d ms', (delay) => {
+test.each([100, longestDelay, longestDelay + 1, 10 * longestDelay])('a delay of %d ms fires on time', (delay) => {
   const fired = vi.fn<() => void>()
   startTimeout(fired, delay)
+
   // The parts of a long delay are rounded down to whole milliseconds.
   vi.advanceTimersByTime(delay - 10)
   expect(fired).not.toHaveBeenCalled()
+
   vi.advanceTimersByTime(10)
   expect(fired).toHaveBeenCalledTimes(1)
 })
@@ -20,9 +22,11 @@ test.each([100, longestDelay, longestDelay + 1, 10 * longestDelay])('a delay of 
 test('an infinite delay never fires, and can be cleared', () => {
   const fired = vi.fn<() => void>()
   const timer = startTimeout(fired, Infinity)
+
   vi.advanceTimersByTime(5 * longestDelay)
   expect(fired).not.toHaveBeenCalled()
   expect(vi.getTimerCount()).toBe(1)
+
   clearTimeout(timer)
   expect(vi.getTimerCount()).toBe(0)
 })
@@ -31,16 +35,20 @@ test('real timers accept the longest delay, and an infinite one', async () => {
   vi.useRealTimers()
   const fired = vi.fn<() => void>()
   const timers = [longestDelay, longestDelay + 1, Infinity].map((delay) => startTimeout(fired, delay))
+
   await new Promise((resolve) => setTimeout(resolve, 20))
   for (const timer of timers) clearTimeout(timer)
+
   expect(fired).not.toHaveBeenCalled()
 })
 
 test.each([longestDelay + 1, Infinity])('an interval of %d ms does not fire immediately', (period) => {
   const fired = vi.fn<() => void>()
   const timer = startInterval(fired, period)
+
   vi.advanceTimersByTime(1_000)
   expect(fired).not.toHaveBeenCalled()
+
   vi.advanceTimersByTime(longestDelay - 1_001)
   expect(fired).not.toHaveBeenCalled()
   clearInterval(timer)
@@ -48,10 +56,12 @@ test.each([longestDelay + 1, Infinity])('an interval of %d ms does not fire imme
 
 test('a socket accepts any idle timeout, including an infinite one', () => {
   const socket = new Socket()
+
   const limits = [0, 100, longestDelay + 1, Infinity].map((delay) => {
     limitIdleTime(socket, delay)
     return socket.timeout
   })
+
   expect(limits).toEqual([0, 100, longestDelay, 0])
   socket.destroy()
 })

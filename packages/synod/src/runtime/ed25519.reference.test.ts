@@ -24,5 +24,8 @@ function isAccepted({ message, pub_key, signature }: Case): boolean {
 test('pitfall M17: of the twelve edge cases, one is accepted', () => {
   const file = join(inject('published')['ed25519'] ?? '', 'ed25519-speccheck/cases.json')
   const cases = JSON.parse(readFileSync(file, 'utf8')) as Case[]
-  expect(cases.map((one) => (isAccepted(one) ? 'V' : 'X')).join('')).toBe('XXXVXXXXXXXX')
+
+  const verdicts = cases.map((edgeCase) => (isAccepted(edgeCase) ? 'V' : 'X'))
+
+  expect(verdicts.join('')).toBe('XXXVXXXXXXXX')
 })

@@ -4,8 +4,10 @@ import { HashSearch } from './hash-search.ts'
 
 // Goal: a search finds a nonce that the protocol accepts, and yields to the event loop meanwhile.
 
+/** Targets for a hash of 256 bits. One hash in 256 meets the easy one. */
 const easy = 1n << 248n
 const impossible = 1n
+/** A block header, whose last four bytes are left for the nonce. */
 const header = (content: number): Uint8Array => new Uint8Array(80).fill(content, 0, 76)
 
 const open = new Set<HashSearch>()
@@ -14,7 +16,8 @@ afterEach(() => {
   open.clear()
 })
 
-function begin(hashRate?: number) {
+/** `found` resolves with the timer name that was passed to the successful `mine`. */
+function startSearch(hashRate?: number) {
   const { promise, resolve } = Promise.withResolvers<string>()
   const search = new HashSearch({ found: resolve, hashRate })
   open.add(search)
@@ -23,19 +26,23 @@ function begin(hashRate?: number) {
 }
 
 test.each([undefined, 100_000])('finds the first nonce that the protocol accepts, at a rate of %s', async (rate) => {
-  const { search, found } = begin(rate)
+  const { search, found } = startSearch(rate)
+
   search.mine('mined', header(1), easy)
   expect(await found).toBe('mined')
+
   const nonce = search.minedNonce(header(1), easy)
   const solved = Array.from({ length: nonce + 1 }, (_, i) => isSolved(hashOf(header(1), i), easy))
   expect(solved.indexOf(true)).toBe(nonce)
   expect(() => search.minedNonce(header(2), easy)).toThrow('the nonce is for this header')
 })
 
-test('goes on between other events, until another search replaces it', async () => {
-  const { search, found } = begin()
+test('a search lets timers run, and another search can replace it', async () => {
+  const { search, found } = startSearch()
+
   search.mine('never', header(1), impossible)
   for (let turn = 0; turn < 3; turn++) await new Promise((resolve) => setTimeout(resolve, 1))
+
   search.mine('mined', header(2), easy)
   expect(await found).toBe('mined')
 })

@@ -14,7 +14,8 @@ import { eventually } from '../../test/fixtures/transport/eventually.ts'
 import { freePorts } from '../../../../verify/free-ports.ts'
 
 // Goal: who may join a running group, and what the members then send to it. Method: participants in this process, with
-// real disks and sockets, and a protocol that only relays texts.
+// real disks and sockets, and a protocol that only relays texts. A joiner is a node beside the founding members: an
+// observer by default, or a signer, which may vote and whose disk the members therefore remember.
 
 class Gossip implements Protocol<string[], string, never> {
   state: string[] = []
@@ -48,7 +49,7 @@ class Gossip implements Protocol<string[], string, never> {
 type Options = Partial<RunParticipantOptions<Gossip, string, never>>
 
 const founders = ['a', 'b', 'c']
-const closed: Options = { make: (env, nodes) => Object.assign(new Gossip(env, nodes), { admitsJoiners: false }) }
+const fixedGroup: Options = { make: (env, nodes) => Object.assign(new Gossip(env, nodes), { admitsJoiners: false }) }
 const running = new Map<NodeId, RunningParticipant<Gossip>>()
 const halts = new Map<NodeId, Halt>()
 let warnings: string[]
@@ -104,21 +105,21 @@ function gossipOf(node: NodeId): Gossip | undefined {
   return running.get(node)?.call((gossip) => gossip)
 }
 
-async function admitted(node: NodeId): Promise<void> {
+async function untilAdmitted(node: NodeId): Promise<void> {
   await eventually(() => expect(gossipOf(node)).toBeDefined())
 }
 
 async function startFounders(options: Options = {}): Promise<void> {
   await Promise.all(founders.map(async (node) => start(node, options)))
-  await Promise.all(founders.map(admitted))
+  await Promise.all(founders.map(untilAdmitted))
 }
 
-async function halted(node: NodeId): Promise<Halt | undefined> {
+async function untilHalted(node: NodeId): Promise<Halt | undefined> {
   await eventually(() => expect(halts.has(node)).toBe(true))
   return halts.get(node)
 }
 
-async function warned(text: string): Promise<void> {
+async function untilWarned(text: string): Promise<void> {
   await eventually(() => expect(warnings.join('\n')).toContain(text))
 }
 
@@ -168,11 +169,11 @@ test('a signer needs a majority at first, and is refused with an empty disk', as
 
   await start('e', signer)
   await eventually(() => expect(running.get('a')?.call(({ nodes }) => nodes)).toContain('e'))
-  await warned('no connection to b')
+  await untilWarned('no connection to b')
   expect(gossipOf('e')).toBe(undefined)
 
   await start('b')
-  await admitted('e')
+  await untilAdmitted('e')
   expect(gossipOf('e')?.abstains).toBe(false)
 
   // The second majority is b and c. Only b has met the first disk, and it has restarted since.
@@ -182,14 +183,20 @@ test('a signer needs a majority at first, and is refused with an empty disk', as
   await start('b')
   await start('c')
   await start('e', signer)
-  expect(await halted('e')).toMatchObject({ code: 'lost-disk', message: expect.stringContaining('under a new name') })
+  expect(await untilHalted('e')).toMatchObject({
+    code: 'lost-disk',
+    message: expect.stringContaining('under a new name'),
+  })
 })
 
 test('a member whose disk was lost is refused, and returns as a joiner', async () => {
   await startFounders()
   await wipe('c')
   await start('c')
-  expect(await halted('c')).toMatchObject({ code: 'lost-disk', message: expect.stringContaining('the option `join`') })
+  expect(await untilHalted('c')).toMatchObject({
+    code: 'lost-disk',
+    message: expect.stringContaining('the option `join`'),
+  })
   await stop('c')
 
   await start('c2', { join: { address: addressAt(3) } })
@@ -203,7 +210,7 @@ test('a joiner waits while the members are full', async () => {
   await eventually(() => expect(running.get('e')?.isConnected).toBe(true))
 
   await start('f', { join: { address: addressAt(4) } })
-  await warned('a has reached its limit of 1 joiners')
+  await untilWarned('a has reached its limit of 1 joiners')
   expect(gossipOf('f')).toBe(undefined)
 
   await stop('e')
@@ -211,7 +218,7 @@ test('a joiner waits while the members are full', async () => {
 })
 
 test.each([
-  ['of a protocol with fixed participants', closed, {}, 'admits no joiners'],
+  ['of a protocol with fixed participants', fixedGroup, {}, 'admits no joiners'],
   ['with joinersMax 0', { joinersMax: 0 }, {}, 'admits no joiners'],
   ['of another group', {}, { group: 'another' }, 'cluster ID mismatch'],
 ])('members %s refuse a joiner, which stops and says why', async (_, ofMembers, ofJoiner, reason) => {
@@ -219,7 +226,7 @@ test.each([
 
   await start('e', { join: { address: addressAt(3) }, ...ofJoiner })
 
-  expect(await halted('e')).toMatchObject({ code: 'incompatible', message: expect.stringContaining(reason) })
+  expect(await untilHalted('e')).toMatchObject({ code: 'incompatible', message: expect.stringContaining(reason) })
   expect(gossipOf('a')?.nodes).toEqual(founders)
 })
 
@@ -230,7 +237,7 @@ test('wrong options are rejected with advice', async () => {
   await expect(start('a', { join: { address } })).rejects.toThrow('a is the name of a member')
   await expect(start('e', { join: { address: addressAt(0) } })).rejects.toThrow('belongs to member a')
   await expect(start('e', { join: { address: 'nowhere' } })).rejects.toThrow('join.address: nowhere is not host:port')
-  await expect(start('e', { join: { address }, ...closed })).rejects.toThrow('has a fixed set of participants')
+  await expect(start('e', { join: { address }, ...fixedGroup })).rejects.toThrow('has a fixed set of participants')
   await expect(start('e', { join: { address, sign: true } as never })).rejects.toThrow('did you mean `signs`?')
   await expect(start('a', { joinersMax: -1 })).rejects.toThrow('joinersMax: expected an integer from 0 to 1000')
 })

@@ -1,4 +1,4 @@
-import { setImmediate as turn } from 'node:timers/promises'
+import { setImmediate as nextTick } from 'node:timers/promises'
 import * as fc from 'fast-check'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { crc32, type Disk, type Host, type Links, type Logger } from '../core/index.ts'
@@ -6,6 +6,8 @@ import { GuardedHost } from './guarded-host.ts'
 import { NodeClock } from './node-clock.ts'
 import { NodePorts } from './node-ports.ts'
 import { eventually } from '../../test/fixtures/transport/eventually.ts'
+
+// Tests the ports and the clock of a real member. A fake member records in `calls` when they call it.
 
 const calls: string[] = []
 let clock: NodeClock
@@ -44,9 +46,10 @@ test('several requests for a flush cause one flush at the end of the tick', asyn
   ports.endOfTurn()
   ports.endOfTurn()
   expect(calls).toEqual([])
-  await turn()
+
+  await nextTick()
   expect(calls).toEqual(['flush'])
-  await turn()
+  await nextTick()
   expect(calls).toEqual(['flush'])
 })
 
@@ -55,17 +58,21 @@ test('a request during a flush causes another flush in the next tick', async () 
     duringFlush = () => {}
     ports.endOfTurn()
   }
+
   ports.endOfTurn()
-  await turn()
+
+  await nextTick()
   expect(calls).toEqual(['flush'])
-  await turn()
+
+  await nextTick()
   expect(calls).toEqual(['flush', 'flush'])
 })
 
 test('nothing is flushed after a halt', async () => {
   ports.endOfTurn()
   ports.halt({ code: 'disk', message: 'gone' })
-  await turn()
+
+  await nextTick()
   expect(calls).toEqual(['halted'])
 })
 
@@ -73,6 +80,7 @@ test('the native checksum matches the portable one', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(200), (bytes, cut) => {
       expect(ports.checksum(bytes)).toBe(crc32(bytes))
+
       const seed = ports.checksum(bytes.subarray(0, cut))
       expect(ports.checksum(bytes.subarray(cut), seed)).toBe(crc32(bytes))
       expect(ports.checksum(bytes, seed, Math.min(cut, bytes.length))).toBe(crc32(bytes))
@@ -83,55 +91,65 @@ test('the native checksum matches the portable one', () => {
 })
 
 /** Fake timers and immediates, with a matching clock. */
-function virtualTime(): void {
+function useVirtualTime(): void {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setImmediate', 'clearImmediate', 'performance'] })
 }
 
 test('an alarm fires once, on time', () => {
-  virtualTime()
+  useVirtualTime()
   clock.alarm(clock.now() + 50)
+
   vi.advanceTimersByTime(49)
   expect(calls).toEqual([])
+
   vi.advanceTimersByTime(10)
   expect(calls).toEqual(['alarm'])
+
   vi.advanceTimersByTime(1000)
   expect(calls).toEqual(['alarm'])
 })
 
 test('a later alarm replaces the current one, and keeps its timer', () => {
-  virtualTime()
+  useVirtualTime()
   const begin = clock.now()
   for (let i = 0; i < 100; i++) clock.alarm(begin + 50 + i)
   expect(vi.getTimerCount()).toBe(1)
+
   vi.advanceTimersByTime(148)
   expect(calls).toEqual([])
+
   vi.advanceTimersByTime(10)
   expect(calls).toEqual(['alarm'])
 })
 
 test('an earlier alarm replaces the current one', () => {
-  virtualTime()
+  useVirtualTime()
   clock.alarm(clock.now() + 1000)
   clock.alarm(clock.now() + 10)
+
   vi.advanceTimersByTime(20)
   expect(calls).toEqual(['alarm'])
+
   vi.advanceTimersByTime(2000)
   expect(calls).toEqual(['alarm'])
 })
 
 test('a cancelled alarm does not fire', () => {
-  virtualTime()
+  useVirtualTime()
   clock.alarm(clock.now() + 10)
   clock.alarm(undefined)
+
   vi.advanceTimersByTime(100)
   expect(calls).toEqual([])
 })
 
 test('an alarm beyond the limit of a timer does not fire immediately', () => {
-  virtualTime()
+  useVirtualTime()
   clock.alarm(clock.now() + 2 ** 32)
+
   vi.advanceTimersByTime(2 ** 31 + 10)
   expect(calls).toEqual([])
+
   vi.advanceTimersByTime(2 ** 31 + 10)
   expect(calls).toEqual(['alarm'])
 })
@@ -142,9 +160,11 @@ test('after a pause of the process, the sockets are read before the alarm fires'
   heartbeat.port2.addEventListener('message', () => calls.push('heartbeat'))
   heartbeat.port2.start()
   heartbeat.port1.postMessage('heartbeat')
+
   const until = clock.now() + 20
-  // as if the process had been suspended with both the timer and the message due
+  // Block as if the process were suspended, until both the timer and the message are due.
   while (clock.now() < until);
+
   await eventually(() => expect(calls).toContain('alarm'))
   expect(calls).toEqual(['heartbeat', 'alarm'])
   heartbeat.port1.close()

@@ -6,7 +6,10 @@ import { Recent } from './recent.ts'
 test('it keeps the most recently used entries', () => {
   const recent = new Recent<number, string>(2)
   for (const key of [1, 2, 3, 4]) recent.set(key, `${key}`)
+
+  // Reading the oldest entry makes it recent again.
   expect(recent.get(1)).toBe('1')
   for (const key of [5, 6]) recent.set(key, `${key}`)
+
   expect([1, 2, 3, 4, 5, 6].map((key) => recent.get(key))).toEqual(['1', undefined, undefined, undefined, '5', '6'])
 })

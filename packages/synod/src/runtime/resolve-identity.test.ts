@@ -3,17 +3,21 @@ import { simpleMembership, type Introduction } from '../core/index.ts'
 import { writeContact } from '../member/index.ts'
 import { memberAt, reportOf } from './resolve-identity.ts'
 
+// A joining member asks its seeds (running members) for their cluster and its membership. These tests check which
+// response it believes, for example after a recovery has created a new cluster beside survivors of the old one.
+
 test('a joining member finds itself even if a Byzantine member has published its address', () => {
   const peerUrl = 'http://127.0.0.1:7005'
   const contact = writeContact({ peerUrls: [peerUrl] })
   const membership = simpleMembership(['a', 'e'], { a: contact, e: contact })
+
   expect(memberAt(membership, { peerUrl, isSelf: (id) => id === 'e' })).toBe('e')
 })
 
 const urlOf = (id: string): string => `http://${id}:2380`
 
-/** Each letter of `voters` and `learners` is a member. */
-function said(cluster: string, decided: number, voters: string, learners = ''): Introduction {
+/** A seed's response. `decided` is its commit index, and each letter of `voters` and `learners` is a member. */
+function response(cluster: string, decided: number, voters: string, learners = ''): Introduction {
   const contacts = (voters + learners).split('').map((id) => [id, writeContact({ peerUrls: [urlOf(id)] })] as const)
   const membership = {
     ...simpleMembership(voters.split('')),
@@ -24,26 +28,38 @@ function said(cluster: string, decided: number, voters: string, learners = ''): 
 }
 
 /** What member c concludes from the responses of a and b. */
-function concluded(...responses: Introduction[]): ReturnType<typeof reportOf> {
+function conclude(...responses: Introduction[]): ReturnType<typeof reportOf> {
   const seeds = ['a', 'b'].map(urlOf)
   return reportOf(responses, { engine: 'raft', peerUrl: urlOf('c'), seeds, tls: undefined, isSelf: () => false })
 }
 
 test('a joining member does not believe a survivor of the old cluster', () => {
-  for (const old of [
-    said('old', 900, 'abc'),
-    said('old', 900, 'ab'),
-    said('old', 900, 'ab', 'c'),
-    said('old', 900, 'bc'),
-  ])
-    expect(concluded(said('new', 3, 'a', 'c'), old)).toMatchObject({ newest: { cluster: 'new' }, self: 'c' })
-  const notAdded = concluded(said('new', 3, 'a'), said('old', 900, 'ab', 'c'))
+  const recovered = response('new', 3, 'a', 'c')
+  const survivors = [
+    response('old', 900, 'abc'),
+    response('old', 900, 'ab'),
+    response('old', 900, 'ab', 'c'),
+    response('old', 900, 'bc'),
+  ]
+
+  for (const survivor of survivors)
+    expect(conclude(recovered, survivor)).toMatchObject({ newest: { cluster: 'new' }, self: 'c' })
+
+  // This holds even if only the old cluster has added the member.
+  const notAdded = conclude(response('new', 3, 'a'), response('old', 900, 'ab', 'c'))
   expect(notAdded).toMatchObject({ newest: { cluster: 'new' }, self: undefined })
 })
 
-test('a joining member takes the newest response of one cluster, and does not guess between two', () => {
-  expect(concluded(said('one', 4, 'ab', 'c'), said('one', 3, 'ab')).self).toBe('c')
-  expect(concluded(said('one', 3, 'a', 'c'), said('two', 4, 'b', 'c'))).toMatchObject({
+test('a joining member takes the newest response of one cluster', () => {
+  const report = conclude(response('one', 4, 'ab', 'c'), response('one', 3, 'ab'))
+
+  expect(report.self).toBe('c')
+})
+
+test('a joining member does not guess between two clusters that both expect it', () => {
+  const report = conclude(response('one', 3, 'a', 'c'), response('two', 4, 'b', 'c'))
+
+  expect(report).toMatchObject({
     newest: undefined,
     conflict: ['http://a:2380: cluster one', 'http://b:2380: cluster two'],
   })

@@ -26,7 +26,7 @@ beforeEach(async () => {
 })
 
 afterEach(async () => {
-  await Promise.all([...running].map(async (one) => one.close()))
+  await Promise.all([...running].map(async (participant) => participant.close()))
   running.clear()
   rmSync(root, { recursive: true })
 })
@@ -36,7 +36,8 @@ class Group<P extends Protocol<unknown, Message, Durable>, Message, Durable> {
   readonly decisions = new Map<NodeId, string[]>()
   readonly started = new Map<NodeId, RunningParticipant<P>>()
   private readonly options: Pick<RunParticipantOptions<P, Message, Durable>, 'make' | 'codec'>
-  private heard: () => void = () => undefined
+  /** Wakes `until` when a participant has begun or decided. */
+  private onProgress: () => void = () => undefined
 
   constructor(options: Pick<RunParticipantOptions<P, Message, Durable>, 'make' | 'codec'>) {
     this.options = options
@@ -53,10 +54,10 @@ class Group<P extends Protocol<unknown, Message, Durable>, Message, Durable> {
       group: 'test',
       segmentBytes: 64 * 1024,
       observer: {
-        begin: () => setImmediate(() => this.heard()),
+        begin: () => setImmediate(() => this.onProgress()),
         decides: (_index: number, _term: number, command: Command | undefined) => {
           decided.push(command === undefined ? '' : decodeUtf8(command.bytes))
-          this.heard()
+          this.onProgress()
         },
       },
       ...more,
@@ -71,7 +72,7 @@ class Group<P extends Protocol<unknown, Message, Durable>, Message, Durable> {
   }
 
   async until(holds: () => boolean): Promise<void> {
-    while (!holds()) await new Promise<void>((resolve) => (this.heard = resolve))
+    while (!holds()) await new Promise<void>((resolve) => (this.onProgress = resolve))
   }
 
   async stop(node: NodeId): Promise<void> {
@@ -84,13 +85,20 @@ class Group<P extends Protocol<unknown, Message, Durable>, Message, Durable> {
   /** Each participant proposes a different value. Returns the distinct decisions. */
   async decide(propose: (protocol: P, i: number) => unknown): Promise<string[]> {
     await this.startAll()
+
+    // A participant ignores calls until the others have admitted it.
     const waiting = new Set(names)
     await this.until(() => {
-      for (const node of waiting)
-        if (this.started.get(node)?.call((protocol) => [propose(protocol, names.indexOf(node))]) !== undefined)
-          waiting.delete(node)
+      for (const node of waiting) {
+        const hasProposed = this.started.get(node)?.call((protocol) => {
+          propose(protocol, names.indexOf(node))
+          return true
+        })
+        if (hasProposed === true) waiting.delete(node)
+      }
       return waiting.size === 0
     })
+
     await this.until(() => [...this.decisions.values()].every((decided) => decided.length > 0))
     return [...new Set([...this.decisions.values()].flat())]
   }
@@ -100,6 +108,7 @@ test('Paxos decides one value, and a participant that is started again still kno
   const paxos = new Group({ make: (env, nodes) => new Paxos(env, nodes, defaultPaxosOptions), codec: paxosCodec })
   const chosen = await paxos.decide((protocol, i) => protocol.propose(jsonCommand(i)))
   expect(chosen).toHaveLength(1)
+
   await paxos.stop('a')
   await paxos.start('a')
   expect(paxos.decisions.get('a')).toEqual(chosen)
@@ -108,31 +117,35 @@ test('Paxos decides one value, and a participant that is started again still kno
 test('Ben-Or decides one bit', async () => {
   const options = { ...defaultBenOrOptions, f: 1 }
   const benOr = new Group({ make: (env, nodes) => new BenOr(env, nodes, options), codec: benOrCodec })
+
   expect(await benOr.decide((protocol, i) => protocol.propose(i === 0 ? 0 : 1))).toHaveLength(1)
 })
 
 test('Chandra-Toueg decides one value', async () => {
-  const patience = { intervalMin: 20, intervalMax: 40, timeout: 200, growth: 10, grace: 1 }
+  const detectorOptions = { intervalMin: 20, intervalMax: 40, timeout: 200, growth: 10, grace: 1 }
   const consensus = new Group({
     make: (env, nodes) =>
       new ChandraToueg(env, nodes, {
         againMin: 50,
         againMax: 100,
         detector: (inner, all, place) =>
-          new HeartbeatDetector(inner, all, patience, () => place().output as HeartbeatState),
+          new HeartbeatDetector(inner, all, detectorOptions, () => place().output as HeartbeatState),
       }),
     codec: chandraTouegCodec,
   })
+
   expect(await consensus.decide((protocol, i) => protocol.propose(jsonCommand(i)))).toHaveLength(1)
 })
 
 test('a participant whose disk was wiped cannot rejoin', async () => {
   const paxos = new Group({ make: (env, nodes) => new Paxos(env, nodes, defaultPaxosOptions), codec: paxosCodec })
   await paxos.decide((protocol, i) => protocol.propose(jsonCommand(i)))
+
   await paxos.stop('c')
   rmSync(join(root, 'c'), { recursive: true })
   const halted = Promise.withResolvers<unknown>()
   const wiped = await paxos.start('c', { onHalt: halted.resolve })
+
   expect(await halted.promise).toMatchObject({ code: 'lost-disk' })
   expect(wiped.call(() => 'it runs')).toBe(undefined)
   expect(paxos.decisions.get('c')).toEqual([])
@@ -142,8 +155,11 @@ test('a directory keeps its group, and is not shared', async () => {
   const paxos = new Group({ make: (env, nodes) => new Paxos(env, nodes, defaultPaxosOptions), codec: paxosCodec })
   const alone = await paxos.start('a')
   expect(alone.call(() => 'it runs before the others have met it')).toBe(undefined)
+
   await expect(paxos.start('a')).rejects.toMatchObject({ detail: { code: 'locked' } })
+
   await paxos.stop('a')
   await expect(paxos.start('a', { group: 'another' })).rejects.toMatchObject({ halt: { code: 'incompatible' } })
+
   await expect(paxos.start('a', { members: { a: '192.0.2.1:7001' } })).rejects.toThrow('not a loopback address')
 })

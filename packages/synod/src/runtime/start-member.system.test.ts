@@ -7,6 +7,9 @@ import { writeContact } from '../member/index.ts'
 import { type StartMemberOptions, type RunningMember, startMember } from './start-member.ts'
 import { eventually } from '../../test/fixtures/transport/eventually.ts'
 
+// Tests how `startMember` starts, halts and closes a member, with real directories and sockets. The members are
+// `Scribe`s in a chain: `start('a', 'b', port)` starts a, which sends to b at that port. Nothing listens at port 1.
+
 const cluster = '0123456789abcdef'
 const nothing = (): void => {}
 const silent: Logger = { debug: nothing, info: nothing, warn: nothing, error: nothing }
@@ -22,34 +25,46 @@ afterEach(async () => {
   fs.rmSync(root, { recursive: true })
 })
 
-/** A minimal member that stores each message, and forwards it once it is durable. */
+/**
+ * A minimal member. It stores each message, and sends one to its `next` peer when that is durable. It also sends one
+ * when it first connects.
+ */
 class Scribe implements Host {
   readonly ports: Ports
   readonly next: NodeId
-  heard = 0
+  received = 0
   failing = false
+
   constructor(ports: Ports, next: NodeId, port: number) {
     this.ports = ports
     this.next = next
     ports.links.reconfigure({ [next]: writeContact({ peerUrls: [`http://127.0.0.1:${port}`] }) })
   }
+
   arrived(_: NodeId, frame: Uint8Array): void {
     assert(!this.failing, 'a scribe does not fail')
-    const failure = this.ports.disk.write('heard', this.heard++, frame)
-    if (failure !== undefined) return this.ports.halt({ code: 'disk', message: failure.message, cause: failure })
+    const failure = this.ports.disk.write('heard', this.received, frame)
+    this.received++
+    if (failure !== undefined) {
+      this.ports.halt({ code: 'disk', message: failure.message, cause: failure })
+      return
+    }
     this.ports.disk.sync('heard', () => this.ports.endOfTurn())
   }
+
   flush(): void {
-    this.ports.links.send(this.next, 'urgent', [Uint8Array.of(this.heard)])
+    this.ports.links.send(this.next, 'urgent', [Uint8Array.of(this.received)])
     if (this.failing) this.ports.halt({ code: 'disk', message: 'cannot go on' })
   }
+
   greeted(_: unknown, answer: (refusal: Refusal | undefined) => void): void {
     answer(undefined)
   }
+
   alarm(): void {}
   refused(): void {}
   connected(): void {
-    if (this.heard === 0) this.ports.endOfTurn()
+    if (this.received === 0) this.ports.endOfTurn()
   }
   introduce(): undefined {}
 }
@@ -80,7 +95,7 @@ async function start(
   return { scribe, member }
 }
 
-/** Not a port from the range that the system assigns: once it is closed, no other socket gets it by chance. */
+/** Uses a port below the range that the system assigns, so that no other socket gets it by chance once it is closed. */
 async function startAtOwnPort(id: NodeId): ReturnType<typeof start> {
   for (let tries = 0; ; tries++) {
     const port = 20_000 + Math.floor(Math.random() * 12_000)
@@ -95,11 +110,14 @@ async function startAtOwnPort(id: NodeId): ReturnType<typeof start> {
 test('a member uses its directory and its peers, and releases both when it is closed', async () => {
   const b = await startAtOwnPort('b')
   const a = await start('a', 'b', b.member.port)
-  await eventually(() => expect(b.scribe.heard).toBe(1))
+  await eventually(() => expect(b.scribe.received).toBe(1))
+
   a.member.enter(() => a.scribe.flush())
-  await eventually(() => expect(b.scribe.heard).toBe(2))
+  await eventually(() => expect(b.scribe.received).toBe(2))
   expect(fs.readFileSync(join(root, 'b', 'heard')).length).toBe(2)
+
   await expect(start('b', 'nobody', 1)).rejects.toThrow(`${join(root, 'b')} is in use by process ${process.pid}`)
+
   await b.member.close()
   const again = await start('b', 'nobody', 1, { listen: { host: '127.0.0.1', port: b.member.port } })
   expect(again.member.port).toBe(b.member.port)
@@ -110,40 +128,51 @@ test('a broken invariant halts the member, is reported once, and stops all sendi
   const b = await start('b', 'nobody', 1)
   const a = await start('a', 'b', b.member.port)
   const c = await start('c', 'a', a.member.port)
-  await eventually(() => expect(a.scribe.heard).toBe(1))
-  await eventually(() => expect(b.scribe.heard).toBe(2))
+  await eventually(() => expect(a.scribe.received).toBe(1))
+  await eventually(() => expect(b.scribe.received).toBe(2))
+
+  // A message from c makes a fail its assertion.
   a.scribe.failing = true
   c.member.enter(() => c.scribe.flush())
   await eventually(() => expect(halts.length).toBe(1))
   expect(halts[0]).toMatchObject({ code: 'assertion', message: 'assertion failed: a scribe does not fail' })
+
   a.member.enter(() => a.scribe.flush())
   expect(a.scribe.ports.links.send('b', 'urgent', [Uint8Array.of(1)])).toBe(false)
-  // the next message that b receives is not from a
+
+  // The next message that b receives is from a new member, and not from a.
   c.scribe.ports.links.send('a', 'urgent', [Uint8Array.of(2)])
   const d = await start('d', 'b', b.member.port)
-  await eventually(() => expect(b.scribe.heard).toBe(3))
-  expect([halts.length, d.scribe.heard]).toEqual([1, 0])
+  await eventually(() => expect(b.scribe.received).toBe(3))
+  expect([halts.length, d.scribe.received]).toEqual([1, 0])
 })
 
 test('a message is not sent if the member halts in the same tick', async () => {
   halts.length = 0
   const b = await start('b', 'nobody', 1)
   const a = await start('a', 'b', b.member.port)
-  await eventually(() => expect(b.scribe.heard).toBe(1))
+  await eventually(() => expect(b.scribe.received).toBe(1))
+
   a.scribe.failing = true
   a.member.enter(() => a.scribe.flush())
   expect(halts.map((halt) => halt.code)).toEqual(['disk'])
+
+  // Only the message of a new member reaches b.
   await start('d', 'b', b.member.port)
-  await eventually(() => expect(b.scribe.heard).toBe(2))
+  await eventually(() => expect(b.scribe.received).toBe(2))
 })
 
 test('a failed start releases the directory and the port', async () => {
   const b = await start('b', 'nobody', 1)
+
   const taken = { listen: { host: '127.0.0.1', port: b.member.port } }
   await expect(start('a', 'b', 1, taken)).rejects.toMatchObject({ name: 'StartFailed', detail: { code: 'address' } })
+
+  // The disk cannot be opened if a leftover file cannot be removed.
   const leftover = join(root, 'a', '.filling-spare')
   fs.mkdirSync(leftover)
   await expect(start('a', 'b', 1)).rejects.toMatchObject({ name: 'StartFailed', detail: { code: 'directory' } })
+
   fs.rmdirSync(leftover)
   await start('a', 'b', b.member.port)
 })
@@ -156,8 +185,11 @@ test('a member that halts during startup never listens, and reports why', async 
       return { host: new Scribe(ports, 'b', 1), identity: new Promise(() => {}) }
     },
   })
+
   await expect(failing).rejects.toMatchObject({ name: 'HaltedAtStart', halt: { code: 'corrupt' } })
   expect(halts).toEqual([])
+
+  // The directory was released.
   await start('a', 'b', 1)
 })
 
@@ -165,6 +197,7 @@ test('the start is rejected if the member halts while `open` waits for the disk'
   const failing = start('a', 'b', 1, {
     open: async (ports) => new Promise(() => ports.disk.list(() => assert(false, 'the directory can be listed'))),
   })
+
   await expect(failing).rejects.toMatchObject({ name: 'HaltedAtStart', halt: { code: 'assertion' } })
   await start('a', 'b', 1)
 })
@@ -176,6 +209,7 @@ test('the start is rejected if a disk operation throws instead of calling back',
       return { host: new Scribe(ports, 'b', 1), identity: new Promise(() => {}) }
     },
   })
+
   await expect(failing).rejects.toThrow('plain file name')
   await start('a', 'b', 1)
 })

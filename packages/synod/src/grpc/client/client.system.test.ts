@@ -1,12 +1,17 @@
+// Tests of the gRPC client against Synod's server and against node:http2, and of Synod's server against grpc-js. They
+// use real sockets on the loopback interface.
 import http2 from 'node:http2'
 import net from 'node:net'
 import { Client, credentials, Metadata, type ServiceError } from '@grpc/grpc-js'
 import { afterEach, describe, expect, test } from 'vitest'
-import { GrpcError, type GrpcChannel, type GrpcServer, type Limits, type Unary } from '../index.ts'
+import { Code, GrpcError, type GrpcChannel, type GrpcServer, type Limits, type Unary } from '../index.ts'
 import { atEnd, channelTo, closeAll, listening } from '../../../test/fixtures/grpc/sample-servers.ts'
 
 afterEach(closeAll)
 
+/**
+ * Starts a server. `Meta` reports a call's token and deadline, and `Large` responds with as many bytes as requested.
+ */
 async function start(limits: Partial<Limits> = {}): Promise<{ server: GrpcServer; port: number }> {
   return listening({
     limits,
@@ -42,11 +47,16 @@ test('a channel closes after its last stream ID, and a later call is certainly n
   const { port } = await start()
   const channel = channelTo(port)
   await channel.ready()
+
+  // Skip ahead, so that two stream IDs are left.
   Object.assign(channel, { nextStreamId: 0x7fff_fffd })
+
   expect(await channel.unary('/t.T/Echo', Buffer.from('a'))).toEqual(Buffer.from('a'))
   expect(channel.closed).toBe(false)
+
   const last = channel.unary('/t.T/Echo', Buffer.from('b'))
   expect(channel.closed).toBe(true)
+
   expect(await failureOf(channel.unary('/t.T/Echo', Buffer.from('c')))).toMatchObject({
     code: 14,
     mayHaveBeenSent: false,
@@ -56,21 +66,22 @@ test('a channel closes after its last stream ID, and a later call is certainly n
 })
 
 /** Closes the channel after a while, so that a call that does not time out by itself fails with code 1. */
-async function failureIn(channel: GrpcChannel, timeout: number, path: string): Promise<GrpcError> {
+async function failureAfterTimeout(channel: GrpcChannel, timeout: number, path: string): Promise<GrpcError> {
   const timer = setTimeout(() => channel.close(), 20 * timeout)
   const failure = await failureOf(channel.unary(path, Buffer.from('marker'), { timeout }))
   clearTimeout(timer)
   return failure
 }
 
-async function portOf(server: net.Server): Promise<number> {
+async function listenOnFreePort(server: net.Server): Promise<number> {
   await new Promise<void>((resolve) => void server.listen(0, '127.0.0.1', resolve))
   atEnd(() => void server.close())
   const address = server.address()
   return typeof address === 'object' && address !== null ? address.port : 0
 }
 
-function size(bytes: number): Buffer {
+/** The request for which `Large` responds with this many bytes. */
+function sizeRequest(bytes: number): Buffer {
   const wanted = Buffer.alloc(4)
   wanted.writeUInt32BE(bytes)
   return wanted
@@ -80,9 +91,11 @@ describe('our client and our server', () => {
   test('many concurrent calls each get their own response', async () => {
     const { port } = await start()
     const channel = channelTo(port)
+
     const answers = await Promise.all(
       Array.from({ length: 1000 }, (_, i) => channel.unary('/t.T/Echo', Buffer.from(`${i}`))),
     )
+
     expect(answers.map((answer) => Buffer.from(answer).toString())).toEqual(answers.map((_, i) => `${i}`))
   })
 
@@ -90,24 +103,25 @@ describe('our client and our server', () => {
     const { port } = await start({ concurrentStreamsMax: 3 })
     const channel = channelTo(port)
     await channel.unary('/t.T/Echo', Buffer.alloc(1))
+
     const answers = await Promise.all(
       Array.from({ length: 100 }, () => channel.unary('/t.T/Echo', Buffer.alloc(100_000))),
     )
+
     expect(answers.every((answer) => answer.length === 100_000)).toBe(true)
   })
 
-  test('metadata and deadline arrive', async () => {
+  test("a call's metadata and deadline reach the handler, and invalid metadata is rejected", async () => {
     const { port } = await start()
     const channel = channelTo(port)
     // Connect first, because the timeout also runs while connecting.
     await channel.unary('/t.T/Echo', Buffer.alloc(0))
+
     for (const token of ['a', 'a', 'b']) {
-      expect(
-        Buffer.from(
-          await channel.unary('/t.T/Meta', Buffer.alloc(0), { metadata: { token }, timeout: 5000 }),
-        ).toString(),
-      ).toBe(`${token} 5000`)
+      const response = await channel.unary('/t.T/Meta', Buffer.alloc(0), { metadata: { token }, timeout: 5000 })
+      expect(Buffer.from(response).toString()).toBe(`${token} 5000`)
     }
+
     await expect(channel.unary('/t.T/Meta', Buffer.alloc(0), { metadata: { Token: 'x' } })).rejects.toThrow(
       'use lower-case letters',
     )
@@ -118,17 +132,28 @@ describe('our client and our server', () => {
 
   test('an error has its code, message and trailers', async () => {
     const { port } = await start()
+
     const error = await failureOf(channelTo(port).unary('/t.T/Fail', Buffer.alloc(0)))
     expect(error).toMatchObject({ code: 9, message: 'nö, 100%', mayHaveBeenSent: true })
     expect(error.trailers.get('synod-outcome')).toBe('rejected')
-    expect(await failureOf(channelTo(port).unary('/t.T/Nope', Buffer.alloc(0)))).toMatchObject({ code: 12 })
-    expect(await failureOf(channelTo(port).unary('/t.T/Echo', Buffer.alloc(2_200_000)))).toMatchObject({ code: 8 })
+  })
+
+  test('an unknown method and an oversized request fail with their own codes', async () => {
+    const { port } = await start()
+
+    const unknown = await failureOf(channelTo(port).unary('/t.T/Nope', Buffer.alloc(0)))
+    const oversized = await failureOf(channelTo(port).unary('/t.T/Echo', Buffer.alloc(2_200_000)))
+
+    expect(unknown).toMatchObject({ code: Code.unimplemented })
+    expect(oversized).toMatchObject({ code: Code.resourceExhausted })
   })
 
   test('large messages pass in both directions', async () => {
     const { port } = await start({ messageBytesMax: 16 * 1024 * 1024 })
     const channel = channelTo(port)
-    expect((await channel.unary('/t.T/Large', size(20_000_000))).length).toBe(20_000_000)
+
+    expect((await channel.unary('/t.T/Large', sizeRequest(20_000_000))).length).toBe(20_000_000)
+
     const both = await Promise.all([
       channel.unary('/t.T/Echo', Buffer.alloc(8_000_000, 1)),
       channel.unary('/t.T/Echo', Buffer.alloc(5_000_000, 2)),
@@ -143,9 +168,11 @@ describe('our client and our server', () => {
     const { server, port } = await start()
     const channel = channelTo(port)
     await channel.unary('/t.T/Echo', Buffer.alloc(0))
+
     const drained = server.drain(5000)
     const answers = await Promise.all(Array.from({ length: 50 }, () => channel.unary('/t.T/Echo', Buffer.alloc(0))))
     expect(answers.length).toBe(50)
+
     await drained
     expect(channel.closed).toBe(true)
     expect(await failureOf(channel.unary('/t.T/Echo', Buffer.alloc(0)))).toMatchObject({
@@ -159,6 +186,7 @@ describe('a failed call reports whether it may have been sent', () => {
   test('not sent if no server is listening', async () => {
     const { server, port } = await start()
     await server.close()
+
     expect(await failureOf(channelTo(port).unary('/t.T/Echo', Buffer.alloc(0)))).toMatchObject({
       code: 14,
       mayHaveBeenSent: false,
@@ -168,64 +196,74 @@ describe('a failed call reports whether it may have been sent', () => {
   test('possibly sent if the connection is lost later', async () => {
     const { server, port } = await start()
     const channel = channelTo(port)
-    const never = failureOf(channel.unary('/t.T/Never', Buffer.alloc(0)))
+    const inFlight = failureOf(channel.unary('/t.T/Never', Buffer.alloc(0)))
+    // Once a later call has its response, the server has received the first one.
     await channel.unary('/t.T/Echo', Buffer.alloc(0))
+
     await server.close()
-    expect(await never).toMatchObject({ code: 14, mayHaveBeenSent: true })
+    expect(await inFlight).toMatchObject({ code: 14, mayHaveBeenSent: true })
   })
 
   test('not sent if it times out while connecting', async () => {
     const { server, port } = await start()
+
     const channel = channelTo(port)
     const late = failureOf(channel.unary('/t.T/Never', Buffer.alloc(0), { timeout: 1 }))
     await Promise.resolve()
     // Block until the timeout has passed. Timers run before socket events.
-    for (const began = performance.now(); performance.now() - began < 10;);
+    const blockedUntil = performance.now() + 10
+    while (performance.now() < blockedUntil);
+
     expect(await late).toMatchObject({ code: 4, mayHaveBeenSent: false })
     await channel.unary('/t.T/Echo', Buffer.alloc(0))
     expect(server.counters.streamsOpen).toBe(0)
   })
 
   test('not sent if the server hangs up or stays silent before its SETTINGS', async () => {
-    const heard: Buffer[] = []
+    // The server resets the first connection, and never responds on the second.
+    const received: Buffer[] = []
     const server = net.createServer((socket) => {
-      socket.on('data', (chunk: Buffer) => heard.push(chunk))
-      if (heard.length === 0) socket.once('data', () => socket.resetAndDestroy())
+      socket.on('data', (chunk: Buffer) => received.push(chunk))
+      if (received.length === 0) socket.once('data', () => socket.resetAndDestroy())
       atEnd(() => void socket.destroy())
     })
-    const port = await portOf(server)
+    const port = await listenOnFreePort(server)
+
     const cut = await failureOf(channelTo(port).unary('/t.T/Echo', Buffer.from('marker')))
     expect(cut).toMatchObject({ code: 14, mayHaveBeenSent: false })
     expect(cut.message).toContain('it may require TLS')
-    const silent = await failureIn(channelTo(port), 50, '/t.T/Echo')
+
+    const silent = await failureAfterTimeout(channelTo(port), 50, '/t.T/Echo')
     expect(silent).toMatchObject({ code: 4, mayHaveBeenSent: false })
-    expect(Buffer.concat(heard).includes('marker')).toBe(false)
+
+    expect(Buffer.concat(received).includes('marker')).toBe(false)
   })
 
   test('not sent if the server speaks another protocol, which the error describes', async () => {
-    for (const [first, told] of [
+    for (const [firstBytes, explanation] of [
       ['HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n', 'to an HTTPS server.'],
       ['HTTP/1.1 502 Bad Gateway\r\n\r\n', 'HTTP/1.1 502 Bad Gateway'],
       ['\u0015\u0003\u0001\u0000\u0002\u0002\u0046', 'the server requires TLS: use https://'],
     ] as const) {
-      const server = net.createServer(
-        (socket) =>
-          void socket
-            .on('error', () => undefined)
-            .resume()
-            .end(first),
-      )
-      const error = await failureOf(channelTo(await portOf(server)).unary('/t.T/Echo', Buffer.alloc(0)))
+      const server = net.createServer((socket) => {
+        socket.on('error', () => undefined)
+        socket.resume()
+        socket.end(firstBytes)
+      })
+
+      const error = await failureOf(channelTo(await listenOnFreePort(server)).unary('/t.T/Echo', Buffer.alloc(0)))
       expect(error).toMatchObject({ code: 14, mayHaveBeenSent: false })
-      expect(error.message).toContain(told)
+      expect(error.message).toContain(explanation)
     }
   })
 
   test('not sent if it times out while the server is at its concurrency limit', async () => {
     const { port } = await start({ concurrentStreamsMax: 1 })
     const channel = channelTo(port)
+
     const first = failureOf(channel.unary('/t.T/Never', Buffer.alloc(0)))
-    const second = await failureIn(channel, 50, '/t.T/Echo')
+    const second = await failureAfterTimeout(channel, 50, '/t.T/Echo')
+
     expect(second).toMatchObject({ code: 4, mayHaveBeenSent: false })
     channel.close()
     await first
@@ -236,17 +274,23 @@ describe('a failed call reports whether it may have been sent', () => {
     const channel = channelTo(port)
     const abort = new AbortController()
     const { signal } = abort
-    const early = failureOf(channel.unary('/t.T/Never', Buffer.alloc(0), { signal }))
+
+    // The channel is still connecting, so the call is queued.
+    const queued = failureOf(channel.unary('/t.T/Never', Buffer.alloc(0), { signal }))
     abort.abort()
-    expect(await early).toMatchObject({ code: 1, mayHaveBeenSent: false })
+    expect(await queued).toMatchObject({ code: 1, mayHaveBeenSent: false })
+
+    // The signal is already aborted when the call is made.
     await channel.unary('/t.T/Echo', Buffer.alloc(0))
-    const late = await failureOf(channel.unary('/t.T/Never', Buffer.alloc(0), { signal }))
-    expect(late).toMatchObject({ code: 1, mayHaveBeenSent: false })
-    const later = new AbortController()
-    const never = failureOf(channel.unary('/t.T/Never', Buffer.alloc(0), { signal: later.signal }))
+    const alreadyAborted = await failureOf(channel.unary('/t.T/Never', Buffer.alloc(0), { signal }))
+    expect(alreadyAborted).toMatchObject({ code: 1, mayHaveBeenSent: false })
+
+    // The server has the request when the call is aborted.
+    const laterAbort = new AbortController()
+    const inFlight = failureOf(channel.unary('/t.T/Never', Buffer.alloc(0), { signal: laterAbort.signal }))
     await channel.unary('/t.T/Echo', Buffer.alloc(0))
-    later.abort()
-    expect(await never).toMatchObject({ code: 1, mayHaveBeenSent: true })
+    laterAbort.abort()
+    expect(await inFlight).toMatchObject({ code: 1, mayHaveBeenSent: true })
     await channel.unary('/t.T/Echo', Buffer.alloc(0))
     expect(server.counters.streamsOpen).toBe(0)
   })
@@ -254,15 +298,17 @@ describe('a failed call reports whether it may have been sent', () => {
   test('possibly sent if its channel is closed', async () => {
     const { port } = await start()
     const channel = channelTo(port)
-    const never = failureOf(channel.unary('/t.T/Never', Buffer.alloc(0)))
+    const inFlight = failureOf(channel.unary('/t.T/Never', Buffer.alloc(0)))
     await channel.unary('/t.T/Echo', Buffer.alloc(0))
+
     channel.close()
-    expect(await never).toMatchObject({ code: 1, mayHaveBeenSent: true })
+    expect(await inFlight).toMatchObject({ code: 1, mayHaveBeenSent: true })
   })
 })
 
 describe('our client and a node:http2 server', () => {
-  async function node(
+  /** Starts a node:http2 server with small windows, which calls `answer` for each complete request. */
+  async function channelToNodeServer(
     answer: (stream: http2.ServerHttp2Stream, headers: http2.IncomingHttpHeaders, body: Buffer) => void,
   ): Promise<GrpcChannel> {
     const server = http2.createServer({ settings: { initialWindowSize: 1000 } })
@@ -272,22 +318,25 @@ describe('our client and a node:http2 server', () => {
       stream.on('data', (piece: Buffer) => pieces.push(piece))
       stream.on('end', () => answer(stream, headers, Buffer.concat(pieces)))
     })
-    return channelTo(await portOf(server))
+    return channelTo(await listenOnFreePort(server))
   }
 
   test('requests larger than the windows arrive, and trailers are understood', async () => {
-    const channel = await node((stream, headers, body) => {
+    const channel = await channelToNodeServer((stream, headers, body) => {
       stream.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true })
       stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }))
-      stream.end(headers[':path'] === '/t.T/Echo' && headers['te'] === 'trailers' ? body : Buffer.alloc(5))
+      const isEcho = headers[':path'] === '/t.T/Echo' && headers['te'] === 'trailers'
+      stream.end(isEcho ? body : Buffer.alloc(5))
     })
+
     for (const length of [0, 100, 300_000]) {
       expect((await channel.unary('/t.T/Echo', Buffer.alloc(length))).length).toBe(length)
     }
   })
 
   test('a call that the server refused was not processed', async () => {
-    const channel = await node((stream) => stream.close(http2.constants.NGHTTP2_REFUSED_STREAM))
+    const channel = await channelToNodeServer((stream) => stream.close(http2.constants.NGHTTP2_REFUSED_STREAM))
+
     expect(await failureOf(channel.unary('/t.T/Echo', Buffer.alloc(3)))).toMatchObject({
       code: 14,
       mayHaveBeenSent: false,
@@ -315,7 +364,8 @@ describe('our client and a node:http2 server', () => {
       2,
     ],
   ])('%s instead of a response is an error', async (_, answer, code) => {
-    const channel = await node(answer)
+    const channel = await channelToNodeServer(answer)
+
     expect(await failureOf(channel.unary('/t.T/Echo', Buffer.alloc(3)))).toMatchObject({ code, mayHaveBeenSent: true })
   })
 })
@@ -328,12 +378,12 @@ describe('grpc-js and our server', () => {
     metadata: Metadata = new Metadata(),
     deadlineMs = 10_000,
   ): Promise<Buffer> {
-    const same = (bytes: Buffer): Buffer => bytes
+    const identity = (bytes: Buffer): Buffer => bytes
     return new Promise((resolve, reject) => {
       client.makeUnaryRequest(
         path,
-        same,
-        same,
+        identity,
+        identity,
         message,
         metadata,
         { deadline: Date.now() + deadlineMs },
@@ -360,39 +410,65 @@ describe('grpc-js and our server', () => {
     )
   }
 
-  test('calls, metadata, failures, deadlines and large messages', async () => {
+  async function startWithClient(): Promise<Client> {
     const { port } = await start({ messageBytesMax: 8 * 1024 * 1024 })
-    const client = clientTo(port)
+    return clientTo(port)
+  }
+
+  test('concurrent calls each get their own response', async () => {
+    const client = await startWithClient()
+
     const answers = await Promise.all(
       Array.from({ length: 200 }, (_, i) => call(client, '/t.T/Echo', Buffer.from(`${i}`))),
     )
     expect(answers.map(String)).toEqual(answers.map((_, i) => `${i}`))
+  })
+
+  test('metadata and the deadline reach the handler', async () => {
+    const client = await startWithClient()
     const metadata = new Metadata()
     metadata.set('token', 'secret')
     expect(String(await call(client, '/t.T/Meta', Buffer.alloc(0), metadata))).toMatch(/^secret \d+/)
+  })
+
+  test('a failure has its code, message and trailers', async () => {
+    const client = await startWithClient()
+
     const failure = await errorOf(call(client, '/t.T/Fail', Buffer.alloc(0)))
+
     expect(failure).toMatchObject({ code: 9, details: 'nö, 100%' })
     expect(failure.metadata.get('synod-outcome')).toEqual(['rejected'])
+  })
+
+  test('an unknown method, a missed deadline and an oversized request fail with their own codes', async () => {
+    const client = await startWithClient()
+
     expect(await errorOf(call(client, '/t.T/Nope', Buffer.alloc(0)))).toMatchObject({
       code: 12,
       details: 'unknown method Nope for service t.T',
     })
+
     expect(await errorOf(call(client, '/t.T/Never', Buffer.alloc(0), new Metadata(), 30))).toMatchObject({ code: 4 })
     expect(await errorOf(call(client, '/t.T/Echo', Buffer.alloc(9_000_000)))).toMatchObject({ code: 8 })
-    expect((await call(client, '/t.T/Large', size(10_000_000))).length).toBe(10_000_000)
+
+    // The connection still carries large messages in both directions.
+    expect((await call(client, '/t.T/Large', sizeRequest(10_000_000))).length).toBe(10_000_000)
     expect((await call(client, '/t.T/Echo', Buffer.alloc(8_000_000))).length).toBe(8_000_000)
   })
 
   test('an unknown bidirectional stream fails with code 12, however late it is closed', async () => {
     const { port } = await start()
     const client = clientTo(port)
-    const same = (bytes: Buffer): Buffer => bytes
-    const stream = client.makeBidiStreamRequest('/etcdserverpb.Watch/Watch', same, same)
+    const identity = (bytes: Buffer): Buffer => bytes
+    const stream = client.makeBidiStreamRequest('/etcdserverpb.Watch/Watch', identity, identity)
+
     stream.write(Buffer.alloc(10))
     const error = await new Promise<ServiceError>(
       (resolve) => void stream.on('error', (failure) => resolve(failure as ServiceError)),
     )
+
     expect(error).toMatchObject({ code: 12, details: 'unknown service etcdserverpb.Watch' })
+
     stream.end()
     expect(String(await call(client, '/t.T/Echo', Buffer.from('still here')))).toBe('still here')
   })

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest'
 import { FrameKind, FrameRateLimit } from './frame-rate-limit.ts'
 import { defaultLimits } from '../limits.ts'
 
-/** How many control frames are accepted at this time. */
-function accepted(limit: FrameRateLimit, now: number, sentBytes = 0): number {
+/** Sends control frames at the time `now` until the limit is exceeded, and returns how many were accepted. */
+function countAccepted(limit: FrameRateLimit, now: number, sentBytes = 0): number {
   let count = 0
   expect(() => {
     for (; count < 10_000; count++) limit.count(FrameKind.control, now, sentBytes)
@@ -12,13 +12,21 @@ function accepted(limit: FrameRateLimit, now: number, sentBytes = 0): number {
 }
 
 const rates = { ...defaultLimits, controlFramesPerSecondMax: 10 }
+/** The rate of 10, and 4 more control frames for each of 100 responses. */
+const withAllowance = 10 + 4 * 100
 
 test('responses earn an allowance for the next period too, and no longer', () => {
   const limit = new FrameRateLimit(rates, 0)
   for (let i = 0; i < 100; i++) limit.requestAnswered()
-  expect([accepted(limit, 1500), accepted(limit, 3000)]).toEqual([410, 10])
+
+  expect(countAccepted(limit, 1500)).toBe(withAllowance)
+  expect(countAccepted(limit, 3000)).toBe(10)
 })
 
 test('a long response earns an allowance for the window updates that it causes', () => {
-  expect(accepted(new FrameRateLimit(rates, 0), 1, 100 * 16_384)).toBe(410)
+  const limit = new FrameRateLimit(rates, 0)
+  // Each 16 KiB count as one response.
+  const sentBytes = 100 * 16_384
+
+  expect(countAccepted(limit, 1, sentBytes)).toBe(withAllowance)
 })

@@ -4,6 +4,8 @@ import { ConnectionError } from './frames.ts'
 import { HeaderDecoder, HeaderEncoder } from './hpack.ts'
 import { decodeHuffman } from './huffman.ts'
 
+// Checks HPACK, the compression of HTTP/2's headers, against the examples in its RFC, random lists and invalid blocks.
+
 type Pairs = readonly (readonly [string, string])[]
 
 function hex(text: string): Buffer {
@@ -58,14 +60,14 @@ const huffmanRequests = [
 /** C.5 and C.6: three responses, with a table of 256 bytes that must drop entries. */
 const date = (second: number): string => `Mon, 21 Oct 2013 20:13:${second} GMT`
 const cookie = 'foo=ASDJKHQKBZXOQWEOPIUAXQWEOIU; max-age=3600; version=1'
-const rest = [
+const commonFields = [
   ['cache-control', 'private'],
   ['date', date(21)],
   ['location', 'https://www.example.com'],
 ] as const
 const responses: Pairs[] = [
-  [[':status', '302'], ...rest],
-  [[':status', '307'], ...rest],
+  [[':status', '302'], ...commonFields],
+  [[':status', '307'], ...commonFields],
   [
     [':status', '200'],
     ['cache-control', 'private'],
@@ -90,6 +92,7 @@ const huffmanResponses = [
   `88c1 6196 d07a be94 1054 d444 a820 0595 040b 8166 e084 a62d 1bff c05a 839b d9ab 77ad 94e7 821d d7f2 e6c7 b335 dfdf
    cd5b 3960 d5af 2708 7f36 72c1 ab27 0fb5 291f 9587 3160 65c0 03ed 4ee5 b106 3d50 07`,
 ]
+/** A block that only sets the table's size to 256 bytes. */
 const tableOf256 = '3fe1 01'
 
 describe('the examples of RFC 7541, Appendix C', () => {
@@ -122,6 +125,7 @@ describe('the examples of RFC 7541, Appendix C', () => {
   test('the encoder writes C.3 and C.5 to the byte', () => {
     const encoder = new HeaderEncoder()
     expect(requests.map((fields) => encode(encoder, fields))).toEqual(plainRequests.map(hex))
+
     const small = new HeaderEncoder()
     small.limitTable(256)
     expect(encode(small, [])).toEqual(hex(tableOf256))
@@ -142,15 +146,18 @@ test('header lists round-trip across any changes of table size', () => {
     ),
     reuse: fc.boolean(),
   })
+
   fc.assert(
     fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
       const encoder = new HeaderEncoder()
       const decoder = new HeaderDecoder(100_000)
+
       for (const { limit, fields, reuse } of steps) {
         if (limit !== undefined) encoder.limitTable(limit)
         const before = encoder.generation
         const block = encode(encoder, fields)
         expect(decode(decoder, block)).toEqual(fields)
+
         // A block that did not change the generation can be reused. Cached response headers rely on this.
         if (reuse && encoder.generation === before) expect(decode(decoder, block)).toEqual(fields)
       }
@@ -160,18 +167,30 @@ test('header lists round-trip across any changes of table size', () => {
 
 test('a cached block is decoded again after the table has changed', () => {
   const decoder = new HeaderDecoder(1000)
-  decode(decoder, hex('4001 6101 31'))
-  expect(decode(decoder, hex('be'))).toEqual([['a', '1']])
-  expect(decode(decoder, hex('be'))).toEqual([['a', '1']])
-  decode(decoder, hex('4001 6201 32'))
-  expect(decode(decoder, hex('be'))).toEqual([['b', '2']])
-  decode(decoder, hex('20'))
-  expect(() => decode(decoder, hex('be'))).toThrow(ConnectionError)
+  const addFieldA = hex('4001 6101 31')
+  const addFieldB = hex('4001 6201 32')
+  const newestEntry = hex('be')
+  const resizeToZero = hex('20')
+
+  decode(decoder, addFieldA)
+  expect(decode(decoder, newestEntry)).toEqual([['a', '1']])
+  // This time the block is in the cache.
+  expect(decode(decoder, newestEntry)).toEqual([['a', '1']])
+
+  decode(decoder, addFieldB)
+  expect(decode(decoder, newestEntry)).toEqual([['b', '2']])
+
+  decode(decoder, resizeToZero)
+  expect(() => decode(decoder, newestEntry)).toThrow(ConnectionError)
 })
 
 test('a header list above the limit is truncated and flagged, and the table stays in sync', () => {
   const decoder = new HeaderDecoder(100)
-  const list = decoder.decode(hex('4001 6101 31 be be be be'), 0, 9)
+  // The field `a: 1`, which counts as 34 bytes, and four references to it.
+  const block = hex('4001 6101 31 be be be be')
+
+  const list = decoder.decode(block, 0, block.length)
+
   expect(list.tooLarge).toBe(true)
   expect(list.fields.length).toBe(2)
   expect(decode(decoder, hex('be'))).toEqual([['a', '1']])
@@ -193,7 +212,7 @@ test.each([
   expect(() => decode(new HeaderDecoder(1000), hex(block))).toThrow(ConnectionError)
 })
 
-test('every byte has its Huffman code', () => {
+test('a shortest and a longest Huffman code are decoded', () => {
   // The code of 'a' is 00011, and padding is ones: 0001_1111.
   expect(decodeHuffman(hex('1f'), 0, 1)).toBe('a')
   // One of the longest codes, with 30 bits: 0x0a is 11111111_11111111_11111111_111100.

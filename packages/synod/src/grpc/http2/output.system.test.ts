@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { Output } from './output.ts'
 
 /** A socket that either consumes its bytes immediately or holds on to them, as the test chooses. */
-class FickleSocket extends Socket {
+class HoldingSocket extends Socket {
   keeps = false
   private readonly taken: Buffer[] = []
   private finish: (() => void) | undefined
@@ -30,43 +30,49 @@ class FickleSocket extends Socket {
     else finish()
   }
 
-  letGo(): void {
+  release(): void {
     this.keeps = false
     const { finish } = this
     this.finish = undefined
     finish?.()
   }
 
-  get all(): Buffer {
+  get written(): Buffer {
     return Buffer.concat(this.taken)
   }
 }
 
+/** Each step writes one frame. It chooses whether the socket holds it, whether the tick ends, and a release. */
 const pieces = fc.array(
-  fc.record({ length: fc.nat({ max: 60_000 }), keeps: fc.boolean(), letsGo: fc.boolean(), endsTurn: fc.boolean() }),
+  fc.record({ length: fc.nat({ max: 60_000 }), keeps: fc.boolean(), releases: fc.boolean(), flushes: fc.boolean() }),
   { maxLength: 30 },
 )
 
 test('bytes passed to a socket stay unchanged however long it holds them', async () => {
   await fc.assert(
-    fc.asyncProperty(pieces, async (all) => {
-      const socket = new FickleSocket()
+    fc.asyncProperty(pieces, async (steps) => {
+      const socket = new HoldingSocket()
       const output = new Output(socket)
-      const said: Buffer[] = []
-      for (const [i, { length, keeps, letsGo, endsTurn }] of all.entries()) {
+      const expected: Buffer[] = []
+
+      for (const [i, { length, keeps, releases, flushes }] of steps.entries()) {
         const payload = Buffer.alloc(length, i)
         socket.keeps = keeps
         output.frame(7, 0, 1, length)
         output.bytes(payload, 0, length)
-        if (endsTurn || i === all.length - 1) output.flush()
-        said.push(Buffer.from([0, length >>> 8, length & 0xff, 7, 0, 0, 0, 0, 1]), payload)
-        if (letsGo) socket.letGo()
+        if (flushes || i === steps.length - 1) output.flush()
+
+        const header = Buffer.from([0, length >>> 8, length & 0xff, 7, 0, 0, 0, 0, 1])
+        expected.push(header, payload)
+        if (releases) socket.release()
       }
+
       while (socket.writableLength > 0) {
-        socket.letGo()
+        socket.release()
         await new Promise((resolve) => setImmediate(resolve))
       }
-      expect(socket.all.equals(Buffer.concat(said))).toBe(true)
+
+      expect(socket.written.equals(Buffer.concat(expected))).toBe(true)
       socket.destroy()
     }),
     { numRuns: 60 },

@@ -2,9 +2,12 @@ import { expect, test } from 'vitest'
 import { Code } from '../status.ts'
 import { Overload } from './overload.ts'
 
+// `overload.refuses(timeout, now)` decides on a call with that timeout which arrives at `now`, both in milliseconds.
+
 interface FirstSecond {
+  /** How much of the second the server spent on reading from its clients. */
   readonly readingMs: number
-  /** 1,000 other calls are served. */
+  /** How many calls their clients cancel. 1,000 other calls are served. */
   readonly cancelled: number
   readonly hasDeadline?: boolean
 }

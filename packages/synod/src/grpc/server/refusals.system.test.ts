@@ -12,13 +12,16 @@ test('a gRPC client learns that the limit is reached, and that its call was not 
   const first = dial(port)
   first.socket.write(Buffer.concat([hello, request(1)]))
   await first.until(isAnswer(1))
+
   const refused = channelTo(port).unary('/t.T/Echo', new Uint8Array(1))
   await expect(refused).rejects.toMatchObject({
     code: Code.unavailable,
     mayHaveBeenSent: false,
     message: expect.stringContaining('reached its connection limit'),
   })
+
   expect(server.counters.limitHits.connections).toBe(1)
+
   first.socket.destroy()
   await eventually(() => server.counters.connectionsOpen === 0)
   await expectServed(port)
@@ -26,27 +29,33 @@ test('a gRPC client learns that the limit is reached, and that its call was not 
 
 test('an HTTP/1.1 client gets status 503', async () => {
   const { port } = await start({ connectionsMax: 0 })
+
   const answer = await fetch(`http://127.0.0.1:${port}/`)
+
   expect(answer.status).toBe(503)
   expect(await answer.text()).toContain('reached its connection limit')
 })
 
 test('many refused connections hold few file descriptors, and only briefly', async () => {
   const { server, port } = await start({ connectionsMax: 0 })
-  const all = Array.from({ length: 40 }, () => dial(port))
-  const closed = all.map((one) => one.untilClosed())
+  const clients = Array.from({ length: 40 }, () => dial(port))
+
   // Clients that get no reason are closed immediately. Silent ones get a short time to send their first bytes.
-  await Promise.all(closed)
+  await Promise.all(clients.map((client) => client.untilClosed()))
+
   expect(server.counters).toMatchObject({ connectionsOpen: 0, limitHits: { connections: 40 } })
 })
 
 test('servers that share a quota have one connection limit together', async () => {
   const quota = { max: 1, open: 0 }
-  const [one, two] = [await start({}, { quota }), await start({}, { quota })]
+  const one = await start({}, { quota })
+  const two = await start({}, { quota })
   const first = dial(one.port)
   await eventually(() => quota.open === 1)
+
   await dial(two.port).untilClosed()
   expect(two.server.counters.limitHits.connections).toBe(1)
+
   first.socket.destroy()
   await eventually(() => quota.open === 0)
   await expectServed(two.port)

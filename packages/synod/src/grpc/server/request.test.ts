@@ -20,28 +20,29 @@ const timeout = fc
   .constantFrom('1S', '20m', '99999999n', '1 hour', '', '123456789S')
   .map((value) => new Field('grpc-timeout', value))
 const lists = fc
-  .tuple(
-    fc.oneof({ weight: 5, arbitrary: fc.constant(method) }, fc.constant(get)),
-    fc.oneof({ weight: 5, arbitrary: fc.constant(path) }, fc.constant(otherPath)),
-    fc.array(fc.oneof({ weight: 3, arbitrary: fc.constant(agent) }, fc.constantFrom(otherAgent, upgrade)), {
+  .record({
+    methodField: fc.oneof({ weight: 5, arbitrary: fc.constant(method) }, fc.constant(get)),
+    pathField: fc.oneof({ weight: 5, arbitrary: fc.constant(path) }, fc.constant(otherPath)),
+    extras: fc.array(fc.oneof({ weight: 3, arbitrary: fc.constant(agent) }, fc.constantFrom(otherAgent, upgrade)), {
       maxLength: 1,
     }),
-    fc.array(timeout, { maxLength: 2 }),
-    fc.boolean(),
-    fc.oneof({ weight: 5, arbitrary: fc.constant(false) }, fc.constant(true)),
-  )
-  .map(([how, where, more, timeouts, first, tooLarge]): HeaderList<unknown> => {
-    const rest = first ? [...timeouts, ...more] : [...more, ...timeouts]
-    return { fields: [how, scheme, where, type, ...rest], tooLarge, meaning: undefined }
+    timeouts: fc.array(timeout, { maxLength: 2 }),
+    areTimeoutsFirst: fc.boolean(),
+    tooLarge: fc.oneof({ weight: 5, arbitrary: fc.constant(false) }, fc.constant(true)),
+  })
+  .map(({ methodField, pathField, extras, timeouts, areTimeoutsFirst, tooLarge }): HeaderList<unknown> => {
+    const rest = areTimeoutsFirst ? [...timeouts, ...extras] : [...extras, ...timeouts]
+    return { fields: [methodField, scheme, pathField, type, ...rest], tooLarge, meaning: undefined }
   })
 
 test('a header list parses the same after any other lists', () => {
   const routes = new Routes(new Map([['/test.Echo/Say', { unary: () => undefined }]]))
-  const reader = (): HeadReader => new HeadReader(8192, (at) => routes.find(at))
+  const newReader = (): HeadReader => new HeadReader(8192, (requestPath) => routes.find(requestPath))
+
   fc.assert(
-    fc.property(fc.array(lists, { maxLength: 12 }), (all) => {
-      const one = reader()
-      for (const list of all) expect(one.read(list)).toEqual(reader().read(list))
+    fc.property(fc.array(lists, { maxLength: 12 }), (sequence) => {
+      const reused = newReader()
+      for (const list of sequence) expect(reused.read(list)).toEqual(newReader().read(list))
     }),
     // Few sequences have two consecutive lists with the same field names.
     { numRuns: 1000 },

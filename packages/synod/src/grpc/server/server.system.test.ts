@@ -1,3 +1,5 @@
+// Tests of unary calls to the gRPC server, made with node:http2 so that a test can also send invalid requests. `code`
+// is the gRPC status: 0 OK, 4 deadline exceeded, 8 resource exhausted, 12 unimplemented, 13 internal.
 import http2 from 'node:http2'
 import net from 'node:net'
 import { afterEach, expect, test } from 'vitest'
@@ -44,12 +46,11 @@ const routes: ServeOptions['routes'] = new Map([
   [
     '/test.Echo/Meta',
     {
-      unary: (call: Unary) =>
-        call.respond(
-          Buffer.from(
-            `${call.path} ${call.metadata('token')} ${call.metadata('none')} ${call.deadline} ${/^127\.0\.0\.1:\d+$/.test(call.peer)}`,
-          ),
-        ),
+      unary(call: Unary) {
+        const isLoopbackPeer = /^127\.0\.0\.1:\d+$/.test(call.peer)
+        const metadata = `${call.metadata('token')} ${call.metadata('none')}`
+        call.respond(Buffer.from(`${call.path} ${metadata} ${call.deadline} ${isLoopbackPeer}`))
+      },
     },
   ],
 ])
@@ -58,7 +59,7 @@ async function start(options: Partial<ServeOptions> = {}): Promise<{ server: Grp
   return listening({ routes, log, ...options })
 }
 
-function session(port: number, options: http2.ClientSessionOptions = {}): http2.ClientHttp2Session {
+function connectTo(port: number, options: http2.ClientSessionOptions = {}): http2.ClientHttp2Session {
   const client = http2.connect(`http://127.0.0.1:${port}`, options)
   client.on('error', () => {})
   atEnd(() => client.destroy())
@@ -74,6 +75,7 @@ interface Answer {
   reset: number | undefined
 }
 
+/** Adds gRPC's prefix: the compressed flag and the length. */
 function framed(message: Uint8Array, flag = 0): Buffer {
   const bytes = Buffer.alloc(5 + message.length)
   bytes[0] = flag
@@ -98,25 +100,28 @@ function request(
       te: 'trailers',
       ...headers,
     })
+
     const pieces: Buffer[] = []
-    let first: http2.IncomingHttpHeaders = {}
+    let responseHeaders: http2.IncomingHttpHeaders = {}
     let trailers: http2.IncomingHttpHeaders = {}
-    stream.on('response', (fields) => (first = fields))
+    stream.on('response', (fields) => (responseHeaders = fields))
     stream.on('trailers', (fields) => (trailers = fields))
     stream.on('data', (piece: Buffer) => pieces.push(piece))
     stream.on('error', () => {})
+
     stream.on('close', () => {
-      const last: http2.IncomingHttpHeaders = { ...first, ...trailers }
-      const code = last['grpc-status']
+      const allFields: http2.IncomingHttpHeaders = { ...responseHeaders, ...trailers }
+      const code = allFields['grpc-status']
       resolve({
-        status: Number(last[':status']),
+        status: Number(allFields[':status']),
         code: code === undefined ? undefined : Number(code),
-        message: [last['grpc-message'] ?? ''].flat().join(''),
-        trailers: last,
+        message: [allFields['grpc-message'] ?? ''].flat().join(''),
+        trailers: allFields,
         body: Buffer.concat(pieces),
         reset: stream.rstCode,
       })
     })
+
     if (body !== undefined) stream.write(body)
     if (end) stream.end()
   })
@@ -124,7 +129,8 @@ function request(
 
 test('a unary call returns its message and status 0', async () => {
   const { port } = await start()
-  const client = session(port)
+  const client = connectTo(port)
+
   for (const path of ['/test.Echo/Echo', '/test.Echo/Later', '/test.Echo/Echo']) {
     const answer = await request(client, path, framed(Buffer.from('hello')))
     expect(answer).toMatchObject({ status: 200, code: 0, body: framed(Buffer.from('hello')) })
@@ -134,38 +140,46 @@ test('a unary call returns its message and status 0', async () => {
 
 test('concurrent calls on one connection each get their own response', async () => {
   const { port } = await start()
-  const client = session(port)
+  const client = connectTo(port)
   const names = Array.from({ length: 500 }, (_, i) => Buffer.from(`call ${i}`))
+
   const answers = await Promise.all(
     names.map((name, i) => request(client, i % 3 === 0 ? '/test.Echo/Later' : '/test.Echo/Echo', framed(name))),
   )
+
   expect(answers.map(({ body }) => body)).toEqual(names.map((name) => framed(name)))
 })
 
 test('a failure carries its code, its text and its trailers', async () => {
   const { port } = await start()
-  const answer = await request(session(port), '/test.Echo/Fail', framed(Buffer.alloc(0)))
+
+  const answer = await request(connectTo(port), '/test.Echo/Fail', framed(Buffer.alloc(0)))
+
   expect(answer).toMatchObject({ status: 200, code: 9, message: 'm%C3%BC%C3%9Fig 100%25' })
   expect(answer.trailers['synod-outcome']).toBe('rejected')
 })
 
 test('an error in a handler is logged and returns code 13, without affecting other calls', async () => {
   const { port } = await start()
-  const client = session(port)
+  const client = connectTo(port)
+
   expect(await request(client, '/test.Echo/Throw', framed(Buffer.alloc(0)))).toMatchObject({
     code: 13,
     message: 'internal error',
   })
   expect(errors).toEqual(['a handler failed'])
+
   expect(await request(client, '/test.Echo/Echo', framed(Buffer.alloc(0)))).toMatchObject({ code: 0 })
 })
 
 test('a handler can read the metadata, deadline and peer', async () => {
   const { port } = await start()
-  const answer = await request(session(port), '/test.Echo/Meta', framed(Buffer.alloc(0)), {
+
+  const answer = await request(connectTo(port), '/test.Echo/Meta', framed(Buffer.alloc(0)), {
     token: 'abc',
     'grpc-timeout': '1500m',
   })
+
   expect(answer.body.subarray(5).toString()).toBe('/test.Echo/Meta abc undefined 1500 true')
 })
 
@@ -175,18 +189,25 @@ test.each([
   ['/nope', 'malformed method name: "/nope"'],
 ])('%s fails with code 12', async (path, message) => {
   const { port } = await start()
-  expect(await request(session(port), path, framed(Buffer.alloc(0)))).toMatchObject({ status: 200, code: 12, message })
+  expect(await request(connectTo(port), path, framed(Buffer.alloc(0)))).toMatchObject({
+    status: 200,
+    code: 12,
+    message,
+  })
 })
 
 test('an unknown streaming call fails before the client has finished sending', async () => {
   const { port } = await start()
-  const client = session(port)
+  const client = connectTo(port)
+
   const answer = await request(client, '/etcdserverpb.Watch/Watch', framed(Buffer.alloc(10)), {}, false)
+
   expect(answer).toMatchObject({
     code: 12,
     message: 'unknown service etcdserverpb.Watch',
     reset: http2.constants.NGHTTP2_NO_ERROR,
   })
+
   expect(await request(client, '/test.Echo/Echo', framed(Buffer.alloc(0)))).toMatchObject({ code: 0 })
 })
 
@@ -217,22 +238,26 @@ test.each([
   ],
 ])('%s is refused with a reason', async (_, body, headers, expected) => {
   const { port } = await start()
-  const client = session(port)
+  const client = connectTo(port)
+
   expect(await request(client, '/test.Echo/Echo', body, headers)).toMatchObject(expected)
   expect(await request(client, '/test.Echo/Echo', framed(Buffer.alloc(1)))).toMatchObject({ code: 0 })
 })
 
 test('a message at the limit is accepted, and a larger one is refused with its size and the limit', async () => {
   const { port } = await start()
-  const client = session(port)
+  const client = connectTo(port)
   const limit = 2 * 1024 * 1024
+
   const whole = await request(client, '/test.Echo/Echo', framed(Buffer.alloc(limit, 5)))
   expect(whole.code).toBe(0)
   expect(whole.body.equals(framed(Buffer.alloc(limit, 5)))).toBe(true)
+
   expect(await request(client, '/test.Echo/Echo', framed(Buffer.alloc(limit + 4104)))).toMatchObject({
     code: 8,
     message: 'grpc: received message larger than max (2101256 vs. 2097152)',
   })
+
   // Repeat for every megabyte of the windows, to show that refused bytes are returned to them.
   for (let i = 0; i < 6; i++)
     expect((await request(client, '/test.Echo/Echo', framed(Buffer.alloc(1024 * 1024)))).code).toBe(0)
@@ -240,8 +265,9 @@ test('a message at the limit is accepted, and a larger one is refused with its s
 
 test('large responses pass concurrently through the smallest windows', async () => {
   const { port } = await start()
-  const client = session(port, { settings: { initialWindowSize: 1000 } })
+  const client = connectTo(port, { settings: { initialWindowSize: 1000 } })
   const sizes = [300_000, 10, 100_000, 65_536]
+
   const answers = await Promise.all(
     sizes.map((size) => {
       const wanted = Buffer.alloc(4)
@@ -249,24 +275,28 @@ test('large responses pass concurrently through the smallest windows', async () 
       return request(client, '/test.Echo/Large', framed(wanted))
     }),
   )
+
   expect(answers.map(({ body, code }) => [code, body.length - 5])).toEqual(sizes.map((size) => [0, size]))
   expect(answers.every(({ body }) => body.subarray(5).every((byte) => byte === 7))).toBe(true)
 })
 
 test('a response pauses while its window is negative, and resumes when it grows', async () => {
   const { port } = await start()
-  const client = session(port)
+  const client = connectTo(port)
   const wanted = Buffer.alloc(4)
   wanted.writeUInt32BE(400_000)
+
   const pending = request(client, '/test.Echo/Large', framed(wanted))
   for (const initialWindowSize of [0, 100_000, 1, 65_535]) client.settings({ initialWindowSize })
+
   const answer = await pending
   expect(answer.body.length).toBe(400_005)
 })
 
 test('a client without a header table gets the same responses', async () => {
   const { port } = await start()
-  const client = session(port, { settings: { headerTableSize: 0 } })
+  const client = connectTo(port, { settings: { headerTableSize: 0 } })
+
   for (let i = 0; i < 3; i++) {
     expect(await request(client, '/test.Echo/Echo', framed(Buffer.alloc(3)))).toMatchObject({ code: 0 })
     expect(await request(client, '/test.Echo/Fail', framed(Buffer.alloc(3)))).toMatchObject({ code: 9 })
@@ -278,9 +308,13 @@ test('a call fails with code 4 at its deadline, and a later response is dropped'
   const { port } = await start({
     routes: new Map([['/test.Echo/Keep', { unary: (call: Unary) => void calls.push(call) }]]),
   })
-  const answer = await request(session(port), '/test.Echo/Keep', framed(Buffer.alloc(0)), { 'grpc-timeout': '20m' })
+
+  const answer = await request(connectTo(port), '/test.Echo/Keep', framed(Buffer.alloc(0)), { 'grpc-timeout': '20m' })
+
   expect(answer).toMatchObject({ code: 4, message: 'context deadline exceeded' })
   expect(calls.map(({ cancelled }) => cancelled)).toEqual([true])
+
+  // Neither of these may throw.
   calls[0]?.respond(Buffer.alloc(1))
   calls[0]?.fail(1, 'late')
 })
@@ -290,29 +324,36 @@ test('a client can cancel a call, and a later response is dropped', async () => 
   const { port } = await start({
     routes: new Map([['/test.Echo/Keep', { unary: (call: Unary) => void calls.push(call) }], ...routes]),
   })
-  const client = session(port)
+  const client = connectTo(port)
+
   const stream = client.request({ ':method': 'POST', ':path': '/test.Echo/Keep', 'content-type': 'application/grpc' })
   stream.on('error', () => {})
   stream.end(framed(Buffer.alloc(0)))
+  // Once a later call has its response, the server has handled all earlier frames.
   await request(client, '/test.Echo/Echo', framed(Buffer.alloc(0)))
   expect(calls.map(({ cancelled }) => cancelled)).toEqual([false])
+
   stream.close(http2.constants.NGHTTP2_CANCEL)
   await request(client, '/test.Echo/Echo', framed(Buffer.alloc(0)))
   expect(calls.map(({ cancelled }) => cancelled)).toEqual([true])
+
   calls[0]?.respond(Buffer.alloc(1))
   expect(await request(client, '/test.Echo/Echo', framed(Buffer.alloc(0)))).toMatchObject({ code: 0 })
 })
 
 test('a drain completes calls in flight, accepts no new ones, and closes the connections', async () => {
   const { server, port } = await start()
-  const client = session(port)
+  const client = connectTo(port)
   const goaway = new Promise((resolve) => client.once('goaway', resolve))
   const pending = Array.from({ length: 20 }, () => request(client, '/test.Echo/Later', framed(Buffer.from('x'))))
   await request(client, '/test.Echo/Echo', framed(Buffer.alloc(0)))
+
   const drained = server.drain(5000)
-  expect((await Promise.all(pending)).map(({ code }) => code)).toEqual(pending.map(() => 0))
+  const answers = await Promise.all(pending)
+  expect(answers.map(({ code }) => code)).toEqual(pending.map(() => 0))
   await goaway
   await drained
+
   expect(server.connections).toBe(0)
   const connected = async (): Promise<unknown> =>
     new Promise((resolve, reject) => net.connect(port, '127.0.0.1', () => resolve('connected')).on('error', reject))
@@ -322,26 +363,30 @@ test('a drain completes calls in flight, accepts no new ones, and closes the con
 
 test('a drain closes the connections after its grace period', async () => {
   const { server, port } = await start()
-  const pending = request(session(port), '/test.Echo/Never', framed(Buffer.alloc(0)))
-  await request(session(port), '/test.Echo/Echo', framed(Buffer.alloc(0)))
+  const pending = request(connectTo(port), '/test.Echo/Never', framed(Buffer.alloc(0)))
+  await request(connectTo(port), '/test.Echo/Echo', framed(Buffer.alloc(0)))
+
   await server.drain(50)
+
   expect((await pending).code).toBeUndefined()
   expect(server.connections).toBe(0)
 })
 
 test('a connection with another protocol gets an error, or is handed over with its first bytes', async () => {
   const get = 'GET /health HTTP/1.1\r\nhost: x\r\n\r\n'
-  const ask = (port: number): Promise<string> =>
+  const sendHttp1 = (port: number): Promise<string> =>
     new Promise((resolve) => {
       let text = ''
       const socket = net.connect(port, '127.0.0.1', () => socket.write(get))
       socket.on('data', (piece: Buffer) => (text += piece.toString()))
       socket.on('close', () => resolve(text))
     })
+
   const plain = await start()
-  expect(await ask(plain.port)).toMatch(/^HTTP\/1\.1 400 /)
+  expect(await sendHttp1(plain.port)).toMatch(/^HTTP\/1\.1 400 /)
+
   const shared = await start({ other: (socket, first) => void socket.end(`saw ${first.toString()}`) })
-  expect(await ask(shared.port)).toBe(`saw ${get}`)
+  expect(await sendHttp1(shared.port)).toBe(`saw ${get}`)
 })
 
 test('listening fails if the address is in use', async () => {
@@ -349,5 +394,3 @@ test('listening fails if the address is in use', async () => {
   const second = serve({ routes, log })
   await expect(second.listen('127.0.0.1', port)).rejects.toThrow('EADDRINUSE')
 })
-
-/** Connects, sends these bytes, and returns what arrives. */

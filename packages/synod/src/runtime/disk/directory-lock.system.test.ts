@@ -6,6 +6,9 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { lockDirectory } from './directory-lock.ts'
 
+// Checks that only one process at a time can lock a data directory. Child processes compete for real locks, and mocks
+// stand in for the runtimes and systems that lock in other ways.
+
 let directory: string
 let children: ChildProcess[]
 beforeEach(() => {
@@ -29,14 +32,15 @@ const program = `
     console.log(error.message)
   }
 `
-async function starter(): Promise<{ process: ChildProcess; says: string }> {
+
+async function lockInChild(): Promise<{ process: ChildProcess; output: string }> {
   const lockModule = new URL('directory-lock.ts', import.meta.url).href
   const child = spawn(process.execPath, ['--input-type=module', '-e', program, lockModule, directory], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   children.push(child)
-  const [said] = (await once(child.stdout, 'data')) as [Buffer]
-  return { process: child, says: said.toString().trim() }
+  const [chunk] = (await once(child.stdout, 'data')) as [Buffer]
+  return { process: child, output: chunk.toString().trim() }
 }
 
 async function kill(child: ChildProcess): Promise<void> {
@@ -46,49 +50,59 @@ async function kill(child: ChildProcess): Promise<void> {
 }
 
 test('a second process is refused, and the error names the owner and the directory', async () => {
-  const first = await starter()
-  expect(first.says).toBe('locked')
+  const first = await lockInChild()
+  expect(first.output).toBe('locked')
+
   await expect(lockDirectory(directory)).rejects.toMatchObject({
     name: 'StartFailed',
     detail: { code: 'locked', directory, pid: first.process.pid },
   })
-  const second = await starter()
-  expect(second.says).toContain(directory)
-  expect(second.says).toContain(`process ${first.process.pid}`)
+
+  const second = await lockInChild()
+  expect(second.output).toContain(directory)
+  expect(second.output).toContain(`process ${first.process.pid}`)
 })
 
 test('an owner that was killed with SIGKILL leaves nothing that has to be cleaned up', async () => {
-  const first = await starter()
+  const first = await lockInChild()
   await kill(first.process)
   expect(fs.readdirSync(directory)).toContain('.lock')
+
   const lock = await lockDirectory(directory)
-  expect((await starter()).says).toContain(`process ${process.pid}`)
+  expect((await lockInChild()).output).toContain(`process ${process.pid}`)
+
   lock.release()
-  expect((await starter()).says).toBe('locked')
+  expect((await lockInChild()).output).toBe('locked')
 })
 
 test('the PID of a dead owner may have been reused', async () => {
-  const first = await starter()
+  const first = await lockInChild()
   await kill(first.process)
-  // as if the system had given the id of the dead owner to this process
+  // Pretend that the system has given the dead owner's PID to another live process.
   fs.writeFileSync(join(directory, '.lock-owner'), `${process.ppid}\n`)
+
   const lock = await lockDirectory(directory)
   expect(fs.readFileSync(join(directory, '.lock-owner'), 'utf8')).toBe(`${process.pid}\n`)
   lock.release()
 })
 
 test('of several that race for the lock of a dead owner, exactly one wins', async () => {
-  const first = await starter()
+  const first = await lockInChild()
   await kill(first.process)
-  const racers = await Promise.all(Array.from({ length: 4 }, starter))
-  expect(racers.filter((racer) => racer.says === 'locked').length).toBe(1)
-  expect(racers.filter((racer) => racer.says.includes('is in use')).length).toBe(3)
+
+  const racers = await Promise.all(Array.from({ length: 4 }, lockInChild))
+
+  expect(racers.filter((racer) => racer.output === 'locked').length).toBe(1)
+  expect(racers.filter((racer) => racer.output.includes('is in use')).length).toBe(3)
 })
 
 test('one process cannot take the same directory twice, and the attempt does not drop its lock', async () => {
   const lock = await lockDirectory(directory)
+
   await expect(lockDirectory(directory)).rejects.toThrow(`in use by process ${process.pid}`)
-  expect((await starter()).says).toContain('is in use')
+  expect((await lockInChild()).output).toContain('is in use')
+
+  // Releasing twice does no harm.
   lock.release()
   lock.release()
   const again = await lockDirectory(directory)
@@ -97,12 +111,14 @@ test('one process cannot take the same directory twice, and the attempt does not
 
 test('a foreign file with the name of the lock is left alone and reported', async () => {
   fs.writeFileSync(join(directory, '.lock'), 'this is no lock, and longer than a hundred bytes. '.repeat(4))
+
   await expect(lockDirectory(directory)).rejects.toThrow(/\.lock is not empty: remove it/u)
   expect(fs.readFileSync(join(directory, '.lock'), 'utf8')).toContain('no lock')
 })
 
 test('only the owner can access the lock file', async () => {
   const lock = await lockDirectory(directory)
+
   for (const name of fs.readdirSync(directory)) expect(fs.statSync(join(directory, name)).mode & 0o077, name).toBe(0)
   lock.release()
 })
@@ -119,13 +135,16 @@ test('the SQLite warning of Node.js 22 is suppressed, and no other', async () =>
     process.emitWarning('something else', 'ExperimentalWarning')
     return sqlite
   })
+
   const lock = await lockDirectory(directory)
   lock.release()
   process.emitWarning('SQLite is an experimental feature, said later')
-  const said = warned.mock.calls.map(([warning]) => warning)
+
+  const warnings = warned.mock.calls.map(([warning]) => warning)
   warned.mockRestore()
   loaded.mockRestore()
-  expect(said).toEqual(['something else', 'SQLite is an experimental feature, said later'])
+
+  expect(warnings).toEqual(['something else', 'SQLite is an experimental feature, said later'])
 })
 
 /** As on Node.js 20, until the mocks are restored. */
@@ -140,6 +159,7 @@ function withoutFlock(): void {
 }
 
 describe.runIf(process.platform === 'linux')('on Linux', () => {
+  /** For each kind of lock, the mocks that leave only that kind available. */
   const runtimes = { both: () => {}, flock: withoutSqlite, SQLite: withoutFlock }
   const kinds = ['both', 'flock', 'SQLite'] as const
   const lockWith = async (kind: keyof typeof runtimes): ReturnType<typeof lockDirectory> => {
@@ -152,6 +172,7 @@ describe.runIf(process.platform === 'linux')('on Linux', () => {
     async (first, second) => {
       const lock = await lockWith(first)
       await expect(lockWith(second)).rejects.toMatchObject({ name: 'StartFailed' })
+
       lock.release()
       const next = await lockWith(second)
       next.release()
@@ -161,12 +182,15 @@ describe.runIf(process.platform === 'linux')('on Linux', () => {
   test.each(['both', 'flock'] as const)(
     'after a crash on Node.js 20, locking with %s needs no cleanup',
     async (kind) => {
+      // Leave the file as a holder that was killed would leave it.
       const lock = await lockWith('flock')
-      const left = fs.readFileSync(join(directory, '.lock'))
+      const leftover = fs.readFileSync(join(directory, '.lock'))
       lock.release()
-      fs.writeFileSync(join(directory, '.lock'), left)
+      fs.writeFileSync(join(directory, '.lock'), leftover)
+
       const next = await lockWith(kind)
       next.release()
+
       expect(fs.readFileSync(join(directory, '.lock'), 'utf8')).toBe('')
     },
   )
@@ -181,17 +205,18 @@ describe.runIf(process.platform === 'linux')('on Linux', () => {
 test.each([
   ['darwin', 0x20, 'EAGAIN'],
   ['win32', 0x1000_0000, 'EBUSY'],
-] as const)('on %s without SQLite, the file is locked as it is opened', async (platform, exclusive, code) => {
+] as const)('on %s without SQLite, the file is locked as it is opened', async (platform, exclusiveFlag, code) => {
   withoutSqlite()
   vi.spyOn(process, 'platform', 'get').mockReturnValue(platform)
   const open = fs.openSync
   let isLocked = false
   vi.spyOn(fs, 'openSync').mockImplementation((path, flags, mode) => {
-    if (typeof flags !== 'number' || (flags & exclusive) === 0) return open(path, flags, mode)
+    if (typeof flags !== 'number' || (flags & exclusiveFlag) === 0) return open(path, flags, mode)
     if (isLocked) throw Object.assign(new Error(code), { code })
     isLocked = true
     return open(path, 'r')
   })
+
   const lock = await lockDirectory(directory)
   await expect(lockDirectory(directory)).rejects.toMatchObject({ detail: { code: 'locked', pid: process.pid } })
   lock.release()

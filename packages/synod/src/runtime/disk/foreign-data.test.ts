@@ -7,8 +7,11 @@ import { strayEntries } from './foreign-data.ts'
 test('the files of a member that has lost its identity file are not stray', () => {
   const directory = mkdtempSync(join(tmpdir(), 'synod-stray-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
+
   writeFileSync(join(directory, 'snapshot-7-1'), '')
   expect(strayEntries(directory)).toEqual(['snapshot-7-1'])
+
+  // The file `openings` shows that a member has run here.
   writeFileSync(join(directory, 'openings'), '')
   expect(strayEntries(directory)).toEqual([])
 })

@@ -18,41 +18,51 @@ afterEach(async () => {
   rmSync(folder, { recursive: true })
 })
 
-const synced = async (name: string): Promise<unknown> => new Promise((resolve) => metered.sync(name, resolve))
+const sync = async (name: string): Promise<unknown> => new Promise((resolve) => metered.sync(name, resolve))
 
 test('journal writes and syncs are counted separately from those of other files', async () => {
   metered.write('journal-1', 0, new Uint8Array(100))
   metered.write('snapshot', 0, new Uint8Array(1000))
-  await synced('journal-1')
-  await synced('journal-1')
-  await synced('snapshot')
-  const count = ({ counts }: { counts: Float64Array }): number => counts.reduce((sum, one) => sum + one, 0)
+  await sync('journal-1')
+  await sync('journal-1')
+  await sync('snapshot')
+
+  const samplesIn = ({ counts }: { counts: Float64Array }): number => counts.reduce((sum, count) => sum + count, 0)
   expect(metered.journalBytes).toBe(100)
-  expect([metered.journalWrite, metered.journalSync, metered.otherSync].map(count)).toEqual([1, 2, 1])
+  expect(samplesIn(metered.journalWrite)).toBe(1)
+  expect(samplesIn(metered.journalSync)).toBe(2)
+  expect(samplesIn(metered.otherSync)).toBe(1)
   expect(metered.journalSync.sum).toBeGreaterThan(0)
 })
 
 test('the hook before a journal write is not counted in its duration', () => {
-  const long = 30
-  let sizeBefore = -1
-  const busy = new MeteredDisk(disk, () => {
-    sizeBefore = existsSync(join(folder, 'journal-1')) ? statSync(join(folder, 'journal-1')).size : 0
-    for (const began = performance.now(); performance.now() < began + long;);
+  const hookMs = 30
+  const journal = join(folder, 'journal-1')
+  let sizeInHook: number | undefined
+  const withSlowHook = new MeteredDisk(disk, () => {
+    sizeInHook = existsSync(journal) ? statSync(journal).size : 0
+    const until = performance.now() + hookMs
+    while (performance.now() < until);
   })
-  busy.write('snapshot', 0, new Uint8Array(10))
-  expect(sizeBefore).toBe(-1)
-  busy.write('journal-1', 0, new Uint8Array(10))
-  expect(sizeBefore).toBe(0)
-  expect(busy.journalWrite.sum).toBeLessThan(long / 1000)
+
+  // The hook does not run for other files.
+  withSlowHook.write('snapshot', 0, new Uint8Array(10))
+  expect(sizeInHook).toBeUndefined()
+
+  withSlowHook.write('journal-1', 0, new Uint8Array(10))
+  expect(sizeInHook).toBe(0)
+  expect(withSlowHook.journalWrite.sum).toBeLessThan(hookMs / 1000)
 })
 
 test('all operations reach the underlying disk', async () => {
   await new Promise((resolve) => metered.allocate('a', 10, resolve))
   metered.write('a', 0, Uint8Array.of(1, 2))
   await new Promise((resolve) => metered.rename('a', 'b', resolve))
+
   expect(await new Promise((resolve) => metered.list(resolve))).toEqual(['b'])
   expect(await new Promise((resolve) => metered.size('b', resolve))).toBe(10)
   expect(await new Promise((resolve) => metered.read('b', 0, 2, resolve))).toEqual(new Uint8Array([1, 2]))
+
   await new Promise((resolve) => metered.remove('b', resolve))
   await new Promise((resolve) => metered.syncDirectory(resolve))
   expect(await new Promise((resolve) => metered.list(resolve))).toEqual([])

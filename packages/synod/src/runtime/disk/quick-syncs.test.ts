@@ -4,6 +4,7 @@ import { QuickSyncs } from './quick-syncs.ts'
 // Goal: the main thread waits for a disk only if it was recently quick, and no other request is likely to be delayed.
 // Method: synthetic times.
 
+/** An event loop that syncs a file again and again. All times are in milliseconds. */
 class Loop {
   readonly syncs = new QuickSyncs()
   private time = { now: 0, idle: 0 }
@@ -11,10 +12,11 @@ class Loop {
   /** Returns whether the main thread runs a sync of this duration, after a pause that includes `work` of busy time. */
   sync({ takes = 0.2, bytes = 400, pause = 1, work = 0.3 } = {}) {
     const began = { now: this.time.now + pause, idle: this.time.idle + pause - work }
-    const isHere = this.syncs.allows(bytes, began)
+    const isOnMainThread = this.syncs.allows(bytes, began)
+
     this.time = { now: began.now + takes, idle: began.idle }
     this.syncs.ended(began, this.time)
-    return isHere
+    return isOnMainThread
   }
 
   /** How many quick syncs run in the pool before the main thread runs one. */
@@ -27,13 +29,17 @@ class Loop {
 
 test('a disk has to show that it is quick, and to show it again after one slow sync', () => {
   const loop = new Loop()
+
   expect(loop.untilTrusted()).toBeGreaterThan(30)
+
+  // The main thread runs this sync, because nothing shows in advance that it will be slow.
   expect(loop.sync({ takes: 1000 })).toBe(true)
   expect(loop.untilTrusted()).toBeGreaterThan(60)
 })
 
 test('the main thread never waits for a disk that takes a millisecond', () => {
   const loop = new Loop()
+
   expect(Array.from({ length: 1000 }, () => loop.sync({ takes: 1 }))).not.toContain(true)
 })
 
@@ -44,6 +50,7 @@ test.each([
 ])('%s: the sync runs in the pool', (_, circumstances) => {
   const loop = new Loop()
   loop.untilTrusted()
+
   expect(loop.sync(circumstances)).toBe(false)
   expect(loop.sync()).toBe(true)
 })

@@ -20,14 +20,17 @@ const hello: Hello = { cluster, from: 'x', to: 'b', diskId: 'disk-x', protocol: 
 
 afterEach(cleanUp)
 
-const isHeard = ({ transport }: TransportNode): boolean => transport.send('b', 'urgent', [Uint8Array.of(1)])
+/** Whether b has accepted the node's connection. */
+const canSendToB = ({ transport }: TransportNode): boolean => transport.send('b', 'urgent', [Uint8Array.of(1)])
 
 test('the second process of a member is refused, once, while the first one lives', async () => {
   const b = await start('b', {}, limits)
   const first = await start('a', { b: b.port }, limits)
-  await eventually(() => expect(isHeard(first)).toBe(true))
+  await eventually(() => expect(canSendToB(first)).toBe(true))
+
   const second = await start('a', { b: b.port }, limits)
   await eventually(() => expect(second.recorder.refusals.length).toBeGreaterThan(2))
+
   expect(second.recorder.refusals[0]).toMatchObject({
     code: 'running-elsewhere',
     message: expect.stringMatching(
@@ -36,33 +39,39 @@ test('the second process of a member is refused, once, while the first one lives
   })
   expect(second.recorder.connections).toEqual([])
   expect(first.recorder.connections).toEqual(['b'])
-  expect(isHeard(first)).toBe(true)
+  expect(canSendToB(first)).toBe(true)
   expect(b.warnings).toEqual([expect.stringContaining('a peer was refused (running-elsewhere)')])
 })
 
 test('a restarted member is accepted', async () => {
   const b = await start('b', {}, limits)
   const first = await start('a', { b: b.port }, limits)
-  await eventually(() => expect(isHeard(first)).toBe(true))
+  await eventually(() => expect(canSendToB(first)).toBe(true))
+
   first.transport.destroy()
   const again = await start('a', { b: b.port }, limits)
-  await eventually(() => expect(isHeard(again)).toBe(true))
+
+  await eventually(() => expect(canSendToB(again)).toBe(true))
   expect(again.recorder.refusals).toEqual([])
 })
 
 test('a member is accepted again after its machine vanished without closing its connections', async () => {
   const b = await start('b', {}, { ...limits, silentTicksMax: 1_000_000 })
+  // The old process completes its handshake, and then stays silent.
   const gone = await dial(b.port)
   gone.write(greeting({ process: 'before', hello }))
   await once(gone, 'data')
+
   const again = await dial(b.port)
   again.write(greeting({ process: 'after', hello }))
   const [bytes] = (await once(again, 'data')) as [Uint8Array]
+
   expect(readAnswer(bytes)?.answer).toEqual({ version: 3 })
 })
 
 test('earlier releases send no process ID, and are still accepted', async () => {
   const b = await start('b', {}, limits)
+
   for (const process of ['new', undefined, 'newer']) {
     const socket = await dial(b.port)
     socket.write(greeting({ process, hello }))
@@ -72,16 +81,18 @@ test('earlier releases send no process ID, and are still accepted', async () => 
 })
 
 test('a peer of the first release is refused while the cluster uses features that it lacks', async () => {
-  let why: string | undefined
-  const b = await start('b', {}, limits, 0, {}, { refuseFirstRelease: () => why })
+  let reason: string | undefined
+  const b = await start('b', {}, limits, 0, {}, { refuseFirstRelease: () => reason })
   const answerTo = async (process: string | undefined): Promise<unknown> => {
     const socket = await dial(b.port)
     socket.write(greeting({ process, hello }))
     const [bytes] = (await once(socket, 'data')) as [Uint8Array]
     return readAnswer(bytes)?.answer
   }
+
   expect(await answerTo(undefined)).toEqual({ version: 3 })
-  why = 'the cluster has users'
-  expect(await answerTo(undefined)).toEqual({ refusal: { code: 'version', message: why } })
+
+  reason = 'the cluster has users'
+  expect(await answerTo(undefined)).toEqual({ refusal: { code: 'version', message: reason } })
   expect(await answerTo('new')).toEqual({ version: 3 })
 })

@@ -3,9 +3,13 @@ import { expect, test } from 'vitest'
 import { Malformed } from '../../core/index.ts'
 import { FrameBatch, FrameReader, frameMax } from './frames.ts'
 
+// Frames between members are a little-endian length of four bytes, followed by that many bytes. These tests write them
+// with `FrameBatch`, and read them with `FrameReader`.
+
 const frames = fc.array(fc.uint8Array({ minLength: 1, maxLength: 60 }), { maxLength: 8 })
 
-function stream(list: readonly Uint8Array[]): Uint8Array {
+/** Encodes the frames, each from two parts, in a batch that has to grow. */
+function encodeFrames(list: readonly Uint8Array[]): Uint8Array {
   const batch = new FrameBatch(1)
   for (const frame of list) batch.add([frame.subarray(0, 1), frame.subarray(1)], frame.length)
   return batch.gathered()
@@ -21,17 +25,20 @@ function read(chunks: readonly Uint8Array[]): number[][] {
 test('frames arrive whole however the stream is split', () => {
   fc.assert(
     fc.property(frames, fc.array(fc.nat(600), { maxLength: 12 }), (list, cuts) => {
-      const bytes = stream(list)
-      const at = [0, ...cuts.map((cut) => Math.min(cut, bytes.length)).toSorted((a, b) => a - b), bytes.length]
-      const chunks = at.slice(1).map((end, i) => bytes.slice(at[i], end))
+      const bytes = encodeFrames(list)
+      const sortedCuts = cuts.map((cut) => Math.min(cut, bytes.length)).toSorted((a, b) => a - b)
+      const boundaries = [0, ...sortedCuts, bytes.length]
+      const chunks = boundaries.slice(1).map((end, i) => bytes.slice(boundaries[i], end))
+
       expect(read(chunks)).toEqual(list.map((frame) => [...frame]))
     }),
   )
 })
 
-test('two cuts at every pair of byte boundaries', () => {
+test('frames arrive whole if the stream is cut at any two bytes', () => {
   const list = [[1], [2, 3, 4, 5, 6], [7, 8]]
-  const bytes = stream(list.map((frame) => Uint8Array.from(frame)))
+  const bytes = encodeFrames(list.map((frame) => Uint8Array.from(frame)))
+
   for (let a = 0; a <= bytes.length; a++) {
     for (let b = a; b <= bytes.length; b++) {
       expect(read([bytes.slice(0, a), bytes.slice(a, b), bytes.slice(b)])).toEqual(list)
@@ -40,27 +47,35 @@ test('two cuts at every pair of byte boundaries', () => {
 })
 
 test('a frame within one chunk is a view, one that spans chunks is a copy, and neither is a Buffer', () => {
-  const bytes = Buffer.from(stream([Uint8Array.of(1, 2), Uint8Array.of(3, 4)]))
+  const bytes = Buffer.from(encodeFrames([Uint8Array.of(1, 2), Uint8Array.of(3, 4)]))
   const out: Uint8Array[] = []
   const reader = new FrameReader()
+
+  // The cut is before the last byte of the second frame.
   reader.push(bytes.subarray(0, 11), (frame) => out.push(frame))
   reader.push(bytes.subarray(11), (frame) => out.push(frame))
+
   expect(out[0]?.buffer).toBe(bytes.buffer)
   expect(out[1]?.buffer).not.toBe(bytes.buffer)
   expect(out.some((frame) => Buffer.isBuffer(frame))).toBe(false)
 })
 
 test('an empty frame is only a probe', () => {
-  expect(read([Uint8Array.of(0, 0, 0, 0, 1, 0, 0, 0, 9, 0, 0, 0, 0)])).toEqual([[9]])
+  const probe = [0, 0, 0, 0]
+  const frameOfOneByte = [1, 0, 0, 0, 9]
+
+  expect(read([Uint8Array.of(...probe, ...frameOfOneByte, ...probe)])).toEqual([[9]])
 })
 
 test('the longest frame is accepted, and a longer one is refused before memory is allocated', () => {
   const longest = new FrameReader()
   const head = (length: number): Uint8Array => new Uint8Array(Uint32Array.of(length).buffer)
+
   longest.push(head(frameMax), () => {})
   let length = 0
   longest.push(new Uint8Array(frameMax), (frame) => (length = frame.length))
   expect(length).toBe(frameMax)
+
   for (const announced of [frameMax + 1, 0x8000_0000, 0xffff_ffff]) {
     expect(() => new FrameReader().push(head(announced), () => {})).toThrow(Malformed)
     expect(() => new FrameReader().push(head(announced), () => {})).toThrow(`${announced} bytes`)
@@ -83,8 +98,10 @@ test('a batch never changes bytes that it has handed out', () => {
   const batch = new FrameBatch(8)
   batch.add([Uint8Array.of(1, 2)], 2)
   const given = batch.gathered()
+
   batch.replace()
   batch.add([Uint8Array.of(9, 9, 9)], 3)
+
   expect([...given]).toEqual([2, 0, 0, 0, 1, 2])
   expect([...batch.gathered()]).toEqual([3, 0, 0, 0, 9, 9, 9])
 })
@@ -97,7 +114,7 @@ test('a batch shares large constant parts, and copies the others', () => {
   const batch = new FrameBatch()
   batch.add(parts, whole.length, true)
   batch.add([Uint8Array.of(4), head], 1 + head.length)
-  const expected = stream([whole, Buffer.concat([Uint8Array.of(4), head])])
+  const expected = encodeFrames([whole, Buffer.concat([Uint8Array.of(4), head])])
   expect(batch.length).toBe(expected.length)
 
   // Neither the caller's reuse of a part nor the next frame may change the pieces.

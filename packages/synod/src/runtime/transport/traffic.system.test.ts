@@ -2,17 +2,22 @@ import { afterEach, expect, test } from 'vitest'
 import { cleanUp, frame, start } from '../../../test/fixtures/transport/transport-fixture.ts'
 import { eventually } from '../../../test/fixtures/transport/eventually.ts'
 
+// Checks the counters behind the peer metrics, with transports over real sockets. `start('a', { b: port }, limits)`
+// starts a transport for member a, which connects to b.
+
 afterEach(cleanUp)
 
-function timed(counts: Float64Array): number {
+function countSamples(counts: Float64Array): number {
   return counts.reduce((sum, count) => sum + count, 0)
 }
 
 test('pitfall W7: the round trip is timed with a probe that the peer acknowledges immediately', async () => {
+  // b's timer never fires in this test, so any acknowledgement is a response to a probe.
   const b = await start('b', {}, { tick: 60_000 })
   const a = await start('a', { b: b.port }, { tick: 20, probeTicks: 1, unacknowledgedTicksMax: 1000 })
   const toB = a.transport.traffic.of('b')
-  await eventually(() => expect(timed(toB.roundTrip.counts)).toBeGreaterThanOrEqual(5))
+
+  await eventually(() => expect(countSamples(toB.roundTrip.counts)).toBeGreaterThanOrEqual(5))
   expect(toB.shortestRoundTrip).toBeLessThanOrEqual(toB.lastRoundTrip ?? 0)
 })
 
@@ -21,8 +26,11 @@ test('traffic between two members is counted on both sides', async () => {
   const a = await start('a', { b: b.port })
   const toB = a.transport.traffic.of('b')
   await eventually(() => expect(toB.connected).toBe(true))
+
   await eventually(() => expect(a.transport.send('b', 'bulk', [frame(1, 2, 3)])).toBe(true))
   await eventually(() => expect(b.recorder.frames).toHaveLength(1))
+
+  // The frame has three bytes and a length of four, and a probe of four bytes precedes it.
   expect(b.transport.traffic.of('a').receivedBytes).toBeGreaterThanOrEqual(11)
   expect(toB.sentBytes).toBeGreaterThanOrEqual(b.transport.traffic.of('a').receivedBytes)
 })
@@ -35,8 +43,10 @@ test('a lost peer counts as a disconnection, and frames for it count as dropped'
   await eventually(() => {
     for (const channel of channels) expect(a.transport.send('b', channel, [frame(1)])).toBe(true)
   })
+
   await b.transport.close()
   await eventually(() => expect(toB).toMatchObject({ connected: false, disconnections: 3 }))
+
   const before = toB.sendFailures
   expect(a.transport.send('b', 'urgent', [frame(1)])).toBe(false)
   expect(toB.sendFailures).toBe(before + 1)
