@@ -78,24 +78,27 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
   add(block: Block): readonly TreeEntry<Block, Derived>[] {
     const { state } = this
     if (this.has(block.id) || this.isOrphan(block.id)) return []
+
     if (!this.has(block.parent)) {
+      // Keep the block as an orphan. If there are too many, the oldest ones are dropped.
       const tooMany = state.orphans.length + 1 - this.rules.orphansMax
       state.orphans = [...state.orphans, block].slice(Math.max(0, tooMany))
       return []
     }
-    const first = this.place(block)
-    const placed = first === undefined ? [] : [first]
-    if (state.orphans.length > 0) this.placeOrphans(block.id, placed)
-    return placed
+
+    const first = this.connect(block)
+    const connected = first === undefined ? [] : [first]
+    if (state.orphans.length > 0) this.connectOrphans(block.id, connected)
+    return connected
   }
 
   /** Connects the orphans that descend from this block, depth first. */
-  private placeOrphans(parent: BlockId, placed: TreeEntry<Block, Derived>[]): void {
+  private connectOrphans(parent: BlockId, connected: TreeEntry<Block, Derived>[]): void {
     const waiting = this.takeOrphans(parent).toReversed()
 
     for (let block = waiting.pop(); block !== undefined; block = waiting.pop()) {
-      const entry = this.place(block)
-      if (entry !== undefined) placed.push(entry)
+      const entry = this.connect(block)
+      if (entry !== undefined) connected.push(entry)
       for (const child of this.takeOrphans(block.id).toReversed()) waiting.push(child)
     }
   }
@@ -108,11 +111,13 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
     return children
   }
 
-  private place(block: Block): TreeEntry<Block, Derived> | undefined {
+  /** Validates a block whose parent has arrived. Returns its entry, or marks it as invalid and returns undefined. */
+  private connect(block: Block): TreeEntry<Block, Derived> | undefined {
     const { state, rules } = this
     const parent = state.entries[block.parent]
     const derived = parent && rules.derive(block, parent)
     if (parent !== undefined && derived !== undefined) return this.put(block, parent.height + 1, derived)
+
     state.invalid[block.id] = true
     return undefined
   }
@@ -124,8 +129,10 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
   }
 
   private put(block: Block, height: number, derived: Derived): TreeEntry<Block, Derived> {
-    const entry = { ...derived, block, height, arrival: this.state.arrivals++ }
+    const entry = { ...derived, block, height, arrival: this.state.arrivals }
+    this.state.arrivals++
     this.state.entries[block.id] = entry
+
     this.state.order ??= {}
     this.state.order[entry.arrival] = block.id
     return entry
@@ -150,7 +157,7 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
     for (let arrival = first; arrival < arrivals; arrival++) {
       const id = order[arrival]
       const entry = id === undefined ? undefined : this.get(id)
-      // A block that was invalidated and added again has a later place too.
+      // A block that was invalidated and added again is listed under a later arrival too.
       if (entry?.arrival === arrival) yield entry
     }
   }
@@ -164,6 +171,7 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
   prune(root: BlockId): void {
     const kept = new Set([root])
     for (const { block } of this.byArrival()) if (kept.has(block.parent)) kept.add(block.id)
+
     this.forget(Object.keys(this.state.entries).filter((id) => !kept.has(id)))
   }
 

@@ -1,3 +1,5 @@
+// Conversions between a digest, which is a hash in lowercase hexadecimal, and its bytes or words.
+
 import type { Digest } from '../core/index.ts'
 
 const hexByByte = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
@@ -12,9 +14,15 @@ export function digestBytes(digest: Digest): Uint8Array {
   return bytes
 }
 
+const codeOfZero = '0'.charCodeAt(0)
+const codeOfA = 'a'.charCodeAt(0)
+/** The character codes of digits are below this, and those of letters are not. */
+const firstLetterCode = 0x40
+
+/** The value of the hexadecimal digit at this position. */
 function digit(digest: Digest, at: number): number {
   const code = digest.charCodeAt(at)
-  return code < 0x40 ? code - 0x30 : code - 0x57
+  return code < firstLetterCode ? code - codeOfZero : code - codeOfA + 10
 }
 
 /** Converts the eight output words of SHA-256 to a digest. */

@@ -1,3 +1,6 @@
+// The wire and journal encodings that all blockchains share. A message or record is a one-byte type code, followed by
+// the fields that its `Form` writes. A protocol adds its own forms to these, and passes them to `chainCodec`.
+
 import { Malformed, present, readList, writeList, type Codec, type Reader, type Writer } from '../core/index.ts'
 import type { BlockId } from './block-tree.ts'
 import { digestBytes, digestOfBytes } from './bytes.ts'
@@ -35,7 +38,9 @@ export function chainCodec<Message extends Typed, Durable extends Typed>(
   messages: Forms<Message>,
   records: Forms<Durable>,
 ): Codec<Message, Durable> {
-  const [message, record] = [oneOf(messages, 'message'), oneOf(records, 'record')]
+  const message = unionCodec(messages, 'message')
+  const record = unionCodec(records, 'record')
+
   return {
     protocol,
     message: message.write,
@@ -47,12 +52,14 @@ export function chainCodec<Message extends Typed, Durable extends Typed>(
   }
 }
 
-function oneOf<T extends Typed>(
+/** Combines the forms of several types into one encoding, which begins with the type code. */
+function unionCodec<T extends Typed>(
   forms: Forms<T>,
-  what: string,
+  kind: string,
 ): { write: (value: T, out: Writer) => void; read: (input: Reader) => T } {
   const byType: Readonly<Record<string, Form<T>>> = forms
   const byNumber = new Map(Object.values(byType).map((form) => [form.number, form]))
+
   return {
     write: (value, out) => {
       const form = present(byType[value.type], 'each type has an encoding')
@@ -62,7 +69,7 @@ function oneOf<T extends Typed>(
     read: (input) => {
       const number = input.u8()
       const form = byNumber.get(number)
-      if (form === undefined) throw new Malformed(`unknown blockchain ${what} type ${number}`)
+      if (form === undefined) throw new Malformed(`unknown blockchain ${kind} type ${number}`)
       return form.read(input)
     },
   }
@@ -73,7 +80,10 @@ export function exchangeForms<Block>(blocks: BlockCodec<Block>): Forms<ExchangeM
   return {
     blocks: {
       number: 1,
-      write: ({ wanted, blocks: all }, out) => (writeId(wanted, out), writeList(all, blocks.write, out)),
+      write: (message, out) => {
+        writeId(message.wanted, out)
+        writeList(message.blocks, blocks.write, out)
+      },
       read: (input) => ({
         type: 'blocks',
         wanted: readId(input),
@@ -82,7 +92,10 @@ export function exchangeForms<Block>(blocks: BlockCodec<Block>): Forms<ExchangeM
     },
     ask: {
       number: 2,
-      write: ({ wanted, known }, out) => (writeId(wanted, out), writeList(known, writeId, out)),
+      write: ({ wanted, known }, out) => {
+        writeId(wanted, out)
+        writeList(known, writeId, out)
+      },
       read: (input) => ({ type: 'ask', wanted: readId(input), known: readList(input, idBytes, readId) }),
     },
     head: {

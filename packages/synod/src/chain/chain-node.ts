@@ -1,3 +1,7 @@
+// The state that every blockchain node has, and how it reports to its host. The head may change at any time, which is
+// reported with `env.adopt`. A block is "decided" once the protocol treats it as final, and is reported with
+// `env.decide`.
+
 import {
   crc32,
   present,
@@ -76,10 +80,12 @@ export function decideUpTo<Block extends ChainBlock, Derived>(node: ChainNode<Bl
     const id = present(chain.at(next), 'the chain has a block at each height')
     state.decided.push(id)
     env.persist({ type: 'decided', id })
+    // This message arrives once the record is durable, and leads to `reportDecided`.
     env.send(env.self, { type: 'recorded', height: next })
   }
 }
 
+/** Tells the host about a decision whose record has become durable. */
 export function reportDecided<Block extends ChainBlock, Derived>(
   node: ChainNode<Block, Derived>,
   height: number,
@@ -103,8 +109,10 @@ function commandOf<Block extends ChainBlock, Derived>(
   height: number,
 ): Command {
   const { producer, payments } = present(chain.tree.get(id), 'the tree keeps all blocks of the chain').block
+
   const out = new Writer()
   for (const payment of payments) writePayment(payment, out)
   const bytes = out.control.slice(0, out.length)
+
   return { origin: producer ?? '', sequence: height, checksum: crc32(bytes), bytes }
 }

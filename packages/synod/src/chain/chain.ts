@@ -98,24 +98,20 @@ export class Chain<Block extends ChainBlock, Derived> extends Subprotocol<ChainS
    */
   moveTo(head: BlockId): Reorganization<Block> | undefined {
     const { applied } = this.state
-    const branch: Block[] = []
-    let kept = 0
-    for (const { block, height } of this.tree.ancestry(head)) {
-      kept = height
-      if (this.at(height) === block.id) break
-      branch.push(block)
-    }
-    branch.reverse()
+    const { kept, branch } = this.branchTo(head)
+
     const undone: Block[] = []
     while (applied.length > kept) undone.push(this.undoTip())
-    const refused = branch.find((block) => !this.apply(block))
-    if (refused !== undefined) {
-      this.tree.invalidate(refused.id)
+
+    const rejected = this.applyUntilRejected(branch)
+    if (rejected !== undefined) {
+      this.tree.invalidate(rejected.id)
       while (applied.length > kept) this.undoTip()
       for (const block of undone.toReversed()) assert(this.apply(block), 'a previously applied block can be reapplied')
       return undefined
     }
 
+    // In the usual case, one block extends the chain, and the pool can be updated without a rebuild.
     const tip = applied.at(-1)
     if (tip !== undefined && undone.length === 0 && branch.length === 1)
       return { kept, undone, redone: branch, refused: this.pool.advance(tip.undo) }
@@ -125,9 +121,32 @@ export class Chain<Block extends ChainBlock, Derived> extends Subprotocol<ChainS
     return { kept, undone, redone: branch, refused: this.pool.renew(reverted) }
   }
 
+  /** The blocks from the main chain to `head`, oldest first, and the height of the main chain's block below them. */
+  private branchTo(head: BlockId): { readonly kept: number; readonly branch: Block[] } {
+    const branch: Block[] = []
+    let kept = 0
+    for (const { block, height } of this.tree.ancestry(head)) {
+      kept = height
+      if (this.at(height) === block.id) break
+      branch.push(block)
+    }
+
+    branch.reverse()
+    return { kept, branch }
+  }
+
+  /** Applies the blocks in order. Stops at the first one that the ledger rejects, and returns it. */
+  private applyUntilRejected(blocks: readonly Block[]): Block | undefined {
+    for (const block of blocks) {
+      if (!this.apply(block)) return block
+    }
+    return undefined
+  }
+
   private apply(block: Block): boolean {
     const undo = this.ledger.apply(block)
     if (typeof undo === 'string') return false
+
     this.state.applied.push({ id: block.id, undo })
     return true
   }

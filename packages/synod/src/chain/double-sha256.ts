@@ -10,6 +10,7 @@ export const headerBytes = 80
 export class DoubleSha256 {
   /** The latest hash, as SHA-256's eight output words. `hashText` formats it as Bitcoin does. */
   readonly hash: Int32Array = new Int32Array(8)
+  /** The input of one SHA-256 compression: 16 words, followed by space for the message schedule. */
   private readonly block: Int32Array = new Int32Array(64)
   /** The SHA-256 state after the first 64 bytes of the latest header. `rest` holds the remaining 16 bytes. */
   private readonly midstate: Int32Array = new Int32Array(8)
@@ -35,6 +36,8 @@ export class DoubleSha256 {
     block.set(left)
     block.set(right, 8)
     sha256Compress(midstate, sha256Start, block)
+
+    // The two hashes fill a whole block, so the padding needs another.
     this.pad(0, 512)
     sha256Compress(this.hash, midstate, block)
     this.secondPass()
@@ -48,11 +51,12 @@ export class DoubleSha256 {
 
   private finishHeader(): void {
     copyWords(this.block, this.rest, 4)
-    this.pad(4, 640)
+    this.pad(4, 8 * headerBytes)
     sha256Compress(this.hash, this.midstate, this.block)
     this.secondPass()
   }
 
+  /** Hashes the 256 bits of the first pass's result. */
   private secondPass(): void {
     copyWords(this.block, this.hash, 8)
     this.pad(8, 256)
@@ -87,16 +91,19 @@ function digitsOf(word: number): string {
 
 /** The inverse of `hashText`. */
 export function hashOfText(text: string): Int32Array {
-  return Int32Array.from({ length: 8 }, (_, i) =>
-    reversedBytes(Number.parseInt(text.slice(56 - 8 * i, 64 - 8 * i), 16)),
-  )
+  // Each word has eight digits, and the first word is at the end of the text.
+  return Int32Array.from({ length: 8 }, (_, i) => {
+    const wordDigits = text.slice(56 - 8 * i, 64 - 8 * i)
+    return reversedBytes(Number.parseInt(wordDigits, 16))
+  })
 }
 
 /** Compares two hashes as numbers. If `limit` is a target, this is the proof-of-work check. */
 export function isAtMost(hash: Int32Array, limit: Int32Array): boolean {
   for (let i = 7; i >= 0; i--) {
-    const [own, other] = [reversedBytes(hash[i] ?? 0) >>> 0, reversedBytes(limit[i] ?? 0) >>> 0]
-    if (own !== other) return own < other
+    const hashWord = reversedBytes(hash[i] ?? 0) >>> 0
+    const limitWord = reversedBytes(limit[i] ?? 0) >>> 0
+    if (hashWord !== limitWord) return hashWord < limitWord
   }
   return true
 }

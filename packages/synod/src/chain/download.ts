@@ -1,3 +1,8 @@
+// Fetches missing blocks from a peer. A request names the wanted block and a locator, which is a list of blocks that
+// the node already has. The peer responds with the next few blocks, and the node asks again until it has the wanted
+// one. The tree's `arrivals` counts its blocks, so a block's `arrival` tells whether it was added before or after a
+// request.
+
 import { present, type NodeId } from '../core/index.ts'
 import type { BlockId } from './block-tree.ts'
 import type { ChainNode } from './chain-node.ts'
@@ -13,9 +18,14 @@ export function request<Block extends ChainBlock, Derived>(
   const { state, chain, env } = node
   if (chain.tree.has(wanted)) return
 
-  const downloads = (state.downloads ??= {})
-  // Joiners come and go, and must not lengthen the locator forever.
-  for (const id of Object.keys(downloads)) if (id !== peer && !node.nodes.includes(id)) delete downloads[id]
+  state.downloads ??= {}
+  const { downloads } = state
+
+  // Joining nodes come and go, and must not lengthen the locator forever.
+  for (const id of Object.keys(downloads)) {
+    if (id !== peer && !node.nodes.includes(id)) delete downloads[id]
+  }
+
   downloads[peer] = { reached: downloads[peer]?.reached, arrivals: state.tree.arrivals }
   env.sendAhead(peer, { type: 'ask', wanted, known: locator(node) })
 }
@@ -30,6 +40,7 @@ function locator<Block extends ChainBlock, Derived>({ state, chain }: ChainNode<
   for (const { reached } of Object.values(state.downloads ?? {}))
     if (reached !== undefined && chain.tree.get(reached) !== undefined) known.add(reached)
 
+  // The main chain, from the head backward, in steps that double.
   let step = 1
   for (let height = chain.ledger.height; height >= 0; height -= step, step *= 2)
     known.add(present(chain.at(height), 'the chain has a block at each height'))

@@ -19,6 +19,7 @@ export interface Caught {
   readonly equivocation: Equivocation
 }
 
+/** Verifies the evidence: the blocks differ, and the producer has signed both. A seal is a block's ID and signature. */
 export function isEquivocation(
   chain: BlockId,
   { producer, slot, blocks }: Equivocation,
@@ -41,7 +42,8 @@ export function writeEquivocation({ producer, slot, blocks }: Equivocation, out:
 }
 
 export function readEquivocation(input: Reader): Equivocation {
-  const [producer, slot] = [input.text(), input.u53()]
+  const producer = input.text()
+  const slot = input.u53()
   return { producer, slot, blocks: [readSeal(input), readSeal(input)] }
 }
 

@@ -13,6 +13,7 @@ export interface Blocks<Block> {
   /** The block that the receiver is catching up to. If it is still missing afterwards, the receiver requests more. */
   readonly wanted: BlockId
 }
+
 /** Requests a block and any of its ancestors that the sender lacks. */
 export interface Ask {
   readonly type: 'ask'
@@ -23,15 +24,19 @@ export interface Ask {
    */
   readonly known: readonly BlockId[]
 }
+
 /** Announces the sender's head. It is repeated periodically, because messages may be lost. */
 export interface Head {
   readonly type: 'head'
   readonly id: BlockId
 }
+
+/** Relays a pending payment. */
 export interface Pay {
   readonly type: 'pay'
   readonly payment: Payment
 }
+
 /**
  * A node sends this to itself to learn when its decision at this height is durable, and only then reports the decision.
  * Otherwise it could lose the record, follow a reorganization, and decide a different block at the same height.

@@ -14,6 +14,7 @@ export interface Exchanges<Block extends ChainBlock, Derived> extends ChainNode<
   headChanged?(): void
 }
 
+/** Handles a message of the gossip that all blockchains share: announcements and downloads of blocks, and payments. */
 export function onExchange<Block extends ChainBlock, Derived>(
   node: Exchanges<Block, Derived>,
   message: ExchangeMessage<Block>,
@@ -21,18 +22,24 @@ export function onExchange<Block extends ChainBlock, Derived>(
 ): void {
   switch (message.type) {
     case 'blocks':
-      return onBlocks(node, message, from)
+      onBlocks(node, message, from)
+      break
     case 'ask':
-      return respond(node, message, from)
+      respond(node, message, from)
+      break
     case 'head':
-      return request(node, message.id, from)
+      request(node, message.id, from)
+      break
     case 'pay':
-      return void onPayment(node, message.payment, from)
+      onPayment(node, message.payment, from)
+      break
     case 'recorded':
-      return from === node.env.self ? reportDecided(node, message.height) : undefined
+      if (from === node.env.self) reportDecided(node, message.height)
+      break
   }
 }
 
+/** Sends the message to all peers but `except`, without waiting for the disk. */
 export function tellOthers<Message>(
   { env, nodes }: { readonly env: Teller<Message>; readonly nodes: readonly NodeId[] },
   message: Message,
@@ -66,6 +73,7 @@ export function onBlocks<Block extends ChainBlock, Derived>(
   }
 
   if (from === undefined || from === node.env.self) return
+
   // A block that was dropped, for example because it is early, is not requested here: it would be dropped again.
   const isNewOrphan = !wasOrphan && chain.tree.isOrphan(message.wanted)
   if (isNewOrphan) request(node, message.wanted, from)
@@ -81,7 +89,11 @@ export function onPayment<Block extends ChainBlock, Derived>(
   const { chain, env } = node
   // Most payments arrive from several peers, so drop duplicates before the expensive signature check.
   if (payment.sequence <= chain.pool.account(payment.from).sequence) return false
-  if (!isSound(payment, env) || chain.pool.take(payment) !== undefined) return false
+  if (!isSound(payment, env)) return false
+
+  const refusal = chain.pool.take(payment)
+  if (refusal !== undefined) return false
+
   tellOthers(node, { type: 'pay', payment }, from)
   return true
 }

@@ -18,12 +18,15 @@ export function above<Block extends ChainBlock, Derived>(
   root: BlockId,
 ): TreeEntry<Block, Derived>[] {
   const found = new Set([root])
-  return state.open.flatMap((id) => {
+  const descendants: TreeEntry<Block, Derived>[] = []
+
+  for (const id of state.open) {
     const entry = chain.tree.get(id)
-    if (entry === undefined || !found.has(entry.block.parent)) return []
+    if (entry === undefined || !found.has(entry.block.parent)) continue
     found.add(id)
-    return [entry]
-  })
+    descendants.push(entry)
+  }
+  return descendants
 }
 
 /** Moves the head to the block that `choose` returns. Chooses again if the ledger rejects a block on that branch. */
@@ -44,14 +47,15 @@ export function finalize<Block extends ChainBlock, Derived>(
   final: BlockId,
 ): void {
   const { state, chain } = node
-  const { height = 0 } = chain.tree.get(final) ?? {}
+  const height = chain.tree.get(final)?.height ?? 0
   if (chain.at(height) !== final) return
   decideUpTo(node, height)
 
   // The oldest open block is a child of the block that was final at the last pruning. After a restart, all stored
   // blocks are open, including those that were decided before.
   const [oldest] = state.open
-  if (oldest === undefined || (chain.tree.get(oldest)?.height ?? 0) > height) return
+  const isPruned = oldest === undefined || (chain.tree.get(oldest)?.height ?? 0) > height
+  if (isPruned) return
 
   const kept = new Set(above(node, final).map(({ block }) => block.id))
   const isInChain = (id: BlockId): boolean => chain.at(chain.tree.get(id)?.height ?? 0) === id

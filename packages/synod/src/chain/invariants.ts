@@ -1,4 +1,7 @@
-import type { Invariant, NodeId } from '../core/index.ts'
+// Invariants that the simulator checks for all blockchains. An invariant's `watch` is called once per run. It returns a
+// function that is called after each event at a node, and that describes a violation or returns undefined.
+
+import { present, type Invariant, type NodeId } from '../core/index.ts'
 import type { BlockId } from './block-tree.ts'
 import type { ChainNodeState } from './chain-node.ts'
 import type { ChainBlock, ChainState } from './chain.ts'
@@ -14,11 +17,13 @@ export interface WatchedChain<State> {
 export function atEachHead<State extends Pick<ChainState<unknown, unknown>, 'applied'>>(
   check: (state: State) => string | undefined,
 ): ReturnType<Invariant<WatchedChain<State>>['watch']> {
-  const seen = new Map<NodeId, BlockId | undefined>()
+  const checkedHeads = new Map<NodeId, BlockId | undefined>()
+
   return ({ id, state }) => {
     const head = state.applied.at(-1)?.id
-    if (head === seen.get(id)) return undefined
-    seen.set(id, head)
+    if (head === checkedHeads.get(id)) return undefined
+
+    checkedHeads.set(id, head)
     const violation = check(state)
     return violation === undefined ? undefined : `${id} ${violation}`
   }
@@ -36,22 +41,31 @@ export function ledgerFollowsTheChain<Block extends ChainBlock>(
     watch: () => {
       /** The expected ledger after each block. */
       const ledgers = new Map<BlockId, LedgerState>()
+
       return atEachHead(({ applied, tree, ledger }) => {
-        const from = applied.findLastIndex(({ id }) => ledgers.has(id)) + 1
-        let expected = ledgers.get(applied[from - 1]?.id ?? '') ?? initialLedger(ledger.chain, options.genesis.balances)
-        for (const { id } of applied.slice(from)) {
+        // Continue from the highest block whose ledger is already computed.
+        const knownHeight = applied.findLastIndex(({ id }) => ledgers.has(id)) + 1
+        const knownBlock = applied[knownHeight - 1]
+        let expected =
+          (knownBlock && ledgers.get(knownBlock.id)) ?? initialLedger(ledger.chain, options.genesis.balances)
+
+        for (const { id } of applied.slice(knownHeight)) {
           const block = tree.entries[id]?.block
           const next = { ...expected, accounts: { ...expected.accounts } }
           const refusal = block === undefined ? 'missing' : new Ledger(() => next, options).apply(block)
           if (typeof refusal === 'string') return `has a chain with an invalid block: ${refusal}`
           if (moneyIn(next) !== moneyIn(expected) + options.reward) return 'has a block that creates or destroys money'
+
           ledgers.set(id, next)
           expected = next
         }
-        const differs = Object.keys({ ...expected.accounts, ...ledger.accounts }).filter(
+
+        const accountIds = Object.keys({ ...expected.accounts, ...ledger.accounts })
+        const differing = accountIds.filter(
           (id) => JSON.stringify(expected.accounts[id]) !== JSON.stringify(ledger.accounts[id]),
         )
-        if (differs.length > 0) return `has accounts that do not match its blocks: ${differs.join(', ')}`
+        if (differing.length > 0) return `has accounts that do not match its blocks: ${differing.join(', ')}`
+
         const money = moneyIn(expected)
         return moneyIn(ledger) === money ? undefined : `has ${moneyIn(ledger)} in its ledger instead of ${money}`
       })
@@ -76,18 +90,21 @@ export const finalityLasts: Invariant<WatchedChain<Pick<ChainNodeState<unknown, 
 export function atEachConflict<State extends Pick<ChainNodeState<unknown, unknown>, 'decided'>>(
   check: (conflict: string, nodes: readonly WatchedChain<State>[]) => string | undefined,
 ): ReturnType<Invariant<WatchedChain<State>>['watch']> {
-  const first = new Map<number, { readonly id: NodeId; readonly block: BlockId }>()
-  const seen = new Map<NodeId, number>()
+  const firstDecisions = new Map<number, { readonly id: NodeId; readonly block: BlockId }>()
+  const checkedHeights = new Map<NodeId, number>()
+
   return ({ id, state: { decided } }, nodes) => {
     // A restarted node may have lost its latest decisions, and must reach the same ones again.
-    const known = Math.min(seen.get(id) ?? 0, decided.length)
-    seen.set(id, decided.length)
+    const known = Math.min(checkedHeights.get(id) ?? 0, decided.length)
+    checkedHeights.set(id, decided.length)
+
     for (let height = known + 1; height <= decided.length; height++) {
-      const block = decided[height - 1] ?? ''
-      const before = first.get(height)
-      if (before === undefined) first.set(height, { id, block })
-      if (before === undefined || before.block === block) continue
-      const both = before.id === id ? `${id} has had` : `${before.id} and ${id} have`
+      const block = present(decided[height - 1], 'each decided height has a block')
+      const first = firstDecisions.get(height)
+      if (first === undefined) firstDecisions.set(height, { id, block })
+      if (first === undefined || first.block === block) continue
+
+      const both = first.id === id ? `${id} has had` : `${first.id} and ${id} have`
       const violation = check(`${both} different final blocks at height ${height}`, nodes)
       if (violation !== undefined) return violation
     }

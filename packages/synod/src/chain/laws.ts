@@ -1,3 +1,5 @@
+// Closed formulas from the literature on proof of work, with which simulated attacks are compared.
+
 import { assert } from '../core/index.ts'
 
 /**
@@ -13,17 +15,21 @@ export type DoubleSpend = 'get-ahead' | 'one-block-in-advance'
  * success, which corresponds to `one-block-in-advance`.
  */
 export function doubleSpendProbability(share: number, confirmations: number, attack: DoubleSpend): number {
-  const [q, p, z] = [share, 1 - share, confirmations]
+  // As in the paper, q and p are the shares of the attacker and of the honest miners, and z is the confirmations.
+  const q = share
+  const p = 1 - share
+  const z = confirmations
   assert(q >= 0 && z >= 0, 'the share and the number of confirmations must not be negative')
   if (q >= p) return 1
-  // The probability that the attacker has k blocks when the merchant has seen z is C(k + z − 1, k) pᶻ qᵏ.
+
+  // The probability that the attacker has k blocks when the merchant has seen z is C(k + z − 1, k) pᶻ qᵏ. From there,
+  // it makes up for the missing blocks with probability q / p each. Sum up the cases in which it never does.
   const needed = attack === 'get-ahead' ? z + 1 : z
-  let found = 1
-  for (let i = 0; i < z; i++) found *= p
+  let chanceOfK = power(p, z)
   let failed = 0
   for (let k = 0; k < needed; k++) {
-    failed += found * (1 - power(q / p, needed - k))
-    found *= (q * (k + z)) / (k + 1)
+    failed += chanceOfK * (1 - power(q / p, needed - k))
+    chanceOfK *= (q * (k + z)) / (k + 1)
   }
   return Math.max(0, 1 - failed)
 }
@@ -32,8 +38,15 @@ export function doubleSpendProbability(share: number, confirmations: number, att
 export function confirmationsBelow(risk: number, share: number, attack: DoubleSpend): number | undefined {
   assert(risk > 0, 'the risk must be positive, because a double spend is always possible')
   if (share >= 0.5) return undefined
-  let [tooFew, enough] = [-1, 1]
-  while (doubleSpendProbability(share, enough, attack) >= risk) [tooFew, enough] = [enough, enough * 2]
+
+  // Double the number until it is enough, and then bisect.
+  let tooFew = -1
+  let enough = 1
+  while (doubleSpendProbability(share, enough, attack) >= risk) {
+    tooFew = enough
+    enough *= 2
+  }
+
   while (enough - tooFew > 1) {
     const middle = Math.floor((tooFew + enough) / 2)
     if (doubleSpendProbability(share, middle, attack) >= risk) tooFew = middle
@@ -48,9 +61,14 @@ export function confirmationsBelow(risk: number, share: number, attack: DoubleSp
  * that build on the selfish miner's block in a tie.
  */
 export function selfishRevenue(share: number, followed: number): number {
-  const [a, g] = [share, followed]
+  // The paper's α and γ.
+  const a = share
+  const g = followed
   const honest = 1 - a
-  return (a * honest * honest * (4 * a + g * (1 - 2 * a)) - a * a * a) / (1 - a * (1 + (2 - a) * a))
+
+  const numerator = a * honest * honest * (4 * a + g * (1 - 2 * a)) - a * a * a
+  const denominator = 1 - a * (1 + (2 - a) * a)
+  return numerator / denominator
 }
 
 /** The share of the hash rate above which selfish mining is profitable. */
@@ -73,6 +91,8 @@ export function chainGrowth(blocksPerDelay: number): number {
  */
 export function tolerableShare(blocksPerDelay: number): number {
   if (blocksPerDelay === 0) return 0.5
+
+  // The smaller root of blocksPerDelay · β² − (2 + blocksPerDelay) · β + 1 = 0.
   const b = 2 + blocksPerDelay
   return (b - Math.sqrt(b * b - 4 * blocksPerDelay)) / (2 * blocksPerDelay)
 }

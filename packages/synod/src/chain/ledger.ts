@@ -16,6 +16,7 @@ export interface Reward {
 }
 
 export interface LedgerState {
+  /** The ID of the chain's genesis block. */
   readonly chain: string
   /** The number of blocks that were applied. */
   height: number
@@ -49,7 +50,9 @@ export type PaymentRefusal = 'other-chain' | 'expired' | 'wrong-sequence' | 'ove
 export interface Undo {
   /** The previous state of each account that the block changed, or undefined if the account did not exist. */
   readonly accounts: readonly (readonly [NodeId, Account | undefined])[]
+  /** The rewards that the block made spendable. */
   readonly matured: readonly Reward[]
+  /** Whether the block earned a reward itself. */
   readonly rewarded: boolean
 }
 
@@ -95,9 +98,11 @@ export class Ledger extends Subprotocol<LedgerState> {
     const { from, to, amount, sequence } = payment
     if (payment.chain !== this.state.chain) return 'other-chain'
     if (payment.expiry <= this.state.height) return 'expired'
+
     const payer = accountOf(from)
     if (sequence !== payer.sequence + 1) return 'wrong-sequence'
     if (amount > payer.balance) return 'overspends'
+
     const paid = { balance: payer.balance - amount, sequence }
     const receiver = to === from ? paid : accountOf(to)
     return { from: paid, to: { ...receiver, balance: receiver.balance + amount } }
@@ -106,30 +111,36 @@ export class Ledger extends Subprotocol<LedgerState> {
   /** Applies the next block. If any payment is rejected, the state is unchanged. */
   apply(block: LedgerBlock): Undo | PaymentRefusal {
     const { state, rules } = this
+
     const before = new Map<NodeId, Account | undefined>()
-    const set = (id: NodeId, account: Account): void => {
+    const setAccount = (id: NodeId, account: Account): void => {
       if (!before.has(id)) before.set(id, state.accounts[id])
       state.accounts[id] = account
     }
+
     for (const payment of block.payments) {
       const transfer = this.transfer(payment, (id) => this.account(id))
       if (typeof transfer === 'string') {
         this.restore(before)
         return transfer
       }
-      set(payment.from, transfer.from)
-      set(payment.to, transfer.to)
+      setAccount(payment.from, transfer.from)
+      setAccount(payment.to, transfer.to)
     }
+
     state.height++
     const rewards = [...state.rewards]
     if (block.producer !== undefined)
       rewards.push({ height: state.height, account: block.producer, amount: rules.reward })
+
+    // Pay out the rewards that have matured. They are the oldest in the list.
     const matured = rewards.filter(({ height }) => height + rules.maturity <= state.height)
     for (const { account: id, amount } of matured) {
       const account = this.account(id)
-      set(id, { ...account, balance: account.balance + amount })
+      setAccount(id, { ...account, balance: account.balance + amount })
     }
     state.rewards = rewards.slice(matured.length)
+
     return { accounts: [...before], matured, rewarded: block.producer !== undefined }
   }
 
@@ -137,6 +148,7 @@ export class Ledger extends Subprotocol<LedgerState> {
   undo({ accounts, matured, rewarded }: Undo): void {
     const { state } = this
     assert(state.height > 0, 'only applied blocks are undone')
+
     this.restore(accounts)
     const rewards = [...matured, ...state.rewards]
     state.rewards = rewarded ? rewards.slice(0, -1) : rewards

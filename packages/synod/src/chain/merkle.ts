@@ -7,14 +7,17 @@ import { digestBytes } from './bytes.ts'
  * Bitcoin's trees lack both protections.
  */
 export function merkleRoot(leaves: readonly Uint8Array[]): Digest {
-  const [only] = leaves
-  if (only === undefined) return sha256(new Uint8Array())
-  if (leaves.length === 1) return sha256(prefixed(0, only))
+  const [first] = leaves
+  if (first === undefined) return sha256(new Uint8Array())
+  if (leaves.length === 1) return sha256(prefixed(0, first))
+
+  // The left subtree gets the largest power of two that is less than the number of leaves.
   let left = 1
   while (left * 2 < leaves.length) left *= 2
-  return sha256(
-    prefixed(1, digestBytes(merkleRoot(leaves.slice(0, left))), digestBytes(merkleRoot(leaves.slice(left)))),
-  )
+
+  const leftRoot = digestBytes(merkleRoot(leaves.slice(0, left)))
+  const rightRoot = digestBytes(merkleRoot(leaves.slice(left)))
+  return sha256(prefixed(1, leftRoot, rightRoot))
 }
 
 function prefixed(prefix: number, ...parts: readonly Uint8Array[]): Uint8Array {

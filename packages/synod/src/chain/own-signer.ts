@@ -9,6 +9,7 @@ export function ownSigner(env: Signs & { readonly self: NodeId }): Pick<Signs, '
     sign: (statement) => {
       const signature = env.sign(statement)
       if (env.verify(env.self, statement, signature)) return signature
+
       throw new Error(
         `the signing key of ${env.self} does not match its public key: start it with its own private key, and check ` +
           'that the public keys include its name',

@@ -66,6 +66,7 @@ function writeOrder({ chain, from, to, amount, sequence, expiry }: PaymentOrder,
   out.u53(expiry)
 }
 
+/** The bytes that the payer signs. The prefix keeps the signature from being valid for anything but a payment. */
 function statementOf(order: PaymentOrder): Uint8Array {
   const out = new Writer(128)
   out.text('synod payment')

@@ -35,8 +35,10 @@ export class Pool extends Subprotocol<PoolState> {
   take(payment: Payment): PaymentRefusal | 'full' | undefined {
     const { state, ledger } = this
     if (state.payments.length >= this.max) return 'full'
+
     const transfer = ledger.transfer(payment, (id) => this.account(id))
     if (typeof transfer === 'string') return transfer
+
     state.payments.push(payment)
     state.expiry = Math.min(state.expiry ?? Infinity, payment.expiry)
     state.accounts[payment.from] = transfer.from
@@ -75,6 +77,12 @@ export class Pool extends Subprotocol<PoolState> {
     const { state } = this
     const candidates = [...reverted, ...state.payments]
     Object.assign(state, emptyPool())
-    return candidates.filter((payment) => this.take(payment) !== undefined)
+
+    const dropped: Payment[] = []
+    for (const payment of candidates) {
+      const refusal = this.take(payment)
+      if (refusal !== undefined) dropped.push(payment)
+    }
+    return dropped
   }
 }

@@ -21,6 +21,7 @@ export interface LedgerContext {
   paid(): void
   /** Called when the payment was rejected. It will never be applied. */
   refused(reason: PaymentRefusal | 'malformed'): void
+  /** Called when a read may proceed, with a function that returns an account's current state. */
   readable(account: (id: NodeId) => Account): void
   failed(error: Failure): void
 }
@@ -46,17 +47,21 @@ export class ReplicatedLedger implements StateMachine<LedgerContext> {
   }
 
   apply(_index: Index, operations: Uint8Array, contexts: readonly LedgerContext[] | undefined): void {
+    // A pool accepts each payment that is valid after those before it, so its contents form a valid block.
     const block = emptyPool()
     const pool = new Pool(() => block, this.ledger, Infinity)
-    const payments = paymentsIn(operations)
+    const payments = decodePayments(operations)
+
     for (const [i, payment] of payments.entries()) {
       const sound = payment !== undefined && isSound(payment, this.verifier)
       const refusal = sound ? pool.take(payment) : 'malformed'
       if (refusal === undefined) contexts?.[i]?.paid()
       else if (refusal !== 'full') contexts?.[i]?.refused(refusal)
     }
+
     // An invalid length made the remaining operations unreadable.
     for (const context of contexts?.slice(payments.length) ?? []) context.refused('malformed')
+
     this.ledger.apply({ producer: undefined, payments: block.payments })
   }
 
@@ -68,24 +73,29 @@ export class ReplicatedLedger implements StateMachine<LedgerContext> {
     context.failed(error)
   }
 
+  /** The format is a header (version, chain, height and number of accounts), followed by the accounts. */
   snapshot(): SnapshotSource {
     const { chain, height } = this.state
     // Accounts are immutable, so a shallow copy is enough.
     const accounts = Object.entries(this.state.accounts)
-    let next: number | undefined
+    /** The position of the next chunk's first account, or undefined before the first chunk. */
+    let position: number | undefined
+
     return {
       next: () => {
-        if (next !== undefined && next >= accounts.length) return undefined
+        if (position !== undefined && position >= accounts.length) return undefined
+
         const out = new Writer()
-        if (next === undefined) {
+        if (position === undefined) {
           out.u32(snapshotVersion)
           out.text(chain)
           out.u53(height)
           out.u32(accounts.length)
         }
-        const from = next ?? 0
-        next = from + accountsPerChunk
-        for (const [id, { balance, sequence }] of accounts.slice(from, next)) {
+
+        const from = position ?? 0
+        position = from + accountsPerChunk
+        for (const [id, { balance, sequence }] of accounts.slice(from, position)) {
           out.text(id)
           out.u53(balance)
           out.u53(sequence)
@@ -115,25 +125,25 @@ export function paymentOperation(payment: Payment): Uint8Array {
 }
 
 /** Decodes a command's payments. An operation that is not a payment yields undefined. */
-function paymentsIn(operations: Uint8Array): (Payment | undefined)[] {
+function decodePayments(operations: Uint8Array): (Payment | undefined)[] {
   const payments: (Payment | undefined)[] = []
   const input = new Reader(operations)
   while (input.at < input.end) {
-    const operation = orUndefined(() => input.bytes())
+    const operation = unlessMalformed(() => input.bytes())
     if (operation === undefined) break
-    payments.push(orUndefined(() => paymentIn(operation)))
+    payments.push(unlessMalformed(() => decodePayment(operation)))
   }
   return payments
 }
 
-function paymentIn(operation: Uint8Array): Payment {
+function decodePayment(operation: Uint8Array): Payment {
   const input = new Reader(operation)
   const payment = readPayment(input)
   input.done()
   return payment
 }
 
-function orUndefined<T>(read: () => T): T | undefined {
+function unlessMalformed<T>(read: () => T): T | undefined {
   try {
     return read()
   } catch (error) {
@@ -147,10 +157,16 @@ function readSnapshot(bytes: Uint8Array): LedgerState {
   const version = input.u32()
   if (version !== snapshotVersion)
     throw new Malformed(`unsupported ledger snapshot version ${version}; this release reads version ${snapshotVersion}`)
+
   const state = initialLedger(input.text(), {})
   state.height = input.u53()
-  for (let left = input.u32(); left > 0; left--)
-    state.accounts[input.text()] = { balance: input.u53(), sequence: input.u53() }
+
+  const accountCount = input.u32()
+  for (let i = 0; i < accountCount; i++) {
+    const id = input.text()
+    state.accounts[id] = { balance: input.u53(), sequence: input.u53() }
+  }
+
   input.done()
   return state
 }

@@ -9,7 +9,10 @@ import type { Ask } from './exchange-messages.ts'
  */
 const sideBranchMax = 1000
 
-/** Sends the blocks that the requester needs next, within the response limits. */
+/**
+ * Responds to a peer that is downloading blocks. It sends the next ones on the way to the `wanted` block, within the
+ * response limits. The request's `known` lists some blocks that the peer already has.
+ */
 export function respond<Block extends ChainBlock, Derived>(
   { env, chain }: ChainNode<Block, Derived>,
   request: Ask,
@@ -38,26 +41,29 @@ function* missingBlocks<Block extends ChainBlock, Derived>(
   { wanted, known }: Ask,
 ): Generator<Block> {
   const shared = new Set(known)
+
+  // Walk back from the wanted block to the main chain, or to a block that the requester has.
   const sideBranch: Block[] = []
   /** The height of the last block that is needed from the main chain, or 0 if none is. */
-  let fork = 0
+  let forkHeight = 0
   for (const { block, height } of chain.tree.ancestry(wanted)) {
     if (shared.has(block.id)) break
     if (chain.at(height) === block.id) {
-      fork = height
+      forkHeight = height
       break
     }
     if (sideBranch.length === sideBranchMax) return
     sideBranch.push(block)
   }
 
-  let common = 0
+  // Find the highest block of the main chain that the requester has.
+  let commonHeight = 0
   for (const id of shared) {
     const height = chain.tree.get(id)?.height ?? 0
-    if (height > common && chain.at(height) === id) common = height
+    if (height > commonHeight && chain.at(height) === id) commonHeight = height
   }
 
-  for (let height = common + 1; height <= fork; height++) {
+  for (let height = commonHeight + 1; height <= forkHeight; height++) {
     const id = present(chain.at(height), 'the chain has a block at each height')
     yield present(chain.tree.get(id), 'the tree has all blocks of the chain').block
   }

@@ -36,7 +36,10 @@ export interface SignedBlocks<Fields> extends BlockCodec<SignedBlock & Fields> {
 
 /** The size of the parent ID, the slot, the payment count, and the length prefixes of the producer and signature. */
 const leastBytes = 52
+/** A lower bound on the size of an encoded payment. */
+const leastPaymentBytes = 40
 
+/** Builds the block functions of a slot-based protocol, given the encoding of the fields that it adds. */
 export function signedBlocks<Fields>(fields: FieldsCodec<Fields>): SignedBlocks<Fields> {
   const writeContent = (content: SlotContent & Fields, out: Writer): void => {
     writeId(content.parent, out)
@@ -45,11 +48,13 @@ export function signedBlocks<Fields>(fields: FieldsCodec<Fields>): SignedBlocks<
     writeList(content.payments, writePayment, out)
     fields.write(content, out)
   }
+
   const idOf = (content: SlotContent & Fields): BlockId => {
     const out = new Writer(1024)
     writeContent(content, out)
     return sha256(out.control.subarray(0, out.length))
   }
+
   return {
     leastBytes: leastBytes + fields.leastBytes,
     idOf,
@@ -64,7 +69,7 @@ export function signedBlocks<Fields>(fields: FieldsCodec<Fields>): SignedBlocks<
     // Recompute the ID, so that a block cannot claim another block's ID.
     read: (input) => {
       const common = { parent: readId(input), producer: input.text(), slot: input.u53() }
-      const content = { ...common, payments: readList(input, 40, readPayment), ...fields.read(input) }
+      const content = { ...common, payments: readList(input, leastPaymentBytes, readPayment), ...fields.read(input) }
       return { ...content, id: idOf(content), signature: input.bytes().slice() }
     },
   }

@@ -35,16 +35,18 @@ export function placeBlock<Block extends SignedBlock, Derived>(
 ): boolean {
   const { state, env, chain } = node
   const placed = chain.tree.add(block).map((entry) => entry.block)
-  for (const one of placed) {
-    env.persist({ type: 'block', block: one })
-    state.open.push(one.id)
+  for (const connected of placed) {
+    env.persist({ type: 'block', block: connected })
+    state.open.push(connected.id)
   }
-  for (const one of placed.length > 0 ? placed : [block]) lookForEquivocation(node, one)
+
+  const candidates = placed.length > 0 ? placed : [block]
+  for (const candidate of candidates) recordEquivocation(node, candidate)
   return placed.length > 0
 }
 
 /** Records evidence if the tree has another block by this producer for the slot. */
-function lookForEquivocation<Block extends SignedBlock, Derived>(
+function recordEquivocation<Block extends SignedBlock, Derived>(
   node: SignedChainNode<Block, Derived>,
   block: Block,
 ): void {
@@ -66,14 +68,16 @@ function firstInSlot<Block extends SignedBlock, Derived>(
   { state, chain }: SignedChainNode<Block, Derived>,
   wanted: Block,
 ): Block | undefined {
-  const index = (state.slotIndex ??= { arrivals: 0, blocks: {} })
+  state.slotIndex ??= { arrivals: 0, blocks: {} }
+  const index = state.slotIndex
   const lookUp = ({ producer, slot }: Block): Block | undefined => {
     const id = index.blocks[producer]?.[slot]
     return id === undefined ? undefined : chain.tree.get(id)?.block
   }
 
   for (const { block } of chain.tree.arrivedSince(index.arrivals)) {
-    const bySlot = (index.blocks[block.producer] ??= {})
+    const bySlot = index.blocks[block.producer] ?? {}
+    index.blocks[block.producer] = bySlot
     if (lookUp(block) === undefined) bySlot[block.slot] = block.id
   }
   index.arrivals = state.tree.arrivals

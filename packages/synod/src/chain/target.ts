@@ -4,28 +4,39 @@
  */
 export type Target = bigint
 
+/** The size of the mantissa in the compact form, including its sign bit. */
+const mantissaBytes = 3
+const signBit = 0x80_0000
+
 /**
  * Decodes a target from Bitcoin's compact form: a length in bytes (8 bits), a sign (1 bit) and a mantissa (23 bits).
  * Returns undefined if the value is zero, negative or longer than 256 bits.
  */
 export function targetOf(bits: number): Target | undefined {
   const length = bits >>> 24
-  const mantissa = BigInt(bits & 0x7f_ffff)
-  const target = length <= 3 ? mantissa >> BigInt(8 * (3 - length)) : mantissa << BigInt(8 * (length - 3))
-  const negative = (bits & 0x80_0000) !== 0
+  const mantissa = BigInt(bits & (signBit - 1))
+  const target = shiftByBytes(mantissa, length - mantissaBytes)
+
+  const negative = (bits & signBit) !== 0
   return target === 0n || negative || target >> 256n !== 0n ? undefined : target
 }
 
 /** Encodes a target in compact form, which keeps its 16 to 23 most significant bits. */
 export function bitsOf(target: Target): number {
   let length = Math.ceil(target.toString(16).length / 2)
-  let mantissa = Number(length <= 3 ? target << BigInt(8 * (3 - length)) : target >> BigInt(8 * (length - 3)))
-  // The highest of the 24 bits is the sign.
-  if (mantissa >= 0x80_0000) {
+  let mantissa = Number(shiftByBytes(target, mantissaBytes - length))
+
+  // The highest of the 24 bits is the sign, so a mantissa that needs it gives up its lowest byte.
+  if (mantissa >= signBit) {
     mantissa >>>= 8
     length++
   }
   return length * 0x100_0000 + mantissa
+}
+
+/** Shifts left by this many bytes, or right if the number is negative. */
+function shiftByBytes(value: bigint, bytes: number): bigint {
+  return value << BigInt(8 * bytes)
 }
 
 /** The expected number of hashes needed to meet `target`. A chain's work is the sum over its blocks. */

@@ -27,50 +27,72 @@ export interface BlockFile {
 /** The length of the key in Bitcoin Core's `xor.dat`. */
 export const keyBytes = 8
 
+/** In `blk*.dat`, each block is preceded by four magic bytes and by its length in four bytes. */
+const magicBytes = 4
+const frameBytes = 8
+
 /**
  * Detects a file's format: consecutive 80-byte headers, consecutive blocks, or blocks framed by magic bytes and a
  * length, as in Bitcoin Core's `blk*.dat`. Throws `Malformed` for anything else.
  */
 export function openBlockFile(bytes: Uint8Array): BlockFile {
   const network = networkAt(bytes, 0)
-  if (network !== undefined) return { network, height: undefined, entries: framedBlocks(bytes, network) }
+  if (network !== undefined) return { network, height: undefined, entries: readFramedBlocks(bytes, network) }
+
   // Bitcoin Core and Electrum both reserve space before they write anything.
   if (bytes.length > 0 && isEmpty(bytes, 0, bytes.length)) return { network, height: undefined, entries: [] }
-  if (isBlock(bytes)) return { network, height: undefined, entries: blocks(bytes) }
-  const rest = bytes.length % headerBytes
-  if (rest > 0 && areHeaders(bytes))
-    throw new Malformed(`the last header is truncated after ${rest} of ${headerBytes} bytes`)
-  if (bytes.length === 0 || rest > 0) {
+
+  if (isBlock(bytes)) return { network, height: undefined, entries: readBlocks(bytes) }
+
+  const leftover = bytes.length % headerBytes
+  if (leftover > 0 && areHeaders(bytes))
+    throw new Malformed(`the last header is truncated after ${leftover} of ${headerBytes} bytes`)
+  if (bytes.length === 0 || leftover > 0) {
     throw new Malformed(
       `${bytes.length} bytes are neither 80-byte headers nor blocks. If Bitcoin Core 28 or newer wrote the file, ` +
         'it is obfuscated with the key in xor.dat, a file in the same folder',
     )
   }
-  let first = 0
-  while (isEmpty(bytes, first, headerBytes)) first += headerBytes
-  return { network, height: first === 0 ? undefined : first / headerBytes, entries: headers(bytes) }
+
+  // Electrum leaves an empty slot for each earlier header that it has not downloaded.
+  let firstOffset = 0
+  while (isEmpty(bytes, firstOffset, headerBytes)) firstOffset += headerBytes
+  return { network, height: firstOffset === 0 ? undefined : firstOffset / headerBytes, entries: readHeaders(bytes) }
 }
 
 /** Undoes the obfuscation of Bitcoin Core's block files, in place. Reserved space is not obfuscated, and stays zero. */
 export function deobfuscate(bytes: Uint8Array, key: Uint8Array): void {
   if (key.length !== keyBytes) throw new Malformed(`the obfuscation key has ${key.length} bytes: expected ${keyBytes}`)
-  for (let i = 0; i < bytes.length; i++) bytes[i] = (bytes[i] ?? 0) ^ (key[i & 7] ?? 0)
+
+  for (let i = 0; i < bytes.length; i++) bytes[i] = (bytes[i] ?? 0) ^ (key[i & (keyBytes - 1)] ?? 0)
+
   if (networkAt(bytes, 0) === undefined) return
+
   // Only the bytes between blocks are restored: an obfuscated byte of a block may be zero too.
-  for (let at = 0; at < bytes.length;) {
-    if (at + 8 <= bytes.length && networkAt(bytes, at) !== undefined) at += 8 + new BlockReader(bytes, at + 4).u32()
-    else if (bytes[at] === 0 || bytes[at] === key[at & 7]) bytes[at++] = 0
-    else return
+  let at = 0
+  while (at < bytes.length) {
+    const isFrame = at + frameBytes <= bytes.length && networkAt(bytes, at) !== undefined
+    if (isFrame) {
+      at += frameBytes + blockLengthAt(bytes, at)
+      continue
+    }
+
+    // The loop above has turned each zero of the reserved space into a byte of the key.
+    const isReserved = bytes[at] === 0 || bytes[at] === key[at % keyBytes]
+    if (!isReserved) return
+    bytes[at] = 0
+    at++
   }
 }
 
-function* headers(bytes: Uint8Array): Generator<FileEntry> {
-  for (let offset = 0; offset < bytes.length; offset += headerBytes)
-    if (!isEmpty(bytes, offset, headerBytes))
-      yield { offset, header: bytes.subarray(offset, offset + headerBytes), block: undefined }
+function* readHeaders(bytes: Uint8Array): Generator<FileEntry> {
+  for (let offset = 0; offset < bytes.length; offset += headerBytes) {
+    if (isEmpty(bytes, offset, headerBytes)) continue
+    yield { offset, header: bytes.subarray(offset, offset + headerBytes), block: undefined }
+  }
 }
 
-function* blocks(bytes: Uint8Array): Generator<FileEntry> {
+function* readBlocks(bytes: Uint8Array): Generator<FileEntry> {
   const input = new BlockReader(bytes)
   while (input.left > 0) {
     const offset = input.at
@@ -79,27 +101,36 @@ function* blocks(bytes: Uint8Array): Generator<FileEntry> {
   }
 }
 
-function* framedBlocks(bytes: Uint8Array, network: Network): Generator<FileEntry> {
+function* readFramedBlocks(bytes: Uint8Array, network: Network): Generator<FileEntry> {
   for (let at = 0; at < bytes.length;) {
     // Skip space that Bitcoin Core has preallocated.
     if (bytes[at] === 0) {
       while (bytes[at] === 0) at++
       continue
     }
+
     if (networkAt(bytes, at) !== network) throw new Malformed(`expected a ${network.name} block at offset ${at}`)
-    const length = new BlockReader(bytes, at + 4).u32()
-    const offset = at + 8
+    const length = blockLengthAt(bytes, at)
+    const offset = at + frameBytes
     if (length > bytes.length - offset) throw new Malformed(`the block at offset ${at} is truncated`)
+
     const input = new BlockReader(bytes, offset, offset + length)
     const block = readBlock(input)
     if (input.left > 0) throw new Malformed(`${input.left} bytes follow the block at offset ${at}`)
+
     yield { offset, header: block.header, block }
     at = offset + length
   }
 }
 
+function blockLengthAt(bytes: Uint8Array, frameStart: number): number {
+  return new BlockReader(bytes, frameStart + magicBytes).u32()
+}
+
+/** The network whose magic bytes are at this offset, if any. */
 function networkAt(bytes: Uint8Array, at: number): Network | undefined {
-  if (at + 4 > bytes.length) return undefined
+  if (at + magicBytes > bytes.length) return undefined
+
   const low = bytes[at]
   // Reserved space is searched byte by byte, so the first byte decides most cases.
   return networks.find(({ magic }) => (magic & 0xff) === low && magic === new BlockReader(bytes, at).u32())

@@ -3,6 +3,7 @@ import { Malformed } from '../../core/index.ts'
 /** Reads Bitcoin's serialization format: little-endian integers and length-prefixed lists. */
 export class BlockReader {
   readonly bytes: Uint8Array
+  /** The offset of the next byte to read. */
   at: number
   private readonly end: number
 
@@ -20,6 +21,7 @@ export class BlockReader {
   take(count: number): Uint8Array {
     if (count > this.left)
       throw new Malformed(`${count} bytes expected at offset ${this.at}, but only ${this.left} remain`)
+
     this.at += count
     return this.bytes.subarray(this.at - count, this.at)
   }
@@ -34,14 +36,18 @@ export class BlockReader {
   }
 
   /**
-   * Reads a list's length in CompactSize encoding. Throws `Malformed` if the remaining input is too short for that many
-   * elements of at least `least` bytes each.
+   * Reads a list's length in CompactSize encoding: one byte below 0xfd, or 0xfd and two bytes, or 0xfe and four. Throws
+   * `Malformed` if the remaining input is too short for that many elements of at least `least` bytes each.
    */
   count(least: number): number {
     const { at } = this
     const first = this.u8()
     if (first === 0xff) throw new Malformed(`the list at offset ${at} claims 2^32 or more elements`)
-    const count = first < 0xfd ? first : first === 0xfd ? this.u8() | (this.u8() << 8) : this.u32()
+
+    let count = first
+    if (first === 0xfd) count = this.u8() | (this.u8() << 8)
+    else if (first === 0xfe) count = this.u32()
+
     if (count * least > this.left)
       throw new Malformed(
         `a list of ${count} elements at offset ${at} does not fit in the remaining ${this.left} bytes`,

@@ -41,11 +41,16 @@ interface WaitingBlock {
   readonly position: FilePosition
 }
 
+/** Where a header or block was found, for error messages. */
 interface FilePosition {
   readonly name: string
+  /** The number of the entry in its file, from 1. */
   readonly count: number
   readonly offset: number
 }
+
+/** The length of the coinbase prefix that is kept. It is enough for the encoded height. */
+const coinbasePrefixBytes = 8
 
 /** The networks, by genesis block hash. */
 const networksByGenesis = new Map(networks.map((network) => [headerHash(writeHeader(network.genesis)), network]))
@@ -56,6 +61,10 @@ const networksByGenesis = new Map(networks.map((network) => [headerHash(writeHea
  *
  * Blocks may be in any order, as in Bitcoin Core's files, and header files may have empty slots, as Electrum's do. The
  * files may therefore hold several unconnected segments of the chain. Each segment is checked separately.
+ *
+ * A segment is a `HeaderTree`. It is "anchored" if it starts at the genesis block or comes from a header file. A block
+ * whose parent is not in the growing anchored segment waits, and is linked when the parent arrives. `finish` builds
+ * "loose" segments from the blocks that are still waiting.
  */
 export class ChainReader {
   /**
@@ -84,7 +93,7 @@ export class ChainReader {
   /** The hashes of the blocks that contain each wanted transaction. */
   private readonly found = new Map<string, string[]>()
   /** The hash of the first header or block, to which `options.height` refers. */
-  private first: string | undefined
+  private firstHash: string | undefined
 
   constructor(options: ReaderOptions) {
     this.options = options
@@ -102,7 +111,7 @@ export class ChainReader {
   add(bytes: Uint8Array, name: string): void {
     try {
       const file = openBlockFile(bytes)
-      this.expect(file.network)
+      this.checkNetwork(file.network)
       this.addEntries(file, name)
     } catch (error) {
       if (error instanceof Malformed) throw new Malformed(`${name}: ${error.message}`, { cause: error })
@@ -114,23 +123,31 @@ export class ChainReader {
    * Checks the blocks that still have no parent, starting from their oldest known ancestors, and updates the results.
    */
   finish(): void {
-    const blocks = new Map([...this.waiting.values()].flat().map((block) => [block.hash, block]))
-    const start = this.startOfFirst(blocks)
+    const waitingBlocks = [...this.waiting.values()].flat()
+    const blocks = new Map(waitingBlocks.map((block) => [block.hash, block]))
+    const start = this.findStartOfFirstBlock(blocks)
+
+    // Each block whose parent is in no file starts a loose segment. Of several with one parent, the best is the chain.
     const loose: HeaderTree[] = []
     this.forks.clear()
     for (const [parent, children] of this.waiting) {
       if (blocks.has(parent)) continue
+
+      const height = parent === start?.parent ? start.height : undefined
       const rivals = children.map((root) => {
-        const tree = this.newTree(root.header, parent === start?.parent ? start.height : undefined, root.position)
+        const tree = this.newTree(root.header, height, root.position)
         this.link(tree, root)
         return tree
       })
-      for (const tree of rivals.toSorted(byWork).slice(1)) this.forks.add(tree)
+      const losers = rivals.toSorted(byWork).slice(1)
+      for (const tree of losers) this.forks.add(tree)
       loose.push(...rivals)
     }
+
     this.segments = [...this.anchored, ...loose]
     this.tree = this.anchored.at(-1) ?? loose.toSorted(byWork)[0]
-    this.waitingBlocks = loose.reduce((sum, tree) => sum + (tree === this.tree ? 0 : tree.size), 0)
+    const unconnected = loose.filter((tree) => tree !== this.tree)
+    this.waitingBlocks = unconnected.reduce((sum, tree) => sum + tree.size, 0)
   }
 
   /**
@@ -142,7 +159,9 @@ export class ChainReader {
     return tree === this.tree && isOnBestChain === true ? header : undefined
   }
 
-  /** The hashes of all blocks in the files that contain this transaction, which must be one of `options.transactions`. */
+  /**
+   * The hashes of all blocks in the files that contain this transaction, which must be one of `options.transactions`.
+   */
   blocksWith(transaction: string): readonly string[] {
     return this.found.get(transaction) ?? []
   }
@@ -156,11 +175,13 @@ export class ChainReader {
         return { tree, header, isOnBestChain: !this.forks.has(tree) && tree.isOnBestChain(header) }
       }),
     )
+
     const best = all.filter(({ isOnBestChain }) => isOnBestChain)
     return best.find(({ tree }) => tree === this.tree) ?? best[0] ?? all[0]
   }
 
-  private expect(seen: Network | undefined): void {
+  /** Adopts the network that a file reveals, or throws if it is not the one that is known already. */
+  private checkNetwork(seen: Network | undefined): void {
     this.network ??= seen
     if (seen !== undefined && seen !== this.network)
       throw new Malformed(`it contains ${seen.name} blocks, but the network is ${this.network?.name}`)
@@ -169,21 +190,30 @@ export class ChainReader {
   private addEntries({ height: firstHeight, entries }: BlockFile, name: string): void {
     let count = 0
     let last: { readonly offset: number; readonly tree: HeaderTree; readonly height: number } | undefined
+
     for (const { offset, header, block } of entries) {
-      const position = { name, count: ++count, offset }
+      count++
+      const position = { name, count, offset }
       if (block !== undefined) {
         this.addBlock(block, position)
         continue
       }
-      let tree = last?.tree ?? this.treeFor(header, firstHeight, position, firstHeight !== undefined)
+
+      let tree = last?.tree ?? this.segmentFor(header, firstHeight, position, firstHeight !== undefined)
+      // After empty slots, the header may start a new segment. Its height follows from the distance to the last one.
       if (last !== undefined && offset > last.offset + headerBytes) {
-        const height = last.tree.heightsKnown ? last.height + (offset - last.offset) / headerBytes : undefined
-        tree = this.treeFor(header, height, position, true)
+        const slots = (offset - last.offset) / headerBytes
+        const height = last.tree.heightsKnown ? last.height + slots : undefined
+        tree = this.segmentFor(header, height, position, true)
       }
-      last = { offset, tree, height: withPosition(position, () => tree.add(header)).height }
+
+      const added = withPosition(position, () => tree.add(header))
+      last = { offset, tree, height: added.height }
     }
+
     if (last === undefined) return
     this.hasHeaders = true
+
     // These headers may link the blocks of earlier files.
     const blocks = [...this.waiting.values()].flat()
     this.waiting = new Map()
@@ -191,29 +221,36 @@ export class ChainReader {
   }
 
   /** The segment for a header at the start of a file or after empty slots. `height` is derived from its slot. */
-  private treeFor(
+  private segmentFor(
     header: Uint8Array,
     height: number | undefined,
     position: FilePosition,
     isAfterGap: boolean,
   ): HeaderTree {
-    const [hash, { previous }] = [headerHash(header), readHeader(header)]
-    const given = this.first === undefined ? this.options.height : undefined
-    if (given !== undefined && height !== undefined && given !== height)
-      throw new Malformed(`its first header is in the slot of height ${height}, not ${given}`)
-    const current = this.anchor(hash, previous)
-    if (current !== undefined && (!isAfterGap || (current.find(previous) ?? current.find(hash)) !== undefined))
-      return current
-    const tree = this.newTree(header, height ?? given, position)
+    const hash = headerHash(header)
+    const { previous } = readHeader(header)
+    const givenHeight = this.firstHash === undefined ? this.options.height : undefined
+    if (givenHeight !== undefined && height !== undefined && givenHeight !== height)
+      throw new Malformed(`its first header is in the slot of height ${height}, not ${givenHeight}`)
+
+    const current = this.growingSegment(hash, previous)
+    if (current !== undefined) {
+      if (!isAfterGap) return current
+      const isConnected = current.find(previous) !== undefined || current.find(hash) !== undefined
+      if (isConnected) return current
+    }
+
+    const tree = this.newTree(header, height ?? givenHeight, position)
     this.anchored.push(tree)
     return tree
   }
 
   /** Returns the growing anchored segment. The genesis block or one of its children starts the first one. */
-  private anchor(hash: string, previous: string): HeaderTree | undefined {
-    this.first ??= hash
+  private growingSegment(hash: string, previous: string): HeaderTree | undefined {
+    this.firstHash ??= hash
+
     const network = networksByGenesis.get(hash) ?? networksByGenesis.get(previous)
-    this.expect(network)
+    this.checkNetwork(network)
     if (network !== undefined && this.anchored.length === 0)
       this.anchored.push(new HeaderTree({ network, now: this.options.now }))
     return this.anchored.at(-1)
@@ -230,24 +267,34 @@ export class ChainReader {
   /** Runs the checks that need no other block, and keeps what later checks need. */
   private addBlock(block: Block, position: FilePosition): void {
     withPosition(position, () => checkBlock(block))
+
     this.hasBlocks = true
+
     // Copy the bytes: a subarray would keep the whole file in memory.
     const header = Uint8Array.from(block.header)
-    const coinbase = Uint8Array.from(block.transactions[0]?.coinbase?.subarray(0, 8) ?? [])
+    const coinbase = Uint8Array.from(block.transactions[0]?.coinbase?.subarray(0, coinbasePrefixBytes) ?? [])
     const hash = headerHash(header)
+
     for (const { id } of block.transactions) if (this.wanted.has(id)) addTo(this.found, id, hash)
     this.addOrWait({ hash, previous: readHeader(header).previous, header, coinbase, position })
   }
 
   private addOrWait(block: WaitingBlock): void {
     const { hash, previous } = block
-    const tree = this.anchor(hash, previous)
-    if (tree !== undefined && isLinked(tree, block)) for (const one of this.link(tree, block)) this.waiting.delete(one)
-    else if (this.waiting.get(previous)?.some((one) => one.hash === hash) !== true) addTo(this.waiting, previous, block)
+    const tree = this.growingSegment(hash, previous)
+    if (tree !== undefined && tryToAdd(tree, block)) {
+      for (const linkedHash of this.link(tree, block)) this.waiting.delete(linkedHash)
+      return
+    }
+
+    const siblings = this.waiting.get(previous) ?? []
+    const isDuplicate = siblings.some((sibling) => sibling.hash === hash)
+    if (!isDuplicate) addTo(this.waiting, previous, block)
   }
 
   /** Adds a block and its waiting descendants to a tree, and returns their hashes. */
   private link(tree: HeaderTree, first: WaitingBlock): string[] {
+    // The list grows while the loop runs over it.
     const ready = [first]
     for (const { hash, header, coinbase, position } of ready) {
       const { height } = withPosition(position, () => tree.add(header))
@@ -258,17 +305,19 @@ export class ChainReader {
   }
 
   /** If the first block is unconnected and its height was given, returns its segment's missing parent and height. */
-  private startOfFirst(
+  private findStartOfFirstBlock(
     blocks: ReadonlyMap<string, WaitingBlock>,
   ): { readonly parent: string; readonly height: number } | undefined {
-    const first = blocks.get(this.first ?? '')
+    const first = blocks.get(this.firstHash ?? '')
     let { height } = this.options
     if (first === undefined || height === undefined) return undefined
+
     let parent = first.previous
     for (let block = blocks.get(parent); block !== undefined; block = blocks.get(parent)) {
       parent = block.previous
       height--
     }
+
     if (height > 0) return { parent, height }
     throw new Malformed(
       `${first.position.name}: its first block has too many ancestors for height ${this.options.height}`,
@@ -276,8 +325,8 @@ export class ChainReader {
   }
 }
 
-/** Whether the tree has the block or its parent. Adding it builds the tree's index; `find` would scan the chain. */
-function isLinked(tree: HeaderTree, { header, position }: WaitingBlock): boolean {
+/** Adds the block's header, or returns false if its parent is missing. Asking `find` first would scan the chain. */
+function tryToAdd(tree: HeaderTree, { header, position }: WaitingBlock): boolean {
   try {
     withPosition(position, () => tree.add(header))
     return true
@@ -292,10 +341,10 @@ function byWork(a: HeaderTree, b: HeaderTree): number {
   return Number(b.best.work - a.best.work)
 }
 
-function addTo<T>(lists: Map<string, T[]>, name: string, one: T): void {
+function addTo<T>(lists: Map<string, T[]>, name: string, item: T): void {
   const list = lists.get(name)
-  if (list === undefined) lists.set(name, [one])
-  else list.push(one)
+  if (list === undefined) lists.set(name, [item])
+  else list.push(item)
 }
 
 /** Runs a check, and adds the header's or block's location to any error message. */

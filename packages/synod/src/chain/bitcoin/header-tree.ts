@@ -48,10 +48,19 @@ const futureMax = 7200
 const newestVersion = 4
 /** BIP 94: how much earlier than its parent the first block of a difficulty period may be, in seconds. */
 const timewarpMax = 600
+/** A hash is stored as eight 32-bit words. */
+const hashWords = 8
+/** The positions of fields in a serialized header. The version comes first. */
+const previousOffset = 4
+const timeOffset = 68
+const bitsOffset = 72
 
 /**
  * A tree of validated Bitcoin headers, including all forks. `best` is the tip of the chain with the most work. If two
  * chains have equal work, the one that was added first wins.
+ *
+ * A header's `bits` are its proof-of-work target in compact form. Files hold hundreds of thousands of headers, mostly
+ * in order, so hashes are kept as words in one array, and become text only when a lookup needs them.
  */
 export class HeaderTree {
   readonly network: Network
@@ -63,15 +72,17 @@ export class HeaderTree {
   /** The number of headers in the tree. */
   size = 0
   private readonly now: number
+  /** The header that was added last. */
   private last: AcceptedHeader
   private readonly hasher = new DoubleSha256()
-  private readonly previous = new Int32Array(8)
-  /** Eight words for each header, in order of arrival. */
-  private hashes: Int32Array = new Int32Array(8 * 16)
+  /** A reusable buffer for the parent hash of the header that is being added. */
+  private readonly previous = new Int32Array(hashWords)
+  /** The hash of each header, in order of arrival. A header's `place` is its position here. */
+  private hashes: Int32Array = new Int32Array(hashWords * 16)
   /** Headers by hash. Built only when a header does not follow the previous one, which is rare in most files. */
   private index: Map<string, AcceptedHeader> | undefined
   /** Caches the decoded form of the last `bits`, which seldom changes. */
-  private difficulty: Difficulty = { bits: 0, target: new Int32Array(8), work: 0n }
+  private difficulty: Difficulty = { bits: 0, target: new Int32Array(hashWords), work: 0n }
 
   constructor({ network, now, start }: TreeOptions) {
     const genesis = writeHeader(network.genesis)
@@ -80,40 +91,47 @@ export class HeaderTree {
     this.now = now
     this.fromGenesis = header.every((byte, i) => byte === genesis[i])
     this.heightsKnown = this.fromGenesis || start?.height !== undefined
+
     this.hasher.header(header)
     const time = timeOf(header, 0)
-    const bits = bitsIn(header, 0)
+    const bits = bitsOf(header, 0)
     this.checkWork(bits)
+
     const height = this.fromGenesis ? 0 : (start?.height ?? 0)
     this.start = { parent: undefined, place: 0, height, time, bits, work: this.difficulty.work }
     this.best = this.start
     this.last = this.start
-    this.keep(this.start)
+    this.storeHash(this.start)
   }
 
   /** Validates and adds the 80-byte header at offset `from`, or throws `InvalidHeader`. Duplicates are not added. */
   add(bytes: Uint8Array, from = 0): AcceptedHeader {
     const { hasher, previous } = this
-    readWords(previous, bytes, from + 4, 8)
+    readWords(previous, bytes, from + previousOffset, hashWords)
     hasher.header(bytes, from)
+
+    // Usually the parent is the last header. Otherwise this is a duplicate or a fork, which needs the index.
     let parent: AcceptedHeader | undefined = this.last
     if (!this.isHashOf(parent, previous)) {
       if (this.isHashOf(parent, hasher.hash)) return parent
-      const index = this.indexed()
+      const index = this.buildIndex()
       const known = index.get(hashText(hasher.hash))
       if (known !== undefined) return known
-      const name = hashText(previous)
-      parent = index.get(name)
+
+      const parentHash = hashText(previous)
+      parent = index.get(parentHash)
       if (parent === undefined)
-        throw new InvalidHeader(`its parent ${name} is missing`, { code: 'unknown-parent', previous: name })
+        throw new InvalidHeader(`its parent ${parentHash} is missing`, { code: 'unknown-parent', previous: parentHash })
     }
+
     const time = timeOf(bytes, from)
-    const bits = bitsIn(bytes, from)
+    const bits = bitsOf(bytes, from)
     this.checkRules(parent, { time, bits, version: versionOf(bytes, from) })
     this.checkWork(bits)
+
     const { work } = this.difficulty
     const header = { parent, place: this.size, height: parent.height + 1, time, bits, work: parent.work + work }
-    this.keep(header)
+    this.storeHash(header)
     this.last = header
     if (header.work > this.best.work) this.best = header
     return header
@@ -122,14 +140,16 @@ export class HeaderTree {
   /** Returns the header with this hash, or undefined if it is not in the tree. */
   find(hash: string): AcceptedHeader | undefined {
     if (this.index !== undefined) return this.index.get(hash)
+
     const words = hashOfText(hash)
+    // Without an index there has been no fork, so all headers are ancestors of the last one.
     let at: AcceptedHeader | undefined = this.last
     while (at !== undefined && !this.isHashOf(at, words)) at = at.parent
     return at
   }
 
   hashOf({ place }: AcceptedHeader): string {
-    return hashText(this.hashes.subarray(8 * place, 8 * place + 8))
+    return hashText(this.hashes.subarray(hashWords * place, hashWords * (place + 1)))
   }
 
   /** Whether the header is part of the chain that ends with `best`. */
@@ -139,7 +159,8 @@ export class HeaderTree {
     return at === header
   }
 
-  private indexed(): Map<string, AcceptedHeader> {
+  /** Returns the index, and builds it on first use. */
+  private buildIndex(): Map<string, AcceptedHeader> {
     if (this.index === undefined) {
       this.index = new Map()
       for (let at: AcceptedHeader | undefined = this.last; at !== undefined; at = at.parent)
@@ -149,7 +170,7 @@ export class HeaderTree {
   }
 
   private isHashOf({ place }: AcceptedHeader, hash: Int32Array): boolean {
-    for (let i = 0; i < 8; i++) if (hash[i] !== this.hashes[8 * place + i]) return false
+    for (let i = 0; i < hashWords; i++) if (hash[i] !== this.hashes[hashWords * place + i]) return false
     return true
   }
 
@@ -159,11 +180,13 @@ export class HeaderTree {
   ): void {
     const { network, fromGenesis, heightsKnown } = this
     const height = parent.height + 1
+
     const expected = heightsKnown ? requiredBits(network, parent, time) : undefined
     if (expected !== undefined && bits !== expected) {
       const message = `its target is ${hex(bits)}, but ${hex(expected)} is required`
       throw new InvalidHeader(message, { code: 'wrong-target', expected })
     }
+
     if (!isAfterMedian(time, parent, fromGenesis))
       throw new InvalidHeader('it is not later than the median of the 11 blocks before it', { code: 'too-early' })
     if (network.bip94 && heightsKnown && height % periodBlocks === 0 && time < parent.time - timewarpMax)
@@ -172,10 +195,13 @@ export class HeaderTree {
       })
     if (time > this.now + futureMax)
       throw new InvalidHeader('it is more than two hours in the future', { code: 'in-the-future' })
+
     if (version >= newestVersion || !heightsKnown) return
-    const least = 1 + network.versionHeights.filter((from) => height >= from).length
-    if (version < least)
-      throw new InvalidHeader(`its version is ${version}, but at least ${least} is required`, { code: 'old-version' })
+    const versionMin = 1 + network.versionHeights.filter((from) => height >= from).length
+    if (version < versionMin)
+      throw new InvalidHeader(`its version is ${version}, but at least ${versionMin} is required`, {
+        code: 'old-version',
+      })
   }
 
   /** Checks the hash that was just computed. */
@@ -186,37 +212,39 @@ export class HeaderTree {
         throw new InvalidHeader(`${hex(bits)} is not a valid target`, { code: 'wrong-target', expected: undefined })
       this.difficulty = { bits, target: hashOfText(target.toString(16).padStart(64, '0')), work: workOf(target) }
     }
+
     if (isAtMost(this.hasher.hash, this.difficulty.target)) return
     const message = `its hash ${hashText(this.hasher.hash)} is above its target: no proof of work`
     throw new InvalidHeader(message, { code: 'no-proof-of-work' })
   }
 
-  private keep(header: AcceptedHeader): void {
-    if (8 * this.size === this.hashes.length) {
+  private storeHash(header: AcceptedHeader): void {
+    if (hashWords * this.size === this.hashes.length) {
       const larger = new Int32Array(2 * this.hashes.length)
       larger.set(this.hashes)
       this.hashes = larger
     }
-    copyWords(this.hashes, this.hasher.hash, 8, 8 * this.size)
+
+    copyWords(this.hashes, this.hasher.hash, hashWords, hashWords * this.size)
     this.index?.set(hashText(this.hasher.hash), header)
     this.size++
   }
 }
 
 function versionOf(bytes: Uint8Array, from: number): number {
-  return word(bytes, from)
+  return readInt32(bytes, from)
 }
 
 function timeOf(bytes: Uint8Array, from: number): number {
-  return word(bytes, from + 68) >>> 0
+  return readInt32(bytes, from + timeOffset) >>> 0
 }
 
-function bitsIn(bytes: Uint8Array, from: number): number {
-  return word(bytes, from + 72) >>> 0
+function bitsOf(bytes: Uint8Array, from: number): number {
+  return readInt32(bytes, from + bitsOffset) >>> 0
 }
 
 /** Reads a signed little-endian 32-bit integer. */
-function word(bytes: Uint8Array, at: number): number {
+function readInt32(bytes: Uint8Array, at: number): number {
   return (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8) | ((bytes[at + 2] ?? 0) << 16) | ((bytes[at + 3] ?? 0) << 24)
 }
 

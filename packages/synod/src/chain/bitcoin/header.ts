@@ -14,16 +14,19 @@ export interface Header {
   readonly nonce: number
 }
 
+/** The position of each field in a serialized header. Numbers are little-endian. */
+const offsets = { version: 0, previous: 4, merkleRoot: 36, time: 68, bits: 72, nonce: 76 }
+
 /** Decodes the 80-byte header at offset `from`, without validating it. */
 export function readHeader(bytes: Uint8Array, from = 0): Header {
   const view = new DataView(bytes.buffer, bytes.byteOffset + from, headerBytes)
   return {
-    version: view.getInt32(0, true),
-    previous: hashText(hashAt(view, 4)),
-    merkleRoot: hashText(hashAt(view, 36)),
-    time: view.getUint32(68, true),
-    bits: view.getUint32(72, true),
-    nonce: view.getUint32(76, true),
+    version: view.getInt32(offsets.version, true),
+    previous: hashText(hashAt(view, offsets.previous)),
+    merkleRoot: hashText(hashAt(view, offsets.merkleRoot)),
+    time: view.getUint32(offsets.time, true),
+    bits: view.getUint32(offsets.bits, true),
+    nonce: view.getUint32(offsets.nonce, true),
   }
 }
 
@@ -31,12 +34,13 @@ export function readHeader(bytes: Uint8Array, from = 0): Header {
 export function writeHeader(header: Header): Uint8Array {
   const bytes = new Uint8Array(headerBytes)
   const view = new DataView(bytes.buffer)
-  view.setInt32(0, header.version, true)
-  for (const [i, word] of hashOfText(header.previous).entries()) view.setInt32(4 + 4 * i, word)
-  for (const [i, word] of hashOfText(header.merkleRoot).entries()) view.setInt32(36 + 4 * i, word)
-  view.setUint32(68, header.time, true)
-  view.setUint32(72, header.bits, true)
-  view.setUint32(76, header.nonce, true)
+
+  view.setInt32(offsets.version, header.version, true)
+  for (const [i, word] of hashOfText(header.previous).entries()) view.setInt32(offsets.previous + 4 * i, word)
+  for (const [i, word] of hashOfText(header.merkleRoot).entries()) view.setInt32(offsets.merkleRoot + 4 * i, word)
+  view.setUint32(offsets.time, header.time, true)
+  view.setUint32(offsets.bits, header.bits, true)
+  view.setUint32(offsets.nonce, header.nonce, true)
   return bytes
 }
 

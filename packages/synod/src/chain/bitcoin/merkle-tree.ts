@@ -15,17 +15,19 @@ export function merkleRoot(ids: readonly string[]): MerkleRoot {
   const hasher = new DoubleSha256()
   let row = ids.map(hashOfText)
   let repeats = false
+
   while (row.length > 1) {
-    const above: Int32Array[] = []
+    const parents: Int32Array[] = []
     for (let i = 0; i < row.length; i += 2) {
       const left = row[i] ?? new Int32Array(8)
       const right = row[i + 1]
       if (right !== undefined && isSame(left, right)) repeats = true
       hasher.pair(left, right ?? left)
-      above.push(hasher.hash.slice())
+      parents.push(hasher.hash.slice())
     }
-    row = above
+    row = parents
   }
+
   return { root: hashText(row[0] ?? new Int32Array(8)), repeats }
 }
 

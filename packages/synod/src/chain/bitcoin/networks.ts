@@ -30,7 +30,7 @@ function genesis(time: number, bits: number, nonce: number, root = merkleRoot): 
   return { version: 1, previous, merkleRoot: root, time, bits, nonce }
 }
 
-const usual = {
+const defaults = {
   limit: bitsOf((1n << 224n) - 1n),
   retargets: true,
   easyAfterPause: false,
@@ -40,7 +40,7 @@ const usual = {
 
 /** The parameters of Bitcoin's main network. */
 export const mainnet: Network = {
-  ...usual,
+  ...defaults,
   name: 'mainnet',
   magic: 0xd9b4bef9,
   genesis: genesis(1_231_006_505, 0x1d00ffff, 2_083_236_893),
@@ -51,7 +51,7 @@ export const mainnet: Network = {
 export const networks: readonly Network[] = [
   mainnet,
   {
-    ...usual,
+    ...defaults,
     name: 'testnet3',
     magic: 0x0709110b,
     genesis: genesis(1_296_688_602, 0x1d00ffff, 414_098_458),
@@ -59,7 +59,7 @@ export const networks: readonly Network[] = [
     versionHeights: [21_111, 330_776, 581_885],
   },
   {
-    ...usual,
+    ...defaults,
     name: 'testnet4',
     magic: 0x283f161c,
     genesis: genesis(
@@ -72,14 +72,14 @@ export const networks: readonly Network[] = [
     bip94: true,
   },
   {
-    ...usual,
+    ...defaults,
     name: 'signet',
     magic: 0x40cf030a,
     genesis: genesis(1_598_918_400, 0x1e0377ae, 52_613_770),
     limit: 0x1e0377ae,
   },
   {
-    ...usual,
+    ...defaults,
     name: 'regtest',
     magic: 0xdab5bffa,
     genesis: genesis(1_296_688_602, 0x207fffff, 2),

@@ -28,39 +28,71 @@ const inputBytesMin = 41
 const outputBytesMin = 9
 export const transactionBytesMin = 60
 
+/** The sizes of the fixed-length fields. An outpoint is the transaction ID and output number that an input spends. */
+const versionBytes = 4
+const segwitMarkerBytes = 2
+const outpointBytes = 36
+const sequenceBytes = 4
+const amountBytes = 8
+const lockTimeBytes = 4
+
+/**
+ * Reads the next transaction: a version, the SegWit marker (optional), inputs, outputs, witnesses (only with the
+ * marker), and a lock time.
+ */
 export function readTransaction(input: BlockReader, hasher: DoubleSha256 = new DoubleSha256()): Transaction {
-  const begin = input.at
-  input.take(4)
+  const start = input.at
+  input.take(versionBytes)
+
   // SegWit puts a zero and a flag in place of the input count.
   const hasWitnesses = input.left > 1 && input.bytes[input.at] === 0 && input.bytes[input.at + 1] === 1
-  if (hasWitnesses) input.take(2)
-  const core = input.at
-  const inputs = input.count(inputBytesMin)
-  if (inputs === 0) throw new Malformed(`a transaction without inputs at offset ${begin}`)
+  if (hasWitnesses) input.take(segwitMarkerBytes)
+
+  const inputsStart = input.at
+  const inputCount = input.count(inputBytesMin)
+  if (inputCount === 0) throw new Malformed(`a transaction without inputs at offset ${start}`)
+
   let coinbase: Uint8Array | undefined
-  for (let i = 0; i < inputs; i++) {
-    const spent = input.take(36)
-    const script = input.take(input.count(1))
-    if (inputs === 1 && spendsNothing(spent)) coinbase = script
-    input.take(4)
+  for (let i = 0; i < inputCount; i++) {
+    const outpoint = input.take(outpointBytes)
+    const script = takePrefixedBytes(input)
+    if (inputCount === 1 && spendsNothing(outpoint)) coinbase = script
+    input.take(sequenceBytes)
   }
-  for (let outputs = input.count(outputBytesMin); outputs > 0; outputs--) {
-    input.take(8)
-    input.take(input.count(1))
+
+  const outputCount = input.count(outputBytesMin)
+  for (let i = 0; i < outputCount; i++) {
+    input.take(amountBytes)
+    takePrefixedBytes(input)
   }
-  const coreEnd = input.at
-  if (hasWitnesses)
-    for (let i = 0; i < inputs; i++) for (let items = input.count(1); items > 0; items--) input.take(input.count(1))
-  input.take(4)
-  const { bytes, at } = input
+  const outputsEnd = input.at
+
+  if (hasWitnesses) skipWitnesses(input, inputCount)
+  const lockTime = input.take(lockTimeBytes)
+
+  // The ID covers everything but the marker and the witnesses.
+  const { bytes } = input
   const hashed = hasWitnesses
-    ? joinBytes([bytes.subarray(begin, begin + 4), bytes.subarray(core, coreEnd), bytes.subarray(at - 4, at)])
-    : bytes.subarray(begin, at)
+    ? joinBytes([bytes.subarray(start, start + versionBytes), bytes.subarray(inputsStart, outputsEnd), lockTime])
+    : bytes.subarray(start, input.at)
   hasher.bytes(hashed)
   return { id: hashText(hasher.hash), size: hashed.length, coinbase }
 }
 
+/** Each input has one witness, which is a list of byte strings. */
+function skipWitnesses(input: BlockReader, inputCount: number): void {
+  for (let i = 0; i < inputCount; i++) {
+    const itemCount = input.count(1)
+    for (let item = 0; item < itemCount; item++) takePrefixedBytes(input)
+  }
+}
+
+/** Reads a length, and then that many bytes. */
+function takePrefixedBytes(input: BlockReader): Uint8Array {
+  return input.take(input.count(1))
+}
+
 /** Whether an input spends output 2³² − 1 of the all-zero transaction ID, as only a coinbase does. */
-function spendsNothing(spent: Uint8Array): boolean {
-  return spent.every((byte, i) => byte === (i < 32 ? 0 : 0xff))
+function spendsNothing(outpoint: Uint8Array): boolean {
+  return outpoint.every((byte, i) => byte === (i < 32 ? 0 : 0xff))
 }

@@ -1,3 +1,12 @@
+// Finality in delegated proof of stake, in two stages. Producers take turns, and each block confirms some of its
+// ancestors.
+//
+// 1. A block is "proposed" once more than two thirds of the producers (a quorum) have confirmed it.
+// 2. It is "irreversible" once a quorum has built blocks that show it to be proposed. Those producers are locked on it.
+//
+// Each block has an `Agreement`, which `agreementAfter` computes from its parent's. A schedule is an elected list of
+// producers.
+
 import type { NodeId } from '../../core/index.ts'
 
 /** The block fields that the irreversibility rules use. */
@@ -78,7 +87,7 @@ export function agreementAfter(
   const irreversible = Math.max(before.irreversible, highestLocked(last, producers))
 
   const unproposed = tallies.filter((tally) => tally.height > proposed)
-  const kept = compacted(unproposed, producers.length)
+  const kept = compact(unproposed, producers.length)
   const confirmations = kept.map((tally) => tally.by)
   const confirmedHeights = kept.map((tally) => tally.height)
   return { height, proposed, irreversible, confirmations, confirmedHeights, last }
@@ -108,20 +117,20 @@ const talliesKept = 32
  * Every block has a copy of the tallies, so they must not grow while the chain lacks a quorum. A tally is redundant if
  * a later block has all of its producers: whoever confirms the earlier block from now on confirms the later one too.
  */
-function compacted(tallies: readonly Tally[], producers: number): readonly Tally[] {
+function compact(tallies: readonly Tally[], producers: number): readonly Tally[] {
   if (tallies.length <= Math.max(talliesKept, 2 * producers)) return tallies
 
-  const needed: Tally[] = []
+  const kept: Tally[] = []
   for (const tally of tallies.toReversed()) {
-    const isRedundant = needed.some((later) => tally.by.every((id) => later.by.includes(id)))
-    if (!isRedundant) needed.push(tally)
+    const isRedundant = kept.some((later) => tally.by.every((id) => later.by.includes(id)))
+    if (!isRedundant) kept.push(tally)
   }
-  return needed.toReversed()
+  return kept.toReversed()
 }
 
 /**
- * The greatest height on which a quorum is locked. A producer that knows of a proposed block leaves it only for a higher
- * one. If it has reached that height on another branch, it may already have helped to propose such a rival.
+ * The greatest height on which a quorum is locked. A producer that knows of a proposed block leaves it only for a
+ * higher one. If it has reached that height on another branch, it may already have helped to propose such a rival.
  */
 function highestLocked(last: Agreement['last'], producers: readonly NodeId[]): number {
   const locks = producers.flatMap((id) => last[id] ?? [])

@@ -24,19 +24,20 @@ export interface TurnBlock extends Rank {
  * block, and the first one seen if several are equal. `blocks` must list parents first.
  */
 export function longestAboveIrreversible(blocks: readonly TurnBlock[], irreversible: BlockId): BlockId {
-  const above = new Set([irreversible])
+  const descendants = new Set([irreversible])
   let head: TurnBlock | undefined
 
   for (const block of blocks) {
-    if (above.has(block.parent)) above.add(block.id)
-    if (!above.has(block.id)) continue
+    if (descendants.has(block.parent)) descendants.add(block.id)
+    if (!descendants.has(block.id)) continue
     if (head === undefined || isBetter(block, head)) head = block
   }
   return head?.id ?? irreversible
 }
 
 function isBetter(one: TurnBlock, other: TurnBlock): boolean {
-  return (compareBranches(one, other) || other.arrival - one.arrival) > 0
+  const lead = compareBranches(one, other) || other.arrival - one.arrival
+  return lead > 0
 }
 
 /**

@@ -48,18 +48,27 @@ export function finalityAfter(
 ): Finality {
   const isBetween = ({ epoch, root }: Checkpoint, source: Checkpoint, target: Checkpoint): boolean =>
     epoch === source.epoch + 1 && isAncestor(source.root, root) && isAncestor(root, target.root)
+
+  const supermajorityLinks = links.filter(
+    ({ source, target, stake }) =>
+      isSupermajority(stake, total) && source.epoch < target.epoch && isAncestor(source.root, target.root),
+  )
+
+  // Process links in order of target epoch, so that each source is justified before it is needed.
   const justified = [...before.justified]
   const finalized = [...before.finalized]
-  const strong = links.filter(({ source, target, stake }) => {
-    return isSupermajority(stake, total) && source.epoch < target.epoch && isAncestor(source.root, target.root)
-  })
-  // Process links in order of target epoch, so that each source is justified before it is needed.
-  for (const { source, target } of strong.toSorted((a, b) => a.target.epoch - b.target.epoch)) {
-    if (!justified.some((one) => isSame(one, source))) continue
-    if (!justified.some((one) => isSame(one, target))) justified.push(target)
-    const between = target.epoch === source.epoch + 2 && justified.some((one) => isBetween(one, source, target))
-    const isFinal = target.epoch === source.epoch + 1 || between
-    if (isFinal && !finalized.some((one) => isSame(one, source))) finalized.push(source)
+  for (const { source, target } of supermajorityLinks.toSorted((a, b) => a.target.epoch - b.target.epoch)) {
+    if (!includes(justified, source)) continue
+    if (!includes(justified, target)) justified.push(target)
+
+    const spansJustified =
+      target.epoch === source.epoch + 2 && justified.some((middle) => isBetween(middle, source, target))
+    const isFinal = target.epoch === source.epoch + 1 || spansJustified
+    if (isFinal && !includes(finalized, source)) finalized.push(source)
   }
   return { justified, finalized }
+}
+
+function includes(checkpoints: readonly Checkpoint[], wanted: Checkpoint): boolean {
+  return checkpoints.some((checkpoint) => isSame(checkpoint, wanted))
 }

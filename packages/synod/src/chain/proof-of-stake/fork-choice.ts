@@ -1,3 +1,7 @@
+// The fork choice rule of proof of stake: which block is the head, given the validators' latest votes. A checkpoint is
+// "justified" once two thirds of the stake have voted for it, and "finalized" once they have also voted from it to the
+// next.
+
 import type { BlockId } from '../block-tree.ts'
 import type { NodeId } from '../../core/index.ts'
 
@@ -47,25 +51,31 @@ export interface ForkChoice {
  * larger ID wins a tie.
  */
 export function heaviestHead(choice: ForkChoice): BlockId {
-  const tree = numbered(choice)
+  const tree = numberBlocks(choice)
   const { ids, parents, numbers } = tree
   const weights = subtreeWeights(tree, choice)
   const eligible = eligibleBlocks(tree, choice)
+
   const isHeavier = (one: number, other: number): boolean => {
-    const [a = 0, b = 0] = [weights[one], weights[other]]
-    return a === b ? (ids[one] ?? '') > (ids[other] ?? '') : a > b
+    const weight = weights[one] ?? 0
+    const otherWeight = weights[other] ?? 0
+    if (weight !== otherWeight) return weight > otherWeight
+    return (ids[one] ?? '') > (ids[other] ?? '')
   }
-  const best = new Int32Array(ids.length).fill(none)
+
+  const heaviestChild = new Int32Array(ids.length).fill(none)
   for (const [block, parent] of parents.entries()) {
     if (parent === none || eligible[block] === 0) continue
-    const other = best[parent] ?? none
-    if (other === none || isHeavier(block, other)) best[parent] = block
+    const other = heaviestChild[parent] ?? none
+    if (other === none || isHeavier(block, other)) heaviestChild[parent] = block
   }
+
   let head = numbers.get(choice.justified.root) ?? none
-  for (let next = head; next !== none; next = best[next] ?? none) head = next
+  for (let next = head; next !== none; next = heaviestChild[next] ?? none) head = next
   return ids[head] ?? choice.justified.root
 }
 
+/** The index that stands for no block. */
 const none = -1
 
 /**
@@ -76,20 +86,28 @@ interface NumberedTree {
   readonly ids: readonly BlockId[]
   /** The index of each block's parent. */
   readonly parents: readonly number[]
+  /** The index of each block. */
   readonly numbers: ReadonlyMap<BlockId, number>
 }
 
-function numbered({ blocks }: ForkChoice): NumberedTree {
+function numberBlocks({ blocks }: ForkChoice): NumberedTree {
   const ids: BlockId[] = []
   const parents: number[] = []
   const numbers = new Map<BlockId, number>()
+
   const add = (id: BlockId, parent: number): number => {
-    numbers.set(id, ids.length)
+    const index = ids.length
+    ids.push(id)
     parents.push(parent)
-    return ids.push(id) - 1
+    numbers.set(id, index)
+    return index
   }
-  // The first block's parent may not be in `blocks`.
-  for (const { id, parent } of blocks) add(id, numbers.get(parent) ?? add(parent, none))
+
+  for (const { id, parent } of blocks) {
+    // The first block's parent may not be in `blocks`.
+    const parentIndex = numbers.get(parent) ?? add(parent, none)
+    add(id, parentIndex)
+  }
   return { ids, parents, numbers }
 }
 
@@ -99,8 +117,11 @@ function subtreeWeights({ parents, numbers }: NumberedTree, { votes, stakes, boo
   const add = (block: number | undefined, weight: number): void => {
     if (block !== undefined && block !== none) weights[block] = (weights[block] ?? 0) + weight
   }
+
   for (const [validator, { root }] of Object.entries(votes)) add(numbers.get(root), stakes[validator] ?? 0)
   if (boost !== undefined) add(numbers.get(boost.root), boost.weight)
+
+  // Children follow their parents, so one backward pass adds each subtree's weight to its parent.
   for (let block = parents.length - 1; block >= 0; block--) add(parents[block], weights[block] ?? 0)
   return weights
 }
@@ -108,17 +129,23 @@ function subtreeWeights({ parents, numbers }: NumberedTree, { votes, stakes, boo
 /** Marks with 1 each block that is consistent with the finalized and justified checkpoints, and its ancestors. */
 function eligibleBlocks({ parents, numbers }: NumberedTree, choice: ForkChoice): Uint8Array {
   const { blocks, finalized, justified } = choice
-  const descends = new Uint8Array(parents.length)
+
+  const descendsFromFinalized = new Uint8Array(parents.length)
   const root = numbers.get(finalized.root)
-  if (root !== undefined) descends[root] = 1
-  for (const [block, parent] of parents.entries()) if (descends[parent] === 1) descends[block] = 1
+  if (root !== undefined) descendsFromFinalized[root] = 1
+  for (const [block, parent] of parents.entries())
+    if (descendsFromFinalized[parent] === 1) descendsFromFinalized[block] = 1
+
   const eligible = new Uint8Array(parents.length)
-  for (const { id, finalized: own, justified: ownJustified = justified } of blocks) {
+  for (const { id, finalized: branchFinalized, justified: branchJustified = justified } of blocks) {
     const block = numbers.get(id) ?? none
     // The branch's own finalized epoch may lag, because the finalizing votes may be in another branch.
-    const agrees = finalized.epoch === 0 || (descends[block] === 1 && own.epoch <= finalized.epoch)
-    if (agrees && isSame(ownJustified, justified)) eligible[block] = 1
+    const keepsFinality =
+      finalized.epoch === 0 || (descendsFromFinalized[block] === 1 && branchFinalized.epoch <= finalized.epoch)
+    if (keepsFinality && isSame(branchJustified, justified)) eligible[block] = 1
   }
+
+  // The ancestors of an eligible block are eligible too.
   for (let block = parents.length - 1; block >= 0; block--)
     if (eligible[block] === 1) eligible[parents[block] ?? none] = 1
   return eligible

@@ -12,8 +12,13 @@ export function leaderOf(seed: string, slot: number, stakes: Readonly<Record<Nod
   const validators = Object.entries(stakes).toSorted(([a], [b]) => (a < b ? -1 : 1))
   const total = validators.reduce((sum, [, stake]) => sum + stake, 0)
   if (total === 0) return undefined
-  let left = ticketOf(seed, slot, total)
-  return validators.find(([, stake]) => (left -= stake) < 0)?.[0]
+
+  let remaining = ticketOf(seed, slot, total)
+  for (const [validator, stake] of validators) {
+    remaining -= stake
+    if (remaining < 0) return validator
+  }
+  return undefined
 }
 
 /** A slot's winning ticket, from 0 to `total` − 1. Validators hold one ticket per unit of stake, in order of name. */
@@ -28,7 +33,7 @@ export function ticketOf(seed: string, slot: number, total: number): number {
   }
 }
 
-/** Reads a number from the first bits of a hexadecimal digest. */
+/** Reads a number from a hexadecimal digest: its first 48 bits, and five more from the next byte for the wide range. */
 function numberBelow(range: number, digest: string): number {
   const scale = range / narrowRange
   const high = Number.parseInt(digest.slice(0, 12), 16)

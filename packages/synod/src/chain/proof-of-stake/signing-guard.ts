@@ -16,9 +16,11 @@ export type Verdict =
  */
 export function judgeVote(vote: Span, signed: readonly Span[]): Verdict {
   if (vote.source > vote.target) return 'source-exceeds-target'
+
   const sameTarget = signed.find(({ target }) => target === vote.target)
   if (sameTarget !== undefined) return offenceOf(vote, sameTarget) === undefined ? 'same' : 'double-vote'
-  const other = signed.find((before) => offenceOf(vote, before) === 'surround')
-  if (other === undefined) return 'ok'
-  return vote.source < other.source ? 'surrounds-previous' : 'surrounded-by-previous'
+
+  const conflicting = signed.find((before) => offenceOf(vote, before) === 'surround')
+  if (conflicting === undefined) return 'ok'
+  return vote.source < conflicting.source ? 'surrounds-previous' : 'surrounded-by-previous'
 }

@@ -46,9 +46,10 @@ export interface Evidence {
 export function evidenceAgainst(vote: CastVote, earlier: readonly CastVote[]): Evidence[] {
   return earlier.flatMap((before) => {
     const offence = offenceOf(vote, before)
-    const both = new Set(before.validators)
-    const validators = vote.validators.filter((id) => both.has(id))
+    const earlierSigners = new Set(before.validators)
+    const validators = vote.validators.filter((id) => earlierSigners.has(id))
     if (offence === undefined || validators.length === 0) return []
+
     return { offence, votes: surrounds(vote, before) ? [vote, before] : [before, vote], validators }
   })
 }

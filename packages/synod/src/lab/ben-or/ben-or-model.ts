@@ -34,6 +34,9 @@ export interface BenOrBounds {
   readonly lateDisk: boolean
 }
 
+/** The one invariant that compares the states before and after an event. The others look at a single state. */
+const stepInvariant = 'votes are kept'
+
 /** Proposes at startup, because the time of the proposal makes no difference. */
 class ProposesAtStart extends BenOr {
   private readonly first: Bit
@@ -53,6 +56,8 @@ class ProposesAtStart extends BenOr {
 export function benOrModel(bounds: BenOrBounds): System<BenOr, BenOrEnvironment, DecidedValues> {
   const { participants, faults, ones, rounds, crashes, lateDisk } = bounds
   const nodes = nodeNames(participants)
+  const isUnanimous = ones <= 0 || ones >= participants
+
   return {
     nodes,
     make: (env, self) =>
@@ -62,20 +67,20 @@ export function benOrModel(bounds: BenOrBounds): System<BenOr, BenOrEnvironment,
     sync: lateDisk ? 'event' : 'at once',
     history: decidedValues(({ bytes }) => decodeUtf8(bytes)),
     properties: [
-      { kind: 'always', name: 'agreement', brokenHistory: ({ decided }) => disagreement(decided) },
+      { kind: 'always', name: 'agreement', brokenHistory: ({ decided }) => findDisagreement(decided) },
       {
         kind: 'always',
         name: 'validity: where all begin with a value it is decided, in round 1',
-        broken: (situation) => (ones > 0 && ones < participants ? undefined : late(situation)),
+        broken: (situation) => (isUnanimous ? findLateDecision(situation) : undefined),
       },
       ...benOrInvariants
-        .filter(({ name }) => name !== stepwise)
+        .filter(({ name }) => name !== stepInvariant)
         .map((invariant) => inOneSituation<BenOrState, DecidedValues>(invariant)),
       { kind: 'sometimes', name: '0 is decided', seen: ({ history }) => history.decided.includes('0') },
       { kind: 'sometimes', name: '1 is decided', seen: ({ history }) => history.decided.includes('1') },
       { kind: 'sometimes', name: 'a second round', seen: ({ nodes: all }) => all.some(({ state }) => state.round > 1) },
     ],
-    steps: benOrInvariants.filter(({ name }) => name === stepwise).map(betweenTwo<BenOrState>),
+    steps: benOrInvariants.filter(({ name }) => name === stepInvariant).map(betweenTwo<BenOrState>),
     bounds: {
       crashes,
       timeouts: { repeat: 0 },
@@ -86,15 +91,13 @@ export function benOrModel(bounds: BenOrBounds): System<BenOr, BenOrEnvironment,
   }
 }
 
-const stepwise = 'votes are kept'
-
-function disagreement(decided: readonly string[]): string | undefined {
+function findDisagreement(decided: readonly string[]): string | undefined {
   return decided.length > 1 ? `${decided.join(' and ')} are both decided` : undefined
 }
 
-function late({ nodes }: Situation<BenOrState, DecidedValues>): string | undefined {
-  const one = nodes.find(({ state }) => state.round > 1)
-  return one === undefined ? undefined : `${one.id} has not decided in round 1`
+function findLateDecision({ nodes }: Situation<BenOrState, DecidedValues>): string | undefined {
+  const lateNode = nodes.find(({ state }) => state.round > 1)
+  return lateNode === undefined ? undefined : `${lateNode.id} has not decided in round 1`
 }
 
 /** The model for `synod explore`. */

@@ -19,6 +19,10 @@ const bits: readonly Bit[] = [0, 1]
 /**
  * Checks each vote and decision of an honest node against the votes that it has received. The thresholds are written
  * as the paper's inequalities, so that they do not depend on `thresholdsOf`.
+ *
+ * The simulator calls it for each of the node's inputs and outputs. A round consists of exchanges of votes: reports,
+ * proposals and, with a confirmed common coin, confirmations. There are n nodes, of which f may be faulty. Each
+ * `check…` method that returns a string describes the violation, and returns undefined if there is none.
  */
 export class BenOrReferee implements Referee<Message, Durable> {
   private readonly id: NodeId
@@ -43,7 +47,7 @@ export class BenOrReferee implements Referee<Message, Durable> {
   }
 
   restored(record: Durable): void {
-    this.note(record)
+    this.remember(record)
   }
 
   received(message: Message, from: NodeId): void {
@@ -72,17 +76,18 @@ export class BenOrReferee implements Referee<Message, Durable> {
     if (broken !== undefined)
       this.check.fail(`${this.id} stores "${record.type} ${record.value}" in round ${record.round}, but ${broken}`)
 
-    this.note(record)
+    this.remember(record)
   }
 
   sent(message: Message): void {
     if (message.type === 'missing' || message.type === 'decided') return
+
     const { type, round, value } = message
     if (this.ownVotes.get(keyOf(type, round)) !== value)
       this.check.fail(`${this.id} sends "${type} ${value}" in round ${round}, which it has not stored`)
   }
 
-  private note(record: Durable): void {
+  private remember(record: Durable): void {
     this.toss = undefined
     if (record.type === 'decided') {
       this.decision = record
@@ -104,6 +109,7 @@ export class BenOrReferee implements Referee<Message, Durable> {
       this.check.fail(`${id} has ${votes.length} votes of type ${waitsFor} in round ${round}, but does not go on`)
   }
 
+  /** Whether the node has decided, and the others no longer need its votes. */
   private mayStop(): boolean {
     const { decision } = this
     if (decision === undefined) return false

@@ -1,3 +1,6 @@
+// Describes Ben-Or's randomized consensus to the simulator: how to build a node, which settings to draw, what to check,
+// and which situations (coverage goals) the runs should reach. `state.said` holds a node's own votes, by round.
+
 import { choose, type NodeId, type RandomState } from '../../core/index.ts'
 import {
   BenOr,
@@ -93,6 +96,8 @@ function settingsOf(settings: Json): BenOrSettings {
 
 function optionsOf(settings: Json, nodes: number): BenOrOptions {
   const { benOr } = settingsOf(settings)
+
+  // The highest f that the algorithm allows: n > 5f with Byzantine faults, and n > 2f with crashes.
   const f = Math.floor((nodes - 1) / (benOr.faults === 'byzantine' ? 5 : 2))
   return { ...defaultBenOrOptions, f, ...benOr }
 }
@@ -109,7 +114,11 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
   // With the highest f, n − f, f + 1 and a majority are almost the same number. A lower one tells them apart.
   const lowerF = Math.floor((nodes.length - 1) / 4)
   const coin = { type: 'common', seed: choose(stream, 1_000_000), confirmed: chance(stream, 0.5) }
-  return { benOr: { ...(chance(stream, 0.3) && { f: lowerF }), ...(chance(stream, 0.5) && { coin }) } }
+
+  const benOr: Record<string, Json> = {}
+  if (chance(stream, 0.3)) benOr['f'] = lowerF
+  if (chance(stream, 0.5)) benOr['coin'] = coin
+  return { benOr }
 }
 
 /** Whether a node holds two reports of decisions that their senders have not made. */
@@ -124,6 +133,7 @@ function isDecidedEarly({ decided, said }: BenOrState): boolean {
   return decided !== undefined && said[decided.round - 1]?.proposal === undefined
 }
 
+/** Whether the node has proposed nothing in some round, and has reported a different value in the next. */
 function isAdopted({ said }: BenOrState): boolean {
   return said.some(({ report, proposal }, i) => {
     const next = said[i + 1]?.report

@@ -1,3 +1,16 @@
+// A model of Ben-Or's Byzantine algorithm for `synod explore`, in its smallest case: six participants, one of which may
+// send anything to anyone at any time.
+//
+// A round has two exchanges of votes. In the first, each participant reports its value. In the second, it proposes the
+// value that had a majority of the reports, or '?'. Then it decides, adopts a proposed value, or tosses a coin.
+//
+// Delivering single messages would give far too many states. But a participant does nothing until it has enough votes,
+// and nobody can tell whether some of them arrived earlier. So here it receives a whole exchange at once, in every
+// possible composition. The senders do not matter either, so only the number of votes for each value is chosen.
+//
+// Each step thus picks an honest participant and one of its possible inputs, and runs the production class on it.
+
+import { present, type NodeId } from '../../core/index.ts'
 import {
   describeModel,
   integer,
@@ -21,14 +34,11 @@ import {
 } from '../../protocols/ben-or/index.ts'
 import { inOneSituation } from '../model-checking/properties.ts'
 
-// Ben-Or's Byzantine algorithm in its smallest case: six participants, one of which may send anything to anyone at any
-// time. Delivering single messages would give far too many states. But a participant does nothing until it has enough
-// votes, and nobody can tell whether some of them arrived earlier. So here it receives a whole exchange at once, in
-// every possible composition. The senders do not matter either, so only the number of votes for each value is chosen.
-
 const ids = ['a', 'b', 'c', 'd', 'e', 'f']
+/** The number of Byzantine participants that the protocol tolerates. */
 const f = 1
 const options = { ...defaultBenOrOptions, faults: 'byzantine', f } as const
+/** The number of votes that completes an exchange. */
 const { enough } = thresholdsOf(options, ids.length)
 
 export interface ByzantineBounds {
@@ -36,47 +46,60 @@ export interface ByzantineBounds {
   readonly ones: number
   /** The highest round. */
   readonly rounds: number
-  /** With more than one, no property is guaranteed. */
+  /** The number of Byzantine participants. With more than one, no property is guaranteed. */
   readonly liars: number
 }
 
 /**
- * An honest participant between two steps. It forgets the votes that it received, and may receive them again. This only
- * adds behaviors: a Byzantine participant may change its vote, and restarts, which forget the same votes, are covered.
+ * The honest participants between two steps. Each forgets the votes that it received, and may receive them again. This
+ * only adds behaviors: a Byzantine participant may change its vote, and restarts, which forget the same votes, are
+ * covered.
  */
 type State = ModelState<BenOrState, null, never>
 
-/** The input of one step: a whole exchange of votes, or other participants' decisions. */
-type Receivable =
-  | { readonly type: 'votes'; readonly votes: readonly Choice[]; readonly reports: readonly Decided[] }
-  | { readonly type: 'reports'; readonly reports: readonly Decided[] }
+/** The input of one step: a whole exchange of votes, or only other participants' announcements of their decisions. */
+type Input =
+  | { readonly type: 'votes'; readonly votes: readonly Choice[]; readonly decisions: readonly Decided[] }
+  | { readonly type: 'decisions'; readonly decisions: readonly Decided[] }
 
-/** The other participants' state, as far as it determines what this one may receive. */
+/** The honest participants' state, as far as it determines what one of them may receive. */
 interface Peers {
-  /** For each value: how many participants have voted for it in the exchange that this one waits for. */
-  readonly said: readonly number[]
+  /** How many have voted for 0, 1 and (in proposals) '?' in the exchange that the receiver waits for. */
+  readonly voteCounts: readonly number[]
   readonly decided: readonly Decided[]
 }
 
 /** A step's description, and the resulting state. */
 type Step = readonly [text: string, next: BenOrState]
 
-/** The production class, which gets the votes that the model chooses. */
+/** The result of running one of the production class's handlers. */
+interface Outcome {
+  readonly state: BenOrState
+  /** Whether the handler tossed its coin. */
+  readonly tossed: boolean
+}
+
+/** Builds the model: the initial state, the steps that are possible in each state, and the properties to check. */
 export function byzantineModel(bounds: ByzantineBounds): Model<BenOrState, null, never> {
   const { ones, liars } = bounds
   const honest = ids.slice(0, ids.length - liars)
-  const processes = honest.map((_, i) => proposing(i < ones ? 1 : 0))
+  const processes = honest.map((_, i) => stateAfterProposing(i < ones ? 1 : 0))
+  const isUnanimous = ones <= 0 || ones >= honest.length
+
   // Cache the steps, because the same state recurs often and has a few hundred of them.
-  const known = new WeakMap<BenOrState, Map<string, readonly Step[]>>()
-  const stepsOf = (id: string, process: BenOrState, peers: Peers): readonly Step[] => {
-    const all = known.get(process) ?? new Map<string, readonly Step[]>()
+  const cache = new WeakMap<BenOrState, Map<string, readonly Step[]>>()
+  const stepsOf = (id: NodeId, process: BenOrState, peers: Peers): readonly Step[] => {
+    const stepsByPeers = cache.get(process) ?? new Map<string, readonly Step[]>()
     const key = id + JSON.stringify(peers)
-    const cached = all.get(key)
+    const cached = stepsByPeers.get(key)
     if (cached !== undefined) return cached
+
     const steps = allSteps(process, peers, bounds).map(([text, next]): Step => [`${id} ${text}`, next])
-    known.set(process, all.set(key, steps))
+    stepsByPeers.set(key, steps)
+    cache.set(process, stepsByPeers)
     return steps
   }
+
   return {
     initial: [{ processes, shared: null, messages: [] }],
     names: honest,
@@ -84,105 +107,133 @@ export function byzantineModel(bounds: ByzantineBounds): Model<BenOrState, null,
     actions(state, take) {
       for (const [i, process] of state.processes.entries()) {
         if (process.decided !== undefined) continue
-        for (const [text, next] of stepsOf(ids[i] ?? '', process, peersOf(process, state)))
-          take(text, { process: [i, next] })
+
+        const steps = stepsOf(idAt(i), process, peersOf(process, state))
+        for (const [text, next] of steps) take(text, { process: [i, next] })
       }
     },
     properties: [
-      { kind: 'always', name: 'agreement', broken: disagreement },
+      { kind: 'always', name: 'agreement', broken: findDisagreement },
       {
         kind: 'always',
         name: 'validity: where all begin with a value it is decided, in round 1',
-        broken: (state) => (ones > 0 && ones < honest.length ? undefined : late(state, ones > 0 ? 1 : 0)),
+        broken: (state) => (isUnanimous ? findLateDecision(state, ones > 0 ? 1 : 0) : undefined),
       },
       ...benOrInvariants
-        .filter(({ name }) => situational.has(name))
+        .filter(({ name }) => sharedInvariants.has(name))
         .map((invariant) => {
           const { kind, name, broken } = inOneSituation<BenOrState, null>(invariant)
           return { kind, name, broken: (state: State) => broken({ nodes: nodesOf(state), history: null }) }
         }),
-      { kind: 'sometimes', name: '0 is decided', seen: (state) => valuesOf(state).has(0) },
-      { kind: 'sometimes', name: '1 is decided', seen: (state) => valuesOf(state).has(1) },
+      { kind: 'sometimes', name: '0 is decided', seen: (state) => decidedValues(state).has(0) },
+      { kind: 'sometimes', name: '1 is decided', seen: (state) => decidedValues(state).has(1) },
       { kind: 'sometimes', name: 'a second round', seen: (state) => state.processes.some(({ round }) => round > 1) },
       { kind: 'sometimes', name: 'all have decided', seen: (state) => state.processes.every(({ decided }) => decided) },
     ],
   }
 }
 
+function idAt(position: number): NodeId {
+  return present(ids[position], 'the model has six participants')
+}
+
+/** Lists the steps that one participant can take within the bound on rounds. */
 function allSteps(process: BenOrState, peers: Peers, bounds: ByzantineBounds): Step[] {
-  return [...exchanges(process, peers, bounds), ...decisions(peers, bounds)].flatMap((input) =>
-    outcomes(process, input)
-      .filter(({ round }) => round <= bounds.rounds)
-      .map((next): Step => [describeStep(process, input, next), Object.freeze(next)]),
-  )
+  const inputs = [...possibleExchanges(process, peers, bounds), ...possibleDecisions(peers, bounds)]
+
+  return inputs.flatMap((input) => {
+    const withinBounds = nextStates(process, input).filter(({ round }) => round <= bounds.rounds)
+    return withinBounds.map((next): Step => [describeStep(process, input, next), Object.freeze(next)])
+  })
 }
 
 // Possible inputs
 
-function valuesIn({ waitsFor }: BenOrState): readonly Choice[] {
+/** The values that a vote can have in the exchange that the participant waits for. */
+function votableValues({ waitsFor }: BenOrState): readonly Choice[] {
   return waitsFor === 'report' ? [0, 1] : [0, 1, '?']
 }
 
 function peersOf(process: BenOrState, { processes }: State): Peers {
-  const votes = processes.map(({ said }) => said[process.round - 1]?.[process.waitsFor])
-  return {
-    said: valuesIn(process).map((value) => votes.filter((vote) => vote === value).length),
-    decided: processes
-      .map(({ decided }) => decided)
-      .filter((decided) => decided !== undefined)
-      .toSorted((a, b) => a.value - b.value || a.round - b.round),
-  }
+  // `said` holds the votes that a participant has cast, by round and exchange.
+  const votes = processes.map((peer) => peer.said[process.round - 1]?.[process.waitsFor])
+  const voteCounts = votableValues(process).map((value) => votes.filter((vote) => vote === value).length)
+
+  const decisions = processes.map((peer) => peer.decided).filter((decision) => decision !== undefined)
+  return { voteCounts, decided: decisions.toSorted((a, b) => a.value - b.value || a.round - b.round) }
 }
 
 /**
  * Enumerates the sets of votes that complete the participant's current exchange. A set may exceed the threshold,
- * because votes can arrive early. Up to f reported decisions per value count as votes; f + 1 would decide it.
+ * because votes can arrive early. Up to f decisions per value from earlier rounds count as votes; f + 1 would decide
+ * it.
  */
-function exchanges(process: BenOrState, { said, decided }: Peers, { liars }: ByzantineBounds): Receivable[] {
-  const values = valuesIn(process)
-  const reports = values.map((value) =>
-    decided.filter((decision) => decision.value === value && decision.round < process.round).slice(0, f),
-  )
-  const available = said.map((count, i) => count + (reports[i]?.length ?? 0))
-  return counts(available.map((count) => count + liars)).flatMap((heard): Receivable[] => {
-    const total = sum(heard)
-    const forged = sum(heard.map((count, i) => Math.max(0, count - (available[i] ?? 0))))
-    if (total < enough || total > ids.length || forged > liars) return []
-    const taken = reports.map((some, i) => some.slice(0, heard[i]))
-    const votes = values.flatMap((value, i) => repeated(value, (heard[i] ?? 0) - (taken[i]?.length ?? 0)))
-    return [{ type: 'votes', votes, reports: taken.flat() }]
+function possibleExchanges(process: BenOrState, peers: Peers, { liars }: ByzantineBounds): Input[] {
+  // What the honest participants can contribute for each value.
+  const supplies = votableValues(process).map((value, i) => {
+    const earlier = peers.decided.filter((decision) => decision.value === value && decision.round < process.round)
+    const decisions = earlier.slice(0, f)
+    const voteCount = present(peers.voteCounts[i], 'each value has a count')
+    return { value, decisions, honestCount: voteCount + decisions.length }
   })
+
+  const inputs: Input[] = []
+  for (const counts of allCountsUpTo(supplies.map(({ honestCount }) => honestCount + liars))) {
+    const votes: Choice[] = []
+    const decisions: Decided[] = []
+    let forged = 0
+    for (const [i, supply] of supplies.entries()) {
+      const count = present(counts[i], 'each value has a count')
+      const counted = supply.decisions.slice(0, count)
+      decisions.push(...counted)
+      votes.push(...repeated(supply.value, count - counted.length))
+      forged += Math.max(0, count - supply.honestCount)
+    }
+
+    const total = votes.length + decisions.length
+    const isPossible = total >= enough && total <= ids.length && forged <= liars
+    if (isPossible) inputs.push({ type: 'votes', votes, decisions })
+  }
+  return inputs
 }
 
 /**
- * Enumerates the sets of f + 1 reports that a value is decided. A Byzantine report may name any round, and the highest
- * one counts.
+ * Enumerates the pairs (f + 1 is two) of announcements that a value is decided. A Byzantine announcement may name any
+ * round.
  */
-function decisions({ decided }: Peers, { liars, rounds }: ByzantineBounds): Receivable[] {
-  const any = Array.from({ length: rounds + 1 }, (_, i) => i + 1)
+function possibleDecisions({ decided }: Peers, { liars, rounds }: ByzantineBounds): Input[] {
+  const allRounds = Array.from({ length: rounds + 1 }, (_, i) => i + 1)
+  const forgedRounds = liars > 0 ? allRounds : []
+
   return ([0, 1] as const).flatMap((value) => {
-    const reported = decided.filter((decision) => decision.value === value).map(({ round }) => round)
-    const pairs = reported.flatMap((round, i) =>
-      [...reported.slice(i + 1), ...(liars > 0 ? any : [])].map((other) => [round, other]),
-    )
-    if (liars > f) pairs.push(...any.map((round) => [round, round]))
-    const distinct = new Map(pairs.map((pair) => [Math.max(...pair), pair]))
-    return [...distinct.values()].map((pair): Receivable => ({
-      type: 'reports',
-      reports: pair.map((round) => ({ type: 'decided', round, value })),
+    const honestRounds = decided.filter((decision) => decision.value === value).map(({ round }) => round)
+    const pairs = honestRounds.flatMap((round, i) => {
+      const partners = [...honestRounds.slice(i + 1), ...forgedRounds]
+      return partners.map((other) => [round, other])
+    })
+    // Two Byzantine participants need no honest partner.
+    if (liars > f) pairs.push(...allRounds.map((round) => [round, round]))
+
+    // Only the higher round of a pair counts, so keep one pair for each.
+    const byHigherRound = new Map(pairs.map((pair) => [Math.max(...pair), pair]))
+    return [...byHigherRound.values()].map((pair): Input => ({
+      type: 'decisions',
+      decisions: pair.map((round) => ({ type: 'decided', round, value })),
     }))
   })
 }
 
-/** All vectors of counts that do not exceed `limits`. */
-function counts(limits: readonly number[]): number[][] {
-  const [first, ...rest] = limits
-  if (first === undefined) return [[]]
-  return Array.from({ length: first + 1 }, (_, count) => counts(rest).map((others) => [count].concat(others))).flat()
-}
+/** All lists of counts that do not exceed `limits`. For [1, 1] they are [0, 0], [0, 1], [1, 0] and [1, 1]. */
+function allCountsUpTo(limits: readonly number[]): number[][] {
+  const [firstLimit, ...otherLimits] = limits
+  if (firstLimit === undefined) return [[]]
 
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((all, one) => all + one, 0)
+  const tails = allCountsUpTo(otherLimits)
+  const lists: number[][] = []
+  for (let count = 0; count <= firstLimit; count++) {
+    for (const tail of tails) lists.push([count, ...tail])
+  }
+  return lists
 }
 
 function repeated<T>(value: T, times: number): T[] {
@@ -191,41 +242,45 @@ function repeated<T>(value: T, times: number): T[] {
 
 // Running the production class
 
-function proposing(first: Bit): BenOrState {
-  return after(initialState(), 0, (benOr) => benOr.propose(first)).state
+function stateAfterProposing(value: Bit): BenOrState {
+  return runHandler(initialState(), 0, (benOr) => benOr.propose(value)).state
 }
 
 /** Returns the next state, or two if the participant tosses a coin. */
-function outcomes(process: BenOrState, input: Receivable): BenOrState[] {
-  const [zero, one] = [delivered(process, input, 0), delivered(process, input, 1)]
-  return zero.tossed ? [zero.state, one.state] : [zero.state]
+function nextStates(process: BenOrState, input: Input): BenOrState[] {
+  const withZero = deliver(process, input, 0)
+  const withOne = deliver(process, input, 1)
+  return withZero.tossed ? [withZero.state, withOne.state] : [withZero.state]
 }
 
-function delivered(process: BenOrState, input: Receivable, coin: Bit): { state: BenOrState; tossed: boolean } {
-  if (input.type === 'reports')
-    return after(process, coin, (benOr) => {
-      for (const [i, decision] of input.reports.entries()) benOr.receive(decision, ids[i] ?? '')
+/** Delivers the input. Senders are assigned in alphabetical order, first to the decisions and then to the votes. */
+function deliver(process: BenOrState, input: Input, coin: Bit): Outcome {
+  if (input.type === 'decisions') {
+    return runHandler(process, coin, (benOr) => {
+      for (const [i, decision] of input.decisions.entries()) benOr.receive(decision, idAt(i))
     })
-  const { round, waitsFor } = process
+  }
+
   const deciders: ByNode<Decided> = {}
-  for (const [i, decision] of input.reports.entries()) deciders[ids[i] ?? ''] = decision
-  const votes = input.votes.map((value, i): [string, Choice] => [ids[input.reports.length + i] ?? '', value])
-  const [[from, value] = ['', '?' as const], ...before] = votes
-  const exchange = { report: {}, proposal: {}, confirmation: {}, [waitsFor]: Object.fromEntries(before) }
-  const last: Vote = { type: waitsFor, round, value }
-  return after({ ...process, heard: [{ round, ...exchange }], deciders }, coin, (benOr) => benOr.receive(last, from))
+  for (const [i, decision] of input.decisions.entries()) deciders[idAt(i)] = decision
+  const votes = input.votes.map((value, i): [NodeId, Choice] => [idAt(input.decisions.length + i), value])
+
+  // Put all votes but one into the state, as if they had arrived early. Receiving that one completes the exchange.
+  const { round, waitsFor } = process
+  const [from, value] = present(votes[0], 'decisions alone do not complete an exchange')
+  const earlyVotes = Object.fromEntries(votes.slice(1))
+  const heard = [{ round, report: {}, proposal: {}, confirmation: {}, [waitsFor]: earlyVotes }]
+  const lastVote: Vote = { type: waitsFor, round, value }
+  return runHandler({ ...process, heard, deciders }, coin, (benOr) => benOr.receive(lastVote, from))
 }
 
-function after(
-  before: BenOrState,
-  coin: Bit,
-  act: (benOr: BenOr) => void,
-): { readonly state: BenOrState; readonly tossed: boolean } {
+/** Calls `act` on an instance in the state `before`, whose outputs are discarded and whose coin shows `coin`. */
+function runHandler(before: BenOrState, coin: Bit, act: (benOr: BenOr) => void): Outcome {
   let tossed = false
   const nothing = (): void => undefined
   const benOr = new BenOr(
     {
-      self: ids[0] ?? '',
+      self: idAt(0),
       persist: nothing,
       send: nothing,
       sendAhead: nothing,
@@ -240,48 +295,49 @@ function after(
     ids,
     options,
   )
+
   // Copy the state, because the handlers modify it in place.
   benOr.state = { ...before, said: [...before.said], deciders: { ...before.deciders } }
   act(benOr)
+
   return { state: { ...benOr.state, heard: [], deciders: {} }, tossed }
 }
 
-function describeStep({ round, waitsFor }: BenOrState, input: Receivable, next: BenOrState): string {
-  const { said, decided } = next
-  const [votes = [], reports] = input.type === 'votes' ? [input.votes, input.reports] : [undefined, input.reports]
-  const reported = reports.map((decision) => `${decision.value} decided in round ${decision.round}`)
-  const what = [votes.length === 0 ? '' : `${waitsFor} ${round}: ${votes.join(' ')}`, ...reported]
-    .filter(Boolean)
-    .join(', ')
-  if (decided !== undefined) return `hears ${what}, and decides ${decided.value}`
-  const { proposal, report } = said.at(-1) ?? {}
-  return proposal === undefined
-    ? `hears ${what}, and reports ${String(report)}`
-    : `hears ${what}, and proposes ${proposal}`
+function describeStep({ round, waitsFor }: BenOrState, input: Input, next: BenOrState): string {
+  const parts = input.decisions.map((decision) => `${decision.value} decided in round ${decision.round}`)
+  if (input.type === 'votes') parts.unshift(`${waitsFor} ${round}: ${input.votes.join(' ')}`)
+  const received = parts.join(', ')
+
+  if (next.decided !== undefined) return `hears ${received}, and decides ${next.decided.value}`
+
+  const { proposal, report } = next.said.at(-1) ?? {}
+  if (proposal !== undefined) return `hears ${received}, and proposes ${proposal}`
+  return `hears ${received}, and reports ${String(report)}`
 }
 
 // The properties
 
-/** These compare several participants. */
-const situational: ReadonlySet<string> = new Set(['one value is proposed a round', 'a decision locks its value'])
+/** The protocol's invariants that compare several participants in one state. */
+const sharedInvariants: ReadonlySet<string> = new Set(['one value is proposed a round', 'a decision locks its value'])
 
 function nodesOf({ processes }: State): { id: string; up: boolean; state: BenOrState; durable: BenOrState }[] {
-  return processes.map((state, i) => ({ id: ids[i] ?? '', up: true, state, durable: state }))
+  return processes.map((state, i) => ({ id: idAt(i), up: true, state, durable: state }))
 }
 
-function valuesOf({ processes }: State): ReadonlySet<Bit> {
+function decidedValues({ processes }: State): ReadonlySet<Bit> {
   return new Set(processes.map(({ decided }) => decided?.value).filter((value) => value !== undefined))
 }
 
-function disagreement(state: State): string | undefined {
-  return valuesOf(state).size > 1 ? '0 and 1 are both decided' : undefined
+function findDisagreement(state: State): string | undefined {
+  return decidedValues(state).size > 1 ? '0 and 1 are both decided' : undefined
 }
 
-function late({ processes }: State, value: Bit): string | undefined {
-  const one = processes.findIndex(
+/** Describes a participant that has gone beyond round 1, or has decided something other than `value`. */
+function findLateDecision({ processes }: State, value: Bit): string | undefined {
+  const position = processes.findIndex(
     ({ round, decided }) => round > 1 || (decided !== undefined && decided.value !== value),
   )
-  return one < 0 ? undefined : `${ids[one] ?? ''} has not decided ${value} in round 1`
+  return position < 0 ? undefined : `${idAt(position)} has not decided ${value} in round 1`
 }
 
 /**
@@ -294,6 +350,8 @@ class ByzantineSpace extends ModelSpace<BenOrState, null, never> {
   constructor(bounds: ByzantineBounds) {
     super(byzantineModel(bounds))
     this.bounds = bounds
+
+    // An encoded state begins with one number for each honest participant.
     const honest = ids.length - bounds.liars
     const sorted = new Int32Array(this.width)
     const processes = sorted.subarray(0, honest)

@@ -6,6 +6,7 @@ import { explorableByzantineBenOr } from './byzantine-model.ts'
 
 export { benOrSubject, type BenOrSettings } from './ben-or-subject.ts'
 
+/** A sample with every option, from which a plan's settings are validated. */
 const benOr = { ...defaultBenOrOptions, f: 0, coin: { type: 'common', seed: 1, confirmed: true } }
 
 export const benOrEntry: ProtocolEntry = {

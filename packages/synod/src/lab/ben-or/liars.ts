@@ -27,9 +27,10 @@ const distantRound = 1000
  * the rounds.
  */
 export function byzantineEnvironment(env: BenOrEnvironment, conspiracy: Conspiracy): BenOrEnvironment {
-  const tampered = (message: Message, to: NodeId): readonly Message[] => {
+  const tamper = (message: Message, to: NodeId): readonly Message[] => {
     if (to === env.self || message.type === 'missing') return [message]
     if (conspiracy.attack === 'random') return randomLie(message, env)
+
     if (!conspiracy.honest.includes(to)) return [message]
     if (message.type === 'decided') return []
     return conspiracy.attack === 'split' ? split(message, to, conspiracy) : desert(message, to, conspiracy)
@@ -37,7 +38,7 @@ export function byzantineEnvironment(env: BenOrEnvironment, conspiracy: Conspira
 
   return overlay(env, {
     send(to, message) {
-      for (const lie of tampered(message, to)) env.send(to, lie)
+      for (const lie of tamper(message, to)) env.send(to, lie)
     },
   } satisfies Partial<typeof env>)
 }

@@ -1,3 +1,7 @@
+// Adversarial message schedulers for Ben-Or's algorithm, which measure how many rounds it needs with each kind of coin.
+// They run the production class in a `ManualWorld`, where a message arrives only when the scheduler delivers it.
+// `state.said` holds a node's own votes, by round, and `world.underWay` holds the messages in flight.
+
 import { assert, choose, present, seeded, type NodeId } from '../../core/index.ts'
 import {
   BenOr,
@@ -39,16 +43,21 @@ export function roundsAgainstTheWorst(n: number, options: Pick<BenOrOptions, 'f'
   const liars = options.faults === 'byzantine' ? options.f : 0
   const honest = world.ids.slice(0, n - liars)
   const { enough } = thresholdsOf({ ...defaultBenOrOptions, ...options }, n)
+
   for (const [i, id] of honest.entries()) world.ask(id, (benOr) => benOr.propose(i % 2 === 0 ? 0 : 1))
+
   for (let round = 1; ; round++) {
     for (const exchange of ['report', 'proposal'] as const) {
       const votes = honest.map((from) => ({ from, value: voteOf(world, from, exchange, round) }))
-      const lie = exchange === 'report' ? other(leader(votes)) : '?'
+      const lie = exchange === 'report' ? opposite(leadingValue(votes)) : '?'
       for (const from of world.ids.slice(n - liars)) votes.push({ from, value: lie })
-      const shown = fewestFirst(votes).slice(0, enough)
+      const shown = leadingValueLast(votes).slice(0, enough)
+
       for (const to of honest) deliverVotes(world, to, exchange, round, shown)
     }
-    world.underWay.splice(0, world.underWay.length, ...world.underWay.filter(({ message }) => message.round > round))
+
+    const laterMessages = world.underWay.filter(({ message }) => message.round > round)
+    world.underWay.splice(0, world.underWay.length, ...laterMessages)
     if (world.decided.length > 0) return round - 1
   }
 }
@@ -56,9 +65,10 @@ export function roundsAgainstTheWorst(n: number, options: Pick<BenOrOptions, 'f'
 /** Returns the exact expected value of `roundsAgainstTheWorst` for `n` participants. */
 export function expectedRounds(n: number, { f, faults }: Pick<BenOrOptions, 'f' | 'faults'>): number {
   if (faults === 'byzantine') return 2 ** (n - f - 1)
-  let ends = 0
-  for (let heads = Math.floor(n / 2 + f) + 1; heads <= n; heads++) ends += binomial(n, heads)
-  return 2 ** n / (2 * ends)
+
+  let decidingTosses = 0
+  for (let heads = Math.floor(n / 2 + f) + 1; heads <= n; heads++) decidingTosses += binomial(n, heads)
+  return 2 ** n / (2 * decidingTosses)
 }
 
 function binomial(n: number, k: number): number {
@@ -79,18 +89,19 @@ function voteOf(world: BenOrWorld, id: NodeId, exchange: Exchange, round: number
   )
 }
 
-function leader(votes: readonly Ballot[]): Bit {
+function leadingValue(votes: readonly Ballot[]): Bit {
   const ones = votes.filter(({ value }) => value === 1).length
-  return ones > votes.filter(({ value }) => value === 0).length ? 1 : 0
+  const zeros = votes.filter(({ value }) => value === 0).length
+  return ones > zeros ? 1 : 0
 }
 
-function other(value: Bit): Bit {
+function opposite(value: Bit): Bit {
   return value === 0 ? 1 : 0
 }
 
 /** Sorts the votes for the leading value last. */
-function fewestFirst(votes: readonly Ballot[]): Ballot[] {
-  const leading = leader(votes)
+function leadingValueLast(votes: readonly Ballot[]): Ballot[] {
+  const leading = leadingValue(votes)
   return votes.toSorted((a, b) => Number(a.value === leading) - Number(b.value === leading))
 }
 
@@ -98,6 +109,11 @@ function fewestFirst(votes: readonly Ballot[]): Ballot[] {
 function deliverVotes(world: BenOrWorld, to: NodeId, type: Exchange, round: number, votes: readonly Ballot[]): void {
   for (const { from, value } of votes) world.ask(to, (benOr) => benOr.receive({ type, round, value }, from))
 }
+
+/** The names that `benOrWorld` gives to three participants. */
+const p1 = 'p1'
+const p2 = 'p2'
+const p3 = 'p3'
 
 /** The state after one round of `keepApart`. */
 export interface KeptApart {
@@ -118,26 +134,33 @@ export interface KeptApart {
  */
 export function keepApart(seed: number, rounds: number): readonly KeptApart[] {
   const world = benOrWorld(3, { f: 1, coin: { type: 'common', seed, confirmed: false } })
-  const [p1 = '', p2 = '', p3 = ''] = world.ids
   const results: KeptApart[] = []
+
   world.ask(p1, (benOr) => benOr.propose(0))
   world.ask(p2, (benOr) => benOr.propose(1))
+
   for (let round = 1; round <= rounds; round++) {
-    const give = (type: Exchange, from: NodeId, to: NodeId): void => deliver(world, type, round, from, to)
-    for (const to of [p1, p2]) for (const from of [p1, p2]) give('report', from, to)
-    for (const from of [p1, p2]) give('proposal', from, p1)
+    const deliverVote = (type: Exchange, from: NodeId, to: NodeId): void => deliver(world, type, round, from, to)
+
+    // p1 and p2 see each other's conflicting reports, and so propose nothing.
+    for (const to of [p1, p2]) for (const from of [p1, p2]) deliverVote('report', from, to)
+    for (const from of [p1, p2]) deliverVote('proposal', from, p1)
+
     // p1 has tossed: from now on the adversary knows the coin of this round.
     const coin = commonCoin(seed, round)
-    const against = other(coin)
-    enter(world, p3, round, against)
+    const against = opposite(coin)
+    enterRound(world, round, against)
+
+    // p3 sees a majority for `against` and proposes it, which makes p2 adopt it.
     const ally = voteOf(world, p1, 'report', round) === against ? p1 : p2
-    give('report', p3, p3)
-    give('report', ally, p3)
-    give('proposal', p3, p2)
-    give('proposal', p2, p2)
+    deliverVote('report', p3, p3)
+    deliverVote('report', ally, p3)
+    deliverVote('proposal', p3, p2)
+    deliverVote('proposal', p2, p2)
+
     // p3 needs one more vote, which makes it either adopt `against` or toss. The adversary chooses once it knows the
     // next coin.
-    const next = Object.fromEntries(world.ids.map((id) => [id, nextOf(world, id, round)]))
+    const next = Object.fromEntries(world.ids.map((id) => [id, nextValueOf(world, id, round)]))
     results.push({ round, coin, next })
     assert(world.decided.length === 0, 'no process may have decided')
   }
@@ -148,28 +171,32 @@ export function keepApart(seed: number, rounds: number): readonly KeptApart[] {
  * p3 enters a round with the value that the adversary needs. In round 1 it is asked to propose that; later it receives
  * the votes that lead to it.
  */
-function enter(world: BenOrWorld, p3: NodeId, round: number, value: Bit): void {
-  if (round === 1) return world.ask(p3, (benOr) => benOr.propose(value))
-  const [p1 = '', p2 = ''] = world.ids
-  const before = round - 1
-  const matchesCoin = present(voteOf(world, p1, 'report', round), 'p1 has tossed') === value
-  deliver(world, 'proposal', before, p1, p3)
-  deliver(world, 'proposal', before, matchesCoin ? p2 : p3, p3)
+function enterRound(world: BenOrWorld, round: number, value: Bit): void {
+  if (round === 1) {
+    world.ask(p3, (benOr) => benOr.propose(value))
+    return
+  }
+
+  // p1 reports the previous round's coin. To get the same value, p3 must toss too, so it sees only empty proposals.
+  const previousRound = round - 1
+  const matchesCoin = voteOf(world, p1, 'report', round) === value
+  deliver(world, 'proposal', previousRound, p1, p3)
+  deliver(world, 'proposal', previousRound, matchesCoin ? p2 : p3, p3)
+
   // The late messages arrive now.
-  world.deliverAll((one) => one.message.round < round)
+  world.deliverAll(({ message }) => message.round < round)
 }
 
-function nextOf(world: BenOrWorld, id: NodeId, round: number): Bit | undefined {
+function nextValueOf(world: BenOrWorld, id: NodeId, round: number): Bit | undefined {
   const report = world.node(id).state.said[round]?.report
   return report === '?' ? undefined : report
 }
 
 function deliver(world: BenOrWorld, type: Exchange, round: number, from: NodeId, to: NodeId): void {
-  const fits = (one: UnderWay<Message>): boolean =>
-    one.from === from && one.to === to && one.message.type === type && one.message.round === round
-  world.deliver(
-    present(world.underWay.find(fits), `a ${type} from ${from} to ${to} in round ${round} must be in flight`),
-  )
+  const matches = (sent: UnderWay<Message>): boolean =>
+    sent.from === from && sent.to === to && sent.message.type === type && sent.message.round === round
+  const found = world.underWay.find(matches)
+  world.deliver(present(found, `a ${type} from ${from} to ${to} in round ${round} must be in flight`))
 }
 
 /**
@@ -182,18 +209,25 @@ function deliver(world: BenOrWorld, type: Exchange, round: number, from: NodeId,
 export function roundsWithConfirmation(n: number, f: number, seed: number): number {
   const world = benOrWorld(n, { f, coin: { type: 'common', seed, confirmed: true } })
   const majority = Math.floor(n / 2) + 1
+  // For each exchange: how many participants are shown the votes that favor the leading value.
+  const schedule = [
+    ['report', majority],
+    ['proposal', 1],
+    ['confirmation', majority],
+  ] as const
+
   for (const [i, id] of world.ids.entries()) world.ask(id, (benOr) => benOr.propose(i < majority ? 1 : 0))
+
   for (let round = 1; ; round++) {
-    for (const [exchange, seeing] of [
-      ['report', majority],
-      ['proposal', 1],
-      ['confirmation', majority],
-    ] as const) {
+    for (const [exchange, favoredCount] of schedule) {
       const votes = world.ids.map((from) => ({ from, value: voteOf(world, from, exchange, round) }))
-      const shown = fewestFirst(votes)
-      for (const [i, to] of world.ids.entries())
-        deliverVotes(world, to, exchange, round, i < seeing ? shown.slice(f) : shown.slice(0, n - f))
+      const sorted = leadingValueLast(votes)
+      for (const [i, to] of world.ids.entries()) {
+        const shown = i < favoredCount ? sorted.slice(f) : sorted.slice(0, n - f)
+        deliverVotes(world, to, exchange, round, shown)
+      }
     }
+
     world.underWay.length = 0
     if (world.decided.length > 0) return round
   }

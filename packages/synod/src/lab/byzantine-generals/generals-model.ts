@@ -1,4 +1,9 @@
-import { assert, type NodeId } from '../../core/index.ts'
+// Models of the two algorithms in "The Byzantine Generals Problem" (Lamport, Shostak and Pease), for `synod explore`:
+// OM(m) with oral messages, and SM(m) with signed ones. Loyal generals run the production classes, and traitors try
+// every message that they could send. An oral message's path lists the generals that relayed it, starting with the
+// commander.
+
+import { assert, present, type NodeId } from '../../core/index.ts'
 import { describeModel, integer, toggle, type Explorable } from '../../explorer/index.ts'
 import {
   OralMessages,
@@ -29,7 +34,8 @@ export interface GeneralsBounds {
 }
 
 const commander = 'a'
-const [retreat = '', attack = ''] = orders
+const retreat = present(orders[0], 'the first order is to retreat')
+const attack = present(orders[1], 'the second order is to attack')
 
 function optionsOf({ faults }: GeneralsBounds): GeneralsOptions {
   return { commander, traitors: faults, orders }
@@ -44,8 +50,8 @@ export type Rule = (fromCommander: Order, fromOther: Order) => Order
 /** Returns one of the 16 possible rules. The bits of `number` are its truth table. */
 export function ruleNumber(number: number): Rule {
   return (fromCommander, fromOther) => {
-    const pair = (fromCommander === attack ? 2 : 0) + (fromOther === attack ? 1 : 0)
-    return ((number >>> pair) & 1) === 1 ? attack : retreat
+    const row = (fromCommander === attack ? 2 : 0) + (fromOther === attack ? 1 : 0)
+    return ((number >>> row) & 1) === 1 ? attack : retreat
   }
 }
 
@@ -65,6 +71,8 @@ class UncheckedOralMessages extends OralMessages {
   override decision(state: OralState): Order {
     const { order, heard } = state
     if (order !== undefined || this.rule === undefined) return super.decision(state)
+
+    // The commander's own order has a path of length 1, and the one that the other lieutenant relays has length 2.
     const orderAt = (length: number): Order =>
       Object.entries(heard).find(([path]) => path.split(' ').length === length)?.[1] ?? retreat
     return this.rule(orderAt(1), orderAt(2))
@@ -81,6 +89,7 @@ export function oralModel(
   const options = optionsOf(bounds)
   const make = (env: { readonly self: NodeId }): OralMessages =>
     new UncheckedOralMessages(rules[nodes.indexOf(env.self) - 1], env, nodes, options)
+
   return {
     nodes,
     sender: commander,
@@ -100,14 +109,16 @@ function oralDeliveries(
   nodes: readonly NodeId[],
 ): (view: TraitorView<OralMessage, null>) => Iterable<readonly Incoming<OralMessage>[]> {
   return function* deliveries({ round, to, traitors, timely }) {
-    const forgeries = traitors.flatMap((from) =>
-      pathsTo(nodes, from, to, round).map((path) =>
-        [undefined, ...orders].map((order): Incoming<OralMessage> | undefined =>
-          order === undefined ? undefined : { from, message: { path, order } },
-        ),
-      ),
-    )
-    for (const chosen of choices(forgeries)) yield [...timely, ...chosen.filter((one) => one !== undefined)]
+    // For each path, the alternatives: no message, or a message with each of the orders.
+    const forgeries: (Incoming<OralMessage> | undefined)[][] = []
+    for (const from of traitors) {
+      for (const path of pathsTo(nodes, from, to, round)) {
+        const messages = orders.map((order) => ({ from, message: { path, order } }))
+        forgeries.push([undefined, ...messages])
+      }
+    }
+
+    for (const chosen of choices(forgeries)) yield [...timely, ...chosen.filter((forgery) => forgery !== undefined)]
   }
 }
 
@@ -115,11 +126,13 @@ function oralDeliveries(
 function pathsTo(nodes: readonly NodeId[], from: NodeId, to: NodeId, length: number): NodeId[][] {
   if (length === 1) return from === commander && to !== commander ? [[from]] : []
   if (from === commander || to === commander) return []
+
   const between = nodes.filter((id) => id !== commander && id !== from && id !== to)
-  const extend = (path: NodeId[]): NodeId[][] =>
-    path.length === length - 1
-      ? [[...path, from]]
-      : between.filter((id) => !path.includes(id)).flatMap((id) => extend([...path, id]))
+  const extend = (path: NodeId[]): NodeId[][] => {
+    if (path.length === length - 1) return [[...path, from]]
+    const unvisited = between.filter((id) => !path.includes(id))
+    return unvisited.flatMap((id) => extend([...path, id]))
+  }
   return extend([commander])
 }
 
@@ -129,6 +142,7 @@ export function signedModel(bounds: GeneralsBounds): LockStepModel<SignedState, 
   const { traitors, late, generals } = bounds
   const options = { ...optionsOf(bounds), instance: 'explored' }
   const scope = { protocol: 'signed-messages', instance: options.instance, sender: commander }
+
   return {
     nodes,
     sender: commander,
@@ -162,8 +176,13 @@ export const explorableGenerals: Explorable = describeModel({
     assert(liars < generals, 'at least one general must be loyal')
     assert(signed || faults <= 1, 'OM(2) needs seven generals, which is too many to explore: use --faults 1')
     assert(rules === 0 || (generals === 3 && faults === 1 && !signed), '--rules is for three generals and OM(1)')
+
     if (signed) return new LockStepSpace(signedModel(bounds))
-    const pair = rules === 0 ? [] : [ruleNumber((rules - 1) >>> 4), ruleNumber((rules - 1) & 15)]
-    return new LockStepSpace(oralModel(bounds, pair))
+    if (rules === 0) return new LockStepSpace(oralModel(bounds))
+
+    // `rules - 1` holds b's rule in its upper four bits, and c's rule in its lower four.
+    const ruleOfB = ruleNumber((rules - 1) >>> 4)
+    const ruleOfC = ruleNumber((rules - 1) & 15)
+    return new LockStepSpace(oralModel(bounds, [ruleOfB, ruleOfC]))
   },
 })

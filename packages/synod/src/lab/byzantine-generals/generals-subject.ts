@@ -1,3 +1,7 @@
+// Describes the two Byzantine generals algorithms to the simulator: OM(m) with oral messages, and SM(m) with signed
+// ones, where m is the number of traitors tolerated. Each node runs in a wrapper that turns time into rounds, and
+// `state.place` is the algorithm's own state inside it. Situations are the coverage goals that the runs should reach.
+
 import {
   OralMessages,
   oralMessagesCodec,
@@ -21,7 +25,9 @@ import { onChange, whenever } from '../simulation/situations.ts'
 import { oralAttacks } from './oral-attacks.ts'
 
 const instance = 'simulated'
-/** Only traitors give the third order. It makes a vote without a majority possible, and a median that is not the first. */
+/**
+ * Only traitors give the third order. It makes a vote without a majority possible, and a median that is not the first.
+ */
 const allOrders = [...orders, 'wait']
 const faults = ['crash', 'powerCut', 'stall'] as const
 
@@ -81,6 +87,7 @@ function isOverruled({ heard }: OralState, decision: Order): boolean {
   return direct !== undefined && direct[1] !== decision
 }
 
+/** The coverage goal that a general learns a new order in the round in which it decides, with m ≥ `traitorsMin`. */
 function orderInLastRound(name: string, traitorsMin: number): Situation<SimulatedLockStep<SignedState, SignedMessage>> {
   return onChange(
     name,

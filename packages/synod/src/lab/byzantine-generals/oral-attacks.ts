@@ -2,13 +2,17 @@ import type { NodeId } from '../../core/index.ts'
 import type { OralMessage, Order } from '../../protocols/byzantine-generals/index.ts'
 import { anyOf, type Attacks, type Conspiracy, type Lie, type Strategy } from '../lock-step/traitors.ts'
 
+/** The ways in which a forged message is invalid. A path lists the generals that have relayed an order. */
 const flaws = [
   "a path that ends with another general's name",
   'the path of an earlier round',
   'an order that does not exist',
 ] as const
 
-/** The attacks on OM(m). */
+/**
+ * The simulated traitors' attacks on the oral-message algorithm OM(m). In each round, a strategy gets the `correct`
+ * messages that a loyal general would send, and returns those that the traitor sends instead.
+ */
 export function oralAttacks(orders: readonly Order[]): Attacks<OralMessage> {
   return {
     strategies: {

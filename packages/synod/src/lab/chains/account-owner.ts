@@ -10,7 +10,10 @@ export interface Give {
   readonly blocksToWait?: number
 }
 
-/** Signs the account's next payment, according to this node's pool. `payer` defaults to the node's own account. */
+/**
+ * Signs the account's next payment, whose sequence number follows those that are pending in this node's pool. Simulated
+ * nodes call it for their `give` input. `payer` defaults to the node's own account.
+ */
 export function paymentOf<Block extends ChainBlock, Derived>(
   { env, chain, nodes }: ChainNode<Block, Derived>,
   signer: Signs,

@@ -5,7 +5,11 @@ export const changesAreReported = 'each change of the chain is reported'
 
 type State = Pick<ChainState<unknown, unknown>, 'applied'>
 
-/** Checks that a host that follows `env.adopt` has the same chain as the node. */
+/**
+ * Checks that a host that follows `env.adopt` has the same chain as the node. With `adopt(kept, commands)`, a node
+ * tells its host that the first `kept` blocks stay, and that `commands` replace the rest. `applied` is the node's own
+ * chain.
+ */
 export class AdoptionWatch {
   private readonly reported: BlockId[] = []
 

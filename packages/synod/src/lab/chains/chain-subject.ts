@@ -1,3 +1,9 @@
+// What the simulations of all blockchains share. `chainSubject` turns a protocol's description into a subject (a system
+// under test), and adds wall clocks, signatures, random payments, and the checks of accounts and progress.
+//
+// A plan holds one run's nodes, settings and faults. The core is the set of nodes that must make progress once the
+// faults have ended. Situations are coverage goals.
+
 import type { ChainBlock, ChainNodeState, Payment, ResponseLimits } from '../../chain/index.ts'
 import {
   choose,
@@ -165,12 +171,12 @@ function describeRun<
     make: (env: ParticipantEnvironment<Message, Durable>, nodes: readonly NodeId[], settings: Json) => {
       const { clocks } = sharedSettingsOf(settings)
       const errorAt = clocks === undefined ? () => 0 : clockErrorOf(env.self, plan, clocks)
-      const early = clockDifference * options.blockInterval * nodes.indexOf(env.self)
-      const date = (): Milliseconds => options.genesis.time * 1000 + stage.now() + early + errorAt(stage.now())
+      const clockOffset = clockDifference * options.blockInterval * nodes.indexOf(env.self)
+      const date = (): Milliseconds => options.genesis.time * 1000 + stage.now() + clockOffset + errorAt(stage.now())
 
       const abilities = { ...signatures.port(env.self), date, adopt: () => undefined }
-      const make = (own: ChainEnvironment<Message, Durable>): P =>
-        description.make(own, nodes, options, settings, signatures)
+      const make = (watchedEnv: ChainEnvironment<Message, Durable>): P =>
+        description.make(watchedEnv, nodes, options, settings, signatures)
       return watchedNode(overlay(env, abilities), make, options.poolMax, stage)
     },
     codec: description.codec,
@@ -178,9 +184,13 @@ function describeRun<
     pace,
     inputs: { give: drawGive, ...description.inputs } as never,
     settings: (stream, nodes) => {
-      const own = description.settings(stream, nodes)
-      const clocks = drawClocks(stream, nodes, pace, farOffMax(nodes.length, own))
-      return { clocks, responseLimits: drawResponseLimits(stream), ...(own as Readonly<Record<string, Json>>) }
+      const protocolSettings = description.settings(stream, nodes)
+      const clocks = drawClocks(stream, nodes, pace, farOffMax(nodes.length, protocolSettings))
+      return {
+        clocks,
+        responseLimits: drawResponseLimits(stream),
+        ...(protocolSettings as Readonly<Record<string, Json>>),
+      }
     },
     invariants: [integrity, ...invariants, accountsFollowTheRules(options)],
     situations: description.situations,
@@ -211,13 +221,13 @@ function drawResponseLimits(stream: RandomState): Json {
 function progressCheck<State extends AnyState>(
   settledHeight: (state: State) => number,
 ): (core: readonly ParticipantNode<State>[]) => boolean {
-  let heightAtFirst: number | undefined
+  let heightAfterFaults: number | undefined
 
   return (core) => {
-    heightAtFirst ??= Math.max(...core.map(({ state }) => state.applied.length))
+    heightAfterFaults ??= Math.max(...core.map(({ state }) => state.applied.length))
     const settled = Math.min(...core.map(({ state }) => settledHeight(state)))
     const heads = new Set(core.map(({ state }) => state.applied.at(-1)?.id))
-    return settled > heightAtFirst && heads.size === 1
+    return settled > heightAfterFaults && heads.size === 1
   }
 }
 

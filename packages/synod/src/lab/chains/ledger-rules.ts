@@ -29,10 +29,12 @@ export function accountsFollowTheRules(rules: AccountRules): Invariant<WatchedCh
       const accountsAfter = new Map<BlockId, Accounts>()
 
       return atEachHead((state) => {
-        const known = state.applied.findLastIndex(({ id }) => accountsAfter.has(id)) + 1
-        let accounts = accountsAfter.get(state.applied[known - 1]?.id ?? '') ?? initial
+        // Continue from the highest block whose accounts are already computed.
+        const knownHeight = state.applied.findLastIndex(({ id }) => accountsAfter.has(id)) + 1
+        const knownBlock = state.applied[knownHeight - 1]
+        let accounts = (knownBlock && accountsAfter.get(knownBlock.id)) ?? initial
 
-        for (let height = known + 1; height <= state.applied.length; height++) {
+        for (let height = knownHeight + 1; height <= state.applied.length; height++) {
           accounts = new Map(accounts)
           const violation = applyBlock(accounts, state, height, rules)
           if (violation !== undefined) return `has a payment at height ${height} that ${violation}`
@@ -69,8 +71,9 @@ function applyBlock(accounts: Accounts, state: State, height: number, rules: Led
     credit(to, amount)
   }
 
-  const matured = height > rules.maturity ? blockAt(state, height - rules.maturity).producer : undefined
-  if (matured !== undefined) credit(matured, rules.reward)
+  // A producer gets its reward `maturity` blocks after its own.
+  const rewarded = height > rules.maturity ? blockAt(state, height - rules.maturity).producer : undefined
+  if (rewarded !== undefined) credit(rewarded, rules.reward)
   return undefined
 }
 

@@ -4,28 +4,40 @@ import { readHeader, requiredBits, writeHeader } from '../../chain/bitcoin/index
 import type { AcceptedHeader, Header, HeaderTree, Network } from '../../chain/bitcoin/index.ts'
 import { targetOf } from '../../chain/index.ts'
 
+/** The easiest target, in Bitcoin's compact encoding. About half of all hashes meet it. */
+const easiestBits = 0x207fffff
+const blockIntervalSeconds = 600
+/** The position of the nonce in a serialized header. */
+const nonceOffset = 76
+
 /** Returns a copy of the network in which a block takes about two hashes to mine. */
 export function easilyMined(network: Network): Network {
-  const limit = 0x207fffff
-  return { ...network, limit, genesis: readHeader(mined({ ...network.genesis, bits: limit })) }
+  const genesis = readHeader(mine({ ...network.genesis, bits: easiestBits }))
+  return { ...network, limit: easiestBits, genesis }
 }
 
 /** Mines an 80-byte header after `parent`, with real proof of work. It is valid unless `changes` make it invalid. */
 export function mineAfter(tree: HeaderTree, parent: AcceptedHeader, changes: Partial<Header> = {}): Uint8Array {
-  const time = changes.time ?? parent.time + 600
+  const time = changes.time ?? parent.time + blockIntervalSeconds
   const bits = present(requiredBits(tree.network, parent, time), 'the tree has the whole period')
   const previous = tree.hashOf(parent)
-  return mined({ version: 4, previous, merkleRoot: '0'.repeat(64), time, bits, nonce: 0, ...changes })
+  return mine({ version: 4, previous, merkleRoot: '0'.repeat(64), time, bits, nonce: 0, ...changes })
 }
 
 /** Serializes the header with the first nonce that meets its target. */
-function mined(header: Header): Uint8Array {
-  const hasher = new DoubleSha256()
-  const target = hashOfText((targetOf(header.bits) ?? 0n).toString(16).padStart(64, '0'))
+function mine(header: Header): Uint8Array {
+  const targetHex = (targetOf(header.bits) ?? 0n).toString(16).padStart(64, '0')
+  const target = hashOfText(targetHex)
   const bytes = writeHeader(header)
+
+  const hasher = new DoubleSha256()
   let { nonce } = header
   hasher.header(bytes)
-  while (!isAtMost(hasher.hash, target)) hasher.nonce(++nonce)
-  new DataView(bytes.buffer).setUint32(76, nonce, true)
+  while (!isAtMost(hasher.hash, target)) {
+    nonce++
+    hasher.nonce(nonce)
+  }
+
+  new DataView(bytes.buffer).setUint32(nonceOffset, nonce, true)
   return bytes
 }

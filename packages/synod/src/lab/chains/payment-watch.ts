@@ -26,9 +26,14 @@ export class PaymentWatch {
     this.forgetSuperseded(state, kept)
 
     for (const [key, payment] of this.payments) {
-      if (payment.sequence <= (state.ledger.accounts[payment.from]?.sequence ?? 0)) continue
-      if (state.pool.payments.some(({ from, sequence }) => from === payment.from && sequence === payment.sequence))
-        continue
+      const isInChain = payment.sequence <= (state.ledger.accounts[payment.from]?.sequence ?? 0)
+      if (isInChain) continue
+
+      const isInPool = state.pool.payments.some(
+        ({ from, sequence }) => from === payment.from && sequence === payment.sequence,
+      )
+      if (isInPool) continue
+
       if (this.isAcceptable(payment, state)) return `has dropped payment ${payment.sequence} of ${payment.from}`
       this.payments.delete(key)
     }
@@ -39,8 +44,9 @@ export class PaymentWatch {
   private forgetSuperseded({ applied, tree }: State, kept: number): void {
     for (const { id } of applied.slice(kept)) {
       for (const included of tree.entries[id]?.block.payments ?? []) {
-        const own = this.payments.get(keyOf(included))
-        const isSame = own?.to === included.to && own.amount === included.amount && own.expiry === included.expiry
+        const watched = this.payments.get(keyOf(included))
+        const isSame =
+          watched?.to === included.to && watched.amount === included.amount && watched.expiry === included.expiry
         if (!isSame) this.payments.delete(keyOf(included))
       }
     }

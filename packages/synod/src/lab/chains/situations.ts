@@ -1,3 +1,5 @@
+// Situations (coverage goals) that the simulated runs of several blockchains should reach.
+
 import type { ChainBlock, ChainNodeState, Equivocation } from '../../chain/index.ts'
 import type { ParticipantNode, Situation } from '../../simulator/index.ts'
 import { onChange, whenever } from '../simulation/situations.ts'

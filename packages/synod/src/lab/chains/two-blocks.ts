@@ -1,3 +1,7 @@
+// A double-spending attack on the two chains whose blocks are signed: proof of stake and delegated proof of stake. Time
+// is divided into slots, and each slot has one producer. Whenever it is the attacker's turn, it signs two conflicting
+// blocks. The result shows how many payments a merchant loses if it trusts a block that is not final yet.
+
 import {
   onBlocks,
   onPayment,
@@ -20,19 +24,23 @@ import { StakeWorld } from '../proof-of-stake/stake-world.ts'
 import type { ChainWorld } from './chain-world.ts'
 
 const nodes: readonly NodeId[] = ['a', 'b', 'c', 'd']
-/** The attacker, the merchant that it pays, and the nodes that produce the next blocks. */
-const [attacker, merchant, others] = ['d', 'c', ['a', 'b']] as const
+const attacker = 'd'
+const merchant = 'c'
+/** The nodes that produce the next blocks. */
+const others = ['a', 'b'] as const
 /** Rewards can be spent immediately, so that the attacker never runs out of money. */
 const rules = { maturity: 0 }
 /** Any reorganization happens within this many slots. */
 const slotsAfterwards = 8
 
 export interface TwoBlocksOptions {
+  /** How many slots the attack lasts. */
   readonly slots: number
   /** Whether blocks may include evidence of the double signing. */
   readonly punishment: boolean
 }
 
+/** The result of an attack. */
 export interface TwoBlocks {
   /** How many payments the merchant has seen in a new block. */
   readonly paid: number
@@ -41,9 +49,9 @@ export interface TwoBlocks {
 }
 
 /** The protocol-specific parts of the attack. */
-interface Chain<Block> {
-  /** Whether the next slot is the attacker's. */
-  readonly isNext: () => boolean
+interface AttackSupport<Block> {
+  readonly isAttackersSlotNext: () => boolean
+  /** Signs a block as the attacker. */
   readonly sign: (content: Block) => Block
 }
 
@@ -52,67 +60,80 @@ interface Chain<Block> {
  * same money. The merchant sees the first one, and the others see the second.
  */
 function spendInTwoBlocks<
-  P extends Protocol<unknown, M, D> & Exchanges<Block, V> & SignedChainNode<Block, V>,
-  M,
-  D,
+  Node extends Protocol<unknown, Message, Durable> & Exchanges<Block, Branch> & SignedChainNode<Block, Branch>,
+  Message,
+  Durable,
   Block extends SignedBlock,
-  V,
+  Branch,
 >(
-  world: ChainWorld<P, M, D, Block, V> & { pass(slots: number): void },
-  { isNext, sign }: Chain<Block>,
+  world: ChainWorld<Node, Message, Durable, Block, Branch> & { pass(slots: number): void },
+  { isAttackersSlotNext, sign }: AttackSupport<Block>,
   { slots, punishment }: TwoBlocksOptions,
 ): TwoBlocks {
-  const { signatures } = world
-  const { chain, state } = world.node(merchant)
-  const paid: BlockId[] = []
-  const pay = (to: NodeId): Payment => {
-    const sequence = chain.ledger.account(attacker).sequence + 1
-    const order = {
-      chain: chain.ledger.chain,
-      from: attacker,
-      to,
-      amount: 1,
-      sequence,
-      expiry: chain.ledger.height + 2,
-    }
-    return signPayment(order, signatures.port(attacker))
+  const { chain: merchantChain, state: merchantState } = world.node(merchant)
+  const blocksWithPayment: BlockId[] = []
+
+  /** Two calls in the same slot use the same sequence number, so a chain can include only one of the payments. */
+  function signNextPayment(to: NodeId): Payment {
+    const { ledger } = merchantChain
+    const sequence = ledger.account(attacker).sequence + 1
+    const order = { chain: ledger.chain, from: attacker, to, amount: 1, sequence, expiry: ledger.height + 2 }
+    return signPayment(order, world.signatures.port(attacker))
   }
+
+  function attackInNextSlot(): void {
+    const toMerchant = signNextPayment(merchant)
+    const toSelf = signNextPayment(attacker)
+
+    // The attacker produces a block that pays the merchant, while only the merchant can hear it.
+    world.partition([merchant, attacker], others)
+    world.ask(attacker, (node) => void onPayment(node, toMerchant))
+    world.deliverAll()
+    world.pass(1)
+
+    // If the merchant has accepted that block, the others get a conflicting one for the same slot.
+    const first = present(merchantChain.tree.get(merchantChain.head), 'the head is in the tree').block
+    if (first.producer === attacker && first.payments.length > 0) {
+      blocksWithPayment.push(first.id)
+      const second = sign({ ...first, payments: [toSelf] })
+      world.ask(others[0], (node) => onBlocks(node, { type: 'blocks', blocks: [second], wanted: second.id }, attacker))
+    }
+
+    world.deliverAll()
+    world.heal()
+  }
+
+  /** Deletes the nodes' evidence of double signing before a block can include it. */
+  function discardEvidence(): void {
+    for (const { state } of world.nodes) {
+      for (const id in state.equivocations) delete state.equivocations[id]
+    }
+  }
+
   for (let slot = 0; slot < slots; slot++) {
-    if (!punishment)
-      for (const { state: each } of world.nodes) for (const id in each.equivocations) delete each.equivocations[id]
-    if (isNext()) {
-      world.partition([merchant, attacker], others)
-      const [payment, instead] = [pay(merchant), pay(attacker)]
-      world.ask(attacker, (node) => void onPayment(node, payment))
-      world.deliverAll()
-      world.pass(1)
-      const first = present(chain.tree.get(chain.head), 'the head is in the tree').block
-      if (first.producer === attacker && first.payments.length > 0) {
-        paid.push(first.id)
-        const second = sign({ ...first, payments: [instead] })
-        world.ask(others[0], (node) =>
-          onBlocks(node, { type: 'blocks', blocks: [second], wanted: second.id }, attacker),
-        )
-      }
-      world.deliverAll()
-      world.heal()
-    } else world.pass(1)
+    if (!punishment) discardEvidence()
+
+    if (isAttackersSlotNext()) attackInNextSlot()
+    else world.pass(1)
   }
   world.pass(slotsAfterwards)
-  const kept = new Set(state.applied.map(({ id }) => id))
-  return { paid: paid.length, takenBack: paid.filter((id) => !kept.has(id)).length }
+
+  const finalChain = new Set(merchantState.applied.map(({ id }) => id))
+  const discarded = blocksWithPayment.filter((id) => !finalChain.has(id))
+  return { paid: blocksWithPayment.length, takenBack: discarded.length }
 }
 
 /** The attack on proof of stake. */
 export function spendAsValidator(options: TwoBlocksOptions): TwoBlocks {
   const world = new StakeWorld(nodes, { rules })
-  const { chain } = world.node(attacker).state.ledger
+  const chainId = world.node(attacker).state.ledger.chain
   const signer = world.signatures.port(attacker)
+
   return spendInTwoBlocks<SimulatedValidator, Stake.Message, Stake.Durable, Stake.Block, Stake.Branch>(
     world,
     {
-      isNext: () => leaderAt(world.slot + 1, chain, world.rules) === attacker,
-      sign: (content) => proofOfStakeBlocks.sign(chain, content, signer),
+      isAttackersSlotNext: () => leaderAt(world.slot + 1, chainId, world.rules) === attacker,
+      sign: (content) => proofOfStakeBlocks.sign(chainId, content, signer),
     },
     options,
   )
@@ -123,13 +144,14 @@ export function spendAsProducer(options: TwoBlocksOptions): TwoBlocks {
   const world = new ProducerWorld(nodes, { rules })
   const { state, chain } = world.node(attacker)
   const signer = world.signatures.port(attacker)
-  const isNext = (): boolean => {
+  const isAttackersSlotNext = (): boolean => {
     const { schedule } = present(chain.tree.get(chain.head), 'the head is in the tree')
     return schedule[(world.slot + 1) % schedule.length] === attacker
   }
+
   return spendInTwoBlocks<SimulatedProducer, Delegated.Message, Delegated.Durable, Delegated.Block, Delegated.Branch>(
     world,
-    { isNext, sign: (content) => delegatedProofOfStakeBlocks.sign(state.ledger.chain, content, signer) },
+    { isAttackersSlotNext, sign: (content) => delegatedProofOfStakeBlocks.sign(state.ledger.chain, content, signer) },
     options,
   )
 }

@@ -36,13 +36,13 @@ export function clockErrorOf(
   { faults, duration }: Pick<Plan, 'faults' | 'duration'>,
   settings: ClockSettings,
 ): (now: Milliseconds) => Milliseconds {
-  const own = faults.filter((fault) => (fault.type === 'jump' || fault.type === 'drift') && fault.node === id)
+  const clockFaults = faults.filter((fault) => (fault.type === 'jump' || fault.type === 'drift') && fault.node === id)
 
   return (now) => {
     if (now >= duration) return 0
 
     let error = 0
-    for (const fault of own) {
+    for (const fault of clockFaults) {
       const elapsed = now - fault.at
       if (elapsed < 0) continue
       if (fault.type === 'drift' && elapsed < fault.for) error += elapsed * (fault.rate - 1)

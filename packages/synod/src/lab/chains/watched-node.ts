@@ -21,7 +21,11 @@ export type Checks = Pick<RunContext<SimulatedNode>, 'violation' | 'checks'>
 /** The names of the checks that `watchedNode` adds. */
 export const watchedChecks: readonly string[] = [noRequestLoop, paymentsAreKept, changesAreReported]
 
-/** Builds a node with the checks that need its inputs and outputs, which an invariant does not see. */
+/**
+ * Builds a simulated blockchain node with `make`, and intercepts its inputs and outputs for three checks that an
+ * invariant, which sees only states, cannot make: it does not request blocks in a loop, it keeps accepted payments, and
+ * it reports each change of its chain through `env.adopt`. `poolMax` is the capacity of its pool of pending payments.
+ */
 export function watchedNode<P extends Payable<Message, Durable>, Message extends TypedMessage, Durable>(
   env: ChainEnvironment<Message, Durable>,
   make: (env: ChainEnvironment<Message, Durable>) => P,

@@ -1,4 +1,8 @@
+// A model of Chandra and Toueg's rotating-coordinator consensus for `synod explore`. It runs the production class, with
+// a failure detector whose suspicions the model checker chooses.
+
 import {
+  present,
   Subprotocol,
   type Command,
   type NodeId,
@@ -39,7 +43,15 @@ export interface ChandraTouegPast {
   readonly broken?: string
 }
 
+/** The name of the detector's timer. */
 const suspicion = 'suspicion'
+
+/**
+ * The invariants that are checked in each state. `locked value` needs earlier rounds, and agreement covers its purpose.
+ */
+const stateInvariants: ReadonlySet<string> = new Set(['counts what is durable'])
+/** The invariants that compare the states of one participant before and after an event. */
+const stepInvariants: ReadonlySet<string> = new Set(['monotonicity', 'one proposal a round'])
 
 /**
  * Suspects the current coordinator, rightly or wrongly, whenever the model checker fires its timer. A property that
@@ -88,16 +100,17 @@ export function chandraTouegModel(
   ) => ChandraToueg = ChandraToueg,
 ): System<ChandraToueg, ChandraTouegEnvironment, ChandraTouegPast> {
   const nodes = nodeNames(bounds.servers)
-  const coordinatorOf = (round: number): NodeId => nodes[round % nodes.length] ?? ''
+  const coordinatorOf = (round: number): NodeId => present(nodes[round % nodes.length], 'each round has a coordinator')
   const { rounds, proposals, crashes, suspicions, lateDisk } = bounds
   const invariants = chandraTouegInvariants(nodes.length)
+
   return {
     nodes,
     make: (env) => {
       const process: ChandraToueg = new make(env, nodes, {
-        detector: (own, _, place) =>
+        detector: (detectorEnv, _, place) =>
           new ArbitraryDetector(
-            own,
+            detectorEnv,
             () => place().output,
             () => coordinatorOf(process.state.round),
           ),
@@ -109,11 +122,11 @@ export function chandraTouegModel(
     abilities: ['decide'],
     network: 'set',
     sync: lateDisk ? 'event' : 'at once',
-    history: past,
+    history: decisionHistory,
     properties: [
       { kind: 'always', name: 'agreement', brokenHistory: ({ broken }) => broken },
       ...invariants
-        .filter(({ name }) => situational.has(name))
+        .filter(({ name }) => stateInvariants.has(name))
         .map((invariant) => inOneSituation<ChandraTouegState, ChandraTouegPast>(invariant)),
       { kind: 'sometimes', name: 'decided', seen: ({ history }) => history.decided !== undefined },
       {
@@ -129,7 +142,7 @@ export function chandraTouegModel(
       },
       { kind: 'sometimes', name: 'a nack', sent: ({ type }) => type === 'nack' },
     ],
-    steps: invariants.filter(({ name }) => stepwise.has(name)).map(betweenTwo<ChandraTouegState>),
+    steps: invariants.filter(({ name }) => stepInvariants.has(name)).map(betweenTwo<ChandraTouegState>),
     bounds: {
       crashes,
       timeouts: { again: 0, [`detector:${suspicion}`]: suspicions },
@@ -146,24 +159,23 @@ export function chandraTouegModel(
   }
 }
 
+/** A value to propose, which is identified by its sequence number. */
 function command(sequence: number): Command {
   return { origin: '', sequence, checksum: sequence, bytes: new Uint8Array(0) }
 }
 
-const past: HistoryFold<ChandraTouegPast> = {
+/** Folds the nodes' calls of `decide` into the history that the agreement property reads. */
+const decisionHistory: HistoryFold<ChandraTouegPast> = {
   initial: {},
-  record: (history, { node, arguments: [, , what] }: Output) => {
-    const { sequence = 0 } = (what ?? {}) as { sequence?: number }
+  record: (history, { node, arguments: decideArguments }: Output) => {
+    const decidedCommand = decideArguments[2]
+    const { sequence = 0 } = (decidedCommand ?? {}) as { sequence?: number }
+
     if (history.decided === undefined) return { ...history, decided: sequence }
     if (history.decided === sequence || history.broken !== undefined) return history
     return { ...history, broken: `${node} decides ${sequence}, and somebody has decided ${history.decided}` }
   },
 }
-
-/** These compare several participants; `locked value` needs earlier rounds, and agreement covers its purpose. */
-const situational: ReadonlySet<string> = new Set(['counts what is durable'])
-/** These compare the states of one participant before and after an event. */
-const stepwise: ReadonlySet<string> = new Set(['monotonicity', 'one proposal a round'])
 
 /** The model for `synod explore`. */
 export const explorableChandraToueg: Explorable = describeModel({

@@ -3,6 +3,9 @@ import type { Durable, Message, Round } from '../../protocols/chandra-toueg/inde
 import type { Check } from '../../simulator/index.ts'
 import type { Referee } from '../simulation/referee.ts'
 
+/**
+ * A node's durable position: its round, its estimate of the decision, and the round in which it adopted that estimate.
+ */
 type Stand = Extract<Durable, { type: 'stand' }>
 type Estimate = Extract<Message, { type: 'estimate' }>
 
@@ -16,7 +19,14 @@ interface Received {
   proposed?: Command
 }
 
-/** Checks each message and record of one node against the messages that it has received (figure 6 in the paper). */
+/**
+ * Checks each message and record of one simulated node against the messages that it has received (figure 6 in Chandra
+ * and Toueg's paper).
+ *
+ * In each round, the nodes send their estimates to the coordinator. It proposes the newest among a majority of them,
+ * and decides once a majority has acknowledged the proposal. An estimate's timestamp is the round in which it was
+ * adopted, or 0. Each `check…` method returns a description of the violation, or undefined if there is none.
+ */
 export class ChandraTouegReferee implements Referee<Message, Durable> {
   private readonly id: NodeId
   private readonly nodes: readonly NodeId[]
@@ -37,6 +47,7 @@ export class ChandraTouegReferee implements Referee<Message, Durable> {
   restored(record: Durable): void {
     if (record.type === 'decided') this.announced.add(record.value.checksum)
     if (record.type !== 'stand') return
+
     this.stand = record
     this.forgottenRound = record.round
   }

@@ -1,3 +1,6 @@
+// Describes Chandra and Toueg's rotating-coordinator consensus to the simulator. Its failure detectors are of class ◊S:
+// they eventually suspect every crashed node, and eventually stop suspecting some correct one.
+
 import type { Milliseconds, NodeId, RandomState } from '../../core/index.ts'
 import {
   ChandraToueg,
@@ -38,8 +41,10 @@ import { mostlyLosing, withRoughStart } from '../simulation/rough-start.ts'
 import { onChange, whenever } from '../simulation/situations.ts'
 import { ChandraTouegReferee } from './chandra-toueg-referee.ts'
 
+/** The time scale of a run, from which all timeouts are derived. */
 export const pace: Milliseconds = 400
 export const interval: HeartbeatInterval = { intervalMin: pace / 8, intervalMax: pace / 4 }
+/** How long a node waits before it sends its messages again. */
 export const again: Omit<ChandraTouegOptions, 'detector'> = { againMin: pace / 4, againMax: pace / 2 }
 
 /** The randomly generated detector settings. */
@@ -55,8 +60,10 @@ export interface ChandraTouegSettings {
 function detectorOf({ detector, timeout }: ChandraTouegSettings): DetectorMaker {
   const timing = { ...interval, timeout, growth: pace / 50, grace: pace / 400 }
   const gossip = { gossipMin: interval.intervalMin, gossipMax: interval.intervalMax }
+
   if (detector === 'heartbeat')
     return (env, nodes, place) => new HeartbeatDetector(env, nodes, timing, () => place().output as HeartbeatState)
+
   return (env, nodes, place) => {
     const ring = new RingDetector(env, nodes, timing, () => place().inner as RingState)
     return new GossipDetector(env, nodes, ring, gossip, () => place().output)
@@ -70,6 +77,7 @@ export class AskedChandraToueg extends ChandraToueg {
   }
 }
 
+/** Draws a value to propose. */
 export function color(stream: RandomState): string {
   return pick(stream, ['red', 'green', 'blue'])
 }
@@ -90,7 +98,7 @@ export const chandraTouegDescription: ProtocolDescription<AskedChandraToueg, Mes
     timeout: pick(stream, [1, 4, 20, pace / 2]),
     lossyRounds: pick(stream, [0, 30, 200, 200]),
   }),
-  situations: situationsOf(),
+  situations: coverageGoals(),
 }
 
 /** Consensus with a ◊S detector, which uses either heartbeats or a ring with gossip. */
@@ -118,6 +126,7 @@ function makeNode(env: ChandraTouegEnvironment, nodes: readonly NodeId[], json: 
   return new AskedChandraToueg(lossy, nodes, { ...again, detector: detectorOf(settings) })
 }
 
+/** Whether the message carries a value that a coordinator has proposed. */
 function spreadsValue(message: Message): message is Extract<Message, { type: 'proposal' | 'estimate' }> {
   return message.type === 'proposal' || (message.type === 'estimate' && message.timestamp > 0)
 }
@@ -127,7 +136,8 @@ function hasRivalEstimates({ estimates }: ChandraTouegState): boolean {
   return new Set(adopted.map(({ estimate }) => estimate?.checksum)).size > 1
 }
 
-function situationsOf(): readonly Situation<Node>[] {
+/** The situations that the runs should reach. */
+function coverageGoals(): readonly Situation<Node>[] {
   return [
     whenever(
       'two estimates differ',

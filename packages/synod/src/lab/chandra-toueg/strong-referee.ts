@@ -3,7 +3,14 @@ import type { Round, StrongMessage, Values } from '../../protocols/chandra-toueg
 import type { Check } from '../../simulator/index.ts'
 import type { Referee } from '../simulation/referee.ts'
 
-/** Checks each round of one node against the messages that it has received (figure 5 in the paper). */
+/**
+ * Checks each round of one simulated node against the messages that it has received (figure 5 in Chandra and Toueg's
+ * paper).
+ *
+ * With n nodes, a node relays the values that it has newly learned for n − 1 rounds, and sends all that it knows in
+ * round n. It ends a round once it has heard from every node that it does not suspect. Then it decides the first value
+ * that all messages of round n contain. `Values` maps each proposer to its value.
+ */
 export class StrongReferee implements Referee<StrongMessage, never> {
   private readonly id: NodeId
   private readonly nodes: readonly NodeId[]
@@ -31,21 +38,28 @@ export class StrongReferee implements Referee<StrongMessage, never> {
     if (message.type !== 'values') return
     const { round, values } = message
 
-    if (round > this.round) this.beginRound(round, values)
-    else if (proposersOf(values) !== proposersOf(this.valuesIn(round).get(this.id) ?? {}))
-      this.fail(`sends different values in round ${round}`)
+    if (round > this.round) {
+      this.beginRound(round, values)
+      return
+    }
+
+    const firstSent = this.valuesIn(round).get(this.id) ?? {}
+    if (proposersOf(values) !== proposersOf(firstSent)) this.fail(`sends different values in round ${round}`)
   }
 
   decided(command: Command | undefined): void {
     const { nodes, round } = this
     // A single node sends nothing that could be checked.
     if (nodes.length === 1) return
-    if (round !== nodes.length) return this.fail(`decides in round ${round} instead of ${nodes.length}`)
+    if (round !== nodes.length) {
+      this.fail(`decides in round ${round} instead of ${nodes.length}`)
+      return
+    }
     this.checkWait()
 
-    const all = [...this.valuesIn(round).values()]
-    const first = nodes.find((id) => all.every((values) => id in values))
-    const expected = first === undefined ? undefined : all[0]?.[first]
+    const lastMessages = [...this.valuesIn(round).values()]
+    const firstProposer = nodes.find((id) => lastMessages.every((values) => id in values))
+    const expected = firstProposer === undefined ? undefined : lastMessages[0]?.[firstProposer]
     if (command?.checksum !== expected?.checksum) this.fail('does not decide the first value that all nodes know')
   }
 
@@ -54,7 +68,7 @@ export class StrongReferee implements Referee<StrongMessage, never> {
     if (round > 1) this.checkWait()
 
     const heard = round === 1 ? [values] : [...this.valuesIn(round - 1).values()]
-    const learned = heard.flatMap((some) => Object.keys(some)).filter((id) => !this.known.has(id))
+    const learned = heard.flatMap((message) => Object.keys(message)).filter((id) => !this.known.has(id))
     for (const id of learned) this.known.add(id)
 
     const due = round === this.nodes.length ? [...this.known] : learned
@@ -65,6 +79,7 @@ export class StrongReferee implements Referee<StrongMessage, never> {
     this.valuesIn(round).set(this.id, values)
   }
 
+  /** Checks that the node has waited for every node that it does not suspect. */
   private checkWait(): void {
     this.check.inForce()
     const heard = this.valuesIn(this.round)

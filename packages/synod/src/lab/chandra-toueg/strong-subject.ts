@@ -1,3 +1,6 @@
+// Describes Chandra and Toueg's consensus for class S (strong) failure detectors to the simulator. Such a detector
+// eventually suspects every crashed node, and never suspects one particular correct node.
+
 import { overlay, type Milliseconds, type NodeId, type RandomState } from '../../core/index.ts'
 import {
   StrongConsensus,
@@ -69,9 +72,9 @@ const description: ProtocolDescription<AskedStrongConsensus, StrongMessage, neve
   // Pauses are excluded, because a perfect detector would wrongly report a long pause as a crash.
   faults: ['crash', 'loss', 'duplication'],
   situations: [
-    whenever('fewer than half are left', (node, nodes) => suspected(node) * 2 > nodes.length),
-    whenever('one is left', (node, nodes) => nodes.length > 1 && suspected(node) === nodes.length - 1),
-    whenever('one decides beside a crashed one', (node) => node.decided.length > 0 && suspected(node) > 0),
+    whenever('fewer than half are left', (node, nodes) => suspectedCount(node) * 2 > nodes.length),
+    whenever('one is left', (node, nodes) => nodes.length > 1 && suspectedCount(node) === nodes.length - 1),
+    whenever('one decides beside a crashed one', (node) => node.decided.length > 0 && suspectedCount(node) > 0),
     whenever('a value is learned through a relay', isRelayed),
     whenever('the last exchange discards a value', isDiscarded),
   ],
@@ -83,6 +86,7 @@ const description: ProtocolDescription<AskedStrongConsensus, StrongMessage, neve
  */
 export const strongConsensusSubject: Subject<Simulated, Node> = { ...describeProtocol(description), aimFaults, play }
 
+/** Runs one plan with the detector mistakes that it lists, and with a referee that checks each node's rounds. */
 function play(plan: Plan, stage: RunContext<Simulated>): SubjectRun<Simulated, Node> {
   const check = declareCheck(stage, 'each round follows from the values received')
   const isMistaken = mistakesOf(plan)
@@ -120,7 +124,9 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
   return { mistakes: allLinks(nodes).filter(() => chance(stream, share)) }
 }
 
-/** Crashes nodes during the rounds, while messages are lost, so that their last values reach only some of the others. */
+/**
+ * Crashes nodes during the rounds, while messages are lost, so that their last values reach only some of the others.
+ */
 function aimFaults(stream: RandomState, { nodes, operations, faults }: Plan): readonly Fault[] {
   const [first] = operations
   if (first === undefined) return faults
@@ -141,15 +147,19 @@ function aimFaults(stream: RandomState, { nodes, operations, faults }: Plan): re
   return [...others, ...crashes, ...loss]
 }
 
-function suspected({ state }: Node): number {
+function suspectedCount({ state }: Node): number {
   return state.detection.output.suspected.length
 }
 
+/**
+ * Whether the node has passed on a value that it learned second-hand. `said` holds the values that it sent, by round.
+ */
 function isRelayed({ state }: Node, nodes: readonly Node[]): boolean {
   const relays = Object.entries(state.said).filter(([round]) => Number(round) > 2 && Number(round) < nodes.length)
   return relays.some(([, values]) => Object.keys(values).length > 0)
 }
 
+/** Whether the node knew a value that was missing from another node's message in the last round. */
 function isDiscarded({ state }: Node): boolean {
   if (state.decided === undefined) return false
   const lastExchange = Object.values(state.heard[state.round] ?? {})

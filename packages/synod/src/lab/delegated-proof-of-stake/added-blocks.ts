@@ -1,3 +1,6 @@
+// Reads the block trees of simulated producers, for the checks and coverage goals. In a node's state, `applied` is its
+// chain, `open` lists the blocks that are not final yet, and `tree.arrivals` counts all blocks that it has added.
+
 import type { BlockId } from '../../chain/index.ts'
 import { present, type NodeId } from '../../core/index.ts'
 import type { DelegatedProofOfStakeState, Entry } from '../../protocols/delegated-proof-of-stake/index.ts'
@@ -17,7 +20,8 @@ export function newBlocks(): (node: Node) => readonly Entry[] {
     // A block can be decided in the event in which it arrives, and is then no longer open.
     const firstNew = applied.findLastIndex((block) => seen.has(block.id)) + 1
     const ids = new Set([...applied.slice(firstNew).map((block) => block.id), ...open])
-    const entries = [...ids].filter((block) => !seen.has(block)).flatMap((block) => tree.entries[block] ?? [])
+    const unseenIds = [...ids].filter((blockId) => !seen.has(blockId))
+    const entries = unseenIds.flatMap((blockId) => tree.entries[blockId] ?? [])
 
     for (const { block } of entries) seen.add(block.id)
     return entries

@@ -6,8 +6,17 @@ import type {
 } from '../../protocols/delegated-proof-of-stake/index.ts'
 import { ancestry, entryIn, newBlocks, type Node } from './added-blocks.ts'
 
-// Two irreversible branches need a long series of faults, which random runs rarely reach. These checks find the first
-// step instead. They state the rules a second time, from the blocks themselves, and share no code with the protocol.
+// Checks each block in a simulated run of delegated proof of stake. Two irreversible branches need a long series of
+// faults, which random runs rarely reach. These checks find the first step instead. They state the rules a second time,
+// from the blocks themselves, and share no code with the protocol.
+//
+// - Stakeholders vote (`choices`) for a `schedule` of producers, which take turns. An elected schedule waits in `next`
+//   until its election is irreversible. Its `term` is the height of that election.
+// - A block confirms the heights from `confirmsFrom` up to its own. A height is `proposed` once more than two thirds of
+//   the producers have confirmed it, and `irreversible` once that many have shown that they know it to be proposed.
+// - A producer that signs two blocks for one slot is `barred` from later schedules.
+//
+// Each `check…` function completes the sentence "The node has a block that …", or returns undefined if all is well.
 
 /** No node accepts an invalid block, and each derives from a block what the rules say. */
 export function blocksFollowTheRules(options: DelegatedProofOfStakeOptions): Invariant<Node> {
@@ -20,10 +29,10 @@ export function blocksFollowTheRules(options: DelegatedProofOfStakeOptions): Inv
         for (const entry of added(node)) {
           const parent = entryIn(node.state, entry.block.parent)
           const fault =
-            invalidity(node.state, entry, parent) ??
-            wrongVotes(entry, parent, options) ??
-            wrongFinality(node.state, entry, parent) ??
-            wrongElection(entry, options)
+            checkValidity(node.state, entry, parent) ??
+            checkVotes(entry, parent, options) ??
+            checkFinality(node.state, entry, parent) ??
+            checkElection(entry, options)
           if (fault !== undefined) return `${node.id} has a block at height ${entry.height} that ${fault}`
         }
         return undefined
@@ -32,7 +41,7 @@ export function blocksFollowTheRules(options: DelegatedProofOfStakeOptions): Inv
   }
 }
 
-function invalidity(state: DelegatedProofOfStakeState, entry: Entry, parent: Entry): string | undefined {
+function checkValidity(state: DelegatedProofOfStakeState, entry: Entry, parent: Entry): string | undefined {
   const { slot, producer, confirmsFrom, payments, choices, equivocations } = entry.block
 
   if (slot <= parent.block.slot) return 'is not later than its parent'
@@ -49,7 +58,7 @@ function invalidity(state: DelegatedProofOfStakeState, entry: Entry, parent: Ent
   return confirmsAgain ? `confirms height ${confirmsFrom} again` : undefined
 }
 
-function wrongVotes(entry: Entry, parent: Entry, options: DelegatedProofOfStakeOptions): string | undefined {
+function checkVotes(entry: Entry, parent: Entry, options: DelegatedProofOfStakeOptions): string | undefined {
   const latest = { ...parent.choices }
   for (const choice of entry.block.choices) {
     const { holder, sequence, producers } = choice
@@ -67,22 +76,25 @@ function wrongVotes(entry: Entry, parent: Entry, options: DelegatedProofOfStakeO
 }
 
 /** Checks both stages, and that a schedule begins exactly when its election has passed them. */
-function wrongFinality(state: DelegatedProofOfStakeState, entry: Entry, parent: Entry): string | undefined {
+function checkFinality(state: DelegatedProofOfStakeState, entry: Entry, parent: Entry): string | undefined {
   const { schedule, next } = parent
   const isQuorum = (producers: ReadonlySet<NodeId>): boolean => 3 * producers.size > 2 * schedule.length
 
   const counted = [entry, ...blocksOfSchedule(state, parent, parent.irreversible)]
   const isConfirmed = ({ height }: Entry): boolean => {
-    const confirming = counted.filter((one) => one.block.confirmsFrom <= height && height <= one.height)
+    const confirming = counted.filter(
+      (candidate) => candidate.block.confirmsFrom <= height && height <= candidate.height,
+    )
     return isQuorum(new Set(confirming.map(({ block }) => block.producer)))
   }
   // Only the heights that this block confirms can have gained a quorum.
   const touched = ancestry(state, entry, Math.max(parent.proposed, entry.block.confirmsFrom - 1))
   const proposed = touched.find(isConfirmed)?.height ?? parent.proposed
 
-  const shown = (one: Entry): number => (one === entry ? proposed : one.proposed)
+  // The second stage. This block's own proposed height is the one that was just computed.
+  const proposedAt = (candidate: Entry): number => (candidate === entry ? proposed : candidate.proposed)
   let irreversible = proposed
-  while (irreversible > parent.irreversible && !isQuorum(lockedOn(irreversible, counted, shown))) irreversible--
+  while (irreversible > parent.irreversible && !isQuorum(lockedOn(irreversible, counted, proposedAt))) irreversible--
 
   const handsOver = next !== undefined && irreversible >= next.height
   const expected = handsOver
@@ -102,7 +114,7 @@ function wrongFinality(state: DelegatedProofOfStakeState, entry: Entry, parent: 
 }
 
 /** The producers that know this height to be proposed, and have left no block from there on unconfirmed. */
-function lockedOn(height: number, counted: readonly Entry[], shown: (entry: Entry) => number): Set<NodeId> {
+function lockedOn(height: number, counted: readonly Entry[], proposedAt: (entry: Entry) => number): Set<NodeId> {
   const informed = new Set<NodeId>()
   const withGap = new Set<NodeId>()
   const confirmedUpTo = new Map<NodeId, number>()
@@ -111,28 +123,32 @@ function lockedOn(height: number, counted: readonly Entry[], shown: (entry: Entr
     const { producer, confirmsFrom } = entry.block
     const firstNeeded = Math.max(height, (confirmedUpTo.get(producer) ?? 0) + 1)
     if (confirmsFrom > firstNeeded) withGap.add(producer)
-    if (shown(entry) >= height) informed.add(producer)
+    if (proposedAt(entry) >= height) informed.add(producer)
     confirmedUpTo.set(producer, entry.height)
   }
   return new Set([...informed].filter((producer) => !withGap.has(producer)))
 }
 
 /** Checks the result of the election, unless an earlier result is still waiting. */
-function wrongElection(entry: Entry, { genesis, producers }: DelegatedProofOfStakeOptions): string | undefined {
+function checkElection(entry: Entry, { genesis, producers }: DelegatedProofOfStakeOptions): string | undefined {
   const { schedule, next, choices, barred } = entry
   if (next !== undefined && next.height < entry.height) return undefined
 
   const holders = Object.entries(genesis.stakes)
-  const slateOf = (holder: NodeId): readonly NodeId[] => choices[holder]?.producers ?? schedule
+  // A holder that has not voted supports the current schedule.
+  const votedFor = (holder: NodeId): readonly NodeId[] => choices[holder]?.producers ?? schedule
   const supportOf = (id: NodeId): number =>
-    sum(holders.map(([holder, stake]) => (slateOf(holder).includes(id) ? stake : 0)))
-  const hasThird = (id: NodeId): boolean => supportOf(id) > sum(holders.map(([, stake]) => stake)) / 3
+    sum(holders.map(([holder, stake]) => (votedFor(holder).includes(id) ? stake : 0)))
+  const totalStake = sum(holders.map(([, stake]) => stake))
+  const hasThird = (id: NodeId): boolean => supportOf(id) > totalStake / 3
 
-  const wanted = holders
-    .flatMap(([holder, stake]) => (stake > 0 ? slateOf(holder) : []))
+  // A candidate needs over a third of the stake. The current producers stay eligible unless all candidates have that.
+  const candidates = holders
+    .flatMap(([holder, stake]) => (stake > 0 ? votedFor(holder) : []))
     .filter((id) => !barred.includes(id))
-  const staying = wanted.length > 0 && wanted.every(hasThird) ? [] : schedule.filter((id) => !barred.includes(id))
-  const eligible = new Set([...staying, ...wanted.filter(hasThird)])
+  const isUndisputed = candidates.length > 0 && candidates.every(hasThird)
+  const staying = isUndisputed ? [] : schedule.filter((id) => !barred.includes(id))
+  const eligible = new Set([...staying, ...candidates.filter(hasThird)])
 
   // Stakes are integers, so half a unit breaks ties in favor of the current producers.
   const scoreOf = (id: NodeId): number => supportOf(id) + (schedule.includes(id) ? 0.5 : 0)

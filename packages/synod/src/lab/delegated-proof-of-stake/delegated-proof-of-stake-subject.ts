@@ -1,3 +1,6 @@
+// Describes delegated proof of stake to the simulator. Stakeholders elect a schedule of producers, which take turns
+// making blocks. A seat is a place in that schedule, and `liars` are the Byzantine nodes.
+
 import { choose, type NodeId, type RandomState } from '../../core/index.ts'
 import {
   defaultDelegatedProofOfStakeOptions,
@@ -94,12 +97,15 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
   }
 
   // Safety needs fewer than a third of every schedule to be Byzantine, so these runs must not shrink it.
-  const liars = nodes.slice(0, chance(stream, 0.6) ? faultsTolerated(producers) : 0)
+  const liarCount = chance(stream, 0.6) ? faultsTolerated(producers) : 0
+  const liars = nodes.slice(0, liarCount)
   const fullSlates = liars.length > 0 || chance(stream, 0.7)
   return { delegatedProofOfStake, stakes, seated: producers, liars, fullSlates }
 }
 
-/** Consecutive positions make votes overlap, so that they often elect someone. */
+/**
+ * Draws the positions of the nodes to vote for. Consecutive ones make votes overlap, so that they often elect someone.
+ */
 function drawFavorites(stream: RandomState): Json {
   const first = choose(stream, Math.max(...sizes))
   const count = 1 + choose(stream, 4)

@@ -1,3 +1,8 @@
+// A model of finality in delegated proof of stake, for `synod explore`. A block is "proposed" once more than two thirds
+// of the schedule (the elected producers) have confirmed it, and "irreversible" once that many know it to be proposed.
+// By signing a block, a producer takes a lock: it builds on no branch with a lower term or proposed height afterwards.
+// The model checks that two branches never both become irreversible.
+
 import { compareLocks, confirmableFrom, type Lock } from '../../chain/index.ts'
 import { present, type NodeId } from '../../core/index.ts'
 import type { Model, ModelProperty, ModelState, Take } from '../../explorer/index.ts'
@@ -56,6 +61,7 @@ export function forkModel(bounds: ForkBounds): Model<Branch | null, Shared, neve
   }
 }
 
+/** Enumerates the steps that are possible in a state: the chain forks, or a producer extends one of the branches. */
 class Steps {
   readonly options: DelegatedProofOfStakeOptions
   private readonly bounds: ForkBounds
@@ -86,8 +92,8 @@ class Steps {
     const first = present(processes[0] ?? undefined, 'the first branch exists')
     const second = processes[1] ?? null
 
-    const blocks = first.height + (second === null ? 0 : second.height - (shared.fork ?? 0))
-    if (blocks === this.bounds.turns) return
+    const blockCount = first.height + (second === null ? 0 : second.height - (shared.fork ?? 0))
+    if (blockCount === this.bounds.turns) return
 
     // A chain that never forks is one whose second branch stays empty.
     if (second === null) {
@@ -110,8 +116,8 @@ class Steps {
     const group = this.groups.find((names) => names.includes(producer)) ?? []
     const firstUnused = group.find((id) => promised[id] === undefined)
 
-    const own = promised[producer]
-    return own === undefined ? producer === firstUnused : compareLocks(tip, own) >= 0
+    const ownPromise = promised[producer]
+    return ownPromise === undefined ? producer === firstUnused : compareLocks(tip, ownPromise) >= 0
   }
 
   private offerBlocks(
@@ -121,8 +127,8 @@ class Steps {
     shared: Shared,
     take: Take<Branch | null, Shared, never>,
   ): void {
-    const own = shared.promised[producer] ?? nothingPromised
-    const highest = this.bounds.confirmsAgain === true ? (tip.last[producer]?.height ?? 0) : own.height
+    const ownPromise = shared.promised[producer] ?? nothingPromised
+    const highest = this.bounds.confirmsAgain === true ? (tip.last[producer]?.height ?? 0) : ownPromise.height
     const confirmsFrom = confirmableFrom(highest)
 
     const isFirstOfBranch = tip.height === (shared.fork ?? 0)
@@ -130,7 +136,11 @@ class Steps {
 
     for (const elects of mayElect ? [false, true] : [false]) {
       const after = this.extend(tip, producer, confirmsFrom, elects)
-      const promise = { height: Math.max(own.height, after.height), term: after.term ?? 0, proposed: after.proposed }
+      const promise = {
+        height: Math.max(ownPromise.height, after.height),
+        term: after.term ?? 0,
+        proposed: after.proposed,
+      }
 
       const vote = elects ? `, with a vote for ${this.elected.join(', ')}` : ''
       take(`${producer} makes block ${after.height} of branch ${side + 1}${vote}`, {
@@ -167,7 +177,7 @@ function properties({ oneStage = false, replaced }: ForkBounds): ModelProperty<B
     return pairs.filter(({ winner }) => finalOf(winner) > (state.shared.fork ?? 0))
   }
 
-  const ofElections: ModelProperty<Branch | null, Shared, never>[] = [
+  const electionProperties: ModelProperty<Branch | null, Shared, never>[] = [
     {
       kind: 'always',
       name: 'a schedule begins only once its election is irreversible',
@@ -205,6 +215,6 @@ function properties({ oneStage = false, replaced }: ForkBounds): ModelProperty<B
       name: 'a block is irreversible',
       seen: (state) => tipsOf(state).some((tip) => finalOf(tip) > 0),
     },
-    ...(replaced > 0 ? ofElections : []),
+    ...(replaced > 0 ? electionProperties : []),
   ]
 }

@@ -11,6 +11,7 @@ export {
 } from './delegated-proof-of-stake-subject.ts'
 export { producersSplit, type SplitFlaws } from './split.ts'
 
+/** A sample with every option, from which a plan's settings are validated. */
 const delegatedProofOfStake = { ...defaultDelegatedProofOfStakeOptions, maturity: 0 }
 
 export const delegatedProofOfStakeEntry: ProtocolEntry = {

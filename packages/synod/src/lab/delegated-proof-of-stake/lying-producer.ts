@@ -15,6 +15,9 @@ type Content = Omit<Block, 'id' | 'signature'>
 /** A Byzantine node has only its own key. What it claims that others have signed has an empty signature. */
 const forger: Signs = { sign: () => new Uint8Array(), verify: () => true }
 
+/** The chain's height from which forgeries are sent. */
+const forgingHeight = 8
+
 /**
  * A Byzantine producer. It tries to make two branches irreversible: in each turn it produces a block on every branch,
  * and confirms as much as it can with each. It also sends blocks and votes that break one rule each.
@@ -32,13 +35,15 @@ export class LyingProducer extends SimulatedProducer {
 
     // Invalid blocks are evidence too, so it waits for a few blocks before it gives itself away.
     const head = present(this.chain.tree.get(this.chain.head), 'the head is in the tree')
-    if (head.height < 8) return
+    if (head.height < forgingHeight) return
+
     const forgeries = [...this.forgedBlocks(head), ...this.forgedVotes(head).map((choice) => ({ choice }))]
     const forgery = present(forgeries[this.env.choose(forgeries.length)], 'there are forgeries')
     if ('choice' in forgery) tellOthers(this, { type: 'choice', choice: forgery.choice })
     else tellOthers(this, { type: 'blocks', blocks: [forgery], wanted: forgery.id })
   }
 
+  /** Signs more blocks for this block's slot: a sibling, and a child of every other branch's tip. */
   private equivocate(block: Block): void {
     const { state, chain } = this
     const parents = new Set(state.open.map((id) => chain.tree.get(id)?.block.parent))
@@ -57,29 +62,33 @@ export class LyingProducer extends SimulatedProducer {
   private forgedBlocks(head: Entry): readonly Block[] {
     const { env, options, state } = this
     const victim = this.victim()
-    const now = Math.floor((env.date() - options.genesis.time * 1000) / options.blockInterval)
-    const owner = head.schedule[now % head.schedule.length] ?? victim
+    const currentSlot = Math.floor((env.date() - options.genesis.time * 1000) / options.blockInterval)
+    const slotOwner = head.schedule[currentSlot % head.schedule.length] ?? victim
 
-    const own = this.emptyBlock(head.block.id, env.self, now)
+    const ownBlock = this.emptyBlock(head.block.id, env.self, currentSlot)
     const unsigned = { id: head.block.id, signature: new Uint8Array() }
     const falseEvidence = {
       producer: victim,
-      slot: now,
+      slot: currentSlot,
       blocks: [unsigned, { ...unsigned, id: head.block.parent }],
     } as const
     const theft = paymentOf(this, forger, { to: 0, amount: 1 }, victim)
 
     const broken: Content[] = [
-      { ...own, slot: owner === env.self ? now - 1 : now },
-      { ...own, slot: head.block.slot },
-      { ...own, slot: now + 1_000_000 * head.schedule.length },
-      { ...own, confirmsFrom: own.confirmsFrom - 1 },
-      { ...own, payments: [theft] },
-      { ...own, equivocations: [falseEvidence] },
+      // Out of turn.
+      { ...ownBlock, slot: slotOwner === env.self ? currentSlot - 1 : currentSlot },
+      // Not later than its parent.
+      { ...ownBlock, slot: head.block.slot },
+      // From the distant future.
+      { ...ownBlock, slot: currentSlot + 1_000_000 * head.schedule.length },
+      // Confirms a height twice.
+      { ...ownBlock, confirmsFrom: ownBlock.confirmsFrom - 1 },
+      { ...ownBlock, payments: [theft] },
+      { ...ownBlock, equivocations: [falseEvidence] },
     ]
-    for (const choice of this.forgedVotes(head)) broken.push({ ...own, choices: [choice] })
+    for (const choice of this.forgedVotes(head)) broken.push({ ...ownBlock, choices: [choice] })
 
-    const impersonation = this.emptyBlock(head.block.id, owner, now)
+    const impersonation = this.emptyBlock(head.block.id, slotOwner, currentSlot)
     return [
       ...broken.map((content) => this.sign(content)),
       delegatedProofOfStakeBlocks.sign(state.ledger.chain, impersonation, forger),

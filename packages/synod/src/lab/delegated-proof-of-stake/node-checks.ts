@@ -7,7 +7,12 @@ import type {
 } from '../../protocols/delegated-proof-of-stake/index.ts'
 import { ancestry, entryIn, headOf, newBlocks, type Node } from './added-blocks.ts'
 
-// What the safety argument assumes about an honest node. Like the checks of blocks, these share no code with the protocol.
+// Invariants for the simulator: what the safety argument of delegated proof of stake assumes about an honest node. They
+// share no code with the protocol.
+//
+// A block confirms the heights from `confirmsFrom` up to its own. A branch's lock is its term (which election it
+// follows) and its proposed height (the highest that a quorum has confirmed). After signing a block, a producer must
+// not build on a branch with a lower lock. An entry is a block together with what a node has derived from it.
 
 export function conductChecks(liars: readonly NodeId[]): readonly Invariant<Node>[] {
   return [producersKeepPromises(liars), headIsTheBest, signedIsStored(liars)]
@@ -36,7 +41,7 @@ function producersKeepPromises(liars: readonly NodeId[]): Invariant<Node> {
           const signed = { entry, parent: entryIn(node.state, entry.block.parent) }
           const earlier = signedBy.get(producer) ?? []
           for (const other of earlier) {
-            const broken = brokenPromise(other, signed)
+            const broken = findBrokenPromise(other, signed)
             if (broken !== undefined) return `${producer} ${broken}`
           }
           earlier.push(signed)
@@ -56,7 +61,7 @@ function confirmsOldBlocks(state: DelegatedProofOfStakeState, entry: Entry): boo
 }
 
 /** Compares two blocks of one producer. Their slots do not show which was signed first, because clocks can go back. */
-function brokenPromise(one: Signed, other: Signed): string | undefined {
+function findBrokenPromise(one: Signed, other: Signed): string | undefined {
   const mayFollow = (first: Signed, second: Signed): boolean =>
     second.entry.block.confirmsFrom > first.entry.height && compare(lockOf(second.parent), lockOf(first.entry)) >= 0
 
@@ -111,10 +116,12 @@ function lockOf({ term = 0, proposed }: Entry): number[] {
   return [term, proposed]
 }
 
+/** What the fork choice compares, most important first. */
 function rankOf(entry: Entry): number[] {
   return [...lockOf(entry), entry.irreversible, entry.height]
 }
 
+/** Compares two lists lexicographically. The result is positive if `one` is higher. */
 function compare(one: readonly number[], other: readonly number[]): number {
   const differences = one.map((value, i) => value - (other[i] ?? 0))
   return differences.find((difference) => difference !== 0) ?? 0

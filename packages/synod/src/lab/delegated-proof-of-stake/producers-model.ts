@@ -2,6 +2,9 @@ import { describeModel, integer, ModelSpace, toggle, type Explorable } from '../
 import { forkModel } from './fork-model.ts'
 import { rotationModel } from './rotation-model.ts'
 
+/**
+ * Selects one of two models: `forkModel` lets producers miss turns, and `rotationModel` allows any number of branches.
+ */
 const producers = describeModel({
   name: 'delegated-proof-of-stake',
   description: 'Honest producers, with missed turns, a fork and an election',

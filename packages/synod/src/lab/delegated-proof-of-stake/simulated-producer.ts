@@ -6,7 +6,9 @@ import {
 } from '../../protocols/delegated-proof-of-stake/index.ts'
 import { paymentOf, type Give } from '../chains/account-owner.ts'
 
-/** The production class, with an account named after the node. */
+/**
+ * A producer for simulations: the production class, with two inputs that pay from the node's account and cast its vote.
+ */
 export class SimulatedProducer extends DelegatedProofOfStake {
   /** The least number of producers in one of its votes. It never votes for just one, which might be Byzantine. */
   private readonly leastNames: number

@@ -16,11 +16,15 @@ function inSomeBlock(
   }
 }
 
+/**
+ * Whether the block leaves heights unconfirmed since its producer's last one, because it has been on another branch.
+ */
 function hasLeftGap({ block }: Entry, parent: Entry): boolean {
   const previous = parent.last[block.producer]
   return previous !== undefined && block.confirmsFrom > previous.height + 1
 }
 
+/** The situations around elections and finality that simulated runs of delegated proof of stake should reach. */
 export const electionSituations: readonly Situation<Node>[] = [
   inSomeBlock('another schedule', (entry) => (entry.electedAt ?? 0) > 0),
   inSomeBlock(

@@ -1,3 +1,6 @@
+// A small experiment that shows why delegated proof of stake needs two safeguards: a second stage of confirmation, and
+// never confirming a height twice. Without one of them, delayed blocks can make conflicting branches irreversible.
+
 import {
   agreementAfter,
   BlockTree,
@@ -25,13 +28,14 @@ export interface SplitFlaws {
 
 const producers: readonly NodeId[] = ['a', 'b', 'c', 'd']
 const turns = 24
+const genesisId = 'g'
 
 /** One producer's block tree, and the greatest height that it has produced on any branch. */
 class Producer {
   lastProduced = 0
-  irreversible = 'g'
+  irreversible = genesisId
   readonly state: BlockTreeState<Block, Agreement> = initialTree<Block, Agreement>(
-    { id: 'g', parent: '', producer: '', confirmsFrom: 0 },
+    { id: genesisId, parent: '', producer: '', confirmsFrom: 0 },
     firstAgreement,
   )
   readonly tree: BlockTree<Block, Agreement>
@@ -52,18 +56,21 @@ class Producer {
 
   receive(block: Block): void {
     this.tree.add(block)
+
     const { head } = this
-    const final = this.flaws.oneStage === true ? head.proposed : head.irreversible
+    const finalHeight = this.flaws.oneStage === true ? head.proposed : head.irreversible
     const ancestors = [...this.tree.ancestry(head.block.id)]
-    this.irreversible = ancestors.find(({ height }) => height === final)?.block.id ?? this.irreversible
+    this.irreversible = ancestors.find(({ height }) => height === finalHeight)?.block.id ?? this.irreversible
   }
 
   produce(id: string, producer: NodeId): Block {
     const { head } = this
-    const own = head.last[producer]?.height ?? 0
-    const from = this.flaws.confirmsAgain === true ? own : Math.max(own, this.lastProduced)
+    const highestOnBranch = head.last[producer]?.height ?? 0
+    const highestConfirmed =
+      this.flaws.confirmsAgain === true ? highestOnBranch : Math.max(highestOnBranch, this.lastProduced)
+
     this.lastProduced = Math.max(this.lastProduced, head.height + 1)
-    return { id, parent: head.block.id, producer, confirmsFrom: confirmableFrom(from) }
+    return { id, parent: head.block.id, producer, confirmsFrom: confirmableFrom(highestConfirmed) }
   }
 }
 
@@ -72,25 +79,35 @@ class Producer {
  * whether two producers end up with conflicting irreversible blocks.
  */
 export function producersSplit(flaws: SplitFlaws, stream: RandomState): boolean {
-  const all = producers.map(() => new Producer(flaws))
+  const nodes = producers.map(() => new Producer(flaws))
   const inFlight: { readonly block: Block; readonly to: Producer; readonly at: number }[] = []
+
   for (let turn = 1; turn <= turns; turn++) {
-    const own = present(all[turn % all.length], 'every turn has a producer')
-    const block = own.produce(String(turn), producers[turn % all.length] ?? '')
-    own.receive(block)
-    for (const to of all) {
-      if (to === own) continue
+    const current = present(nodes[turn % nodes.length], 'every turn has a producer')
+    const name = present(producers[turn % nodes.length], 'every producer has a name')
+    const block = current.produce(String(turn), name)
+    current.receive(block)
+
+    for (const to of nodes) {
+      if (to === current) continue
       const delay = choose(stream, 2) === 0 ? 0 : choose(stream, 6)
       inFlight.push({ block, to, at: turn + delay })
     }
-    for (const one of inFlight.filter(({ at }) => at === turn)) one.to.receive(one.block)
+
+    const arriving = inFlight.filter(({ at }) => at === turn)
+    for (const delivery of arriving) delivery.to.receive(delivery.block)
   }
-  const parents = new Map(all.flatMap(({ tree }) => tree.byArrival().map(({ block }) => [block.id, block.parent])))
+
+  return haveConflict(nodes)
+}
+
+/** Whether two producers have irreversible blocks of which neither descends from the other. */
+function haveConflict(nodes: readonly Producer[]): boolean {
+  const entries = nodes.flatMap(({ tree }) => tree.byArrival())
+  const parents = new Map(entries.map(({ block }) => [block.id, block.parent]))
   const descends = (id: string | undefined, from: string): boolean =>
     id === from || (id !== undefined && descends(parents.get(id), from))
-  return all.some((one) =>
-    all.some(
-      (other) => !descends(one.irreversible, other.irreversible) && !descends(other.irreversible, one.irreversible),
-    ),
-  )
+
+  const finals = nodes.map(({ irreversible }) => irreversible)
+  return finals.some((one) => finals.some((other) => !descends(one, other) && !descends(other, one)))
 }

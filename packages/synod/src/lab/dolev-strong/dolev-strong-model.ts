@@ -33,24 +33,29 @@ class Shortened extends DolevStrong {
   }
 }
 
+/**
+ * A model of Dolev-Strong broadcast. Honest nodes run the production class, and traitors send anything they can sign.
+ */
 export function dolevStrongModel(bounds: DolevStrongBounds): LockStepModel<DolevStrongState, Message, ReadSignatures> {
   const { participants, faults, traitors, rounds = faults + 1, late } = bounds
   assert(traitors < participants, 'at least one node must be honest')
+
   const nodes = nodeNames(participants)
   const sender = 'a'
   const values = Array.from({ length: bounds.values }, (_, i) => String(i))
   const options = { instance: 'explored', sender, faults }
   const scope: Scope = { protocol: 'dolev-strong', instance: options.instance, sender }
   const make = (env: SigningEnvironment): DolevStrong => new Shortened(rounds, env, nodes, options)
+
+  // All nodes but the sender are interchangeable, so try one set of traitors with the sender and one without.
+  const withSender = [sender, ...nodes.slice(participants - traitors + 1)]
+  const withoutSender = nodes.slice(participants - traitors)
+
   return {
     nodes,
     sender,
     make,
-    // All nodes but the sender are interchangeable, so try one set of traitors with the sender and one without.
-    traitors:
-      traitors === 0
-        ? [[]]
-        : [[sender, ...nodes.slice(participants - traitors + 1)], nodes.slice(participants - traitors)],
+    traitors: traitors === 0 ? [[]] : [withSender, withoutSender],
     values,
     late,
     ...signedValues({ scope, values, subsets: bounds.subsets }),

@@ -14,7 +14,12 @@ import { onChange, whenever } from '../simulation/situations.ts'
 const instance = 'simulated'
 const values = ['red', 'green', 'blue']
 
-/** The system under test for Dolev-Strong broadcast. All nodes but one may crash or be Byzantine. */
+/**
+ * The system under test for Dolev-Strong broadcast. All nodes but one may crash or be Byzantine.
+ *
+ * Each node runs in a wrapper that turns time into rounds, and `state.place` is the algorithm's own state inside it. A
+ * node "extracts" a value when it receives it with enough signatures, and keeps at most two.
+ */
 export const dolevStrongSubject: LockStepSubject<DolevStrongState, Message> = lockStepSubject({
   name: 'dolev-strong',
   codec: dolevStrongCodec,

@@ -2,7 +2,10 @@ import type { Invariant, NodeId } from '../../core/index.ts'
 import type { AccrualState, DetectorOptions, DetectorProcessState } from '../../protocols/failure-detectors/index.ts'
 import type { ParticipantNode } from '../../simulator/index.ts'
 
-/** The accrual detector keeps the intervals between a process's latest heartbeats, but not its downtime. */
+/**
+ * An invariant for the accrual (φ) detector, which estimates from a window of heartbeat intervals how suspicious a
+ * silence is. The window must hold the intervals between a process's latest heartbeats, but not its downtime.
+ */
 export function recentIntervals(options: DetectorOptions): Invariant<ParticipantNode<DetectorProcessState>> {
   return {
     name: 'φ is based on the recent intervals',
@@ -17,14 +20,15 @@ export function recentIntervals(options: DetectorOptions): Invariant<Participant
         last.set(id, after)
 
         if (before?.incarnation !== after.incarnation) return undefined
-        const broken = Object.keys(after.heard).map((other) => checkWindow(other, before, after, options.samples))
-        const first = broken.find((text) => text !== undefined)
+        const violations = Object.keys(after.heard).map((other) => checkWindow(other, before, after, options.samples))
+        const first = violations.find((text) => text !== undefined)
         return first === undefined ? undefined : `${id} ${first}`
       }
     },
   }
 }
 
+/** Describes what is wrong with the window for `other` after one event. `heard` holds each process's last heartbeat. */
 function checkWindow(other: NodeId, before: AccrualState, after: AccrualState, samples: number): string | undefined {
   const previous = before.heard[other]
   const latest = after.heard[other]

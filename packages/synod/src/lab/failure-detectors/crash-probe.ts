@@ -41,7 +41,7 @@ export class CrashProbe<Simulated extends SimulatedNode> {
     const stream = world.draws.for('crash probe')
     const victim = pick(stream, candidates)
 
-    // The accrual detector first forgets the run's other faults. P does not tolerate a partition.
+    // The accrual detector first forgets the run's other faults. The perfect detector does not tolerate a partition.
     const cutAt = options.kind === 'accrual' ? options.samples * options.intervalMax : recovery
     const partition = options.kind === 'perfect' ? 0 : within(stream, partitionMin, partitionMax)
     if (partition > 0) world.schedule.after(cutAt, () => this.isolate(victim, partition))
@@ -68,10 +68,10 @@ export class CrashProbe<Simulated extends SimulatedNode> {
     const { world } = this.stage
     const bound = this.boundFor(victim)
     world.kill(victim)
-    world.schedule.after(bound, () => this.judge(victim, bound))
+    world.schedule.after(bound, () => this.checkDetection(victim, bound))
   }
 
-  private judge(victim: NodeId, bound: Milliseconds): void {
+  private checkDetection(victim: NodeId, bound: Milliseconds): void {
     const { options, running, suspects } = this.detectors
     const observers = running()
     if (observers.length === 0) return

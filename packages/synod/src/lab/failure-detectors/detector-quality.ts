@@ -22,13 +22,14 @@ export class DetectorQuality {
   private readonly down = new Map<NodeId, Milliseconds>()
   /** Processes that have started at least once. One that has not started yet has not crashed. */
   private readonly started = new Set<NodeId>()
+  /** For each pair that suspects a crashed process: how long after the crash the suspicion began. */
   private readonly detections = new Map<string, Milliseconds>()
   private readonly detectionTimes: number[] = []
   private readonly mistakeDurations: number[] = []
   private mistakes = 0
   /** The total time of all pairs while both processes were up. */
-  private watched: Milliseconds = 0
-  private last: Milliseconds = 0
+  private watchedTime: Milliseconds = 0
+  private lastEventAt: Milliseconds = 0
 
   constructor(nodes: readonly NodeId[]) {
     this.pairs = nodes.flatMap((by) =>
@@ -39,46 +40,66 @@ export class DetectorQuality {
 
   /** Called after each event at node `at`. */
   observe(at: NodeId, now: Milliseconds, isUp: (id: NodeId) => boolean, suspects: (id: NodeId) => boolean): void {
-    this.count(now)
-    for (const id of new Set(this.pairs.map(({ of }) => of))) this.observeStatus(id, now, isUp(id))
-    for (const pair of this.pairs) if (pair.by === at) this.observePair(pair, now, suspects(pair.of))
-  }
+    this.addWatchedTime(now)
 
-  /** Adds the time since the last event, in which nothing has changed. */
-  private count(now: Milliseconds): void {
-    const watching = this.pairs.filter(({ by, of }) => !this.down.has(by) && !this.down.has(of)).length
-    this.watched += watching * (now - this.last)
-    this.last = now
-  }
+    const monitored = new Set(this.pairs.map(({ of }) => of))
+    for (const id of monitored) this.observeStatus(id, now, isUp(id))
 
-  private observeStatus(id: NodeId, now: Milliseconds, up: boolean): void {
-    const since = this.down.get(id)
-    if (up === (since === undefined)) return
-    if (up) {
-      this.down.delete(id)
-      this.started.add(id)
-    } else this.down.set(id, now)
     for (const pair of this.pairs) {
-      if (pair.by === id) this.forget(pair)
-      if (pair.of !== id) continue
-      if (up) this.detected(pair)
-      else this.endMistake(pair, now)
-      if (!up && pair.suspected) this.detections.set(nameOf(pair), 0)
+      if (pair.by === at) this.observePair(pair, now, suspects(pair.of))
     }
   }
 
+  /** Adds the time since the last event, in which nothing has changed. */
+  private addWatchedTime(now: Milliseconds): void {
+    const watching = this.pairs.filter(({ by, of }) => !this.down.has(by) && !this.down.has(of)).length
+    this.watchedTime += watching * (now - this.lastEventAt)
+    this.lastEventAt = now
+  }
+
+  /** Notices that a process has started or crashed. */
+  private observeStatus(id: NodeId, now: Milliseconds, isUp: boolean): void {
+    const wasUp = !this.down.has(id)
+    if (isUp === wasUp) return
+
+    if (isUp) {
+      this.down.delete(id)
+      this.started.add(id)
+    } else {
+      this.down.set(id, now)
+    }
+
+    for (const pair of this.pairs) {
+      if (pair.by === id) this.forget(pair)
+      if (pair.of !== id) continue
+
+      if (isUp) {
+        this.recordDetection(pair)
+      } else {
+        // A false suspicion becomes true with the crash, which is thus detected at once.
+        this.endMistake(pair, now)
+        if (pair.suspected) this.detections.set(nameOf(pair), 0)
+      }
+    }
+  }
+
+  /** Notices that a suspicion has begun or ended. */
   private observePair(pair: Pair, now: Milliseconds, suspected: boolean): void {
     if (suspected === pair.suspected) return
     pair.suspected = suspected
-    const since = this.down.get(pair.of)
+
     if (!suspected) {
       this.detections.delete(nameOf(pair))
       this.endMistake(pair, now)
-    } else if (since !== undefined) {
-      if (this.started.has(pair.of)) this.detections.set(nameOf(pair), now - since)
-    } else {
+      return
+    }
+
+    const downSince = this.down.get(pair.of)
+    if (downSince === undefined) {
       this.mistakes++
       pair.mistakenSince = now
+    } else if (this.started.has(pair.of)) {
+      this.detections.set(nameOf(pair), now - downSince)
     }
   }
 
@@ -88,7 +109,7 @@ export class DetectorQuality {
   }
 
   /** Records the detection time when the crashed process restarts, if it is still suspected. */
-  private detected(pair: Pair): void {
+  private recordDetection(pair: Pair): void {
     const time = this.detections.get(nameOf(pair))
     if (time !== undefined) this.detectionTimes.push(time)
     this.detections.delete(nameOf(pair))
@@ -102,7 +123,7 @@ export class DetectorQuality {
   }
 
   figures(series: string): readonly Figure[] {
-    const rate = this.watched === 0 ? [] : [(this.mistakes * hour) / this.watched]
+    const rate = this.watchedTime === 0 ? [] : [(this.mistakes * hour) / this.watchedTime]
     return [
       { series, quantity: 'detection time', unit: 'ms', values: [...this.detectionTimes, ...this.detections.values()] },
       { series, quantity: 'mistake rate', unit: 'per pair and hour', values: rate },

@@ -1,3 +1,8 @@
+// Describes the failure detectors to the simulator, and checks the properties of each one's class (Chandra and Toueg):
+// completeness (crashed processes are suspected) and accuracy (running ones are not). The perfect detector P is never
+// wrong. The others need to be right only after the faults end, among the core: the processes that stay up and
+// connected.
+
 import type { Milliseconds, NodeId, RandomState } from '../../core/index.ts'
 import {
   detectorCodec,
@@ -93,13 +98,13 @@ const described = describeProtocol({
 /**
  * The system under test for a randomly chosen detector. The properties of its class are checked once the faults end.
  */
-export const detectorSubject: Subject<Simulated, Node> = watched(described)
+export const detectorSubject: Subject<Simulated, Node> = withClassChecks(described)
 
 /**
  * The subject for the perfect detector P. Crashes are permanent, and links lose messages but never stay silent for
  * long.
  */
-export const perfectDetectorSubject: Subject<Simulated, Node> = watched(
+export const perfectDetectorSubject: Subject<Simulated, Node> = withClassChecks(
   describeProtocol({
     name: 'perfect-failure-detector',
     make: (env: DetectorProcessEnvironment, nodes: readonly NodeId[], settings: Json) =>
@@ -127,18 +132,22 @@ function stablePeriod(options: DetectorOptions): Milliseconds {
   return options.kind === 'accrual' && options.threshold < 8 ? 0 : 3 * pace
 }
 
-/** Adds checks that `describeProtocol` does not offer: the properties of a class depend on which processes really run. */
-function watched(subject: Subject<Simulated, Node>): Subject<Simulated, Node> {
+/**
+ * Adds checks that `describeProtocol` does not offer: the properties of a class depend on which processes really run.
+ */
+function withClassChecks(subject: Subject<Simulated, Node>): Subject<Simulated, Node> {
   return {
     ...subject,
     play(plan, stage) {
       const checker = new ClassChecker(plan, stage)
       const play = subject.play(plan, stage)
+      const accrualInvariants = checker.options.kind === 'perfect' ? [] : [recentIntervals(checker.options)]
+
       return Object.assign(play, {
         invariants: [
           ...play.invariants,
           noEarlySuspicion(checker.options, (id) => stage.world.node(id).clock.now()),
-          ...(checker.options.kind === 'perfect' ? [] : [recentIntervals(checker.options)]),
+          ...accrualInvariants,
           { name: 'strong accuracy', watch: () => (node: Node) => checker.observe(node) },
         ],
         settled: (core: readonly NodeId[]) => {
@@ -147,14 +156,17 @@ function watched(subject: Subject<Simulated, Node>): Subject<Simulated, Node> {
           Object.assign(play, { calmTime: checker.probe.schedule(core) })
           return true
         },
-        waitsFor: (id: NodeId) =>
-          `suspects ${play.node(id) === undefined ? 'nobody yet' : checker.suspectedBy(id).join(', ') || 'nobody'}`,
+        waitsFor: (id: NodeId) => {
+          if (play.node(id) === undefined) return 'suspects nobody yet'
+          return `suspects ${checker.suspectedBy(id).join(', ') || 'nobody'}`
+        },
         figures: () => checker.quality.figures(checker.name),
       })
     },
   }
 }
 
+/** Follows one run: it checks the detectors' completeness and accuracy, and measures their quality. */
 class ClassChecker {
   readonly name: string
   readonly quality: DetectorQuality
@@ -162,11 +174,12 @@ class ClassChecker {
   readonly options: DetectorOptions
   private readonly plan: Plan
   private readonly stage: RunContext<Simulated>
+  /** Each node as of its latest event. */
   private readonly seen = new Map<NodeId, Node>()
   private readonly withdrawals = new Withdrawals()
   /** The time since which the class's properties have held. */
-  private since: Milliseconds | undefined
-  private asked = false
+  private holdsSince: Milliseconds | undefined
+  private hasCrashedOthers = false
 
   constructor(plan: Plan, stage: RunContext<Simulated>) {
     const { name, options } = plan.settings as DetectorSettings
@@ -192,6 +205,7 @@ class ClassChecker {
   observe(node: Node): string | undefined {
     this.seen.set(node.id, node)
     this.withdrawals.observe(node)
+
     // After `duration`, the liveness check cuts links, so suspicions are no longer mistakes.
     if (this.stage.now() <= this.plan.duration)
       this.quality.observe(
@@ -200,6 +214,7 @@ class ClassChecker {
         (id) => this.isUp(id),
         (id) => suspectedBy(node).includes(id),
       )
+
     if (promises[this.options.kind].accuracy !== 'strong') return undefined
     const wrongly = suspectedBy(node).find((id) => this.isUp(id))
     return wrongly === undefined ? undefined : `${node.id} suspects ${wrongly}, which runs`
@@ -207,12 +222,13 @@ class ClassChecker {
 
   /** Whether the detectors of the core have had the properties of their class for long enough. */
   settled(core: readonly NodeId[], play: SubjectRun<Simulated, Node>): boolean {
-    if (!this.asked) this.crashOthers(core)
-    this.asked = true
-    const keeps = core.every((id) => play.node(id) !== undefined) && this.isComplete(core) && this.isAccurate(core)
+    if (!this.hasCrashedOthers) this.crashOthers(core)
+    this.hasCrashedOthers = true
+
+    const holds = core.every((id) => play.node(id) !== undefined) && this.isComplete(core) && this.isAccurate(core)
     const now = this.stage.now()
-    this.since = keeps ? (this.since ?? now) : undefined
-    return this.since !== undefined && now - this.since >= stablePeriod(this.options)
+    this.holdsSince = holds ? (this.holdsSince ?? now) : undefined
+    return this.holdsSince !== undefined && now - this.holdsSince >= stablePeriod(this.options)
   }
 
   /**
@@ -220,18 +236,19 @@ class ClassChecker {
    * detector would then not be in class ◊W.
    */
   private crashOthers(core: readonly NodeId[]): void {
+    if (this.options.kind !== 'gossip') return
+
     const { world } = this.stage
-    const others =
-      this.options.kind === 'gossip' ? this.plan.nodes.filter((id) => !core.includes(id) && this.isUp(id)) : []
+    const others = this.plan.nodes.filter((id) => !core.includes(id) && this.isUp(id))
     for (const id of others) world.schedule.after(0, () => world.kill(id))
   }
 
   /** Whether the crashed processes are suspected. */
   private isComplete(core: readonly NodeId[]): boolean {
     const watching = this.plan.nodes.filter((id) => this.isUp(id))
-    return this.plan.nodes.every((dead) => {
-      if (this.isUp(dead)) return true
-      const suspect = (id: NodeId): boolean => this.suspectedBy(id).includes(dead)
+    return this.plan.nodes.every((crashed) => {
+      if (this.isUp(crashed)) return true
+      const suspect = (id: NodeId): boolean => this.suspectedBy(id).includes(crashed)
       return promises[this.options.kind].completeness === 'strong' ? core.every(suspect) : watching.some(suspect)
     })
   }

@@ -13,7 +13,10 @@ interface Observer {
 /** Allows for rounding errors in times. */
 const tolerance: Milliseconds = 0.001
 
-/** A detector suspects a process only after a silence as long as its timeout. `clockOf` reads a node's own clock. */
+/**
+ * An invariant for the simulator: a failure detector suspects a process only after a silence as long as its timeout.
+ * `clockOf` reads a node's own clock.
+ */
 export function noEarlySuspicion(
   options: DetectorOptions,
   clockOf: (id: NodeId) => Milliseconds,
@@ -35,6 +38,8 @@ export function noEarlySuspicion(
 
         const { previous, heardAt } = observer
         observer.previous = current
+
+        // `heard` holds the last message from each process, so a change means that one has just arrived.
         const now = clockOf(id)
         for (const [other, stamp] of Object.entries(current.heard)) {
           if (stamp !== previous.heard[other]) heardAt.set(other, now)
@@ -42,7 +47,8 @@ export function noEarlySuspicion(
 
         for (const other of current.suspected) {
           const silence = now - (heardAt.get(other) ?? -Infinity)
-          if (!previous.suspected.includes(other) && silence + tolerance < silenceMin)
+          const isNewSuspicion = !previous.suspected.includes(other)
+          if (isNewSuspicion && silence + tolerance < silenceMin)
             return `${id} suspects ${other} after a silence of only ${silence} ms`
         }
         return undefined

@@ -10,7 +10,10 @@ interface Observer {
   readonly counts: Map<NodeId, number>
 }
 
-/** Counts the suspicions that each detector has withdrawn since it started. */
+/**
+ * Counts the suspicions that each simulated failure detector has withdrawn since it started. Each one may have raised
+ * its timeout, so the check of the detection time allows for them.
+ */
 export class Withdrawals {
   private readonly observers = new Map<NodeId, Observer>()
 

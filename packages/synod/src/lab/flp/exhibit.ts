@@ -1,3 +1,7 @@
+// Demonstrates the impossibility result of Fischer, Lynch and Paterson (FLP) on Paxos, lemma by lemma. A schedule is a
+// sequence of events. A configuration is bivalent if both 0 and 1 can still be decided from it, and univalent
+// otherwise.
+
 import { present } from '../../core/index.ts'
 import { flpSpace, termination } from './flp-model.ts'
 import { fairRun, keepBivalent, type FairRun } from './fair-run.ts'
@@ -6,6 +10,7 @@ import { Valences, valenceText } from './valence.ts'
 /** A step of a path, as the model checker describes it. */
 export interface ToldStep {
   readonly event: string
+  /** Which one is meant, if several events have this text. */
   readonly alternative: number
 }
 
@@ -31,29 +36,33 @@ export interface Exhibit {
  * at least `steps` steps.
  */
 export function exhibitFlp(participants: number, steps: number): Exhibit {
-  const all = Array.from({ length: 2 ** participants }, (_, i) => i.toString(2).padStart(participants, '0'))
-  const initial = all.map((inputs) => ({ inputs, valence: initialValence(inputs) }))
-  const { inputs } = present(
-    initial.find(({ valence }) => valence === 'bivalent'),
-    'Lemma 2: there is a bivalent initial configuration',
-  )
+  // Lemma 2: some combination of inputs is bivalent.
+  const allInputs = Array.from({ length: 2 ** participants }, (_, i) => i.toString(2).padStart(participants, '0'))
+  const initial = allInputs.map((inputs) => ({ inputs, valence: initialValence(inputs) }))
+  const bivalent = initial.find(({ valence }) => valence === 'bivalent')
+  const { inputs } = present(bivalent, 'Lemma 2: there is a bivalent initial configuration')
+
   const valences = valencesOf(inputs)
   const { space } = valences
-  const from = valences.initial()
-  const both = valences.of(from)
-  const kept = valences.successors(from).map(({ event }) => {
-    const { before } = present(keepBivalent(valences, from, event), 'Lemma 3: a schedule keeps it bivalent')
-    return { event: space.eventText(event), before: before.map((one) => space.eventText(one)) }
+  const start = valences.initial()
+  const { '0': decidingZero = [], '1': decidingOne = [] } = valences.of(start)
+
+  // Lemma 3: each pending event can happen without losing bivalence.
+  const kept = valences.successors(start).map(({ event }) => {
+    const { before } = present(keepBivalent(valences, start, event), 'Lemma 3: a schedule keeps it bivalent')
+    return { event: space.eventText(event), before: before.map((earlier) => space.eventText(earlier)) }
   })
-  const run = fairRun(valences, from, steps)
-  const { '0': zero = [], '1': one = [] } = both
+
+  // The theorem: applying Lemma 3 again and again gives a fair run without a decision.
+  const run = fairRun(valences, start, steps)
+
   return {
     initial,
     inputs,
-    witnesses: { '0': told(valences, zero), '1': told(valences, one) },
+    witnesses: { '0': describePath(valences, decidingZero), '1': describePath(valences, decidingOne) },
     kept,
     run,
-    path: told(valences, run.events),
+    path: describePath(valences, run.events),
     property: termination,
   }
 }
@@ -68,7 +77,7 @@ function valencesOf(inputs: string): Valences {
   return new Valences(flpSpace(inputs))
 }
 
-function told({ space }: Valences, events: readonly number[]): ToldStep[] {
+function describePath({ space }: Valences, events: readonly number[]): ToldStep[] {
   return events.map((event) => ({ event: space.eventText(event), alternative: 0 }))
 }
 
@@ -89,30 +98,41 @@ export interface TreeStep {
   readonly branches: readonly { readonly event: string; readonly valence: string; readonly isTaken: boolean }[]
 }
 
+/** The length of the run in which `firstDetour` searches. */
+const detourSearchSteps = 60
+
 /** The first stage in which the event that had waited longest would have led to a univalent configuration. */
 export function firstDetour(inputs: string): ValenceTree {
   const valences = valencesOf(inputs)
   const { space } = valences
-  let now = valences.initial()
-  const run = fairRun(valences, now, 60)
-  let at = 0
-  for (const end of run.stages) {
-    const stage = run.events.slice(at, end)
-    const event = stage.at(-1) ?? 0
-    if (stage.length > 1) {
-      const steps = stage.map((taken) => {
-        const branches = valences.successors(now).map((next) => ({
-          event: space.eventText(next.event),
-          valence: valenceText(valences.of(next.leads)),
-          isTaken: next.event === taken,
-        }))
-        now = present(valences.apply(now, taken), 'each event of the run can happen')
-        return { branches }
-      })
-      return { depth: at, waiting: space.eventText(event), steps }
-    }
-    for (const one of stage) now = present(valences.apply(now, one), 'each event of the run can happen')
-    at = end
+  let configuration = valences.initial()
+  const run = fairRun(valences, configuration, detourSearchSteps)
+  const advance = (event: number): void => {
+    configuration = present(valences.apply(configuration, event), 'each event of the run can happen')
   }
-  return { depth: at, waiting: '', steps: [] }
+
+  let depth = 0
+  for (const end of run.stages) {
+    // A stage ends with the event that has waited longest. Any events before it are the detour.
+    const stage = run.events.slice(depth, end)
+    const waiting = present(stage.at(-1), 'a stage has an event')
+    if (stage.length === 1) {
+      advance(waiting)
+      depth = end
+      continue
+    }
+
+    const steps: TreeStep[] = []
+    for (const taken of stage) {
+      const branches = valences.successors(configuration).map((next) => ({
+        event: space.eventText(next.event),
+        valence: valenceText(valences.of(next.after)),
+        isTaken: next.event === taken,
+      }))
+      steps.push({ branches })
+      advance(taken)
+    }
+    return { depth, waiting: space.eventText(waiting), steps }
+  }
+  return { depth, waiting: '', steps: [] }
 }

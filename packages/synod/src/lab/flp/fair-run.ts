@@ -1,3 +1,7 @@
+// Builds the run from the proof by Fischer, Lynch and Paterson (FLP): every message is delivered, but nobody ever
+// decides. It keeps the configuration bivalent, which means that both 0 and 1 can still be decided. Their Lemma 3 says
+// that any pending event can happen without losing bivalence, if suitable other events (a schedule) come first.
+
 import { assert, present } from '../../core/index.ts'
 import { isBivalent, isDelivery, type Configuration, type Next, type Valence, type Valences } from './valence.ts'
 
@@ -6,12 +10,12 @@ export interface Kept {
   readonly event: number
   /** The schedule, excluding the event itself. */
   readonly before: readonly number[]
-  readonly leads: Configuration
+  readonly after: Configuration
   readonly valence: Valence
 }
 
 /** The maximum length of a schedule before the event. */
-const longest = 6
+const scheduleLengthMax = 6
 /** How many configurations are tried for one event. */
 const configurationsMax = 400
 
@@ -23,29 +27,41 @@ const configurationsMax = 400
 export function keepBivalent(valences: Valences, from: Configuration, event: number): Kept | undefined {
   const { space } = valences
   const matters = (other: number): boolean => !isDelivery(other) || space.actor(other) === space.actor(event)
-  return keptBy(valences, from, event, matters) ?? keptBy(valences, from, event, () => true)
+  return searchSchedule(valences, from, event, matters) ?? searchSchedule(valences, from, event, () => true)
 }
 
-function keptBy(
+/** A configuration that the search has reached, and the schedule that leads to it. */
+interface Reached {
+  readonly at: Configuration
+  readonly before: readonly number[]
+}
+
+/** Searches breadth first, through the events that `matters` accepts. */
+function searchSchedule(
   valences: Valences,
   from: Configuration,
   event: number,
   matters: (other: number) => boolean,
 ): Kept | undefined {
-  let level: readonly { readonly at: Configuration; readonly before: readonly number[] }[] = [{ at: from, before: [] }]
+  let level: readonly Reached[] = [{ at: from, before: [] }]
   const seen = new Set<string>([from.join()])
-  for (let length = 0; length <= longest && seen.size < configurationsMax; length++) {
-    const longer: (typeof level)[number][] = []
+
+  for (let length = 0; length <= scheduleLengthMax && seen.size < configurationsMax; length++) {
+    const longer: Reached[] = []
     for (const { at, before } of level) {
       const possible = valences.successors(at)
-      const leads = possible.find((next) => next.event === event)?.leads
-      if (leads === undefined) continue
-      const valence = valences.of(leads)
-      if (isBivalent(valence)) return { event, before, leads, valence }
+      const after = possible.find((next) => next.event === event)?.after
+      if (after === undefined) continue
+
+      const valence = valences.of(after)
+      if (isBivalent(valence)) return { event, before, after, valence }
+
       for (const next of possible) {
-        if (next.event === event || !matters(next.event) || seen.has(next.leads.join())) continue
-        seen.add(next.leads.join())
-        longer.push({ at: next.leads, before: [...before, next.event] })
+        if (next.event === event || !matters(next.event)) continue
+        const key = next.after.join()
+        if (seen.has(key)) continue
+        seen.add(key)
+        longer.push({ at: next.after, before: [...before, next.event] })
       }
     }
     level = longer
@@ -73,20 +89,26 @@ export function fairRun(valences: Valences, from: Configuration, steps: number):
   const stages: number[] = []
   const waiting = new Waiting()
   let detours = 0
-  let now = from
-  waiting.look(valences.successors(now), 0)
+  let configuration = from
+  waiting.update(valences.successors(configuration), 0)
+
   while (events.length < steps) {
-    const kept = present(keepBivalent(valences, now, waiting.oldest()), 'Lemma 3: a schedule keeps it bivalent')
+    const kept = present(
+      keepBivalent(valences, configuration, waiting.oldest()),
+      'Lemma 3: a schedule keeps it bivalent',
+    )
     if (kept.before.length > 0) detours++
+
     for (const event of [...kept.before, kept.event]) {
-      now = present(valences.apply(now, event), 'each event of the schedule can happen')
-      assert(valences.decided(now) === undefined, 'no process decides in a bivalent configuration')
+      configuration = present(valences.apply(configuration, event), 'each event of the schedule can happen')
+      assert(valences.decided(configuration) === undefined, 'no process decides in a bivalent configuration')
       events.push(event)
       waiting.happened(event, events.length)
-      waiting.look(valences.successors(now), events.length)
+      waiting.update(valences.successors(configuration), events.length)
     }
     stages.push(events.length)
   }
+
   return { events, stages, detours, longestWait: waiting.longest }
 }
 
@@ -94,9 +116,11 @@ export function fairRun(valences: Valences, from: Configuration, steps: number):
 export class Waiting {
   /** The step at which each event became enabled, oldest first. */
   private since = new Map<number, number>()
+  /** The most steps that any delivered message has waited. */
   longest = 0
 
-  look(possible: readonly Next[], step: number): void {
+  /** Starts tracking the events that have become possible, and forgets those that no longer are. */
+  update(possible: readonly Next[], step: number): void {
     const pending = new Set(possible.map(({ event }) => event))
     for (const event of this.since.keys()) if (!pending.has(event)) this.since.delete(event)
     for (const event of pending) if (!this.since.has(event)) this.since.set(event, step)
@@ -116,6 +140,7 @@ export class Waiting {
     return step - (this.since.get(event) ?? step)
   }
 
+  /** The message that has waited longest, or else the timer that has. */
   oldest(): number {
     const pending = [...this.since.keys()]
     return present(pending.find(isDelivery) ?? pending[0], 'some event must be enabled')

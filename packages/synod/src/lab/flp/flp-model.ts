@@ -1,3 +1,6 @@
+// The model on which the impossibility result of Fischer, Lynch and Paterson (FLP) is demonstrated: single-decree
+// Paxos, whose participants each propose 0 or 1.
+
 import { decodeUtf8, encodeUtf8 } from '../../core/index.ts'
 import {
   ActorSpace,
@@ -22,6 +25,8 @@ export type FlpSpace = ActorSpace<Paxos, PaxosEnvironment, FlpPast>
 export const decides = { '0': '0 is decided', '1': '1 is decided' } as const
 /** Violated while no participant has decided. FLP proves that this can last forever in a fair schedule. */
 export const termination = 'somebody has decided'
+
+const options = { ...defaultPaxosOptions, acceptedTo: 'proposer' } as const
 
 /** Proposes its input at startup. */
 class ProposesAtStart extends Paxos {
@@ -62,8 +67,6 @@ export function flpSpace(inputs: string): FlpSpace {
   }
   return new ActorSpace(system)
 }
-
-const options = { ...defaultPaxosOptions, acceptedTo: 'proposer' } as const
 
 function undecided({ history }: Situation<PaxosState, FlpPast>): string | undefined {
   return history.decided.length === 0 ? 'no process has decided' : undefined

@@ -25,12 +25,17 @@ export interface Future {
   readonly actors: readonly NodeId[]
 }
 
+/** A configuration on the path, with the events that are possible in it. */
 interface ChoicePoint extends Pick<SchedulerChoice, 'next' | 'oldest' | 'waited'> {
   readonly configuration: Configuration
   readonly possible: readonly Next[]
 }
 
-/** Explains the choices with which the adversary keeps a path bivalent. */
+/**
+ * Explains the choices with which the adversary of Fischer, Lynch and Paterson (FLP) keeps Paxos from deciding. It
+ * replays a path of events, and computes for a given step what would happen if the oldest pending event came now. A
+ * configuration is bivalent if both 0 and 1 can still be decided, and 0-valent or 1-valent otherwise.
+ */
 export class FlpScheduler {
   private readonly valences: Valences
   private readonly path: readonly ToldStep[]
@@ -48,12 +53,14 @@ export class FlpScheduler {
   /** Computes the choice after `step` steps. It is slow, so it yields regularly to let a page render. */
   *consider(step: number): Generator<void, SchedulerChoice | undefined> {
     while (this.points.length <= step) {
-      if (!this.follow()) return undefined
+      if (!this.replayStep()) return undefined
       yield
     }
+
     const point = this.points[step]
-    const leads = point?.possible.find(({ event }) => event === point.oldest)?.leads
-    if (point === undefined || leads === undefined) return undefined
+    const afterOldest = point?.possible.find(({ event }) => event === point.oldest)?.after
+    if (point === undefined || afterOldest === undefined) return undefined
+
     const { next, oldest, waited, configuration } = point
     const { space } = this.valences
     const schedules = yield* this.valences.search(configuration)
@@ -63,27 +70,32 @@ export class FlpScheduler {
       const actors = space.nodes.filter((id) => events.some((event) => space.actor(event) === id))
       return [{ value, actors }]
     })
-    return { next, oldest, waited, futures, valence: valenceText(yield* this.valences.search(leads)) }
+
+    const valenceAfterOldest = yield* this.valences.search(afterOldest)
+    return { next, oldest, waited, futures, valence: valenceText(valenceAfterOldest) }
   }
 
   /** Advances by one step. Returns false if the path has ended, or is no longer possible with the current code. */
-  private follow(): boolean {
+  private replayStep(): boolean {
     const { waiting, valences, path, points } = this
     const step = points.length
-    const taken = points.at(-1)
-    if (taken !== undefined) {
-      const reached = taken.possible.find(({ event }) => event === taken.next)
+    const previous = points.at(-1)
+    if (previous !== undefined) {
+      const reached = previous.possible.find(({ event }) => event === previous.next)
       if (reached === undefined) return false
-      this.now = reached.leads
+      this.now = reached.after
       waiting.happened(reached.event, step)
     }
+
     const possible = valences.successors(this.now)
-    waiting.look(possible, step)
-    const told = path[step]
-    const named = possible.filter(({ event }) => valences.space.eventText(event) === told?.event)
+    waiting.update(possible, step)
+
+    const pathStep = path[step]
+    // Several events may have the same text, and `alternative` selects one of them.
+    const named = possible.filter(({ event }) => valences.space.eventText(event) === pathStep?.event)
     const oldest = waiting.oldest()
     points.push({
-      next: named[told?.alternative ?? 0]?.event,
+      next: named[pathStep?.alternative ?? 0]?.event,
       oldest,
       waited: waiting.waited(oldest, step),
       configuration: this.now,

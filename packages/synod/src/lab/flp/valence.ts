@@ -1,3 +1,7 @@
+// The terms of the impossibility proof by Fischer, Lynch and Paterson (FLP), applied to a model of Paxos. An event is
+// the delivery of a message or the firing of a timer, and a schedule is a sequence of events. A configuration is
+// bivalent if both 0 and 1 can still be decided from it, and univalent (0-valent or 1-valent) if only one of them can.
+
 import { assert, choose, present, seeded, type NodeId, type RandomState } from '../../core/index.ts'
 import { decides, type FlpSpace } from './flp-model.ts'
 
@@ -7,7 +11,7 @@ export type Configuration = Int32Array
 /** A possible event, and the configuration after it. */
 export interface Next {
   readonly event: number
-  readonly leads: Configuration
+  readonly after: Configuration
 }
 
 /** Schedules from one configuration that end in a decision, one for each value for which one was found. */
@@ -28,39 +32,48 @@ const stepsMax = 60
 export class Valences {
   readonly space: FlpSpace
   private readonly nodes: readonly NodeId[]
-  private readonly bits: readonly [number, number]
+  /** The bit that `space.judge` sets if 0 is decided, and the one for 1. */
+  private readonly decisionBits: readonly [number, number]
 
   constructor(space: FlpSpace) {
     this.space = space
     this.nodes = space.nodes
     const bit = (name: string): number => 1 << space.properties.findIndex((property) => property.name === name)
-    this.bits = [bit(decides['0']), bit(decides['1'])]
+    this.decisionBits = [bit(decides['0']), bit(decides['1'])]
   }
 
   initial(): Configuration {
     let start: Configuration | undefined
-    this.space.starts((state) => void (start ??= state.slice()))
+    this.space.starts((state) => {
+      start ??= state.slice()
+    })
     return present(start, 'a space has an initial state')
   }
 
   successors(from: Configuration): Next[] {
+    // The space's encoding may have become wider since this configuration was reached.
+    const padded = new Int32Array(Math.max(this.space.width, from.length))
+    padded.set(from)
+
     const all: Next[] = []
-    const wide = new Int32Array(Math.max(this.space.width, from.length))
-    wide.set(from)
-    this.space.successors(wide, (next, event) => void all.push({ event, leads: next.slice() }))
+    this.space.successors(padded, (next, event) => {
+      all.push({ event, after: next.slice() })
+    })
     return all
   }
 
   apply(from: Configuration, event: number): Configuration | undefined {
-    return this.successors(from).find((next) => next.event === event)?.leads
+    return this.successors(from).find((next) => next.event === event)?.after
   }
 
   decided(configuration: Configuration): '0' | '1' | undefined {
-    const bits = this.space.judge(configuration, this.bits[0] | this.bits[1])
+    const [zeroBit, oneBit] = this.decisionBits
+    const bits = this.space.judge(configuration, zeroBit | oneBit)
     if (bits === 0) return undefined
-    return (bits & this.bits[0]) === 0 ? '1' : '0'
+    return (bits & zeroBit) === 0 ? '1' : '0'
   }
 
+  /** Runs `search` to its end. */
   of(from: Configuration): Valence {
     const search = this.search(from)
     for (;;) {
@@ -88,38 +101,52 @@ export class Valences {
    */
   private probe(from: Configuration, seed: number): { value: '0' | '1'; events: number[] } | undefined {
     const { nodes } = this
-    const favored = nodes[seed % nodes.length] ?? ''
-    const crashed = [...nodes.filter((id) => id !== favored), undefined][Math.floor(seed / nodes.length) % nodes.length]
+    const favored = present(nodes[seed % nodes.length], 'there are participants')
+    // The last candidate stands for a schedule without a crash.
+    const crashCandidates = [...nodes.filter((id) => id !== favored), undefined]
+    const crashed = crashCandidates[Math.floor(seed / nodes.length) % nodes.length]
+
     const stream = seeded(seed)
     const events: number[] = []
     let now = from
+
     for (let step = 0; step < stepsMax; step++) {
       const value = this.decided(now)
       if (value !== undefined) return { value, events }
+
       const possible = this.successors(now).filter(({ event }) => this.space.actor(event) !== crashed)
-      const next = this.choose(possible, favored, step === 0, stream)
+      const next = this.chooseEvent(possible, favored, step === 0, stream)
       if (next === undefined) return undefined
+
       events.push(next.event)
-      now = next.leads
+      now = next.after
     }
     return undefined
   }
 
-  private choose(possible: readonly Next[], favored: NodeId, isFirst: boolean, stream: RandomState): Next | undefined {
+  private chooseEvent(
+    possible: readonly Next[],
+    favored: NodeId,
+    isFirst: boolean,
+    stream: RandomState,
+  ): Next | undefined {
     const isTimer = ({ event }: Next): boolean => !isDelivery(event)
-    const isOwn = ({ event }: Next): boolean => this.space.eventText(event).includes(`"id":"${favored}"`)
+    const hasFavoredBallot = ({ event }: Next): boolean => this.space.eventText(event).includes(`"id":"${favored}"`)
+
     const timer = possible.find((next) => isTimer(next) && this.space.actor(next.event) === favored)
     if (isFirst && timer !== undefined) return timer
+
     const messages = possible.filter((next) => !isTimer(next))
-    const own = messages.filter(isOwn)
+    const preferred = messages.filter(hasFavoredBallot)
     // Prefers the newest messages, which belong to the current ballot.
-    if (own.length > 0) return own[own.length - 1 - choose(stream, Math.min(3, own.length))]
+    if (preferred.length > 0) return preferred[preferred.length - 1 - choose(stream, Math.min(3, preferred.length))]
+
     if (timer !== undefined) return timer
     return messages[choose(stream, messages.length)]
   }
 }
 
-/** Events are numbered as in `ActorSpace`. */
+/** Events are numbered as in `ActorSpace`: the lowest two bits give the kind, which is 0 for a delivery. */
 export function isDelivery(event: number): boolean {
   return (event & 3) === 0
 }

@@ -1,3 +1,7 @@
+// Draws the random settings and faults for a simulated run of a synchronous algorithm, such as Dolev-Strong. `faults`
+// (f) is the number of faulty nodes that the algorithm is configured for, and `liars` are the Byzantine nodes. `pace`
+// is the run's time scale.
+
 import type { NodeId, RandomState } from '../../core/index.ts'
 import { chance, pick, shuffled, within, type Fault, type Json, type Plan } from '../../simulator/index.ts'
 import { bound, longestRun, pace, settingsOf, type LockStepDescription } from './lock-step-description.ts'
@@ -43,7 +47,7 @@ export function aimFaults<State, Message>(
   if (beginning === undefined || types.length === 0 || chance(stream, 0.1)) return plan.faults
 
   const honest = shuffled(stream, plan.nodes).filter((id) => !liars.includes(id))
-  const during = honest.slice(0, faults - liars.length).map((node): Fault => ({
+  const duringRounds = honest.slice(0, faults - liars.length).map((node): Fault => ({
     type: pick(stream, types),
     node,
     at: within(stream, Math.max(0, beginning - pace), beginning + (faults + 1) * pace),
@@ -51,5 +55,5 @@ export function aimFaults<State, Message>(
   }))
 
   const afterwards = plan.faults.filter(({ at }) => at > beginning + longestRun(settings))
-  return [...during, ...afterwards]
+  return [...duringRounds, ...afterwards]
 }

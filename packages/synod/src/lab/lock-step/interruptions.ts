@@ -6,12 +6,13 @@ import type { ParticipantNode, Plan } from '../../simulator/index.ts'
 interface NodeStatus {
   readonly now: Milliseconds
   isUp(id: NodeId): boolean
+  /** `life` counts the node's starts. */
   node(id: NodeId): { readonly life: number }
 }
 
 /**
- * Finds the nodes that were down or paused at some time between the beginning of the instance and their decision. The
- * synchronous model counts them as faulty.
+ * Finds the nodes of a simulated run that were down or paused at some time between the beginning of the broadcast and
+ * their decision. The synchronous model counts them as faulty, so the checks of agreement leave them out.
  */
 export class Interruptions {
   readonly nodes: Set<NodeId> = new Set()
@@ -52,9 +53,10 @@ export class Interruptions {
 
   /** Uses the plan, because a pause may begin and end between two events. */
   private wasPaused(id: NodeId, since: Milliseconds): boolean {
+    const overlaps = (start: Milliseconds, duration: Milliseconds): boolean =>
+      start <= this.world.now && start + duration >= since
     return this.plan.faults.some(
-      (fault) =>
-        fault.type === 'stall' && fault.node === id && fault.at <= this.world.now && fault.at + fault.for >= since,
+      (fault) => fault.type === 'stall' && fault.node === id && overlaps(fault.at, fault.for),
     )
   }
 }

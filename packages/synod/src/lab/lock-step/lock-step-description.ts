@@ -52,8 +52,9 @@ export interface LockStepDescription<State, Message> {
 
 export type SimulatedLockStep<State, Message> = ParticipantNode<LockStepState<State, Message>>
 
+/** The time scale of a run, from which delays and the durations of faults are derived. */
 export const pace: Milliseconds = 400
-/** In random runs, a frame takes at most a fifth of `pace`, and a sync a few milliseconds. */
+/** The default delay bound. In random runs, a frame takes at most a fifth of `pace`, and a sync a few milliseconds. */
 export const bound: Timing = { delayMax: pace / 2, driftMax: 0 }
 
 /** A plan's settings, with defaults for those that it lacks. */

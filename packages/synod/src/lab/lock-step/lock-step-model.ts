@@ -1,5 +1,5 @@
 import { present, type NodeId } from '../../core/index.ts'
-import { ModelSpace, type Model, type ModelState } from '../../explorer/index.ts'
+import { ModelSpace, type Model, type ModelState, type Take } from '../../explorer/index.ts'
 import type {
   FinalProperty,
   Finished,
@@ -10,8 +10,9 @@ import type {
 } from '../../protocols/lock-step/index.ts'
 import { VirtualSignatures } from '../../simulator/index.ts'
 
-// The model checker runs the rounds directly, without timers. In each round, all honest nodes send first. Each then
-// receives its honest messages, together with any messages from the traitors, which have seen all traffic by then.
+// A model of any synchronous (lock-step) algorithm, such as Dolev-Strong or OM(m), for the model checker. It runs the
+// rounds directly, without timers. In a round's first step, all honest nodes send. Then they receive, one node per
+// step: its honest messages, together with any messages from the traitors, which have seen all traffic by then.
 
 /** A message from an honest node. */
 export interface Sent<Message> extends Incoming<Message> {
@@ -42,6 +43,7 @@ export interface LockStepModel<State, Message, Memory> {
   readonly late: number
   /** Enumerates the message lists that a node may receive in a round. Each includes `timely`. */
   readonly deliveries: (view: TraitorView<Message, Memory>) => Iterable<readonly Incoming<Message>[]>
+  /** Adds a round's honest messages to the traitors' memory, which is undefined at first. */
   readonly remember: (memory: Memory | undefined, sent: readonly Sent<Message>[]) => Memory
   readonly properties: readonly FinalProperty<State>[]
   readonly describeMessage: (message: Message) => string
@@ -64,6 +66,17 @@ type NodeState<State> = State | null
 
 type RunState<State, Message, Memory> = ModelState<NodeState<State>, Progress<Message, Memory>, never>
 
+/** A transition to offer to the model checker. */
+type TakeStep<State, Message, Memory> = Take<NodeState<State>, Progress<Message, Memory>, never>
+
+/** What the steps of one model share. */
+interface Setup<State, Message, Memory> {
+  readonly parts: LockStepModel<State, Message, Memory>
+  /** One instance of the algorithm for each node, in the order of the nodes. */
+  readonly algorithms: readonly Synchronous<State, Message>[]
+  readonly signatures: VirtualSignatures
+}
+
 /** A specification of a synchronous algorithm: the production class, combined with every possible traitor behavior. */
 export function lockStepModel<State, Message, Memory>(
   parts: LockStepModel<State, Message, Memory>,
@@ -72,44 +85,17 @@ export function lockStepModel<State, Message, Memory>(
   const signatures = new VirtualSignatures()
   const algorithms = nodes.map((self) => parts.make({ self, ...signatures.port(self) }))
   const rounds = present(algorithms[0], 'there is a node').rounds
+  const setup = { parts, algorithms, signatures }
+
   return {
     initial: initialStates(parts, algorithms),
     names: nodes,
-    actions({ processes, shared }, take) {
-      const { round, turn, late } = shared
+    actions(state, take) {
+      const { round, turn } = state.shared
       if (round > rounds) return
-      const next = processes.findIndex((nodeState, i) => i > (turn ?? -1) && nodeState !== null)
-      if (turn === undefined) {
-        const sent = processes.flatMap((nodeState, i) =>
-          nodeState === null
-            ? []
-            : sentBy(nodes[i] ?? '', round, nodeState, present(algorithms[i], 'each node has an algorithm')),
-        )
-        const memory = parts.remember(shared.memory, sent)
-        const liars = nodes.filter((_, i) => processes[i] === null)
-        const cast = round > 1 ? '' : `${liars.length === 0 ? 'no traitor' : `traitors: ${liars.join(', ')}`}; `
-        const action = `round ${round}: ${cast}${describeSends(parts, sent)}`
-        return take(action, { shared: { ...shared, turn: next, sent, memory } })
-      }
-      const to = nodes[turn] ?? ''
-      const nodeState = present(processes[turn] ?? undefined, 'an honest node has a state')
-      const algorithm = present(algorithms[turn], 'each node has an algorithm')
-      const traitors = nodes.filter((_, i) => processes[i] === null)
-      const sent = shared.sent.filter((one) => one.to !== to)
-      const after = { ...shared, sent, ...(next < 0 ? { round: round + 1, turn: undefined } : { turn: next }) }
-      const seen = new Set<string>()
-      for (const { timely, lost } of inTime(shared.sent, to, parts.late - late)) {
-        for (const heard of parts.deliveries({ round, to, traitors, timely, memory: shared.memory, signatures })) {
-          const process = algorithm.receive(nodeState, round, heard)
-          const key = JSON.stringify([process, lost.length])
-          if (seen.has(key)) continue
-          seen.add(key)
-          take(`round ${round}: ${to} hears ${describeDelivery(parts, heard, lost)}`, {
-            process: [turn, process],
-            shared: { ...after, late: late + lost.length },
-          })
-        }
-      }
+
+      if (turn === undefined) offerSending(setup, state, take)
+      else offerDeliveries(setup, state, turn, take)
     },
     properties: [
       ...properties.map(({ name, broken }) => ({
@@ -123,6 +109,70 @@ export function lockStepModel<State, Message, Memory>(
   }
 }
 
+/** Offers the step that begins a round, in which all honest nodes send. */
+function offerSending<State, Message, Memory>(
+  { parts, algorithms }: Setup<State, Message, Memory>,
+  { processes, shared }: RunState<State, Message, Memory>,
+  take: TakeStep<State, Message, Memory>,
+): void {
+  const { round } = shared
+  const sent = processes.flatMap((nodeState, i) => {
+    if (nodeState === null) return []
+    const algorithm = present(algorithms[i], 'each node has an algorithm')
+    return sentBy(nodeAt(parts.nodes, i), round, nodeState, algorithm)
+  })
+  const memory = parts.remember(shared.memory, sent)
+  const firstReceiver = processes.findIndex((nodeState) => nodeState !== null)
+
+  const introduction = round > 1 ? '' : `${describeTraitors(traitorsAmong(parts.nodes, processes))}; `
+  const action = `round ${round}: ${introduction}${describeSends(parts, sent)}`
+  take(action, { shared: { ...shared, turn: firstReceiver, sent, memory } })
+}
+
+/** Offers a step for each distinct state that the honest node at index `turn` can reach by receiving this round. */
+function offerDeliveries<State, Message, Memory>(
+  { parts, algorithms, signatures }: Setup<State, Message, Memory>,
+  { processes, shared }: RunState<State, Message, Memory>,
+  turn: number,
+  take: TakeStep<State, Message, Memory>,
+): void {
+  const { round, late, memory } = shared
+  const to = nodeAt(parts.nodes, turn)
+  const nodeState = present(processes[turn] ?? undefined, 'an honest node has a state')
+  const algorithm = present(algorithms[turn], 'each node has an algorithm')
+  const traitors = traitorsAmong(parts.nodes, processes)
+
+  // Afterwards the next honest node receives. If there is none, the next round begins.
+  const nextReceiver = processes.findIndex((other, i) => i > turn && other !== null)
+  const nextTurn = nextReceiver < 0 ? { round: round + 1, turn: undefined } : { turn: nextReceiver }
+  const undelivered = shared.sent.filter((message) => message.to !== to)
+  const after = { ...shared, sent: undelivered, ...nextTurn }
+
+  const outcomes = new Set<string>()
+  for (const { timely, lost } of waysToDelay(shared.sent, to, parts.late - late)) {
+    for (const received of parts.deliveries({ round, to, traitors, timely, memory, signatures })) {
+      const nextState = algorithm.receive(nodeState, round, received)
+      const outcome = JSON.stringify([nextState, lost.length])
+      if (outcomes.has(outcome)) continue
+      outcomes.add(outcome)
+
+      take(`round ${round}: ${to} hears ${describeDelivery(parts, received, lost)}`, {
+        process: [turn, nextState],
+        shared: { ...after, late: late + lost.length },
+      })
+    }
+  }
+}
+
+function nodeAt(nodes: readonly NodeId[], index: number): NodeId {
+  return present(nodes[index], 'each state belongs to a node')
+}
+
+function traitorsAmong<State>(nodes: readonly NodeId[], processes: readonly NodeState<State>[]): NodeId[] {
+  return nodes.filter((_, i) => processes[i] === null)
+}
+
+/** The honest nodes with their decisions, after the last round. */
 function finished<State, Message, Memory>(
   nodes: readonly NodeId[],
   algorithms: readonly Synchronous<State, Message>[],
@@ -130,7 +180,7 @@ function finished<State, Message, Memory>(
 ): Finished<State>[] {
   return algorithms.flatMap((algorithm, i) => {
     const state = processes[i] ?? null
-    return state === null ? [] : [{ id: nodes[i] ?? '', state, decision: algorithm.decision(state) }]
+    return state === null ? [] : [{ id: nodeAt(nodes, i), state, decision: algorithm.decision(state) }]
   })
 }
 
@@ -138,15 +188,18 @@ function initialStates<State, Message, Memory>(
   { nodes, sender, traitors, values, remember }: LockStepModel<State, Message, Memory>,
   algorithms: readonly Synchronous<State, Message>[],
 ): RunState<State, Message, Memory>[] {
-  return traitors.flatMap((faulty) =>
-    (faulty.includes(sender) ? [undefined] : values).map((value) => ({
-      processes: algorithms.map((algorithm, i) =>
-        faulty.includes(nodes[i] ?? '') ? null : algorithm.initial(nodes[i] === sender ? value : undefined),
-      ),
-      shared: { round: 1, turn: undefined, sent: [], late: 0, memory: remember(undefined, []) },
-      messages: [],
-    })),
-  )
+  return traitors.flatMap((faulty) => {
+    const inputs = faulty.includes(sender) ? [undefined] : values
+    return inputs.map((input) => {
+      const processes = algorithms.map((algorithm, i) => {
+        const id = nodeAt(nodes, i)
+        if (faulty.includes(id)) return null
+        return algorithm.initial(id === sender ? input : undefined)
+      })
+      const shared = { round: 1, turn: undefined, sent: [], late: 0, memory: remember(undefined, []) }
+      return { processes, shared, messages: [] }
+    })
+  })
 }
 
 function sentBy<State, Message>(
@@ -159,33 +212,40 @@ function sentBy<State, Message>(
 }
 
 /** The honest messages to a node in this round, for each way of delaying up to the allowed number of them. */
-function inTime<Message>(
+function waysToDelay<Message>(
   sent: readonly Sent<Message>[],
   to: NodeId,
-  most: number,
+  lateMax: number,
 ): { readonly timely: readonly Sent<Message>[]; readonly lost: readonly Sent<Message>[] }[] {
-  const all = sent.filter((one) => one.to === to)
+  const all = sent.filter((message) => message.to === to)
   return subsets(all)
-    .filter((lost) => lost.length <= most)
-    .map((lost) => ({ timely: all.filter((one) => !lost.includes(one)), lost }))
+    .filter((lost) => lost.length <= lateMax)
+    .map((lost) => ({ timely: all.filter((message) => !lost.includes(message)), lost }))
 }
 
 /** All subsets, the empty one first. */
 export function subsets<T>(items: readonly T[]): T[][] {
   const all: T[][] = [[]]
-  for (const item of items) all.push(...all.map((some) => some.concat(item)))
+  for (const item of items) all.push(...all.map((subset) => subset.concat(item)))
   return all
 }
 
 /** All ways to choose one item from each list. */
 export function choices<T>(lists: readonly (readonly T[])[]): T[][] {
-  return lists.reduce<T[][]>((all, list) => all.flatMap((some) => list.map((item) => [...some, item])), [[]])
+  let combinations: T[][] = [[]]
+  for (const list of lists) combinations = combinations.flatMap((chosen) => list.map((item) => [...chosen, item]))
+  return combinations
 }
 
 type Describes<Message> = Pick<LockStepModel<unknown, Message, unknown>, 'describeMessage'>
 
+function describeTraitors(traitors: readonly NodeId[]): string {
+  return traitors.length === 0 ? 'no traitor' : `traitors: ${traitors.join(', ')}`
+}
+
 function describeSends<Message>({ describeMessage }: Describes<Message>, sent: readonly Sent<Message>[]): string {
   if (sent.length === 0) return 'no honest node sends anything'
+
   const receivers = new Map<string, NodeId[]>()
   for (const { from, to, message } of sent) {
     const text = `${from} sends ${describeMessage(message)}`
@@ -196,12 +256,12 @@ function describeSends<Message>({ describeMessage }: Describes<Message>, sent: r
 
 function describeDelivery<Message>(
   { describeMessage }: Describes<Message>,
-  heard: readonly Incoming<Message>[],
+  received: readonly Incoming<Message>[],
   lost: readonly Incoming<Message>[],
 ): string {
-  const texts = (some: readonly Incoming<Message>[]): string =>
-    some.length === 0 ? 'nothing' : some.map(({ message }) => describeMessage(message)).join(', ')
-  return texts(heard) + (lost.length === 0 ? '' : `; too late comes ${texts(lost)}`)
+  const texts = (messages: readonly Incoming<Message>[]): string =>
+    messages.length === 0 ? 'nothing' : messages.map(({ message }) => describeMessage(message)).join(', ')
+  return texts(received) + (lost.length === 0 ? '' : `; too late comes ${texts(lost)}`)
 }
 
 /** A state space that also lists what the model leaves out. */

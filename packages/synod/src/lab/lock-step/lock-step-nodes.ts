@@ -24,7 +24,11 @@ export interface LockStepCast<State, Message> {
   readonly stream: RandomState
 }
 
-/** Makes the honest and the Byzantine nodes of one run. */
+/**
+ * Makes the nodes of one simulated run of a synchronous algorithm. Each runs in `LockStep`, which turns time into
+ * rounds. An honest node's rounds are checked. A Byzantine node (a traitor) either changes its messages at random, or
+ * follows a strategy that all traitors share.
+ */
 export class LockStepNodes<State, Message> {
   private readonly cast: LockStepCast<State, Message>
   private readonly signatures = new VirtualSignatures()
@@ -42,7 +46,10 @@ export class LockStepNodes<State, Message> {
 
     // Decisions are converted to JSON for the trace.
     const honest = overlay(env, {
-      decide: (index, term, command) => env.decide(index, term, command && jsonCommand(decodeUtf8(command.bytes))),
+      decide: (index, term, command) => {
+        const asJson = command && jsonCommand(decodeUtf8(command.bytes))
+        env.decide(index, term, asJson)
+      },
     } satisfies Partial<typeof env>)
     return this.inLockStep(honest, checks.checked(env.self, algorithm))
   }
@@ -58,8 +65,16 @@ export class LockStepNodes<State, Message> {
     const traitor = overlay(env, {
       send: (to, message) => {
         // Traitors announce the instance to some nodes only, so that the others begin as late as possible.
-        if (message.type === 'begin') return env.choose(2) === 0 ? undefined : env.send(to, message)
-        if (attack !== 'random') return env.send(to, message)
+        if (message.type === 'begin') {
+          if (env.choose(2) !== 0) env.send(to, message)
+          return
+        }
+
+        // A strategy has already replaced the algorithm's messages.
+        if (attack !== 'random') {
+          env.send(to, message)
+          return
+        }
 
         const lie = randomLie(description, env, signing, message)
         if (lie !== undefined) env.send(to, lie)
@@ -69,11 +84,11 @@ export class LockStepNodes<State, Message> {
     } satisfies Partial<typeof env>)
     if (attack === 'random') return this.inLockStep(traitor, algorithm)
 
-    this.strategy ??= this.conspire(attack)
+    this.strategy ??= this.prepareStrategy(attack)
     return this.inLockStep(traitor, treacherous(algorithm, env.self, this.strategy, forgeries))
   }
 
-  private conspire(attack: string): Strategy<Message> {
+  private prepareStrategy(attack: string): Strategy<Message> {
     const { description, nodes, settings, stream } = this.cast
     const { sender, liars } = settings
     const strategies = description.attacks?.strategies ?? {}
@@ -105,17 +120,17 @@ function randomLie<State, Message>(
   { lie, values }: LockStepDescription<State, Message>,
   env: LockStepEnvironment<Message>,
   signing: SigningEnvironment,
-  said: Extract<LockStepMessage<Message>, { type: 'said' }>,
+  correct: Extract<LockStepMessage<Message>, { type: 'said' }>,
 ): LockStepMessage<Message> | undefined {
   const value = values[env.choose(values.length)] ?? ''
   switch (env.choose(4)) {
     case 0:
       return undefined
     case 1:
-      return said
+      return correct
     case 2:
-      return { ...said, message: lie(signing, said.message, value) }
+      return { ...correct, message: lie(signing, correct.message, value) }
     default:
-      return { ...said, round: 1 + env.choose(3), message: lie(signing, said.message, value) }
+      return { ...correct, round: 1 + env.choose(3), message: lie(signing, correct.message, value) }
   }
 }

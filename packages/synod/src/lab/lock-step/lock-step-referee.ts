@@ -6,7 +6,11 @@ import type { Referee } from '../simulation/referee.ts'
 /** Allows for rounding errors in times. */
 const tolerance: Milliseconds = 0.001
 
-/** Checks how an honest node begins and ends its rounds, whatever its algorithm is. */
+/**
+ * Checks how an honest node of a synchronous algorithm begins and ends its rounds. The simulator calls it for each of
+ * the node's records, messages and timers. A round must be long enough for all its messages to arrive, given the
+ * longest message delay (`delayMax`) and the largest error in a clock's rate (`driftMax`).
+ */
 export class LockStepReferee implements Referee<LockStepMessage<unknown>, Joined> {
   private readonly id: NodeId
   private readonly nodes: readonly NodeId[]

@@ -11,6 +11,7 @@ export function lockStepSituations<State, Message>(
 ): readonly Situation<SimulatedLockStep<State, Message>>[] {
   type Node = SimulatedLockStep<State, Message>
 
+  // `heard` holds the messages that a node has received. A flaw is the way in which a traitor's message is invalid.
   const hasFlaw = ({ state }: Node, flaw: string): boolean =>
     state.heard.some(({ from, round, message }) => forgeries.flawOf(from, round, message) === flaw)
 

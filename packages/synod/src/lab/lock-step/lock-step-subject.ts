@@ -1,3 +1,7 @@
+// Turns the description of a synchronous algorithm, such as Dolev-Strong, into a subject (a system under test) for the
+// simulator. A run has one instance: one broadcast by the sender, in f + 1 rounds. Its guarantees hold only while
+// messages meet the delay bound, and at most f nodes are Byzantine (`liars`) or interrupted by a crash or a pause.
+
 import { type Invariant, type NodeId } from '../../core/index.ts'
 import {
   interactiveConsistency,
@@ -38,6 +42,7 @@ import { RoundChecks } from './round-checks.ts'
 import { senderDecidesItsInput } from './sender-validity.ts'
 import { Forgeries } from './traitors.ts'
 
+/** A sample of each setting, from which a plan's settings are validated. */
 export const lockStepDetails: SubjectDetails = {
   settings: { sender: 'a', faults: 1, liars: ['a'], attack: 'random', delayMax: 200, driftMax: 0 },
 }
@@ -67,6 +72,7 @@ export function lockStepSubject<State, Message>(
   }
 }
 
+/** Prepares one run of a plan. */
 function play<State, Message>(
   description: LockStepDescription<State, Message>,
   plan: Plan,
@@ -80,13 +86,13 @@ function play<State, Message>(
   const forgeries = new Forgeries<Message>()
   const checks = new RoundChecks(stage, { nodes, liars: settings.liars, rules, forgeries })
   const stream = stage.world.draws.for('traitors')
-  const cast = new LockStepNodes({ description, nodes, settings, checks, forgeries, stream })
+  const nodeFactory = new LockStepNodes({ description, nodes, settings, checks, forgeries, stream })
 
   const described = withReferees<LockStep<State, Message>, LockStepMessage<Message>, Joined>(
     {
       name,
       codec,
-      make: (env) => cast.make(env),
+      make: (env) => nodeFactory.make(env),
       inputs: { propose: (random) => pick(random, values) },
       quorum: 'all that work',
       liars: () => settings.liars,
@@ -142,12 +148,10 @@ function invariantsOf<State, Message>(
     },
   })
 
-  const own = lockStepInvariants<State, Message>(
-    [...interactiveConsistency(sender), ...properties],
-    faults + 1,
-    isCorrect,
-  )
-  return [...[...own, agreement, senderDecidesItsInput(sender)].map(whileTolerated), integrity]
+  const finalProperties = [...interactiveConsistency(sender), ...properties]
+  const algorithmInvariants = lockStepInvariants<State, Message>(finalProperties, faults + 1, isCorrect)
+  const conditional = [...algorithmInvariants, agreement, senderDecidesItsInput(sender)]
+  return [...conditional.map(whileTolerated), integrity]
 }
 
 /** Returns a `submit` that lets the instance begin only when the delay bound will hold until its end. */
@@ -163,11 +167,11 @@ function timelySubmit<State, Message>(
   const { sender, delayMax } = settings
 
   return (id, client, operation, answer) => {
-    const isOver = stage.now() >= plan.duration
+    const haveFaultsEnded = stage.now() >= plan.duration
     // When the faults end, all links are cut for a while. The rounds must be over by then, or not have begun.
-    const isInTime = isOver || stage.now() + longestRun(settings) < plan.duration
+    const isInTime = haveFaultsEnded || stage.now() + longestRun(settings) < plan.duration
     // Give the sender a chance to start the broadcast before any other node does.
-    const isItsTurn = isOver || id === sender || !world.isUp(sender)
+    const isItsTurn = haveFaultsEnded || id === sender || !world.isUp(sender)
     if (!isInTime || !isItsTurn) return answer('rejected')
 
     if (areConnected(stage)) {
@@ -176,7 +180,7 @@ function timelySubmit<State, Message>(
     }
 
     // The liveness check asks each node only once, and a node that has just restarted may still be connecting.
-    if (!isOver) return answer('rejected')
+    if (!haveFaultsEnded) return answer('rejected')
     world.schedule.after(delayMax, () => world.act(id, () => run.submit(id, client, operation, answer)))
   }
 }

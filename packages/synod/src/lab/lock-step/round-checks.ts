@@ -10,6 +10,7 @@ export interface Round<State, Message> {
   readonly round: number
   readonly rounds: number
   readonly before: State
+  /** The messages that the node has received in this round. */
   readonly heard: readonly Incoming<Message>[]
   /** The part of `heard` that honest nodes have sent. */
   readonly fromHonest: readonly Incoming<Message>[]
@@ -32,7 +33,10 @@ export interface RoundContext<State, Message> {
   readonly forgeries: Forgeries<Message>
 }
 
-/** Checks what an honest node's algorithm makes of each round's messages. */
+/**
+ * Checks each round of the honest nodes in a simulated synchronous algorithm: forged messages have no effect, a node
+ * sends no more messages than the receiver keeps, and the algorithm's own rules hold.
+ */
 export class RoundChecks<State, Message> {
   private readonly run: RoundContext<State, Message>
   private readonly forgeryCheck: Check

@@ -3,8 +3,9 @@ import type { FinalProperty, Value } from '../../protocols/lock-step/index.ts'
 import type { Json } from '../../simulator/index.ts'
 import type { SimulatedLockStep } from './lock-step-description.ts'
 
-// IC2 compares the other nodes' decisions with the sender's. It would hold if a traitor made all of them, including the
-// sender, decide something else than was proposed.
+// Checks that an honest sender decides the value that it broadcast. The usual validity condition (IC2 in "The Byzantine
+// Generals Problem") only compares the other nodes' decisions with the sender's. It would still hold if a traitor made
+// all of them, including the sender, decide something that was not proposed.
 
 const name = 'an honest sender decides its own proposal'
 
@@ -38,9 +39,9 @@ export function senderDecidesItsValue<State>(
   return {
     name,
     broken: (finished) => {
-      const own = finished.find(({ id }) => id === sender)
-      if (own === undefined || own.decision === proposalIn(own.state)) return undefined
-      return `${sender} proposed ${String(proposalIn(own.state))}, but decides ${own.decision ?? 'the default'}`
+      const result = finished.find(({ id }) => id === sender)
+      if (result === undefined || result.decision === proposalIn(result.state)) return undefined
+      return `${sender} proposed ${String(proposalIn(result.state))}, but decides ${result.decision ?? 'the default'}`
     },
   }
 }

@@ -40,6 +40,11 @@ export function signedAttacks(target: SignedTarget): Attacks<SignedValue> {
   }
 }
 
+/**
+ * The strategies of one simulated run's traitors. A valid message in round r is a value with a chain of r signatures
+ * from different nodes, of which the first is the sender's. The traitors can sign with each other's keys, but with no
+ * others.
+ */
 class SignedTraitors {
   private readonly conspiracy: Conspiracy
   private readonly values: readonly Value[]
@@ -79,9 +84,9 @@ class SignedTraitors {
     return (self, round) => {
       const lies: Lie<SignedValue>[] = []
       if (hasDecoy && round === 1 && self === conspiracy.sender)
-        lies.push(...conspiracy.honest.map((to) => ({ to, message: this.signed(decoy, [self]) })))
+        lies.push(...conspiracy.honest.map((to) => ({ to, message: this.sign(decoy, [self]) })))
       if (round === signers.length && self === signers.at(-1))
-        lies.push({ to: confidant, message: this.signed(hidden, signers) })
+        lies.push({ to: confidant, message: this.sign(hidden, signers) })
       return [...lies, ...forge(self, round, [])]
     }
   }
@@ -97,7 +102,7 @@ class SignedTraitors {
       const receivers = [...conspiracy.honest, ...conspiracy.honest].filter(() => conspiracy.choose(5) < 2)
       return receivers.map((to) => {
         const count = round + conspiracy.choose(signers.length - round + 1)
-        return { to, message: this.signed(anyOf(conspiracy, values), signers.slice(0, count)) }
+        return { to, message: this.sign(anyOf(conspiracy, values), signers.slice(0, count)) }
       })
     }
   }
@@ -109,13 +114,13 @@ class SignedTraitors {
     return (_self, round) =>
       conspiracy.honest.flatMap((to) => {
         const flaw = anyOf(conspiracy, flaws)
-        const message = this.flawed(flaw, anyOf(conspiracy, values), round)
+        const message = this.buildFlawed(flaw, anyOf(conspiracy, values), round)
         return message === undefined ? [] : [{ to, message, flaw }]
       })
   }
 
   /** Returns undefined if the traitors cannot build such a message in this round. */
-  private flawed(flaw: Flaw, value: Value, round: number): SignedValue | undefined {
+  private buildFlawed(flaw: Flaw, value: Value, round: number): SignedValue | undefined {
     const { conspiracy, signers, scope } = this
     const { sender } = conspiracy
     const enough = signers.slice(0, round)
@@ -123,42 +128,43 @@ class SignedTraitors {
 
     if (flaw === 'a first signer other than the sender') {
       const first = signers.find((id) => id !== sender)
-      return first === undefined ? undefined : this.signed(value, [first, ...signers.filter((id) => id !== first)])
+      return first === undefined ? undefined : this.sign(value, [first, ...signers.filter((id) => id !== first)])
     }
-    if (flaw === 'a forged signature') return this.forged(value, round)
+    if (flaw === 'a forged signature') return this.forgeSignatures(value, round)
     if (!this.hasSender) return undefined
 
     switch (flaw) {
       case 'one signature too few':
-        return this.signed(value, tooFew)
+        return this.sign(value, tooFew)
       case 'a repeated signer':
-        return round === 1 ? undefined : this.signed(value, [...tooFew, anyOf(conspiracy, tooFew)])
+        return round === 1 ? undefined : this.sign(value, [...tooFew, anyOf(conspiracy, tooFew)])
       case 'a signer from outside the group':
-        return round === 1 ? undefined : this.signed(value, [...tooFew, 'stranger'])
+        return round === 1 ? undefined : this.sign(value, [...tooFew, 'stranger'])
       case 'the signatures of another instance':
-        return this.signed(value, enough, { ...scope, instance: 'another' })
+        return this.sign(value, enough, { ...scope, instance: 'another' })
       case 'the signatures of another value':
-        return { value, signatures: this.signed('another', enough).signatures }
+        return { value, signatures: this.sign('another', enough).signatures }
       case 'a value that is not allowed':
-        return this.signed('surrender', enough)
+        return this.sign('surrender', enough)
     }
   }
 
   /** Fills the chain with made-up signatures of honest nodes. */
-  private forged(value: Value, round: number): SignedValue {
+  private forgeSignatures(value: Value, round: number): SignedValue {
     const { sender, honest } = this.conspiracy
     const genuine = this.hasSender ? this.signers.slice(0, round - 1) : []
     const victims = [...new Set([sender, ...honest])].filter((id) => !genuine.includes(id))
 
     const madeUp = victims.slice(0, round - genuine.length).map((signer) => ({ signer, signature: new Uint8Array(4) }))
-    return { value, signatures: [...this.signed(value, genuine).signatures, ...madeUp] }
+    return { value, signatures: [...this.sign(value, genuine).signatures, ...madeUp] }
   }
 
+  /** Whether the sender is a traitor. */
   private get hasSender(): boolean {
     return this.signers[0] === this.conspiracy.sender
   }
 
-  private signed(value: Value, signers: readonly NodeId[], scope = this.scope): SignedValue {
+  private sign(value: Value, signers: readonly NodeId[], scope = this.scope): SignedValue {
     let message: SignedValue = { value, signatures: [] }
     for (const self of signers)
       message = countersigned({ self, ...this.conspiracy.signatures.port(self) }, scope, message)

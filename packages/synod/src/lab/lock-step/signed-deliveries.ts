@@ -1,4 +1,7 @@
-import type { NodeId } from '../../core/index.ts'
+// Tells the model checker which messages a node can receive in Dolev-Strong and SM(m). A valid message in round r is a
+// value with a chain of r signatures, of which the first is the sender's. Traitors can make their own signatures, and
+// reuse those that they have seen in honest messages.
+
 import {
   countersigned,
   type Incoming,
@@ -28,20 +31,21 @@ export function signedValues(
   return {
     deliveries: (view) => deliveries(view, choice),
     remember: (memory = {}, sent) =>
-      Object.fromEntries(values.map((value) => [value, read(memory[value] ?? [], sent, value)])),
+      Object.fromEntries(values.map((value) => [value, learnSignatures(memory[value] ?? [], sent, value)])),
     describeMessage: ({ value, signatures }) =>
       `${value} (signed ${signatures.map(({ signer }) => signer).join(', ')})`,
   }
 }
 
-function read(known: readonly SignatureOf[], sent: readonly Sent<SignedValue>[], value: Value): SignatureOf[] {
-  const all = sent.flatMap(({ message }) => (message.value === value ? message.signatures : []))
-  const bySigner = new Map([...known, ...all].map((one) => [one.signer, one]))
-  return bySignerOrder([...bySigner.values()])
-}
-
-function bySignerOrder(signatures: readonly SignatureOf[]): SignatureOf[] {
-  return signatures.toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
+/** Adds the signatures on this value in the sent messages to the known ones. The result is sorted by signer. */
+function learnSignatures(
+  known: readonly SignatureOf[],
+  sent: readonly Sent<SignedValue>[],
+  value: Value,
+): SignatureOf[] {
+  const seen = sent.flatMap(({ message }) => (message.value === value ? message.signatures : []))
+  const bySigner = new Map([...known, ...seen].map((signature) => [signature.signer, signature]))
+  return [...bySigner.values()].toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
 }
 
 /**
@@ -52,15 +56,19 @@ function* deliveries(
   view: TraitorView<SignedValue, ReadSignatures>,
   choice: SignedChoices,
 ): Iterable<readonly Incoming<SignedValue>[]> {
-  const ways = choice.values.map((value) => {
+  // For each value, the possible sequences of the messages that carry it.
+  const sequencesByValue = choice.values.map((value) => {
     const timely = view.timely.filter(({ message }) => message.value === value)
-    const honest = timely.length === 0 ? [[]] : rotations(timely)
-    return [...honest, ...forgeries(view, choice, value).map((lie) => [lie].concat(timely))]
+    const honestFirst = timely.length === 0 ? [[]] : rotations(timely)
+    const traitorFirst = forgeries(view, choice, value).map((lie) => [lie].concat(timely))
+    return [...honestFirst, ...traitorFirst]
   })
-  for (const chosen of choices(ways)) {
+
+  for (const chosen of choices(sequencesByValue)) {
     // A node may keep only the first two values, so the order matters if there are more.
-    const some = chosen.filter((messages) => messages.length > 0)
-    for (const order of some.length > 2 ? rotations(some) : [some]) yield order.flat()
+    const sequences = chosen.filter((messages) => messages.length > 0)
+    const orders = sequences.length > 2 ? rotations(sequences) : [sequences]
+    for (const order of orders) yield order.flat()
   }
 
   // A correct node ignores these, so one at a time is enough.
@@ -72,24 +80,34 @@ function* deliveries(
 
 /** Returns messages that are long enough for the round, but repeat a signer, lack the sender, or forge signatures. */
 function invalidChains(
-  { round, traitors, signatures }: TraitorView<SignedValue, ReadSignatures>,
+  view: TraitorView<SignedValue, ReadSignatures>,
   scope: Scope,
   value: Value,
 ): Incoming<SignedValue>[] {
+  const { round, traitors } = view
   const [from] = traitors
   if (from === undefined) return []
 
-  const own = traitors.flatMap(
-    (self) => countersigned({ self, ...signatures.port(self) }, scope, { value, signatures: [] }).signatures,
-  )
-  const ofSender = own.filter(({ signer }) => signer === scope.sender)
-  const ofOthers = own.filter(({ signer }) => signer !== scope.sender)
+  const ofTraitors = traitorSignatures(view, scope, value)
+  const ofSender = ofTraitors.filter(({ signer }) => signer === scope.sender)
+  const ofOthers = ofTraitors.filter(({ signer }) => signer !== scope.sender)
 
   const repeated = Array.from({ length: Math.max(2, round) }, () => ofSender).flat()
   const forged = [{ signer: scope.sender, signature: new Uint8Array(4) }, ...ofOthers]
   return [repeated, ofOthers, forged].map((chain) => ({ from, message: { value, signatures: chain } }))
 }
 
+/** Each traitor's signature on the value. */
+function traitorSignatures(
+  { traitors, signatures }: TraitorView<SignedValue, ReadSignatures>,
+  scope: Scope,
+  value: Value,
+): SignatureOf[] {
+  const unsigned = { value, signatures: [] }
+  return traitors.flatMap((self) => countersigned({ self, ...signatures.port(self) }, scope, unsigned).signatures)
+}
+
+/** For each item, the list rotated so that it comes first. */
 function rotations<T>(items: readonly T[]): T[][] {
   return items.map((_, first) => [...items.slice(first), ...items.slice(0, first)])
 }
@@ -100,21 +118,19 @@ function rotations<T>(items: readonly T[]): T[][] {
  * choice makes a difference.
  */
 function forgeries(
-  { round, traitors, to, memory, signatures }: TraitorView<SignedValue, ReadSignatures>,
-  { scope, subsets: every }: SignedChoices,
+  view: TraitorView<SignedValue, ReadSignatures>,
+  { scope, subsets: triesAllSubsets }: SignedChoices,
   value: Value,
 ): Incoming<SignedValue>[] {
-  const own = traitors.flatMap(
-    (self: NodeId) => countersigned({ self, ...signatures.port(self) }, scope, { value, signatures: [] }).signatures,
-  )
-  const all = [...own, ...(memory[value] ?? [])]
-  const first = all.find(({ signer }) => signer === scope.sender)
+  const { round, traitors, to, memory } = view
+  const available = [...traitorSignatures(view, scope, value), ...(memory[value] ?? [])]
+  const ofSender = available.find(({ signer }) => signer === scope.sender)
   const [from] = traitors
-  if (first === undefined || from === undefined) return []
-  const others = all.filter(({ signer }) => signer !== scope.sender && signer !== to)
-  const tooFew = round > 1 && others.length >= round - 1 ? [others.slice(0, round - 2)] : []
-  return (every ? subsets(others) : [others, ...tooFew]).map((some) => ({
-    from,
-    message: { value, signatures: [first, ...some] },
-  }))
+  if (ofSender === undefined || from === undefined) return []
+
+  const others = available.filter(({ signer }) => signer !== scope.sender && signer !== to)
+  const hasEnough = round > 1 && others.length >= round - 1
+  const tooFew = hasEnough ? [others.slice(0, round - 2)] : []
+  const tails = triesAllSubsets ? subsets(others) : [others, ...tooFew]
+  return tails.map((tail) => ({ from, message: { value, signatures: [ofSender, ...tail] } }))
 }

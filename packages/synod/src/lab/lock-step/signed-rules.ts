@@ -2,21 +2,23 @@ import type { SignedValue, Value } from '../../protocols/lock-step/index.ts'
 import type { Round, RoundRule } from './round-checks.ts'
 
 /**
- * The two steps on which the proofs of Dolev-Strong and SM(m) rest. `acceptedIn` returns the values that a node has
- * accepted, of which it needs at most `acceptedMax`.
+ * The two steps on which the proofs of Dolev-Strong and SM(m) rest, as rules that the simulator checks in each round of
+ * an honest node: it accepts a value from an honest node, and it relays a value that it has newly accepted.
+ *
+ * `acceptedIn` returns the values that a node has accepted, of which it needs at most `acceptedMax`.
  */
 export function signedRules<State>(
   acceptedIn: (state: State) => readonly Value[],
   acceptedMax: number,
 ): readonly RoundRule<State, SignedValue>[] {
-  const ignoredValue = ({ self, round, fromHonest, after }: Round<State, SignedValue>): string | undefined => {
+  const findIgnoredValue = ({ self, round, fromHonest, after }: Round<State, SignedValue>): string | undefined => {
     const accepted = acceptedIn(after)
     const ignored = fromHonest.find(({ message }) => !accepted.includes(message.value))
     if (ignored === undefined || accepted.length >= acceptedMax) return undefined
     return `in round ${round}, ${self} ignores ${ignored.message.value} from ${ignored.from}, which is honest`
   }
 
-  const withheldValue = (step: Round<State, SignedValue>): string | undefined => {
+  const findWithheldValue = (step: Round<State, SignedValue>): string | undefined => {
     const { self, round, rounds, before, after } = step
     if (round === rounds) return undefined
 
@@ -26,8 +28,8 @@ export function signedRules<State>(
   }
 
   return [
-    { name: "an honest node's value is accepted", broken: ignoredValue },
-    { name: 'an accepted value is relayed', broken: withheldValue },
+    { name: "an honest node's value is accepted", broken: findIgnoredValue },
+    { name: 'an accepted value is relayed', broken: findWithheldValue },
   ]
 }
 

@@ -1,3 +1,6 @@
+// How the Byzantine nodes (traitors) of a simulated synchronous algorithm work together. A strategy replaces the
+// messages that each of them would send, and marks the invalid ones so that the checks can recognize them.
+
 import { overlay, present, type NodeId } from '../../core/index.ts'
 import type { Outgoing, Synchronous } from '../../protocols/lock-step/index.ts'
 import type { VirtualSignatures } from '../../simulator/index.ts'
@@ -37,7 +40,9 @@ export interface Attacks<Message> {
   readonly flaws: readonly string[]
 }
 
-/** Remembers which of the traitors' messages are invalid, so that a check need not trust the code under test for that. */
+/**
+ * Remembers which of the traitors' messages are invalid, so that a check need not trust the code under test for that.
+ */
 export class Forgeries<Message> {
   private readonly flaws = new Map<string, string>()
 

@@ -3,7 +3,9 @@ import type { Block, ProofOfStakeState } from '../../protocols/proof-of-stake/in
 import { VirtualSignatures } from '../../simulator/index.ts'
 import { StakeWorld } from './stake-world.ts'
 
-// Attacks on four validators of equal stake, which run the production code.
+// Three known attacks on proof of stake, scripted against four validators of equal stake that run the production code.
+// A `StakeWorld` is a network in which time advances only when the script lets slots pass. Worlds that share their
+// `signatures` use the same keys, so blocks can be carried from one to another.
 
 const validators: readonly NodeId[] = ['a', 'b', 'c', 'd']
 /** The number of epochs after which an attack gives up. */
@@ -19,6 +21,7 @@ function chainOf({ applied, tree }: ProofOfStakeState): readonly Block[] {
   return applied.map(({ id }) => present(tree.entries[id], 'the tree has the chain').block)
 }
 
+/** Shows a chain to one node, as if a stranger had sent it. */
 function deliver(world: StakeWorld, to: NodeId, blocks: readonly Block[]): void {
   const wanted = present(blocks.at(-1), 'there are blocks to show').id
   world.ask(to, (node) => node.receive({ type: 'blocks', blocks, wanted }, 'x'))
@@ -39,23 +42,36 @@ export interface VotesOnBothSides {
 export function voteOnBothSides({ slashing }: { readonly slashing: boolean }): VotesOnBothSides {
   const signatures = new VirtualSignatures()
   const sideOf = (honest: NodeId): StakeWorld => new StakeWorld(validators, { nodes: [honest, 'c', 'd'], signatures })
-  const [one, other] = [sideOf('a'), sideOf('b')]
-  for (const side of [one, other]) side.passUntil(() => side.node('c').state.decided.length > 4, epochsMax)
-  const [a, b] = [one.node('a'), other.node('b')]
+  const sideOfA = sideOf('a')
+  const sideOfB = sideOf('b')
+
+  // Each side has three of the four validators, which is enough to finalize.
+  for (const side of [sideOfA, sideOfB]) side.passUntil(() => side.node('c').state.decided.length > 4, epochsMax)
+  const a = sideOfA.node('a')
+  const b = sideOfB.node('b')
   const splitsFinality = contradict(a.state, b.state)
-  deliver(one, 'a', chainOf(b.state))
-  for (let slot = 0; slot < 4 * one.rules.slotsPerEpoch; slot++) {
-    if (!slashing)
-      for (const { state } of one.nodes)
-        for (const id of ['c', 'd']) {
-          delete state.proofs[id]
-          delete state.equivocations[id]
-        }
-    one.pass(1)
+
+  // The other side's blocks contain the attackers' conflicting votes.
+  deliver(sideOfA, 'a', chainOf(b.state))
+  for (let slot = 0; slot < 4 * sideOfA.rules.slotsPerEpoch; slot++) {
+    if (!slashing) discardEvidence(sideOfA, ['c', 'd'])
+    sideOfA.pass(1)
   }
+
   const { stakes } = present(a.state.tree.entries[a.chain.head], 'the tree has the head')
-  const full = 2 * (one.rules.genesis.stakes['c'] ?? 0)
-  return { splitsFinality, kept: ((stakes['c'] ?? 0) + (stakes['d'] ?? 0)) / full }
+  const initialStake = 2 * (sideOfA.rules.genesis.stakes['c'] ?? 0)
+  const remainingStake = (stakes['c'] ?? 0) + (stakes['d'] ?? 0)
+  return { splitsFinality, kept: remainingStake / initialStake }
+}
+
+/** Deletes all evidence against these validators before a block can include it. */
+function discardEvidence(world: StakeWorld, offenders: readonly NodeId[]): void {
+  for (const { state } of world.nodes) {
+    for (const id of offenders) {
+      delete state.proofs[id]
+      delete state.equivocations[id]
+    }
+  }
 }
 
 /**
@@ -69,15 +85,20 @@ export function rewritePast({ checkpoint }: { readonly checkpoint: boolean }): b
   const real = new StakeWorld(validators, { signatures })
   const forged = new StakeWorld(validators, { nodes: ['b', 'c', 'd'], signatures })
   for (const world of [real, forged]) world.pass(epochs * world.rules.slotsPerEpoch)
+
+  // A node that has been away for more than `absenceMax` epochs waits for a trusted checkpoint.
   const rules = { absenceMax: checkpoint ? 4 : epochs }
   const newNode = new StakeWorld(validators, { nodes: ['new'], signatures, rules, slot: real.slot })
   const { state: truth } = real.node('a')
   const deceive = (): void => deliver(newNode, 'new', chainOf(forged.node('b').state))
+
+  // The attacker comes first, and tries again after the node has been given the real checkpoint.
   deceive()
   newNode.ask('new', (node) => void node.trust(truth.finalized))
   deceive()
   deliver(newNode, 'new', chainOf(truth))
   newNode.pass(1)
+
   return contradict(newNode.node('new').state, truth)
 }
 
@@ -96,14 +117,14 @@ export interface Leak {
 export function leakApart(quotient: number): Leak {
   const world = new StakeWorld(validators, { rules: { leakQuotient: quotient } })
   world.pass(2 * world.rules.slotsPerEpoch)
-  const begun = world.epoch
+  const partitionEpoch = world.epoch
+
   world.partition(['a', 'b'], ['c', 'd'])
-  const states = (): ProofOfStakeState[] => ['a', 'c'].map((id) => world.node(id).state)
-  const isApart = world.passUntil(() => {
-    const [a, c] = states()
-    return a !== undefined && c !== undefined && contradict(a, c)
-  }, 10 * epochsMax)
-  const epochs = isApart ? world.epoch - begun : undefined
+  const hasSplit = (): boolean => contradict(world.node('a').state, world.node('c').state)
+  const isApart = world.passUntil(hasSplit, 10 * epochsMax)
+  const epochs = isApart ? world.epoch - partitionEpoch : undefined
+
+  // Let a see the other half's votes, to find out whether any of them are slashable.
   world.heal()
   deliver(world, 'a', chainOf(world.node('c').state))
   world.pass(world.rules.slotsPerEpoch)

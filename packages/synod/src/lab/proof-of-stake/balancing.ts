@@ -19,13 +19,16 @@ const slotsPerEpoch = 8
 /** In each slot, seven honest validators from each half vote, and two of the attacker's: an eighth of the total. */
 const honestOfHalf = 7
 
-const first = { epoch: 0, root: 'g' }
+const genesis = { epoch: 0, root: 'g' }
 
 /** The blocks and votes that one half of the honest validators has seen. */
 interface View {
   readonly blocks: VotedBlock[]
   readonly votes: Record<NodeId, LatestVote>
 }
+
+/** A vote, with the validator that has cast it. */
+type CastVote = readonly [validator: NodeId, vote: LatestVote]
 
 /**
  * The balancing attack (Neu, Tas and Tse, "Ebb-and-flow protocols", 2021, appendix A). Two branches begin with the
@@ -35,48 +38,64 @@ interface View {
  */
 export function balance({ boost, slotsMax }: Balancing): number | undefined {
   const views: readonly [View, View] = [initialView(), initialView()]
+  // A validator gets its stake when it first votes.
   const stakes: Record<NodeId, number> = {}
+  const votersPerSlot = 2 * (honestOfHalf + 1)
+
   for (let slot = 1; slot <= slotsMax; slot++) {
     const epoch = 1 + Math.floor(slot / slotsPerEpoch)
-    const [proposing, sides] = [slot % 2, [0, 1] as const]
+
     // An honest leader builds on the head that its half sees, and its block reaches all in time.
-    const parent = heaviestHead(choiceOf(views[proposing === 0 ? 0 : 1], stakes))
-    const block = { id: `${parent.charAt(0)}${slot}`, parent, finalized: first }
+    const leadersView = slot % 2 === 0 ? views[0] : views[1]
+    const parent = heaviestHead(choiceOf(leadersView, stakes))
+    const block = { id: `${branchOf(parent)}${slot}`, parent, finalized: genesis }
     for (const { blocks } of views) blocks.push(block)
-    const boosted = { root: block.id, weight: boost * 2 * (honestOfHalf + 1) }
-    const cast: [NodeId, LatestVote][] = []
-    const heads = sides.map((side) => {
+    const boosted = { root: block.id, weight: boost * votersPerSlot }
+
+    const votes: CastVote[] = []
+    const chosenBranches = new Set<string>()
+    for (const [side, view] of views.entries()) {
       // Each attacking validator switches sides every epoch, because repeating its vote would shift no weight.
-      const own = `attacker ${slot % slotsPerEpoch} ${(side + epoch) % 2}`
-      stakes[own] = 1
-      const vote = { root: tipOf(views[side], side === 0 ? 'l' : 'r'), targetEpoch: epoch }
-      cast.push([own, vote])
-      receive(views[side], own, vote)
-      const head = heaviestHead({ ...choiceOf(views[side], stakes), boost: boosted })
+      const attacker = `attacker ${slot % slotsPerEpoch} ${(side + epoch) % 2}`
+      const attackersVote = { root: tipOf(view, side === 0 ? 'l' : 'r'), targetEpoch: epoch }
+      stakes[attacker] = 1
+      votes.push([attacker, attackersVote])
+      receive(view, attacker, attackersVote)
+
+      // This half votes after it has seen that vote, but not the one that the other half is shown.
+      const head = heaviestHead({ ...choiceOf(view, stakes), boost: boosted })
       for (let i = 0; i < honestOfHalf; i++) {
-        const name = `honest ${slot % slotsPerEpoch} ${side} ${i}`
-        stakes[name] = 1
-        cast.push([name, { root: head, targetEpoch: epoch }])
+        const validator = `honest ${slot % slotsPerEpoch} ${side} ${i}`
+        stakes[validator] = 1
+        votes.push([validator, { root: head, targetEpoch: epoch }])
       }
-      return head
-    })
-    for (const view of views) for (const [validator, vote] of cast) receive(view, validator, vote)
-    if (heads[0]?.charAt(0) === heads[1]?.charAt(0)) return slot
+      chosenBranches.add(branchOf(head))
+    }
+
+    for (const view of views) {
+      for (const [validator, vote] of votes) receive(view, validator, vote)
+    }
+    if (chosenBranches.size === 1) return slot
   }
   return undefined
 }
 
 function initialView(): View {
-  return { blocks: ['l0', 'r0'].map((id) => ({ id, parent: first.root, finalized: first })), votes: {} }
+  return { blocks: ['l0', 'r0'].map((id) => ({ id, parent: genesis.root, finalized: genesis })), votes: {} }
 }
 
 function choiceOf({ blocks, votes }: View, stakes: Readonly<Record<NodeId, number>>): ForkChoice {
-  return { blocks, votes, stakes, justified: first, finalized: first }
+  return { blocks, votes, stakes, justified: genesis, finalized: genesis }
 }
 
-/** Returns a branch's newest block. Block IDs start with their branch's letter. */
+/** A block's ID starts with its branch's letter: `l` for left, or `r` for right. */
+function branchOf(id: BlockId): string {
+  return id.charAt(0)
+}
+
+/** Returns a branch's newest block. */
 function tipOf({ blocks }: View, branch: string): BlockId {
-  return blocks.findLast(({ id }) => id.startsWith(branch))?.id ?? first.root
+  return blocks.findLast(({ id }) => id.startsWith(branch))?.id ?? genesis.root
 }
 
 function receive({ votes }: View, validator: NodeId, vote: LatestVote): void {

@@ -1,28 +1,35 @@
+// A model of Casper FFG finality for `synod explore`. Two branches, a and b, have a checkpoint in each of two epochs. A
+// vote is a link from a source checkpoint to a later target. If two thirds of the validators vote for a link from a
+// justified checkpoint, its target is justified too, and its source is final if the target is in the next epoch.
+
 import { finalityOf, judgeVote, offenceOf, type Checkpoint, type Link, type Span } from '../../chain/index.ts'
+import { present } from '../../core/index.ts'
 import { describeModel, integer, ModelSpace, type Explorable, type Model } from '../../explorer/index.ts'
 
 /** A validator and its votes, as a bit mask over `casperLinks`. */
 interface Validator {
+  /** Whether the validator is Byzantine. */
   readonly lies: boolean
   readonly votes: number
 }
 
 const genesis: Checkpoint = { epoch: 0, root: 'genesis' }
-const [a1, a2, b1, b2]: readonly Checkpoint[] = ['a1', 'a2', 'b1', 'b2'].map((root) => ({
-  epoch: Number(root.slice(1)),
-  root,
-}))
+const a1: Checkpoint = { epoch: 1, root: 'a1' }
+const a2: Checkpoint = { epoch: 2, root: 'a2' }
+const b1: Checkpoint = { epoch: 1, root: 'b1' }
+const b2: Checkpoint = { epoch: 2, root: 'b2' }
 
 /** All votes that two branches of two epochs allow. */
 export const casperLinks: readonly Link[] = [
-  [genesis, a1],
-  [genesis, b1],
-  [a1, a2],
-  [b1, b2],
-  [genesis, a2],
-  [genesis, b2],
-].map(([source = genesis, target = genesis]) => ({ source, target }))
+  { source: genesis, target: a1 },
+  { source: genesis, target: b1 },
+  { source: a1, target: a2 },
+  { source: b1, target: b2 },
+  { source: genesis, target: a2 },
+  { source: genesis, target: b2 },
+]
 
+/** The same votes, in the form that the slashing conditions use. */
 const spans: readonly Span[] = casperLinks.map(({ source, target }) => ({
   source: source.epoch,
   target: target.epoch,
@@ -33,7 +40,7 @@ function isAncestor(ancestor: string, descendant: string): boolean {
   return ancestor === genesis.root || ancestor.charAt(0) === descendant.charAt(0)
 }
 
-function isIn(votes: number, link: number): boolean {
+function hasVotedFor(votes: number, link: number): boolean {
   return ((votes >>> link) & 1) === 1
 }
 
@@ -41,12 +48,13 @@ function isIn(votes: number, link: number): boolean {
 export function finalBranches(support: readonly number[], validators: number): readonly string[] {
   const links = casperLinks.map((link, i) => ({ ...link, stake: support[i] ?? 0 }))
   const { finalized } = finalityOf(genesis, links, validators, isAncestor)
-  return [...new Set(finalized.filter(({ epoch }) => epoch > 0).map(({ root }) => root.charAt(0)))]
+  const afterGenesis = finalized.filter(({ epoch }) => epoch > 0)
+  return [...new Set(afterGenesis.map(({ root }) => root.charAt(0)))]
 }
 
 /** Whether one validator's votes violate a slashing condition. */
 export function isSlashable(votes: number): boolean {
-  const cast = spans.filter((_, i) => isIn(votes, i))
+  const cast = spans.filter((_, i) => hasVotedFor(votes, i))
   return cast.some((one) => cast.some((other) => offenceOf(one, other) !== undefined))
 }
 
@@ -56,19 +64,22 @@ export function isSlashable(votes: number): boolean {
  */
 export function casperModel(validators: number, liars: number): Model<Validator, null, never> {
   const processes = Array.from({ length: validators }, (_, i) => ({ lies: i < liars, votes: 0 }))
-  const branches = (all: readonly Validator[]): readonly string[] =>
-    finalBranches(
-      casperLinks.map((_, i) => all.filter(({ votes }) => isIn(votes, i)).length),
-      validators,
-    )
+  const finalBranchesOf = (all: readonly Validator[]): readonly string[] => {
+    const support = casperLinks.map((_, link) => all.filter(({ votes }) => hasVotedFor(votes, link)).length)
+    return finalBranches(support, validators)
+  }
+
   return {
     initial: [{ processes, shared: null, messages: [] }],
     actions(state, take) {
       for (const [i, { lies, votes }] of state.processes.entries()) {
-        const cast = spans.filter((_, link) => isIn(votes, link))
+        const cast = spans.filter((_, link) => hasVotedFor(votes, link))
         for (const [link, span] of spans.entries()) {
-          if (isIn(votes, link) || (!lies && judgeVote(span, cast) !== 'ok')) continue
-          const { source, target } = casperLinks[link] ?? { source: genesis, target: genesis }
+          if (hasVotedFor(votes, link)) continue
+          const isAllowed = lies || judgeVote(span, cast) === 'ok'
+          if (!isAllowed) continue
+
+          const { source, target } = present(casperLinks[link], 'each span has a link')
           const name = `${i} votes from ${source.root} to ${target.root}`
           take(name, { process: [i, { lies, votes: votes | (1 << link) }] })
         }
@@ -79,7 +90,7 @@ export function casperModel(validators: number, liars: number): Model<Validator,
         kind: 'always',
         name: 'one branch is final',
         broken: (state) => {
-          const final = branches(state.processes)
+          const final = finalBranchesOf(state.processes)
           return final.length > 1 ? `checkpoints of both branches are final: ${final.join(' and ')}` : undefined
         },
       },
@@ -87,7 +98,7 @@ export function casperModel(validators: number, liars: number): Model<Validator,
         kind: 'always',
         name: 'accountable safety',
         broken: (state) => {
-          if (branches(state.processes).length < 2) return undefined
+          if (finalBranchesOf(state.processes).length < 2) return undefined
           const guilty = state.processes.filter(({ votes }) => isSlashable(votes)).length
           // Two supermajorities overlap in at least a third of the validators.
           return 3 * guilty >= validators ? undefined : `two branches are final, and only ${guilty} can be slashed`
@@ -96,7 +107,7 @@ export function casperModel(validators: number, liars: number): Model<Validator,
       {
         kind: 'sometimes',
         name: 'a checkpoint is final',
-        seen: (state) => branches(state.processes).length > 0,
+        seen: (state) => finalBranchesOf(state.processes).length > 0,
       },
     ],
   }

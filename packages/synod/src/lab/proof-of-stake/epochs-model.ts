@@ -1,3 +1,7 @@
+// A model of proof of stake's voting and finality rules, for `synod explore`. An epoch has two slots here, and its
+// first block is the checkpoint that validators vote for. Each block is also applied to a reference implementation of
+// the rules, and the results are compared.
+
 import type { TreeEntry } from '../../chain/index.ts'
 import type { NodeId } from '../../core/index.ts'
 import { describeModel, integer, ModelSpace, type Explorable, type Model } from '../../explorer/index.ts'
@@ -54,7 +58,8 @@ const signature = new Uint8Array()
 
 /**
  * Two branches grow from the genesis block, an epoch per step. Each honest validator follows either one, and votes as
- * the protocol says. Byzantine validators vote on both. The protocol's own rules validate the blocks and count the votes.
+ * the protocol says. Byzantine validators vote on both. The protocol's own rules validate the blocks and count the
+ * votes.
  */
 export function epochsModel({ participants, liars, epochs }: EpochBounds): Model<null, World, never> {
   const validators = Array.from({ length: participants }, (_, i) => `v${i}`)
@@ -69,6 +74,8 @@ export function epochsModel({ participants, liars, epochs }: EpochBounds): Model
     initial: [{ processes: [], shared: first, messages: [] }],
     actions({ shared: world }, take) {
       if (world.epoch > epochs) return
+
+      // Bit i of `choices` selects the branch that honest validator i follows.
       for (let choices = 0; choices < 2 ** roles.honest.length; choices++) {
         const followed = roles.honest.map((_, i) => ((choices >>> i) & 1 ? 'b' : 'a'))
         for (const timing of timings) {
@@ -102,6 +109,7 @@ function isFinal({ head }: Side): boolean {
   return head.finalized.epoch > 0
 }
 
+/** The model checker's choices for one epoch. */
 interface Step {
   readonly byzantine: readonly NodeId[]
   readonly honest: readonly NodeId[]
@@ -110,6 +118,7 @@ interface Step {
   readonly timing: Timing
 }
 
+/** Lets the validators vote, and adds two blocks to each branch: one in this epoch, and the first of the next. */
 function afterEpoch(world: World, step: Step, options: ProofOfStakeOptions): World {
   const { epoch } = world
   const lastVotes = [...world.lastVotes]
@@ -132,8 +141,8 @@ function afterEpoch(world: World, step: Step, options: ProofOfStakeOptions): Wor
     }
 
     const isLate = step.timing === 'an epoch late'
-    const middle = extended(side, isLate ? [] : votes, options)
-    return extended(middle, isLate ? votes : [], options)
+    const middle = addBlock(side, isLate ? [] : votes, options)
+    return addBlock(middle, isLate ? votes : [], options)
   })
   return { sides, epoch: epoch + 1, lastVotes, offended }
 }
@@ -143,11 +152,12 @@ function firstSide(name: string, options: ProofOfStakeOptions): Side {
   const block = { ...genesisOf(options), id: 'genesis', parent: '' }
   const head = { ...firstBranch(block.id, options), block, height: 0, arrival: 0 }
   const root = { name, head, reference: referenceGenesis(block.id, options), mistake: undefined }
-  return extended(extended(root, [], options), [], options)
+  const inSlotOne = addBlock(root, [], options)
+  return addBlock(inSlotOne, [], options)
 }
 
 /** Adds a block with these votes in the next slot. */
-function extended(side: Side, votes: readonly Vote[], options: ProofOfStakeOptions): Side {
+function addBlock(side: Side, votes: readonly Vote[], options: ProofOfStakeOptions): Side {
   const { name, head } = side
   const slot = head.block.slot + 1
   const empty = { ...head.block, id: `${name}${slot}`, parent: head.block.id, producer: 'v0', slot }

@@ -1,3 +1,7 @@
+// Simulates validators whose clocks are wrong by hours (the plan's `farOff` nodes), and checks that this does no
+// lasting harm. A validator that voted for an epoch far in the future could not vote again until then without being
+// slashable.
+
 import type { Invariant, Milliseconds, NodeId } from '../../core/index.ts'
 import type { ProofOfStakeOptions, ProofOfStakeState } from '../../protocols/proof-of-stake/index.ts'
 import type { Json, ParticipantNode, Plan } from '../../simulator/index.ts'
@@ -42,25 +46,25 @@ export function noDistantVote(
   const farOff = farOffOf(settings)
   const unreliable = new Set([...farOff, ...liarsOf(settings)])
 
-  // A leak or a slashing can raise their share.
-  const defineTheTime = (state: ProofOfStakeState): boolean => {
+  // Whether the unreliable nodes hold two thirds of the stake. A leak or a slashing can raise their share.
+  const unreliableHaveSupermajority = (state: ProofOfStakeState): boolean => {
     const { stakes } = entryIn(state, state.decided.at(-1) ?? state.ledger.chain)
     const stakeOf = (ids: readonly NodeId[]): number => ids.reduce((sum, id) => sum + (stakes[id] ?? 0), 0)
     return 3 * stakeOf([...unreliable]) >= 2 * stakeOf(Object.keys(stakes))
   }
-  const latestSlot = (): number => (speedMax * now()) / options.blockInterval + commonErrorMax
+  const latestPlausibleSlot = (): number => (speedMax * now()) / options.blockInterval + commonErrorMax
 
   return {
     name: 'no vote for a distant epoch',
-    precondition: ({ state }) => state.slot > latestSlot(),
+    precondition: ({ state }) => state.slot > latestPlausibleSlot(),
     watch: () => {
       let isExcused = false
       return ({ id, state }) => {
         if (!farOff.includes(id)) return undefined
-        isExcused ||= defineTheTime(state)
+        isExcused ||= unreliableHaveSupermajority(state)
 
         const epoch = state.signed.at(-1)?.target.epoch ?? 0
-        if (isExcused || epoch * options.slotsPerEpoch <= latestSlot()) return undefined
+        if (isExcused || epoch * options.slotsPerEpoch <= latestPlausibleSlot()) return undefined
         return `${id} has voted for epoch ${epoch}, and must stay silent until then`
       }
     },

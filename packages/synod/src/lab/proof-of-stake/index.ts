@@ -10,6 +10,7 @@ export { balance } from './balancing.ts'
 export { proofOfStakeSubject } from './proof-of-stake-subject.ts'
 export type { ProofOfStakeSettings } from './settings.ts'
 
+/** A sample with every option, from which a plan's settings are validated. */
 const proofOfStake = { ...defaultProofOfStakeOptions, maturity: 0 }
 
 export const proofOfStakeEntry: ProtocolEntry = {

@@ -1,3 +1,7 @@
+// The Byzantine validators of simulated proof-of-stake runs. Each extends the honest class: `take` sees every block
+// before it is added, including the validator's own, and `timeout` sees the timers that begin a slot and trigger a
+// vote.
+
 import { tellOthers } from '../../chain/index.ts'
 import { present, type TimerName } from '../../core/index.ts'
 import {
@@ -48,17 +52,21 @@ export class LyingValidator extends SimulatedValidator {
     delete state.equivocations[env.self]
   }
 
+  /** Votes for the tip of every branch that is not final yet. */
   private voteForAll(): void {
     const { state, chain, options, env } = this
     const epoch = epochOf(state.slot, options)
     const parents = new Set(state.open.map((id) => chain.tree.get(id)?.block.parent))
+
     for (const head of state.open) {
       const entry = chain.tree.get(head)
       if (entry === undefined || parents.has(head)) continue
+
       const { checkpoints, justified, finalized } = branchIn(epoch, entry, head, options)
       const [, target] = checkpoints
       const source = justified.at(-1) ?? finalized
       if (source.epoch >= target.epoch || target.epoch !== epoch) continue
+
       const vote = signVote(state.ledger.chain, { validator: env.self, source, target, head }, env)
       tellOthers(this, { type: 'vote', vote })
     }
@@ -93,12 +101,14 @@ export class ForgingValidator extends SimulatedValidator {
     const { state, chain, options, env } = this
     const leader = leaderAt(state.slot, state.ledger.chain, options)
     if (leader === undefined || leader === env.self) return
+
     const empty = { parent: chain.head, slot: state.slot, payments: [], votes: [], proofs: [], equivocations: [] }
     const parent = env.choose(2) === 0 ? chain.head : (chain.at(chain.ledger.height - 1) ?? chain.head)
-    this.publish(this.sealed({ ...empty, parent, producer: env.self }))
-    this.publish({ ...this.sealed({ ...empty, parent, producer: leader }), signature: forgedSignature })
+    this.publish(this.signBlock({ ...empty, parent, producer: env.self }))
+    this.publish({ ...this.signBlock({ ...empty, parent, producer: leader }), signature: forgedSignature })
   }
 
+  /** Variants of a valid block that each have a forged signature, false evidence, or an invalid vote. */
   private forgeriesOf(block: Block): Block[] {
     const { state, env } = this
     const payment = paymentOf(this, env, { to: 0, amount: 1 })
@@ -118,21 +128,21 @@ export class ForgingValidator extends SimulatedValidator {
       changes.push(
         { votes: [vote, vote] },
         { votes: [{ ...vote, signature: forgedSignature }] },
-        ...this.misdirected(vote).map((one) => ({ votes: [one] })),
+        ...this.misdirectedVotes(vote).map((misdirected) => ({ votes: [misdirected] })),
         { proofs: [[vote, vote]], votes: [] },
         { proofs: [[vote, { ...vote, head: elsewhere, signature: forgedSignature }]], votes: [] },
       )
     }
-    return changes.map((change) => this.sealed({ ...block, ...change }))
+    return changes.map((change) => this.signBlock({ ...block, ...change }))
   }
 
   /** Genuine votes that the branch must not contain. They are also double votes. */
-  protected misdirected(vote: Vote): Vote[] {
+  protected misdirectedVotes(vote: Vote): Vote[] {
     const { chain } = this.state.ledger
-    const own = { ...vote, validator: this.env.self }
+    const ownVote = { ...vote, validator: this.env.self }
     return [
-      signVote(chain, { ...own, target: { epoch: vote.target.epoch, root: chain } }, this.env),
-      signVote(chain, { ...own, source: { epoch: vote.target.epoch - 1, root: vote.head } }, this.env),
+      signVote(chain, { ...ownVote, target: { epoch: vote.target.epoch, root: chain } }, this.env),
+      signVote(chain, { ...ownVote, source: { epoch: vote.target.epoch - 1, root: vote.head } }, this.env),
     ]
   }
 
@@ -141,7 +151,7 @@ export class ForgingValidator extends SimulatedValidator {
     return { ...vote, validator, signature: forgedSignature }
   }
 
-  private sealed(content: Omit<Block, 'id' | 'signature'>): Block {
+  private signBlock(content: Omit<Block, 'id' | 'signature'>): Block {
     return proofOfStakeBlocks.sign(this.state.ledger.chain, content, this.env)
   }
 
@@ -164,7 +174,7 @@ export class SurroundingValidator extends ForgingValidator {
     else super.timeout(timer)
   }
 
-  protected override misdirected(): Vote[] {
+  protected override misdirectedVotes(): Vote[] {
     return []
   }
 

@@ -1,3 +1,7 @@
+// Describes proof of stake to the simulator. Its safety is "accountable": two nodes may finalize conflicting blocks,
+// but only if enough stake is slashable, or has leaked away from absent validators. Situations are coverage goals, and
+// the core is the set of nodes that must make progress once the faults have ended.
+
 import { overlay, type Milliseconds, type NodeId } from '../../core/index.ts'
 import {
   branchIn,
@@ -45,7 +49,7 @@ const situations: readonly Situation<Node>[] = [
 ]
 
 /** Counts the runs in which accountable safety excuses a conflict. */
-function excuses(options: ProofOfStakeOptions): readonly Situation<Node>[] {
+function excusedConflicts(options: ProofOfStakeOptions): readonly Situation<Node>[] {
   const excuse = (name: string, applies: (conflict: Conflict) => boolean): Situation<Node> => ({
     name,
     watch: () => {
@@ -63,11 +67,9 @@ function excuses(options: ProofOfStakeOptions): readonly Situation<Node>[] {
 
 /** Whether two nodes have decided different blocks. No rule can bring them together again. */
 function haveSplit(states: readonly ProofOfStakeState[]): boolean {
-  return states.some(({ decided }) =>
-    states.some(
-      (other) => decided.length <= other.decided.length && other.decided[decided.length - 1] !== decided.at(-1),
-    ),
-  )
+  const disagrees = ({ decided }: ProofOfStakeState, longer: ProofOfStakeState): boolean =>
+    decided.length <= longer.decided.length && longer.decided[decided.length - 1] !== decided.at(-1)
+  return states.some((state) => states.some((other) => disagrees(state, other)))
 }
 
 /** Whether nobody may produce a block any more. That takes more than `leakQuotient` epochs without finality. */
@@ -81,7 +83,7 @@ function hasLeakedAll(state: ProofOfStakeState, options: ProofOfStakeOptions): b
 }
 
 /** `watch` is called with each honest node that starts. `clockError` is added to its time of day. */
-function validatorsWith(
+function validatorSubject(
   watch: (node: SimulatedValidator) => void,
   clockError: (id: NodeId) => Milliseconds,
 ): StakeSubject {
@@ -109,7 +111,8 @@ function validatorsWith(
 
 /** The system under test for `synod simulate proof-of-stake`. */
 export const proofOfStakeSubject: StakeSubject = {
-  ...validatorsWith(
+  // Only generating plans uses this instance. Each run builds its own, with the checks and clock errors.
+  ...validatorSubject(
     () => undefined,
     () => 0,
   ),
@@ -117,7 +120,7 @@ export const proofOfStakeSubject: StakeSubject = {
     const settings = plan.settings as Json
     const options = optionsOf(settings, plan.nodes)
     const clockError = (id: NodeId): Milliseconds => leapOf(id, plan, options, stage.now())
-    const play = validatorsWith(ruleChecks(options, stage), clockError).play(plan, stage)
+    const play = validatorSubject(ruleChecks(options, stage), clockError).play(plan, stage)
     const statesOf = (ids: readonly NodeId[]): ProofOfStakeState[] => ids.flatMap((id) => play.node(id)?.state ?? [])
 
     if (settingsOf(settings).proofOfStake.absenceMax !== undefined) startOperator(stage, 2 * options.blockInterval)
@@ -125,11 +128,13 @@ export const proofOfStakeSubject: StakeSubject = {
     const settled = play.settled.bind(play)
     return Object.assign(play, {
       invariants: [...play.invariants, durableFirst(liarsOf(settings)), noDistantVote(settings, options, stage.now)],
-      situations: [...situations, ...excuses(options)],
+      situations: [...situations, ...excusedConflicts(options)],
       core: (candidates: readonly NodeId[]) => {
         const honest = candidates.filter((id) => play.takesPart(id) && !liarsOf(settings).includes(id))
+        // Rotate the candidates, so that different seeds get different cores.
         const first = plan.seed % Math.max(1, honest.length)
-        return supermajorityOf([...honest.slice(first), ...honest.slice(0, first)], statesOf(plan.nodes), options)
+        const rotated = [...honest.slice(first), ...honest.slice(0, first)]
+        return supermajorityOf(rotated, statesOf(plan.nodes), options)
       },
       settled: (core: readonly NodeId[]) => {
         const states = statesOf(core)
@@ -154,5 +159,6 @@ function supermajorityOf(
       return 3 * stakeOf(core) >= 2 * stakeOf(Object.keys(stakes))
     })
 
-  return candidates.map((_, i) => candidates.slice(0, i + 1).toSorted()).find(isEnough)
+  const prefixes = candidates.map((_, i) => candidates.slice(0, i + 1).toSorted())
+  return prefixes.find(isEnough)
 }

@@ -1,5 +1,9 @@
-// A second statement of the rules for a branch, written for clarity instead of speed. It shares no code with the
-// protocol, so a comparison finds a mistake in either.
+// A second statement of proof of stake's rules for one branch, written for clarity instead of speed. It shares no code
+// with the protocol, so a comparison finds a mistake in either.
+//
+// Each epoch has a checkpoint block, and a vote links a justified source checkpoint to a later target. A link with two
+// thirds of the stake justifies its target. It also finalizes its source, unless it skips an unjustified epoch.
+
 import type { BlockId, Checkpoint } from '../../chain/index.ts'
 import type { NodeId } from '../../core/index.ts'
 import type { Block, Branch, ProofOfStakeOptions, Vote } from '../../protocols/proof-of-stake/index.ts'
@@ -7,6 +11,7 @@ import type { Block, Branch, ProofOfStakeOptions, Vote } from '../../protocols/p
 /** The state of a branch. Epochs identify its checkpoints. */
 export interface ReferenceBranch {
   readonly epoch: number
+  /** The branch's newest block. */
   readonly last: BlockId
   readonly stakes: Readonly<Record<NodeId, number>>
   /** The checkpoint block of each epoch, from the finalized one on. */
@@ -35,14 +40,21 @@ export function textOf({ epoch, root }: Checkpoint): string {
   return `${epoch}:${root}`
 }
 
-/** The slashing conditions. */
+/**
+ * The slashing conditions: one validator has cast two different votes for an epoch, or one vote surrounds the other.
+ */
 export function contradict(one: Omit<Vote, 'signature'>, other: Omit<Vote, 'signature'>): boolean {
   if (one.validator !== other.validator) return false
-  if (one.target.epoch === other.target.epoch)
-    return (
-      textOf(one.source) !== textOf(other.source) || one.target.root !== other.target.root || one.head !== other.head
-    )
-  return (one.source.epoch - other.source.epoch) * (one.target.epoch - other.target.epoch) < 0
+
+  if (one.target.epoch === other.target.epoch) {
+    const hasSameSource = textOf(one.source) === textOf(other.source)
+    return !hasSameSource || one.target.root !== other.target.root || one.head !== other.head
+  }
+
+  // A vote surrounds another if its source is earlier and its target is later, so the differences have opposite signs.
+  const sourceDifference = one.source.epoch - other.source.epoch
+  const targetDifference = one.target.epoch - other.target.epoch
+  return sourceDifference * targetDifference < 0
 }
 
 /** The branch at the start of this epoch, if no further block is added. */
@@ -52,6 +64,7 @@ export function referenceIn(epoch: number, branch: ReferenceBranch, options: Pro
   return result
 }
 
+/** Counts the votes, penalizes absent validators, and begins the next epoch. */
 function endEpoch(branch: ReferenceBranch, { leakQuotient }: ProofOfStakeOptions): ReferenceBranch {
   const { epoch, votes } = branch
   const stakeOf = (ids: readonly NodeId[]): number => ids.reduce((sum, id) => sum + (branch.stakes[id] ?? 0), 0)
@@ -71,6 +84,7 @@ function endEpoch(branch: ReferenceBranch, { leakQuotient }: ProofOfStakeOptions
     }
   }
 
+  // The inactivity leak begins after four epochs without finality.
   const active = votersOf(votes.filter(({ target }) => target.epoch === epoch - 1))
   const penalty = Math.max(0, epoch - finalized - 4) / leakQuotient
   const stakes = { ...branch.stakes }
@@ -78,8 +92,8 @@ function endEpoch(branch: ReferenceBranch, { leakQuotient }: ProofOfStakeOptions
     if (!active.includes(id)) stakes[id] = Math.max(0, Math.ceil(stake * (1 - penalty)))
 
   const roots = { [epoch]: checkpointOf(branch, epoch).root, [epoch + 1]: branch.last }
-  const kept = [...justified].filter((one) => one >= finalized)
-  for (const one of kept) roots[one] = checkpointOf(branch, one).root
+  const kept = [...justified].filter((keptEpoch) => keptEpoch >= finalized)
+  for (const keptEpoch of kept) roots[keptEpoch] = checkpointOf(branch, keptEpoch).root
 
   const current = votes.filter(({ target }) => target.epoch === epoch)
   return { epoch: epoch + 1, last: branch.last, stakes, roots, justified: kept, finalized, votes: current }
@@ -92,11 +106,14 @@ export function referenceAfter(
   options: ProofOfStakeOptions,
 ): ReferenceBranch | string {
   const before = referenceIn(Math.floor(block.slot / options.slotsPerEpoch), parent, options)
-  const roots = block.slot % options.slotsPerEpoch === 0 ? { ...before.roots, [before.epoch]: block.id } : before.roots
+  const isCheckpoint = block.slot % options.slotsPerEpoch === 0
+  const roots = isCheckpoint ? { ...before.roots, [before.epoch]: block.id } : before.roots
+
   const stakes = { ...before.stakes }
   const hasNoStake = (id: NodeId): boolean => (stakes[id] ?? 0) === 0
   if (hasNoStake(block.producer)) return 'its producer has no stake'
 
+  // `proofs` are pairs of conflicting votes, and `equivocations` are pairs of blocks for one slot.
   if (!block.proofs.every(([one, other]) => contradict(one, other))) return 'its evidence shows no offense'
   if (block.equivocations.some(({ blocks }) => blocks[0].id === blocks[1].id)) return 'its evidence shows one block'
   const slashed = [...block.proofs.map(([one]) => one.validator), ...block.equivocations.map((one) => one.producer)]
@@ -108,12 +125,13 @@ export function referenceAfter(
   const votes = [...before.votes]
   for (const vote of block.votes) {
     const { validator, source, target } = vote
-    const isOwn = ({ epoch, root }: Checkpoint): boolean => roots[epoch] === root
+    const isOnBranch = ({ epoch, root }: Checkpoint): boolean => roots[epoch] === root
     if (hasNoStake(validator)) return `it has a vote by ${validator}, which has no stake`
-    if (!isOwn(target) || target.epoch < before.epoch - 1) return 'it has a vote for another checkpoint'
-    if (!isOwn(source) || !before.justified.includes(source.epoch)) return 'it has a vote from an unjustified source'
+    if (!isOnBranch(target) || target.epoch < before.epoch - 1) return 'it has a vote for another checkpoint'
+    if (!isOnBranch(source) || !before.justified.includes(source.epoch))
+      return 'it has a vote from an unjustified source'
     if (source.epoch >= target.epoch) return 'it has a vote whose target is not after its source'
-    if (votes.some((one) => one.validator === validator && one.target.epoch === target.epoch))
+    if (votes.some((earlier) => earlier.validator === validator && earlier.target.epoch === target.epoch))
       return `it has a second vote by ${validator}`
     votes.push(vote)
   }
@@ -128,10 +146,11 @@ export function differenceOf(branch: Branch, reference: ReferenceBranch): string
     'justified checkpoint': [branch.justified.at(-1), justifiedOf(reference)],
     'finalized checkpoint': [branch.finalized, checkpointOf(reference, reference.finalized)],
   }
+
+  // Listing the keys makes the comparison independent of their order.
+  const keys = ['epoch', 'root', ...Object.keys(branch.stakes)]
   for (const [name, pair] of Object.entries(pairs)) {
-    const [actual, expected] = pair.map((value) =>
-      JSON.stringify(value, ['epoch', 'root', ...Object.keys(branch.stakes)]),
-    )
+    const [actual, expected] = pair.map((value) => JSON.stringify(value, keys))
     if (actual !== expected) return `has the ${name} ${actual} instead of ${expected}`
   }
   return undefined

@@ -1,4 +1,8 @@
-// Conflicting finality needs a rare run, so each rule is also checked on every step, against a second statement of it.
+// The simulator's checks of an honest proof-of-stake validator. Conflicting finality needs a rare run, so each rule is
+// also checked on every step, against a second statement of it (`ReferenceTree`). In a node's state, `decided` lists
+// the final blocks, `open` the others, `signed` its own votes, `latest` each validator's newest vote, and `proofs`
+// slashing evidence.
+
 import type { BlockId } from '../../chain/index.ts'
 import type { Invariant, NodeId } from '../../core/index.ts'
 import type {
@@ -23,7 +27,7 @@ type Rule = (state: ProofOfStakeState) => string | undefined
 export function ruleChecks(options: ProofOfStakeOptions, run: Checks): (node: ProofOfStake) => void {
   const reference = new ReferenceTree(options)
   const validBlocks = declareCheck(run, 'blocks follow the rules')
-  const afterChoice = new Map<Check, Rule>([
+  const forkChoiceRules = new Map<Check, Rule>([
     [validBlocks, blockRule(reference)],
     [declareCheck(run, 'the heaviest branch wins'), (state) => checkHead(state, reference)],
     [declareCheck(run, 'finality follows the votes'), finalityRule(reference)],
@@ -37,8 +41,8 @@ export function ruleChecks(options: ProofOfStakeOptions, run: Checks): (node: Pr
       if (violation !== undefined) check.fail(`${node.env.self} ${violation}`)
     }
     // The first violation is enough, and the later rules assume that the blocks are valid.
-    const checkChoice = (): void => {
-      for (const [check, rule] of afterChoice) {
+    const checkForkChoice = (): void => {
+      for (const [check, rule] of forkChoiceRules) {
         const violation = rule(node.state)
         report(check, violation)
         if (violation !== undefined) return
@@ -60,7 +64,7 @@ export function ruleChecks(options: ProofOfStakeOptions, run: Checks): (node: Pr
       if (!take(block)) return false
 
       if (forksBelowFinal) report(validBlocks, 'accepted a block that conflicts with a final one')
-      else checkChoice()
+      else checkForkChoice()
       return true
     }
 
@@ -68,7 +72,7 @@ export function ruleChecks(options: ProofOfStakeOptions, run: Checks): (node: Pr
     node.timeout = (timer) => {
       const before = node.state.signed.at(-1)
       timeout(timer)
-      if (timer === 'slot') checkChoice()
+      if (timer === 'slot') checkForkChoice()
 
       const vote = node.state.signed.at(-1)
       if (vote === undefined || vote === before) return
@@ -100,6 +104,7 @@ export function durableFirst(liars: readonly NodeId[]): Invariant<ParticipantNod
   }
 }
 
+/** False while the node waits for a trusted checkpoint, or for that checkpoint's block. */
 function isTakingPart({ awaitsCheckpoint, tree, finalized }: ProofOfStakeState): boolean {
   return !awaitsCheckpoint && finalized.root in tree.entries
 }
@@ -143,7 +148,7 @@ function checkHead(state: ProofOfStakeState, reference: ReferenceTree): string |
 
 /** A node decides what its head's votes finalize, and nothing that no branch has finalized. */
 function finalityRule(reference: ReferenceTree): Rule {
-  const final = new Set<BlockId>()
+  const verifiedFinal = new Set<BlockId>()
 
   return (state) => {
     if (!isTakingPart(state)) return undefined
@@ -153,14 +158,15 @@ function finalityRule(reference: ReferenceTree): Rule {
     }
 
     const { decided } = state
-    const due = finalizedBy(headOf(state))
-    if (decided.length < due) return `has decided ${decided.length} blocks, although its head finalizes ${due}`
+    const finalizedHeight = finalizedBy(headOf(state))
+    if (decided.length < finalizedHeight)
+      return `has decided ${decided.length} blocks, although its head finalizes ${finalizedHeight}`
 
     const last = decided.at(-1)
-    if (last === undefined || final.has(last)) return undefined
+    if (last === undefined || verifiedFinal.has(last)) return undefined
     const isSupported = state.open.some((id) => id in state.tree.entries && finalizedBy(id) >= decided.length)
     if (!isSupported) return `has decided block ${decided.length}, which no votes finalize`
-    for (const id of decided) final.add(id)
+    for (const id of decided) verifiedFinal.add(id)
     return undefined
   }
 }

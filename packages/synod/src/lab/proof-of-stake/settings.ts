@@ -1,3 +1,6 @@
+// Draws the settings for a simulated proof-of-stake run, and turns them into the protocol's options. The Byzantine
+// validators (`liars`) are the first nodes, and those whose clocks may be far off are the last.
+
 import { choose, type NodeId, type RandomState } from '../../core/index.ts'
 import { defaultProofOfStakeOptions, type ProofOfStakeOptions } from '../../protocols/proof-of-stake/index.ts'
 import { pick, type Json } from '../../simulator/index.ts'
@@ -80,14 +83,14 @@ function drawLiarCount(stream: RandomState, stakes: readonly number[]): number {
 }
 
 /**
- * The number of last nodes whose clocks may be hours off. Together with the Byzantine validators they hold less than two
- * thirds of the stake, because that share defines the time.
+ * The number of last nodes whose clocks may be hours off. Together with the Byzantine validators they hold less than
+ * two thirds of the stake, because that share defines the time.
  */
 export function farOffMax(_nodes: number, settings: Json): number {
   const { stakes = [] } = settingsOf(settings)
   const liars = liarsOf(settings).length
-  const suspects = [...stakes.slice(0, liars), ...stakes.slice(liars).toReversed()]
-  return Math.max(0, countBelow(2 / 3, suspects, sum(stakes)) - liars)
+  const unreliableFirst = [...stakes.slice(0, liars), ...stakes.slice(liars).toReversed()]
+  return Math.max(0, countBelow(2 / 3, unreliableFirst, sum(stakes)) - liars)
 }
 
 /** How many of the first stakes together stay below this share of the total. */

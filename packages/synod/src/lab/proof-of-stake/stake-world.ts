@@ -24,12 +24,20 @@ const slotsPerEpoch = 4
 
 /** The rules of a chain with these validators, each with the same stake. */
 export function rulesFor(validators: readonly NodeId[], rules: Partial<ProofOfStakeOptions> = {}): ProofOfStakeOptions {
-  const all = (amount: number): Record<NodeId, number> => Object.fromEntries(validators.map((id) => [id, amount]))
-  const genesis = { ...defaultProofOfStakeOptions.genesis, balances: all(10), stakes: all(32_000_000) }
+  const forEachValidator = (amount: number): Record<NodeId, number> =>
+    Object.fromEntries(validators.map((id) => [id, amount]))
+  const genesis = {
+    ...defaultProofOfStakeOptions.genesis,
+    balances: forEachValidator(10),
+    stakes: forEachValidator(32_000_000),
+  }
   return { ...defaultProofOfStakeOptions, genesis, slotsPerEpoch, ...rules }
 }
 
-/** Validators in lockstep: each slot's block arrives before its votes, which arrive before the next slot. */
+/**
+ * A network of validators for tests and scripted attacks. They run in lockstep: each slot's block arrives before its
+ * votes, which arrive before the next slot.
+ */
 export class StakeWorld extends ChainWorld<SimulatedValidator, Message, Durable, Block, Branch> {
   readonly rules: ProofOfStakeOptions
   /** How far each node's date is ahead of the world's. Default: 0. */
@@ -59,6 +67,7 @@ export class StakeWorld extends ChainWorld<SimulatedValidator, Message, Durable,
     return Math.floor(this.slot / this.rules.slotsPerEpoch)
   }
 
+  /** Lets this many slots pass, and delivers their messages. */
   pass(slots: number): void {
     const { blockInterval } = this.rules
     for (let i = 0; i < slots; i++) {

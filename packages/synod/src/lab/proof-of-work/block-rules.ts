@@ -2,7 +2,11 @@ import type { BlockTreeState, TreeEntry } from '../../chain/index.ts'
 import { isNodeId } from '../../core/index.ts'
 import type { Block, BlockContent, Branch, ProofOfWorkOptions } from '../../protocols/proof-of-work/index.ts'
 
-// A second implementation of the rules for blocks. It shares no code with the protocol, so that it finds errors there.
+// A second implementation of proof of work's rules for blocks, for the simulator's checks. It shares no code with the
+// protocol, so that it finds errors there. A block's hash must not exceed its target, which `bits` encodes.
+
+/** A block must be later than the median time of this many blocks before it. */
+const medianBlocks = 11
 
 type Tree = BlockTreeState<Block, Branch>
 type Entry = TreeEntry<Block, Branch>
@@ -39,7 +43,7 @@ export function brokenByContent(
   if (payments.length > options.paymentsMax) return 'has too many payments'
   if (payments.some(({ signature }) => signature.length === 0)) return 'has an unsigned payment'
 
-  const times = timesOf(parent, tree, 11).toSorted((a, b) => a - b)
+  const times = timesOf(parent, tree, medianBlocks).toSorted((a, b) => a - b)
   const median = times[Math.floor(times.length / 2)] ?? 0
   if (time <= median) return 'is not later than the median time'
 
@@ -60,6 +64,7 @@ function exactTarget(parent: Entry, tree: Tree, options: ProofOfWorkOptions): bi
   const times = timesOf(parent, tree, timedFrom === 'first' ? period : period + 1)
   const elapsed = parent.block.time - (times.at(-1) ?? 0)
   const intended = (period * blockInterval) / 1000
+  // One adjustment changes the target by at most a factor of four.
   const counted = Math.max(Math.floor(intended / 4), Math.min(elapsed, 4 * intended))
 
   const adjusted = (target * BigInt(counted)) / BigInt(intended)
@@ -78,6 +83,7 @@ function timesOf(newest: Entry, tree: Tree, count: number): number[] {
   return times
 }
 
+/** The highest byte of `bits` is the target's length in bytes, and the other three are its leading bytes. */
 function decodeTarget(bits: number): bigint {
   return BigInt(bits & 0xff_ffff) * 256n ** BigInt((bits >>> 24) - 3)
 }

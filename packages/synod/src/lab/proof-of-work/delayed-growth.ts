@@ -25,30 +25,46 @@ export function* delayedGrowth(
   { blocksPerDelay, miners }: DelayedGrowth,
   stream: RandomState,
 ): Generator<number, never> {
-  const all = new RaceTree()
-  /** The best block that has reached all miners. `own` holds each miner's latest block. */
-  let known = all.head
-  const own = new Map<number, RacingEntry>()
+  const allBlocks = new RaceTree()
+  /** The best block that has reached all miners. */
+  let bestDelivered = allBlocks.head
+  const latestByMiner = new Map<number, RacingEntry>()
   const inFlight: InFlight[] = []
+  /** The time, in propagation delays. */
   let now = 0
+
   for (let found = 1; ; found++) {
+    // The time between two blocks is exponentially distributed.
     now -= ln(1 - random(stream)) / blocksPerDelay
-    for (; (inFlight[0]?.arrives ?? Infinity) <= now; inFlight.shift())
-      if (inFlight[0] !== undefined) known = mostWork(known, inFlight[0].entry)
+
+    while (inFlight[0] !== undefined && inFlight[0].arrives <= now) {
+      bestDelivered = mostWork(bestDelivered, inFlight[0].entry)
+      inFlight.shift()
+    }
+
     const miner = choose(stream, miners)
-    const parent = mostWork(known, own.get(miner) ?? known)
+    const parent = mostWork(bestDelivered, latestByMiner.get(miner) ?? bestDelivered)
     const id = String(found)
-    all.add({ id, parent: parent.block.id, miner: String(miner) })
-    const entry = all.tree.get(id)
+    allBlocks.add({ id, parent: parent.block.id, miner: String(miner) })
+
+    // The block is not in the tree if its parent has been pruned.
+    const entry = allBlocks.tree.get(id)
     if (entry === undefined) continue
-    own.set(miner, entry)
+    latestByMiner.set(miner, entry)
     inFlight.push({ entry, arrives: now + 1 })
-    if (found % pruneDepth === 0) pruneOld(all)
-    yield all.head.height
+
+    if (found % pruneDepth === 0) pruneOld(allBlocks)
+    yield allBlocks.head.height
   }
 }
 
 function pruneOld({ tree, head }: RaceTree): void {
   let generations = 0
-  for (const { block } of tree.ancestry(head.block.id)) if (++generations === pruneDepth) return tree.prune(block.id)
+  for (const { block } of tree.ancestry(head.block.id)) {
+    generations++
+    if (generations === pruneDepth) {
+      tree.prune(block.id)
+      return
+    }
+  }
 }

@@ -20,30 +20,37 @@ const oddsMax = 1e5
  */
 export function doubleSpendSucceeds(attempt: DoubleSpendAttack, stream: RandomState): boolean {
   const { share, confirmations, attack } = attempt
-  const lead = tooFarBehind(share)
+  const hopelessLead = hopelessLeadFor(share)
+
+  // The race: count the blocks on each branch until the merchant has delivered and the attacker is ahead.
   let honest = 0
   let hidden = attack === 'one-block-in-advance' ? 1 : 0
   while (honest < confirmations || hidden <= honest) {
     // Most attempts end here, before a block tree is needed.
-    if (honest - hidden > lead) return false
+    if (honest - hidden > hopelessLead) return false
     if (random(stream) < share) hidden++
     else honest++
   }
+
+  // The merchant sees the honest branch first, and the production fork choice decides whether it switches.
   const merchant = new RaceTree()
   for (let height = 1; height <= honest; height++) merchant.add(racingBlock('honest', height))
   for (let height = 1; height <= hidden; height++) merchant.add(racingBlock('attacker', height))
   return merchant.head.block.miner === 'attacker'
 }
 
+/** Caches the results of `hopelessLeadFor`, by share. */
 const leads = new Map<number, number>()
 
-/** Returns the honest lead n at which the chance of catching up, (q/p)ⁿ, becomes negligible. */
-function tooFarBehind(share: number): number {
+/** Returns the honest lead n at which the chance of catching up, (share / (1 − share))ⁿ, becomes negligible. */
+function hopelessLeadFor(share: number): number {
   const known = leads.get(share)
   if (known !== undefined) return known
+
   const odds = share / (1 - share)
   let lead = 0
   for (let chance = 1; chance > 1 / oddsMax && lead < 10_000; chance *= odds) lead++
+
   leads.set(share, lead)
   return lead
 }

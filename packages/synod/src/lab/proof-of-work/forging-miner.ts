@@ -39,12 +39,16 @@ export class ForgingMiner extends SimulatedMiner {
     const flaw = flaws[this.env.choose(flaws.length + 1)]
     const content = { ...valid, ...flaw?.() }
     const target = present(targetOf(content.bits), 'a forged block has a target')
+
+    // A block with another flaw needs a nonce that solves it. A block without one needs a nonce that does not.
+    const mustBeSolved = flaw !== undefined
     for (let nonce = 0; ; nonce++) {
       const block = blockOf(content, nonce)
-      if (isSolved(block.id, target) === (flaw !== undefined)) return block
+      if (isSolved(block.id, target) === mustBeSolved) return block
     }
   }
 
+  /** Lists functions that each return a change which makes the block invalid. */
   private flawsOf(valid: BlockContent): readonly (() => Partial<BlockContent>)[] {
     const { chain, env, options } = this
     const head = present(chain.tree.get(chain.head), 'the head is in the tree')

@@ -10,6 +10,7 @@ export { selfishRound } from './selfish-miner.ts'
 export { withheldBlocks, type SelfishState } from './selfish-strategy.ts'
 export { timewarp } from './timewarp.ts'
 
+/** A sample with every option, from which a plan's settings are validated. */
 const proofOfWork = { ...defaultProofOfWorkOptions, maturity: 0 }
 
 export const proofOfWorkEntry: ProtocolEntry = {

@@ -1,3 +1,7 @@
+// Invariants for simulated proof-of-work miners. Each `watch` returns a function that the simulator calls after every
+// event at a node, and that describes a violation or returns undefined. In a node's state, `applied` is its chain,
+// `candidate` is the block that it is mining, and `decided` lists the blocks that have had enough confirmations.
+
 import type { BlockId } from '../../chain/index.ts'
 import type { Invariant, NodeId } from '../../core/index.ts'
 import type { ProofOfWorkOptions, ProofOfWorkState } from '../../protocols/proof-of-work/index.ts'
@@ -21,6 +25,7 @@ function onlyValidBlocks(options: ProofOfWorkOptions): Invariant<Node> {
   return {
     name: 'only valid blocks are connected',
     watch: () => {
+      // How many of each tree's blocks have been checked. `order` lists them by arrival, and the genesis block is 0.
       const checked = new WeakMap<ProofOfWorkState, number>()
 
       return ({ id, state }) => {
@@ -84,8 +89,9 @@ function decidesAtDepth({ confirmations }: ProofOfWorkOptions): Invariant<Node> 
 
       return ({ id, state }) => {
         const { decided, applied } = state
-        const due = applied.length - confirmations + 1
-        if (decided.length < due) return `${id} has not decided block ${due}, although its head is ${applied.length}`
+        const dueHeight = applied.length - confirmations + 1
+        if (decided.length < dueHeight)
+          return `${id} has not decided block ${dueHeight}, although its head is ${applied.length}`
 
         const first = checked.get(state) ?? 0
         checked.set(state, decided.length)
@@ -98,7 +104,9 @@ function decidesAtDepth({ confirmations }: ProofOfWorkOptions): Invariant<Node> 
   }
 }
 
-/** Whether the block that was decided at this height is deep enough on some branch, which may no longer be the chain. */
+/**
+ * Whether the block that was decided at this height is deep enough on some branch, which may no longer be the chain.
+ */
 function isConfirmed({ decided, applied, tree }: ProofOfWorkState, height: number, confirmations: number): boolean {
   const block = decided[height - 1]
   const tipHeight = height + confirmations - 1

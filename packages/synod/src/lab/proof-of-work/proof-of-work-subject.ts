@@ -1,3 +1,6 @@
+// Describes proof of work to the simulator. Mining is virtual: a miner finds a block after a random time that follows
+// from its hash rate. The core is the set of miners that must agree on a growing chain once the faults have ended.
+
 import { targetOf, workOf } from '../../chain/index.ts'
 import { overlay, present, type Mines, type NodeId, type RandomState } from '../../core/index.ts'
 import {
@@ -69,11 +72,10 @@ const proofOfWorkSituations: readonly Situation<Node>[] = [
   reorganizationOf('a reorganization twenty blocks deep', 20),
   chainChange('a shorter chain with more work', (before, after) => after.length < before.length),
   whenever('a decided block left the chain', ({ state }) => brokenDecisions(state) > 0),
-  whenever('another target', ({ state }) =>
-    Object.values(state.tree.entries).some(
-      ({ block }) => block.bits !== state.tree.entries[state.ledger.chain]?.block.bits,
-    ),
-  ),
+  whenever('another target', ({ state: { tree, ledger } }) => {
+    const initialBits = tree.entries[ledger.chain]?.block.bits
+    return Object.values(tree.entries).some(({ block }) => block.bits !== initialBits)
+  }),
   paymentInBlock,
   whenever('an invalid block was rejected', ({ state }) => Object.keys(state.tree.invalid).length > 0),
 ]
@@ -108,17 +110,22 @@ export const proofOfWorkSubject: Subject<Miner, Node> = {
   play(plan, stage) {
     const play = miners.play(plan, stage)
     const submit = play.submit.bind(play)
+
     // This input appears only in scenarios, never in generated plans.
     play.submit = (id, client, operation, answer) => {
       if (!isSelfish(operation)) return submit(id, client, operation, answer)
+
       const { member } = stage.world.node(id)
-      return answer(member?.call(() => member.protocol.mineSelfishly()) === true ? 'ok' : 'rejected')
+      const hasSwitched = member?.call(() => member.protocol.mineSelfishly()) === true
+      return answer(hasSwitched ? 'ok' : 'rejected')
     }
+
     // The difficulty may be far too high for the core, and one miner may have to overtake a branch from the future.
     play.catchUpTime = (core) => {
       const hashes = core.map((id) => hashesForNextBlock(stage.world.node(id).member?.protocol.state))
       return (blocksToConverge * Math.max(...hashes)) / hashRateOf(plan.settings as Json, plan.nodes)
     }
+
     return play
   },
 }

@@ -11,20 +11,24 @@ export interface RacingBlock {
 
 export type RacingEntry = TreeEntry<RacingBlock, Branch>
 
-const first: RacingBlock = { id: 'first', parent: '', miner: '' }
+const genesis: RacingBlock = { id: 'first', parent: '', miner: '' }
 
-const blocks = new Map<string, RacingBlock[]>()
+/** Each miner's private branch, by height. */
+const branches = new Map<string, RacingBlock[]>()
 
 /**
  * Returns the block at this height on one miner's private branch. Blocks are cached, so that a million races allocate
  * little.
  */
 export function racingBlock(miner: string, height: number): RacingBlock {
-  const own = blocks.get(miner) ?? [first]
-  blocks.set(miner, own)
-  for (let next = own.length; next <= height; next++)
-    own.push({ id: `${miner} ${next}`, parent: own[next - 1]?.id ?? first.id, miner })
-  return own[height] ?? first
+  const branch = branches.get(miner) ?? [genesis]
+  branches.set(miner, branch)
+
+  for (let next = branch.length; next <= height; next++) {
+    const parent = present(branch.at(-1), 'a branch begins with the genesis block')
+    branch.push({ id: `${miner} ${next}`, parent: parent.id, miner })
+  }
+  return branch[height] ?? genesis
 }
 
 /**
@@ -32,14 +36,14 @@ export function racingBlock(miner: string, height: number): RacingBlock {
  * without payments or messages.
  */
 export class RaceTree {
-  readonly state: BlockTreeState<RacingBlock, Branch> = initialTree(first, { work: 0n })
+  readonly state: BlockTreeState<RacingBlock, Branch> = initialTree(genesis, { work: 0n })
   readonly tree: BlockTree<RacingBlock, Branch>
   head: RacingEntry
 
   constructor() {
     const derive = (_: RacingBlock, { work }: Branch): Branch => ({ work: work + 1n })
     this.tree = new BlockTree(() => this.state, { orphansMax: 0, derive })
-    this.head = present(this.tree.get(first.id), 'the tree begins with a block')
+    this.head = present(this.tree.get(genesis.id), 'the tree begins with a block')
   }
 
   /** Adds a block whose parent is known, and updates the head. */

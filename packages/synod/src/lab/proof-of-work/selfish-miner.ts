@@ -20,38 +20,43 @@ export interface Revenue {
  * work.
  */
 export function selfishRound({ share, followed }: SelfishMining, stream: RandomState): Revenue {
-  const others = new RaceTree()
-  const { id: start } = others.head.block
+  const publicTree = new RaceTree()
+  const genesisId = publicTree.head.block.id
   /** The attacker's blocks. The first `published` of them are public. */
-  const own: RacingBlock[] = []
+  const attackerBlocks: RacingBlock[] = []
   let published = 0
+
   const publish = (count: number): void => {
-    for (const block of own.slice(published, count)) others.add(block)
+    for (const block of attackerBlocks.slice(published, count)) publicTree.add(block)
     published = Math.max(published, count)
   }
+
   for (let found = 1; ; found++) {
     const attackerFound = random(stream) < share
     if (attackerFound) {
-      own.push({ id: `own ${own.length + 1}`, parent: own.at(-1)?.id ?? start, miner: 'attacker' })
-      // The new block breaks a tie between two branches.
-      if (published === own.length - 1 && others.head.height === published && published > 0) break
+      const wasTied = published > 0 && published === attackerBlocks.length && published === publicTree.head.height
+      const parent = attackerBlocks.at(-1)?.id ?? genesisId
+      attackerBlocks.push({ id: `own ${attackerBlocks.length + 1}`, parent, miner: 'attacker' })
+
+      // A block that breaks a tie between two public branches wins the round.
+      if (wasTied) break
       continue
     }
-    const competes = published > 0 && own[published - 1]?.id !== others.head.block.id
-    const follows = competes && random(stream) < followed
-    const parent = (follows ? own[published - 1]?.id : undefined) ?? others.head.block.id
-    others.add({ id: `honest ${found}`, parent, miner: 'honest' })
-    const lead = own.length - others.head.height
+
+    // If the attacker's last public block competes with the head, some honest miners build on it.
+    const headId = publicTree.head.block.id
+    const rival = attackerBlocks[published - 1]
+    const followsAttacker = rival !== undefined && rival.id !== headId && random(stream) < followed
+    publicTree.add({ id: `honest ${found}`, parent: followsAttacker ? rival.id : headId, miner: 'honest' })
+
     // The round ends if the honest miners are ahead, or if they come within one block and the attacker publishes all.
-    if (lead < 0) break
-    if (lead === 1) {
-      publish(own.length)
-      break
-    }
-    publish(others.head.height)
+    const lead = attackerBlocks.length - publicTree.head.height
+    if (lead < 0 || lead === 1) break
+    publish(publicTree.head.height)
   }
-  publish(own.length)
-  return revenueOf(others)
+
+  publish(attackerBlocks.length)
+  return revenueOf(publicTree)
 }
 
 function revenueOf({ tree, head }: RaceTree): Revenue {

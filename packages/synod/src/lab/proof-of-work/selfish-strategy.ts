@@ -1,3 +1,6 @@
+// Selfish mining for a simulated miner: it keeps its new blocks secret, and publishes them only when the public chain
+// comes close, which wastes the other miners' work. `applied` is the miner's own chain, including the secret blocks.
+
 import type { BlockId } from '../../chain/index.ts'
 import type { NodeId } from '../../core/index.ts'
 import type { Block, Message, ProofOfWorkState } from '../../protocols/proof-of-work/index.ts'
@@ -11,6 +14,7 @@ export interface SelfishState extends ProofOfWorkState {
 /** The blocks at the end of a selfish miner's chain that no other node knows, the oldest first. */
 export function withheldBlocks({ applied, tree, shown }: SelfishState, self: NodeId): readonly Block[] {
   if (shown === undefined) return []
+
   const blocks = applied.flatMap(({ id }) => tree.entries[id]?.block ?? [])
   return blocks.filter(({ id, producer }) => producer === self && !shown.includes(id))
 }
@@ -35,14 +39,19 @@ export function publicHeight(state: SelfishState, self: NodeId): number {
  */
 export function blocksToPublish(state: SelfishState, self: NodeId, isOwn: boolean): readonly Block[] {
   const withheld = withheldBlocks(state, self)
-  const others = publicHeight(state, self)
+  const publicTip = publicHeight(state, self)
+
   if (isOwn) {
     // Publish immediately if the new block breaks a tie between two branches.
     const isRace = Object.values(state.tree.entries).some(
-      ({ height, block }) => height === others && block.id !== withheld[0]?.parent,
+      ({ height, block }) => height === publicTip && block.id !== withheld[0]?.parent,
     )
     return isRace && withheld.length === 1 ? withheld : []
   }
-  const lead = state.applied.length - others
-  return lead <= 1 ? withheld : withheld.slice(0, Math.max(0, withheld.length - lead))
+
+  const lead = state.applied.length - publicTip
+  if (lead <= 1) return withheld
+
+  // With a safe lead, publish only enough blocks to match the public chain.
+  return withheld.slice(0, Math.max(0, withheld.length - lead))
 }

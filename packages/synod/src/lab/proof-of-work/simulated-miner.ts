@@ -16,7 +16,10 @@ interface Order extends Give {
   readonly from?: number
 }
 
-/** The production class, with an account named after the node. A plan can tell it to mine selfishly. */
+/**
+ * A miner for simulations: the production class, with an input that pays from the account named after the node. A plan
+ * can tell it to mine selfishly, that is, to withhold its blocks until publishing them wastes the others' work.
+ */
 export class SimulatedMiner extends ProofOfWork {
   declare state: SelfishState
   private readonly signerOf: (payer: NodeId) => Signs
@@ -44,15 +47,18 @@ export class SimulatedMiner extends ProofOfWork {
 
   override timeout(timer: TimerName): void {
     super.timeout(timer)
+    // Any timer but the periodic announcement of the head may have produced a block.
     if (timer !== 'head') this.publish(blocksToPublish(this.state, this.env.self, true))
   }
 
   override receive(message: Message, from: NodeId): void {
     const { self } = this.env
-    const height = this.state.shown && publicHeight(this.state, self)
+    // `shown` is undefined for an honest miner.
+    const heightBefore = this.state.shown && publicHeight(this.state, self)
     super.receive(message, from)
-    if (height !== undefined && publicHeight(this.state, self) > height)
-      this.publish(blocksToPublish(this.state, self, false))
+
+    const hasPublicChainGrown = heightBefore !== undefined && publicHeight(this.state, self) > heightBefore
+    if (hasPublicChainGrown) this.publish(blocksToPublish(this.state, self, false))
   }
 
   /** Checks which blocks the node refuses. An invariant cannot, because it sees neither those nor the node's clock. */
@@ -80,13 +86,15 @@ export class SimulatedMiner extends ProofOfWork {
   private publish(blocks: readonly Block[]): void {
     const last = blocks.at(-1)
     if (last === undefined) return
+
     this.state.shown?.push(...blocks.map(({ id }) => id))
     for (const id of this.nodes)
       if (id !== this.env.self) this.env.sendAhead(id, { type: 'blocks', blocks, wanted: last.id })
   }
 
   give(order: Order): boolean {
-    const payer = this.nodes[order.from ?? -1] ?? this.env.self
+    const namedPayer = order.from === undefined ? undefined : this.nodes[order.from]
+    const payer = namedPayer ?? this.env.self
     return this.pay(paymentOf(this, this.signerOf(payer), order, payer))
   }
 }

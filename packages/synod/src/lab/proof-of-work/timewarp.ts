@@ -19,25 +19,32 @@ export interface Timewarp {
 const firstBits = 0x1500_ffff
 
 /**
- * Returns the factor by which the target rises, although blocks arrive at the normal rate. A majority of miners gives
- * each period's last block its true timestamp, and all other blocks the earliest one allowed.
+ * Runs the timewarp attack on the difficulty adjustment. A majority of miners gives each period's last block its true
+ * timestamp, and all other blocks the earliest one allowed. If a period is timed from its own first block, it then
+ * seems very long. Returns the factor by which the target rises (mining gets easier), although blocks arrive at the
+ * normal rate.
  */
 export function timewarp({ periods, timedFrom }: Timewarp): number {
   const { period, blockInterval, aheadMax, genesis } = defaultProofOfWorkOptions
   const rules = { period, blockInterval, aheadMax, timedFrom, genesis: { ...genesis, bits: 0x2000_ffff } }
-  const interval = blockInterval / 1000
+  const intervalSeconds = blockInterval / 1000
+
   const first = blockAt(0, 0, firstBits)
   const state: BlockTreeState<Block, Branch> = initialTree(first, { work: 0n })
   const tree = new BlockTree<Block, Branch>(() => state, { orphansMax: 0, derive: () => ({ work: 0n }) })
   let head = present(tree.get(first.id), 'the tree begins with a block')
+
   for (let height = 1; height <= periods * period; height++) {
     const isLast = (height + 1) % period === 0
-    const time = isLast ? height * interval : medianTime(head, tree) + 1
+    const time = isLast ? height * intervalSeconds : medianTime(head, tree) + 1
     const [next] = tree.add(blockAt(height, time, nextBits(head, tree, rules)))
     head = present(next, 'the tree must accept the block')
   }
-  const [target = 0n, before = 1n] = [targetOf(head.block.bits), targetOf(firstBits)]
-  return Number((target * 1000n) / before) / 1000
+
+  const finalTarget = targetOf(head.block.bits) ?? 0n
+  const firstTarget = present(targetOf(firstBits), 'the first target is valid')
+  // Divide with three decimal places.
+  return Number((finalTarget * 1000n) / firstTarget) / 1000
 }
 
 /** Creates a block without proof of work, which this attack does not check. */
