@@ -31,6 +31,7 @@ function pays(from: string, to: string, amount: number, sequence = 1, expiry = 1
   return { chain: 'g', from, to, amount, sequence, expiry, signature: new Uint8Array() }
 }
 
+/** In these tests, a block's ID is its height, followed by `a` on the rival branch. The genesis block is `g`. */
 function block(id: string, parent: string, payments: readonly Payment[] = [], producer = 'miner'): Block {
   return { id, parent, producer, payments }
 }
@@ -38,17 +39,22 @@ function block(id: string, parent: string, payments: readonly Payment[] = [], pr
 describe('a reorganization', () => {
   test('pitfall M11: undoes the tip first, and returns payments to the pool', () => {
     const { state, chain } = newChain()
-    const [toCarol, onward, other] = [pays('alice', 'carol', 4), pays('carol', 'dave', 3), pays('bob', 'dave', 1)]
+    const toCarol = pays('alice', 'carol', 4)
+    const onward = pays('carol', 'dave', 3)
+    const other = pays('bob', 'dave', 1)
     chain.pool.take(other)
-    for (const one of [block('1', 'g', [toCarol]), block('2', '1', [onward]), block('1a', 'g'), block('2a', '1a')])
-      chain.tree.add(one)
+    for (const newBlock of [block('1', 'g', [toCarol]), block('2', '1', [onward]), block('1a', 'g'), block('2a', '1a')])
+      chain.tree.add(newBlock)
+
     expect(chain.moveTo('2')).toMatchObject({ kept: 0, undone: [], redone: [{ id: '1' }, { id: '2' }] })
+
     expect(chain.moveTo('2a')).toMatchObject({
       kept: 0,
       undone: [{ id: '2' }, { id: '1' }],
       redone: [{ id: '1a' }, { id: '2a' }],
       refused: [],
     })
+
     // M11: the original order is kept, because the second payment spends money from the first.
     expect(state.pool.payments).toEqual([toCarol, onward, other])
     expect(chain.ledger.account('carol')).toEqual({ balance: 0, sequence: 0 })
@@ -56,10 +62,13 @@ describe('a reorganization', () => {
 
   test('pitfall M14: keeps only one of two payments that spend the same money', () => {
     const { state, chain } = newChain()
-    const [toBob, toCarol] = [pays('alice', 'bob', 10), pays('alice', 'carol', 10)]
-    for (const one of [block('1', 'g', [toBob]), block('1a', 'g', [toCarol])]) chain.tree.add(one)
+    const toBob = pays('alice', 'bob', 10)
+    const toCarol = pays('alice', 'carol', 10)
+    for (const newBlock of [block('1', 'g', [toBob]), block('1a', 'g', [toCarol])]) chain.tree.add(newBlock)
     chain.moveTo('1')
+
     expect(chain.pool.take(toCarol)).toBe('wrong-sequence')
+
     expect(chain.moveTo('1a')?.refused).toEqual([toBob])
     expect(state.pool.payments).toEqual([])
     expect(chain.ledger.account('bob').balance).toBe(10)
@@ -75,11 +84,14 @@ describe('a reorganization', () => {
       block('3a', '2a'),
       block('4a', '3a'),
     ]
-    for (const one of [block('1', 'g', [pays('alice', 'bob', 3)]), block('2', '1'), ...branch]) chain.tree.add(one)
+    for (const newBlock of [block('1', 'g', [pays('alice', 'bob', 3)]), block('2', '1'), ...branch])
+      chain.tree.add(newBlock)
     chain.moveTo('2')
     const before = structuredClone({ ...state, tree: undefined })
+
     expect(chain.moveTo('4a')).toBe(undefined)
     expect({ ...state, tree: undefined }).toEqual(before)
+
     // M18: the block's descendants are invalid too, including those that arrive later.
     chain.tree.add(block('5a', '4a'))
     expect(Object.keys(state.tree.invalid).toSorted()).toEqual(['2a', '3a', '4a', '5a'])
@@ -89,8 +101,9 @@ describe('a reorganization', () => {
   test('pitfall M12: drops expired payments from the pool', () => {
     const { state, chain } = newChain()
     const late = pays('alice', 'bob', 1, 1, 1)
-    for (const one of [block('1', 'g', [late]), block('1a', 'g'), block('2a', '1a')]) chain.tree.add(one)
+    for (const newBlock of [block('1', 'g', [late]), block('1a', 'g'), block('2a', '1a')]) chain.tree.add(newBlock)
     chain.moveTo('1')
+
     expect(chain.moveTo('2a')?.refused).toEqual([late])
     expect(state.pool.payments).toEqual([])
   })
@@ -99,18 +112,22 @@ describe('a reorganization', () => {
 describe('the tree', () => {
   test('pitfall M18: keeps a bounded number of orphans, and connects them when their parent arrives', () => {
     const { state, chain } = newChain()
+
     for (const id of ['6', '5', '4', '3', '2']) expect(chain.tree.add(block(id, String(Number(id) - 1)))).toEqual([])
     expect(state.tree.orphans.map(({ id }) => id)).toEqual(['5', '4', '3', '2'])
+
     const placed = chain.tree.add(block('1', 'g'))
     expect(placed.map((entry) => [entry.block.id, entry.height])).toEqual(
       ['1', '2', '3', '4', '5'].map((id) => [id, Number(id)]),
     )
     expect(state.tree.orphans).toEqual([])
+
     expect(chain.tree.add(block('1', 'g'))).toEqual([])
   })
 
   test('remembers an invalid block, and rejects its descendants', () => {
     const { chain } = newChain()
+
     expect(chain.tree.add(block('1', 'g', [], 'byzantine'))).toEqual([])
     expect(chain.tree.add(block('2', '1'))).toEqual([])
     expect([chain.tree.has('1'), chain.tree.has('2')]).toEqual([true, true])
@@ -118,9 +135,11 @@ describe('the tree', () => {
 
   test('prunes blocks that do not descend from a final block', () => {
     const { state, chain } = newChain()
-    for (const one of [block('1', 'g'), block('1a', 'g'), block('2a', '1a'), block('2', '1'), block('3', '1')])
-      chain.tree.add(one)
+    for (const newBlock of [block('1', 'g'), block('1a', 'g'), block('2a', '1a'), block('2', '1'), block('3', '1')])
+      chain.tree.add(newBlock)
+
     chain.tree.prune('1')
+
     expect(Object.keys(state.tree.entries).toSorted()).toEqual(['1', '2', '3'])
   })
 })
@@ -136,6 +155,7 @@ const payment = fc
     expiry: fc.integer({ min: 1, max: 8 }),
   })
   .map(({ from, to, amount, sequence, expiry }) => pays(from, to, amount, sequence, expiry))
+/** A random step adds a block, filled from the pool or with any payments, and then moves the head to any block. */
 const step = fc.record({
   parent: fc.nat(),
   head: fc.nat(),
@@ -143,40 +163,50 @@ const step = fc.record({
   payments: fc.array(payment, { maxLength: 3 }),
 })
 
+/** Checks that the state equals that of a node which has only ever seen the current chain. */
+function expectSameAsReplay(state: ChainState<Block, object>, chain: Chain<Block, object>): void {
+  const fresh = newChain()
+  for (const { id } of state.applied) {
+    const known = chain.tree.get(id)?.block
+    if (known !== undefined) fresh.chain.tree.add(known)
+  }
+  fresh.chain.moveTo(chain.head)
+
+  expect(state.ledger).toEqual(fresh.state.ledger)
+  expect(state.applied).toEqual(fresh.state.applied)
+}
+
 test('random trees: undoing restores the state exactly, money is conserved, a block from the pool is valid', () => {
   let reorganizations = 0
   let included = 0
+
   fc.assert(
     fc.property(fc.array(step, { maxLength: 25 }), (steps) => {
       const { state, chain } = newChain()
       const ids = ['g']
       for (const [i, { parent, head, fromPool, payments }] of steps.entries()) {
-        for (const one of payments) chain.pool.take(one)
+        for (const pending of payments) chain.pool.take(pending)
         const made = fromPool
           ? block(`${i}`, chain.head, [...state.pool.payments])
           : block(`${i}`, ids[parent % ids.length] ?? 'g', payments)
         chain.tree.add(made)
         ids.push(made.id)
-        if (fromPool) expect(chain.moveTo(made.id), 'a block from the pool is valid').toBeDefined()
-        if (fromPool) included += made.payments.length
+        if (fromPool) {
+          expect(chain.moveTo(made.id), 'a block from the pool is valid').toBeDefined()
+          included += made.payments.length
+        }
+
         const target = ids[head % ids.length] ?? 'g'
         const moved = chain.tree.get(target) !== undefined ? chain.moveTo(target) : undefined
         if ((moved?.undone.length ?? 0) > 0) reorganizations++
+
         expect(moneyIn(state.ledger)).toBe(20 + rules.reward * state.ledger.height)
-        const fresh = newChain()
-        for (const { id } of state.applied) {
-          const known = chain.tree.get(id)?.block
-          if (known !== undefined) fresh.chain.tree.add(known)
-        }
-        fresh.chain.moveTo(chain.head)
-        expect({ ledger: state.ledger, applied: state.applied }).toEqual({
-          ledger: fresh.state.ledger,
-          applied: fresh.state.applied,
-        })
+        expectSameAsReplay(state, chain)
       }
     }),
     { numRuns: 150 },
   )
+
   expect(reorganizations).toBeGreaterThan(100)
   expect(included).toBeGreaterThan(100)
 })

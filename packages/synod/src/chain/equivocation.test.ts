@@ -13,22 +13,27 @@ const verifier: Pick<Signs, 'verify'> = {
 }
 
 const blocks = signedBlocks<object>({ write: () => undefined, read: () => ({}), leastBytes: 0 })
-const [chain, otherChain, parent] = ['0a', '0b', '0c'].map((byte) => byte.repeat(32)) as [string, string, string]
+const chain = '0a'.repeat(32)
+const otherChain = '0b'.repeat(32)
+const firstParent = '0c'.repeat(32)
+const secondParent = otherChain
 
-function signedBlock(slot: number, on = parent, name = chain): SignedBlock {
+/** An empty block that producer a has signed for this chain. */
+function signedBlock(slot: number, parent = firstParent, signedFor = chain): SignedBlock {
   const signer = { sign: (statement: Uint8Array) => signatureOf('a', statement) }
-  return blocks.sign(name, { parent: on, producer: 'a', slot, payments: [] }, signer)
+  return blocks.sign(signedFor, { parent, producer: 'a', slot, payments: [] }, signer)
 }
 
+/** The claim that a has signed both blocks for slot 5. */
 function evidence(one: SignedBlock, other: SignedBlock): Equivocation {
   return { producer: 'a', slot: 5, blocks: [one, other] }
 }
 
 test('pitfall N18: two blocks by one producer for one slot prove equivocation', () => {
-  expect(isEquivocation(chain, evidence(signedBlock(5), signedBlock(5, otherChain)), verifier)).toBe(true)
-  expect(
-    isEquivocation(chain, { ...evidence(signedBlock(5), signedBlock(5, otherChain)), producer: 'b' }, verifier),
-  ).toBe(false)
+  const twoBlocks = evidence(signedBlock(5), signedBlock(5, secondParent))
+
+  expect(isEquivocation(chain, twoBlocks, verifier)).toBe(true)
+  expect(isEquivocation(chain, { ...twoBlocks, producer: 'b' }, verifier)).toBe(false)
 })
 
 test('pitfall N1: a duplicate block, or blocks for different slots, are not equivocation', () => {
@@ -37,6 +42,9 @@ test('pitfall N1: a duplicate block, or blocks for different slots, are not equi
 })
 
 test('a producer may use its key in two chains', () => {
-  expect(isEquivocation(chain, evidence(signedBlock(5), signedBlock(5, parent, otherChain)), verifier)).toBe(false)
-  expect(isEquivocation(chain, evidence(signedBlock(5), signedBlock(5, otherChain, otherChain)), verifier)).toBe(false)
+  const sameContent = signedBlock(5, firstParent, otherChain)
+  const otherContent = signedBlock(5, secondParent, otherChain)
+
+  expect(isEquivocation(chain, evidence(signedBlock(5), sameContent), verifier)).toBe(false)
+  expect(isEquivocation(chain, evidence(signedBlock(5), otherContent), verifier)).toBe(false)
 })

@@ -4,15 +4,16 @@ import { chainGrowth, confirmationsBelow, doubleSpendProbability, selfishRevenue
 // Goal: the formulas give the published values. Method: tables that were computed for this project from the papers.
 
 test('pitfall M19: the double-spend probability is exact, unlike the approximation in §11 of the Bitcoin paper', () => {
-  const inAdvance: [number, number, number][] = [
-    [0.1, 1, 0.2],
-    [0.1, 6, 0.0005914],
-    [0.2, 5, 0.0391629],
-    [0.3, 6, 0.1564496],
-    [0.3, 10, 0.0651067],
+  const inAdvance = [
+    { share: 0.1, confirmations: 1, exact: 0.2 },
+    { share: 0.1, confirmations: 6, exact: 0.0005914 },
+    { share: 0.2, confirmations: 5, exact: 0.0391629 },
+    { share: 0.3, confirmations: 6, exact: 0.1564496 },
+    { share: 0.3, confirmations: 10, exact: 0.0651067 },
   ]
-  for (const [q, z, exact] of inAdvance)
-    expect(doubleSpendProbability(q, z, 'one-block-in-advance')).toBeCloseTo(exact, 7)
+  for (const { share, confirmations, exact } of inAdvance)
+    expect(doubleSpendProbability(share, confirmations, 'one-block-in-advance')).toBeCloseTo(exact, 7)
+
   expect(doubleSpendProbability(0.3, 6, 'get-ahead')).toBeCloseTo(0.0891, 4)
   // With no confirmations, the attacker only has to get one block ahead.
   expect(doubleSpendProbability(0.3, 0, 'get-ahead')).toBeCloseTo(3 / 7, 12)
@@ -21,9 +22,10 @@ test('pitfall M19: the double-spend probability is exact, unlike the approximati
 
 test('computes the confirmations needed for a double-spend risk below 0.1%', () => {
   const shares = [0.1, 0.15, 0.2, 0.25, 0.3, 0.35, 0.4, 0.45]
-  expect(shares.map((q) => confirmationsBelow(0.001, q, 'one-block-in-advance'))).toEqual([
-    6, 9, 13, 20, 32, 58, 133, 539,
-  ])
+
+  const needed = shares.map((share) => confirmationsBelow(0.001, share, 'one-block-in-advance'))
+
+  expect(needed).toEqual([6, 9, 13, 20, 32, 58, 133, 539])
   expect(confirmationsBelow(0.001, 0.3, 'get-ahead')).toBe(29)
   expect(confirmationsBelow(0.001, 0.5, 'get-ahead')).toBe(undefined)
 })

@@ -19,12 +19,15 @@ function block(...payments: PaymentOrder[]): LedgerBlock {
 test('pitfall M13: a reward can be spent once it is mature, and only rewards create money', () => {
   const state = initialLedger('x', { alice: 10 })
   const ledger = ledgerOf(state)
+
+  // The first reward matures two blocks after its own, at height 3.
   for (let height = 1; height <= 3; height++) {
     expect(ledger.account('miner').balance).toBe(0)
     expect(ledger.apply(block(pays('miner', 'bob', 5)))).toBe('overspends')
     ledger.apply(block())
     expect(moneyIn(state)).toBe(10 + 5 * height)
   }
+
   expect(ledger.account('miner').balance).toBe(5)
   expect(ledger.apply(block(pays('miner', 'bob', 5)))).toHaveProperty('matured')
   expect(moneyIn(state)).toBe(30)
@@ -34,8 +37,10 @@ test('pitfall M14: a sequence number can be used only once', () => {
   const state = initialLedger('x', { alice: 10 })
   const ledger = ledgerOf(state)
   const before = structuredClone(state)
+
   expect(ledger.apply(block(pays('alice', 'bob', 1), pays('alice', 'carol', 1)))).toBe('wrong-sequence')
   expect(state).toEqual(before)
+
   ledger.apply(block(pays('alice', 'bob', 1)))
   expect(ledger.apply(block(pays('alice', 'bob', 1)))).toBe('wrong-sequence')
 })
@@ -43,15 +48,18 @@ test('pitfall M14: a sequence number can be used only once', () => {
 test('pitfall M15: undoing a block removes the accounts that it created', () => {
   const state = initialLedger('x', { alice: 10 })
   const before = structuredClone(state)
+
   const undo = ledgerOf(state, 0).apply(
     block(pays('alice', 'bob', 4), pays('bob', 'bob', 4), pays('bob', 'carol', 3, 2)),
   )
+
   expect(state.accounts).toEqual({
     alice: { balance: 6, sequence: 1 },
     bob: { balance: 1, sequence: 2 },
     carol: { balance: 3, sequence: 0 },
     miner: { balance: 5, sequence: 0 },
   })
+
   if (typeof undo === 'string') throw new Error(undo)
   ledgerOf(state, 0).undo(undo)
   expect(state).toEqual(before)
@@ -61,7 +69,9 @@ test('pitfall M15: undoing a block removes the accounts that it created', () => 
 test('pitfall M16: a payment is valid on one chain only, and expires', () => {
   const state = initialLedger('x', { alice: 10 })
   const ledger = ledgerOf(state)
+
   expect(ledger.apply(block(pays('alice', 'bob', 1, 1, { chain: 'y' })))).toBe('other-chain')
+
   ledger.apply(block())
   expect(ledger.apply(block(pays('alice', 'bob', 1, 1, { expiry: 1 })))).toBe('expired')
   expect(ledger.apply(block(pays('alice', 'bob', 1, 1, { expiry: 2 })))).toHaveProperty('accounts')

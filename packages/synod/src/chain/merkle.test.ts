@@ -1,12 +1,15 @@
 import { expect, test } from 'vitest'
+import { digestBytes } from './bytes.ts'
 import { merkleRoot } from './merkle.ts'
 
 // Goal: roots follow RFC 6962, and different lists have different roots. Method: published test vectors, and the lists
 // that collide in Bitcoin's trees.
 
-const leaves = ['', '00', '10', '2021'].map((hex) =>
-  Uint8Array.from(hex.match(/../g) ?? [], (byte) => parseInt(byte, 16)),
-)
+const a = Uint8Array.of()
+const b = Uint8Array.of(0x00)
+const c = Uint8Array.of(0x10)
+const d = Uint8Array.of(0x20, 0x21)
+const leaves = [a, b, c, d]
 
 test('matches the published roots for up to four leaves', () => {
   expect([0, 1, 2, 3, 4].map((count) => merkleRoot(leaves.slice(0, count)).slice(0, 16))).toEqual([
@@ -19,18 +22,13 @@ test('matches the published roots for up to four leaves', () => {
 })
 
 test('pitfall M8: a repeated last leaf changes the root', () => {
-  const [a = leaf, b = leaf, c = leaf] = leaves
   expect(merkleRoot([a, b, c, c])).not.toBe(merkleRoot([a, b, c]))
 })
 
-const leaf = new Uint8Array()
-
 test('pitfall M9: an inner node passed as a leaf gives a different root', () => {
-  const [a = leaf, b = leaf] = leaves
-  const digest = (bytes: Uint8Array): number[] =>
-    merkleRoot([bytes])
-      .match(/../g)
-      ?.map((byte) => parseInt(byte, 16)) ?? []
-  const inner = Uint8Array.from([...digest(a), ...digest(b)])
+  const leafHash = (leaf: Uint8Array): Uint8Array => digestBytes(merkleRoot([leaf]))
+
+  const inner = Uint8Array.from([...leafHash(a), ...leafHash(b)])
+
   expect(merkleRoot([inner])).not.toBe(merkleRoot([a, b]))
 })

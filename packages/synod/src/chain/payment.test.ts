@@ -12,15 +12,21 @@ const payment = signPayment(order, signatures.port('alice'))
 
 test('pitfall M22: a payment ID does not depend on the signature', () => {
   expect(paymentId({ ...payment, signature: new Uint8Array(64) } as PaymentOrder)).toBe(paymentId(order))
+})
+
+test('a payment is decoded as it was encoded, with no bytes left over', () => {
   const out = new Writer()
   writePayment(payment, out)
+
   const input = new Reader(out.control.slice(0, out.length))
+
   expect(readPayment(input)).toEqual(payment)
   input.done()
 })
 
 test('the signature covers every field', () => {
   expect(isSound(payment, verifier)).toBe(true)
+
   const changes: Partial<PaymentOrder>[] = [
     { chain: 'y' },
     { from: 'carol' },
@@ -29,9 +35,14 @@ test('the signature covers every field', () => {
     { sequence: 2 },
     { expiry: 10 },
   ]
+
   for (const change of changes) expect(isSound({ ...payment, ...change }, verifier), JSON.stringify(change)).toBe(false)
-  const another = { ...order, amount: 7 }
-  expect(isSound(signPayment(another, signatures.port('bob')), verifier)).toBe(false)
+})
+
+test("a payment that another account's key has signed is rejected", () => {
+  const signedByReceiver = signPayment({ ...order, amount: 7 }, signatures.port('bob'))
+
+  expect(isSound(signedByReceiver, verifier)).toBe(false)
 })
 
 test('a malformed order is rejected even if it is signed', () => {
@@ -40,6 +51,7 @@ test('a malformed order is rejected even if it is signed', () => {
     const amount = Math.ceil(signed.amount)
     // A fractional amount cannot be encoded, so sign the amount rounded up.
     const { signature } = signPayment({ ...signed, amount }, signatures.port('alice'))
+
     expect(isSound({ ...signed, signature }, verifier), JSON.stringify(change)).toBe(false)
   }
 })

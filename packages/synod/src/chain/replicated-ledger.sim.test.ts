@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { joinBytes, type NodeId } from '../core/index.ts'
+import { joinBytes, present, type NodeId } from '../core/index.ts'
 import { VirtualSignatures } from '../simulator/index.ts'
 import { MemberWorld } from '../testing/member-world.ts'
 import { raftParts } from '../testing/raft-world.ts'
@@ -41,15 +41,21 @@ test('only one of two conflicting payments submitted to different Raft members i
   const world = new MemberWorld({ seed: 1, nodes, machine: createMachine }, raftParts())
   for (const id of nodes) world.start(id)
   world.run(10_000, () => world.leader() !== undefined)
+
   const results: Record<string, unknown> = {}
   world.member('a')?.submit(paymentOperation(pays('alice', 'bob', 10)), recording(results, 'bob'))
   world.member('b')?.submit(paymentOperation(pays('alice', 'carol', 10)), recording(results, 'carol'))
   world.run(10_000, () => Object.keys(results).length === 2)
+
   expect(new Set(Object.values(results))).toEqual(new Set(['paid', 'wrong-sequence']))
-  const balances = (): string[] => nodes.map((id) => JSON.stringify(accountsOf(machines.get(id) ?? ledger())))
-  expect(world.run(10_000, () => new Set(balances()).size === 1)).toBe(true)
-  const [paid] = Object.entries(results).find(([, result]) => result === 'paid') ?? []
-  expect(accountsOf(machines.get('a') ?? ledger())).toMatchObject({ alice: 0, [paid ?? '']: 10 })
+
+  // All members converge on the payment that was applied.
+  const accountsAt = (id: NodeId): Record<string, number> =>
+    accountsOf(present(machines.get(id), 'the member has started'))
+  const haveConverged = (): boolean => new Set(nodes.map((id) => JSON.stringify(accountsAt(id)))).size === 1
+  expect(world.run(10_000, haveConverged)).toBe(true)
+  const receiver = results['bob'] === 'paid' ? 'bob' : 'carol'
+  expect(accountsAt('a')).toMatchObject({ alice: 0, [receiver]: 10 })
 })
 
 function accountsOf(machine: ReplicatedLedger): Record<string, number> {
@@ -62,18 +68,23 @@ test('a snapshot restores all accounts, and a malformed snapshot changes nothing
   const machine = ledger()
   const results: Record<string, unknown> = {}
   const operations = [pays('alice', 'bob', 4), pays('alice', 'bob', 4, 2, 'bob'), pays('bob', 'carol', 1)]
+
   machine.apply(
     1,
     commandOf(...operations.map(paymentOperation), Uint8Array.of(1)),
     ['one', 'forged', 'two', 'bytes'].map((name) => recording(results, name)),
   )
   expect(results).toEqual({ one: 'paid', forged: 'malformed', two: 'paid', bytes: 'malformed' })
+
+  // Copy the state to another machine.
   const copy = ledger()
   const sink = copy.install()
   const source = machine.snapshot()
   for (let piece = source.next(); piece !== undefined; piece = source.next()) sink.write(piece)
   sink.finish()
   expect(accountsOf(copy)).toEqual({ alice: 6, bob: 3, carol: 1 })
+
+  // This snapshot ends after its version.
   const truncated = copy.install()
   truncated.write(Uint8Array.of(1, 0, 0, 0, 9))
   expect(() => truncated.finish()).toThrow('bytes expected')

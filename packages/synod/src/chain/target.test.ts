@@ -28,14 +28,16 @@ describe('pitfall M3: the compact form of a target', () => {
     { name: 'more than 256 bits', bits: 0x23000001 },
     { name: 'a mantissa that overflows 256 bits', bits: 0x21010000 },
     { name: 'the largest encoding', bits: 0xffffffff },
-  ])('$name is not a valid target', ({ bits }) => expect(targetOf(bits)).toBeUndefined())
+  ])('$name is not a valid target', ({ bits }) => {
+    expect(targetOf(bits)).toBeUndefined()
+  })
 
   test('keeps at least 16 bits of every target, rounded down', () => {
     fc.assert(
       fc.property(fc.bigInt(1n, (1n << 256n) - 1n), (target) => {
-        const kept = targetOf(bitsOf(target)) ?? 0n
-        const cut = BigInt(Math.max(0, target.toString(2).length - 16))
-        return kept <= target && (target - kept) >> cut === 0n
+        const rounded = targetOf(bitsOf(target)) ?? 0n
+        const droppableBits = BigInt(Math.max(0, target.toString(2).length - 16))
+        return rounded <= target && (target - rounded) >> droppableBits === 0n
       }),
     )
   })

@@ -38,9 +38,11 @@ function tips(...files: string[]): string[] {
 }
 
 test('each network has the published genesis hash', () => {
-  const known = facts.genesis.map(({ network, hash }) => [network.replace(/^main$/, 'mainnet'), hash])
-  const own = networks.map(({ name, genesis }) => [name, headerHash(writeHeader(genesis))])
-  expect(own).toEqual(expect.arrayContaining(known))
+  const published = facts.genesis.map(({ network, hash }) => [network.replace(/^main$/, 'mainnet'), hash])
+
+  const computed = networks.map(({ name, genesis }) => [name, headerHash(writeHeader(genesis))])
+
+  expect(computed).toEqual(expect.arrayContaining(published))
 })
 
 describe('targets', () => {
@@ -50,8 +52,10 @@ describe('targets', () => {
   })
 
   test.each(facts.retarget)('$bits is followed by $next ($note)', ({ bits, firstTime, lastTime, next }) => {
-    const [target, limit] = [Number(bits), mainnet.limit].map((one) => targetOf(one) ?? 0n)
-    const period = { target: target ?? 0n, elapsed: lastTime - firstTime, timespan: 1_209_600, limit: limit ?? 0n }
+    const target = targetOf(Number(bits)) ?? 0n
+    const limit = targetOf(mainnet.limit) ?? 0n
+    const period = { target, elapsed: lastTime - firstTime, timespan: 1_209_600, limit }
+
     expect(bitsOf(nextTarget(period))).toBe(Number(next))
   })
 })
@@ -64,7 +68,9 @@ describe('blocks', () => {
   test('the first 11 headers, read from hexadecimal, are valid', () => {
     const reader = new ChainReader({ now })
     const digits = read('btcd', 'blockheaders-mainnet-1-11.txt').toString().replaceAll(/\s/g, '')
+
     reader.read(Buffer.from(digits, 'hex'), 'headers')
+
     expect(reader.tree?.best.height).toBe(11)
     expect(reader.tree?.find(facts.blocks1to255.first)?.height).toBe(1)
   })
@@ -78,28 +84,38 @@ describe('blocks', () => {
 
 test('the proof for block 300025 proves its transactions, but not the depth of the tree', () => {
   const { block, transactions, matched } = facts.merkleBlock300025
+
   const proof = readProof(read('bcoin', 'merkle300025.raw'))
+
   expect(headerHash(proof.header)).toBe(block)
   expect(proof).toMatchObject({ transactions, proven: matched })
   expect(openQuestions(proof, { id: matched[0]?.id ?? '', size: 250 })).toEqual(['depth'])
 })
 
 test('the work of the chain is exact at each of 436 checkpoints', () => {
-  const [, , count, ...lines] = read('bitcoinj', 'org.bitcoin.production.checkpoints.txt').toString().trim().split('\n')
+  // The file's third line has the number of checkpoints, and each further line has one.
+  const fileLines = read('bitcoinj', 'org.bitcoin.production.checkpoints.txt').toString().trim().split('\n')
+  const count = fileLines[2]
+  const lines = fileLines.slice(3)
   expect([Number(count), lines.length]).toEqual([436, 436])
+
   // The 2016 blocks before the first checkpoint all have the genesis block's target.
-  let before = { height: 0, work: workOf(targetOf(mainnet.genesis.bits) ?? 0n), each: 0n }
-  before.each = before.work
+  const genesisWork = workOf(targetOf(mainnet.genesis.bits) ?? 0n)
+  let previous = { height: 0, work: genesisWork, workPerBlock: genesisWork }
   for (const line of lines) {
+    // A checkpoint has 12 bytes of cumulative work, 4 bytes of height, and a header.
     const bytes = Buffer.from(line, 'base64')
     const work = BigInt(`0x${bytes.toString('hex', 0, 12)}`)
     const height = bytes.readUInt32BE(12)
     const header = bytes.subarray(16)
     expect(header).toHaveLength(headerBytes)
+
     const target = targetOf(readHeader(header).bits) ?? 0n
     expect(isAtMost(hashOfText(headerHash(header)), hashOfText(target.toString(16).padStart(64, '0')))).toBe(true)
-    const between = BigInt(height - before.height - 1)
-    expect(before.work + between * before.each + workOf(target), `work at height ${height}`).toBe(work)
-    before = { height, work, each: workOf(target) }
+
+    const blocksBetween = BigInt(height - previous.height - 1)
+    const computed = previous.work + blocksBetween * previous.workPerBlock + workOf(target)
+    expect(computed, `work at height ${height}`).toBe(work)
+    previous = { height, work, workPerBlock: workOf(target) }
   }
 })

@@ -47,22 +47,34 @@ test("the ID of Bitcoin's first transaction is the genesis block's Merkle root",
     '4104678afdb0fe5548271967f1a67130b7105cd6a828e03909a67962e0ea1f61deb649f6bc3f4cef38c4f35504e51ec112de5c384df7ba0b8d578a4c702b6bf11d5fac'
   const input = `01${'00'.repeat(32)}ffffffff${Buffer.from([script.length, ...script]).toString('hex')}ffffffff`
   const bytes = Buffer.from(`01000000${input}0100f2052a0100000043${key}00000000`, 'hex')
+
   const { id, coinbase: written } = parseTransaction(bytes)
+
   expect(merkleRoot([id])).toEqual({ root: mainnet.genesis.merkleRoot, repeats: false })
   expect(new TextDecoder().decode(written?.subarray(8))).toBe(text)
 })
 
 describe('a transaction', () => {
   test('has the same id with and without its witnesses', () => {
-    const rest = a.subarray(4, -4)
-    const witnesses = Uint8Array.from([...a.subarray(0, 4), 0, 1, ...rest, 2, 0, 3, 7, 7, 7, ...a.subarray(-4)])
-    expect(parseTransaction(witnesses)).toEqual(parseTransaction(a))
+    const version = a.subarray(0, 4)
+    const inputsAndOutputs = a.subarray(4, -4)
+    const lockTime = a.subarray(-4)
+    const segwitMarker = [0, 1]
+    // Two items: an empty one, and one of three bytes.
+    const witness = [2, 0, 3, 7, 7, 7]
+
+    const withWitness = Uint8Array.from([...version, ...segwitMarker, ...inputsAndOutputs, ...witness, ...lockTime])
+
+    expect(parseTransaction(withWitness)).toEqual(parseTransaction(a))
   })
 
   test('is malformed if it is truncated, has trailing bytes, or has an oversized count', () => {
     for (let length = 0; length < a.length; length++)
       expect(() => parseTransaction(a.subarray(0, length)), `${length} bytes`).toThrow(Malformed)
+
     expect(() => parseTransaction(Uint8Array.from([...a, 0]))).toThrow('1 bytes follow the transaction')
+
+    // Overwrite the number of inputs, which follows the four bytes of the version.
     const many = a.slice()
     many.set([0xfe, 0xff, 0xff, 0xff, 0x7f], 4)
     expect(() => parseTransaction(many)).toThrow('a list of 2147483647 elements')
@@ -78,10 +90,9 @@ describe('a block', () => {
   })
 
   test('pitfall M8: is rejected if it repeats a transaction, even though its root matches', () => {
-    const [repeated, mined] = [
-      [coinbase, a, b, b],
-      [coinbase, a, b],
-    ]
+    const mined = [coinbase, a, b]
+    const repeated = [coinbase, a, b, b]
+
     expect(merkleRoot(repeated.map(idOf)).root).toBe(merkleRoot(mined.map(idOf)).root)
     expect(refusal(block(repeated, mined))).toBe('repeated-transactions')
   })
@@ -92,8 +103,8 @@ describe('a block', () => {
     { height: 227_930, script: [] },
   ])('at height $height is accepted with the coinbase prefix $script', ({ height, script }) => {
     expect(problemOf(() => checkHeight(Uint8Array.from(script), height, mainnet))).toBeUndefined()
-    const other = problemOf(() => checkHeight(Uint8Array.from(script), height + 1, mainnet))
-    expect(other).toBe('wrong-height')
+    const atNextHeight = problemOf(() => checkHeight(Uint8Array.from(script), height + 1, mainnet))
+    expect(atNextHeight).toBe('wrong-height')
   })
 
   test('on a test network encodes heights up to 16 in one byte', () => {

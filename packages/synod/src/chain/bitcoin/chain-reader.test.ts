@@ -16,19 +16,20 @@ const now = 2_000_000_000
 const mined = new HeaderTree({ network: regtest, now })
 const blocks = Array.from({ length: 8 }, (_, i) => {
   const transactions = [sampleCoinbase([0x51 + i]), sampleTransaction(i)]
-  const { root } = merkleRoot(transactions.map((one) => parseTransaction(one).id))
+  const { root } = merkleRoot(transactions.map((transaction) => parseTransaction(transaction).id))
   const header = mineAfter(mined, mined.best, { merkleRoot: root })
   mined.add(header)
   return blockBytes(header, transactions)
 })
 const headers = blocks.map((block) => block.subarray(0, 80))
+/** The ID of a transaction in the block at height 4. */
 const payment = parseTransaction(sampleTransaction(3)).id
 
 function joined(...parts: readonly (Uint8Array | readonly number[])[]): Uint8Array {
   return new Uint8Array(Buffer.concat(parts.map((part) => Uint8Array.from(part))))
 }
 
-/** A block as Bitcoin Core stores it. */
+/** A block as Bitcoin Core stores it: after regtest's magic bytes, and its length. */
 function framed(block: Uint8Array): Uint8Array {
   return joined([0xfa, 0xbf, 0xb5, 0xda, block.length & 0xff, block.length >> 8, 0, 0], block)
 }
@@ -39,6 +40,7 @@ function read(...files: readonly Uint8Array[]): ChainReader {
   return reader
 }
 
+/** A file with all eight blocks, as Bitcoin Core stores them. */
 const stored = joined(...blocks.map(framed))
 
 describe('a file is recognized', () => {
@@ -49,6 +51,7 @@ describe('a file is recognized', () => {
     { form: 'framed blocks and preallocated space', file: joined(stored, new Uint8Array(1000)) },
   ])('with $form', ({ form, file }) => {
     const reader = read(file)
+
     const { tree, hasBlocks, waitingBlocks } = reader
     expect(tree?.best).toMatchObject({ height: 8, time: mined.best.time })
     expect([tree?.network.name, tree?.fromGenesis, waitingBlocks]).toEqual(['regtest', true, 0])
@@ -59,7 +62,9 @@ describe('a file is recognized', () => {
   test('with empty header slots, which determine the heights', () => {
     const later = joined(new Uint8Array(80), ...headers.slice(0, 3), new Uint8Array(80 * 2), ...headers.slice(5))
     const reader = new ChainReader({ now, network: regtest })
+
     reader.read(later, 'headers')
+
     expect(reader.tree).toMatchObject({ fromGenesis: false, heightsKnown: true, best: { height: 8 } })
     expect(reader.segments.map(({ start, best }) => [start.height, best.height])).toEqual([
       [0, 3],
@@ -74,14 +79,19 @@ describe('a file is recognized', () => {
 
   test('with reserved space that is not obfuscated, even if obfuscated blocks begin with zeros', () => {
     const key = Uint8Array.of(0xfa, 0xbf, 0xb5, 1, 0xfa, 0xfa, 0xfa, 0xfa)
-    for (const length of [0, 3, 5, 64]) {
-      const file = joined(...blocks.flatMap((block) => [framed(block), new Uint8Array(length)]))
+    for (const reservedBytes of [0, 3, 5, 64]) {
+      const file = joined(...blocks.flatMap((block) => [framed(block), new Uint8Array(reservedBytes)]))
+
+      // Obfuscate the framed blocks, but not the space between them.
       let start = 0
-      for (const { length: size } of blocks) {
-        for (let at = start; at < start + 8 + size; at++) file[at] = (file[at] ?? 0) ^ (key[at % 8] ?? 0)
-        start += 8 + size + length
+      for (const block of blocks) {
+        const end = start + framed(block).length
+        for (let at = start; at < end; at++) file[at] = (file[at] ?? 0) ^ (key[at % 8] ?? 0)
+        start = end + reservedBytes
       }
+
       deobfuscate(file, key)
+
       expect(read(file).tree?.best.height).toBe(8)
     }
   })
@@ -89,8 +99,11 @@ describe('a file is recognized', () => {
   test('after deobfuscation', () => {
     const key = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8)
     const file = stored.slice()
+
+    // The operation is its own inverse, so the first call obfuscates the file.
     deobfuscate(file, key)
     expect(() => read(file)).toThrow(/neither 80-byte headers .* xor\.dat/)
+
     deobfuscate(file, key)
     expect(read(file).tree?.best.height).toBe(8)
   })
@@ -107,6 +120,7 @@ describe('blocks may arrive', () => {
   test('in any order, and twice', () => {
     const order = [0, 7, 3, 2, 5, 1, 6, 4, 2].map((i) => framed(blocks[i] ?? stored))
     const reader = read(joined(...order.slice(0, 4)), joined(...order.slice(4)))
+
     expect([reader.tree?.best.height, reader.waitingBlocks]).toEqual([8, 0])
     expect(reader.blockOf(payment)?.height).toBe(4)
   })
@@ -117,6 +131,7 @@ describe('blocks may arrive', () => {
     { order: [5, 7, 3, 3, 2, 6, 4], from: 3 },
   ])('before their ancestors, in one file or many: $order', ({ order, from }) => {
     const files = order.map((i) => framed(blocks[i] ?? stored))
+
     for (const parts of [files, [joined(...files)]]) {
       const reader = new ChainReader({ now, transactions: [payment], height: (order[0] ?? 0) + 1 })
       for (const part of parts) reader.read(part, 'file')

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { present } from '../../core/index.ts'
 import { easilyMined, mineAfter } from '../../lab/chains/mined-headers.ts'
 import { hashOfText, hashText } from '../double-sha256.ts'
 import { headerHash, readHeader, writeHeader } from './header.ts'
@@ -37,7 +38,12 @@ function problemOf(add: () => unknown): HeaderProblem | undefined {
   }
 }
 
-function refusal(tree: HeaderTree, changes: Partial<Header>, parent = tree.best): HeaderProblem['code'] | undefined {
+/** Mines a header with these changes and adds it. Returns why it was rejected, or undefined if the tree has grown. */
+function tryToExtend(
+  tree: HeaderTree,
+  changes: Partial<Header>,
+  parent = tree.best,
+): HeaderProblem['code'] | undefined {
   return problemOf(() => tree.add(mineAfter(tree, parent, changes)))?.code
 }
 
@@ -49,7 +55,7 @@ describe('the networks', () => {
     { name: 'signet', hash: '00000008819873e925422c1ff0f99f7cc9bbb232af63a077a480a3633bee1ef6' },
     { name: 'regtest', hash: '0f9188f13cb7b2c71f2a335e3a4fc328bf5beb436012afca590b1a11466e2206' },
   ])('$name has the expected genesis block', ({ name, hash }) => {
-    const network = networks.find((one) => one.name === name) ?? mainnet
+    const network = networks.find((candidate) => candidate.name === name) ?? mainnet
     const header = writeHeader(network.genesis)
     expect(headerHash(header)).toBe(hash)
     expect(readHeader(header)).toEqual(network.genesis)
@@ -70,7 +76,9 @@ describe('a header is rejected', () => {
     const first = mineAfter(other, other.best)
     other.add(first)
     const second = mineAfter(other, other.best)
+
     expect(problemOf(() => tree.add(second))).toEqual({ code: 'unknown-parent', previous: headerHash(first) })
+
     tree.add(first)
     expect(tree.add(second).height).toBe(2)
   })
@@ -79,7 +87,8 @@ describe('a header is rejected', () => {
     const tree = treeOf()
     const header = mineAfter(tree, tree.best)
     for (let nonce = 0; nonce < 64; nonce++) {
-      header[76] = nonce
+      const nonceOffset = 76
+      header[nonceOffset] = nonce
       // With this target, only the hash's most significant byte matters.
       const isWork = Number.parseInt(headerHash(header).slice(0, 2), 16) < 0x80
       expect(problemOf(() => treeOf().add(header))?.code).toBe(isWork ? undefined : 'no-proof-of-work')
@@ -88,35 +97,39 @@ describe('a header is rejected', () => {
 
   test('with the wrong target', () => {
     const tree = treeOf()
-    expect(refusal(tree, { bits: 0x207ffffe })).toBe('wrong-target')
-    expect(refusal(treeOf(networks.at(-1)), { bits: 0x207ffffe })).toBe('wrong-target')
-    expect(refusal(treeOf(), { bits: 0x2100ffff })).toBe('wrong-target')
+    expect(tryToExtend(tree, { bits: 0x207ffffe })).toBe('wrong-target')
+    expect(tryToExtend(treeOf(networks.at(-1)), { bits: 0x207ffffe })).toBe('wrong-target')
+    expect(tryToExtend(treeOf(), { bits: 0x2100ffff })).toBe('wrong-target')
   })
 
   test('pitfall M7: unless it is later than the median of the 11 before it', () => {
     const tree = treeOf()
-    expect(refusal(tree, { time: tree.start.time })).toBe('too-early')
+    expect(tryToExtend(tree, { time: tree.start.time })).toBe('too-early')
+
     extend(tree, 11, 1)
     // The timestamps are out of order, so the median is not the middle block's.
     for (const after of [50, 10, 90, 20, 80, 30, 70, 40, 60, 55, 65])
       tree.add(mineAfter(tree, tree.best, { time: tree.start.time + 100 + after }))
-    expect(refusal(tree, { time: tree.start.time + 155 })).toBe('too-early')
-    expect(refusal(tree, { time: tree.start.time + 156 })).toBeUndefined()
+
+    expect(tryToExtend(tree, { time: tree.start.time + 155 })).toBe('too-early')
+    expect(tryToExtend(tree, { time: tree.start.time + 156 })).toBeUndefined()
   })
 
   test("pitfall M7: if it is more than two hours ahead of the caller's clock", () => {
     const tree = treeOf()
-    expect(refusal(tree, { time: now + 7201 })).toBe('in-the-future')
-    expect(refusal(tree, { time: now + 7200 })).toBeUndefined()
+    expect(tryToExtend(tree, { time: now + 7201 })).toBe('in-the-future')
+    expect(tryToExtend(tree, { time: now + 7200 })).toBeUndefined()
   })
 
   test('with a version that a soft fork has retired', () => {
     const tree = treeOf()
     extend(tree, 98)
-    expect(refusal(tree, { version: 1 })).toBeUndefined()
-    expect(refusal(tree, { version: 1 })).toBe('old-version')
-    expect(refusal(tree, { version: 0x2000_0000 })).toBeUndefined()
-    expect(refusal(tree, { version: -1 })).toBe('old-version')
+
+    // Version 2 is required from height 100. The first header below has height 99, and is added.
+    expect(tryToExtend(tree, { version: 1 })).toBeUndefined()
+    expect(tryToExtend(tree, { version: 1 })).toBe('old-version')
+    expect(tryToExtend(tree, { version: 0x2000_0000 })).toBeUndefined()
+    expect(tryToExtend(tree, { version: -1 })).toBe('old-version')
   })
 })
 
@@ -126,22 +139,26 @@ describe('pitfall M2: the best chain', () => {
     const common = extend(tree, 2)
     const first = extend(tree, 2)
     const second = extend(tree, 2, 601, common)
+
     expect(second.work).toBe(first.work)
     expect(tree.best).toBe(first)
     expect(tree.isOnBestChain(second)).toBe(false)
+
     const longer = extend(tree, 1, 600, second)
     expect(tree.best).toBe(longer)
-    expect([common, second, first].map((one) => tree.isOnBestChain(one))).toEqual([true, true, false])
+    expect([common, second, first].map((header) => tree.isOnBestChain(header))).toEqual([true, true, false])
   })
 
   test('is not changed by duplicate headers', () => {
     const tree = treeOf()
     const headers: Uint8Array[] = []
     for (let i = 0; i < 3; i++) {
-      headers.push(mineAfter(tree, tree.best))
-      tree.add(headers[i] ?? new Uint8Array())
+      const header = mineAfter(tree, tree.best)
+      headers.push(header)
+      tree.add(header)
     }
     const { best } = tree
+
     expect(tree.add(writeHeader(easy.genesis))).toBe(tree.start)
     expect(headers.map((header) => tree.add(header).height)).toEqual([1, 2, 3])
     expect([tree.best, tree.size]).toEqual([best, 4])
@@ -153,9 +170,10 @@ describe('a new difficulty period', () => {
   test('pitfall M5: derives its target from the 2015 intervals of the previous period', () => {
     const tree = treeOf()
     extend(tree, 2015, 300)
+
     // The period took 2015 · 300 s instead of 2016 · 600 s, so the target is 0x7fffff · 2015 / 4032.
     expect(requiredBits(easy, tree.best, tree.best.time + 300)).toBe(0x203ff7de)
-    expect(refusal(tree, { bits: 0x207fffff })).toBe('wrong-target')
+    expect(tryToExtend(tree, { bits: 0x207fffff })).toBe('wrong-target')
     const { work } = tree.best
     // Each block now takes twice as many hashes.
     expect(extend(tree, 1).work - work).toBe(4n)
@@ -165,21 +183,25 @@ describe('a new difficulty period', () => {
     const tree = treeOf()
     const common = extend(tree, 2000)
     extend(tree, 20)
+
     const fast = extend(tree, 15, 1, common)
     const slow = extend(tree, 15, 100_000, common)
-    const [ofFast, ofSlow] = [fast, slow].map((last) => requiredBits(easy, last, last.time + 600))
-    expect(ofFast).toBeLessThan(ofSlow ?? 0)
-    expect(refusal(tree, { bits: ofSlow ?? 0 }, fast)).toBe('wrong-target')
-    expect(refusal(tree, {}, fast)).toBeUndefined()
+
+    const fastBits = requiredBits(easy, fast, fast.time + 600)
+    const slowBits = requiredBits(easy, slow, slow.time + 600) ?? 0
+    expect(fastBits).toBeLessThan(slowBits)
+    expect(tryToExtend(tree, { bits: slowBits }, fast)).toBe('wrong-target')
+    expect(tryToExtend(tree, {}, fast)).toBeUndefined()
   })
 
   test('pitfall M5: with BIP 94 begins at most ten minutes before the last one ended', () => {
     const tree = treeOf({ ...easy, bip94: true })
     extend(tree, 2014)
     const last = tree.add(mineAfter(tree, tree.best, { time: tree.best.time + 5000 }))
-    expect(refusal(tree, { time: last.time - 601 })).toBe('too-early')
-    expect(refusal(tree, { time: last.time - 600 })).toBeUndefined()
-    expect(refusal(treeOf(), { time: easy.genesis.time + 1 })).toBeUndefined()
+
+    expect(tryToExtend(tree, { time: last.time - 601 })).toBe('too-early')
+    expect(tryToExtend(tree, { time: last.time - 600 })).toBeUndefined()
+    expect(tryToExtend(treeOf(), { time: easy.genesis.time + 1 })).toBeUndefined()
   })
 
   test('BIP 94 counts periods from genesis, and does not apply if heights are unknown', () => {
@@ -191,10 +213,11 @@ describe('a new difficulty period', () => {
       whole.add(header)
       return header
     })
-    const [header = new Uint8Array()] = headers
+    const header = present(headers[0], 'there are headers')
+
     for (const start of [{ header }, { header, height: 1 }]) {
       const tree = new HeaderTree({ network, now: whole.best.time, start })
-      for (const one of headers) tree.add(one)
+      for (const later of headers) tree.add(later)
       expect(tree.size).toBe(2017)
     }
   })
@@ -205,8 +228,10 @@ describe('a new difficulty period', () => {
     extend(tree, 2016, 300)
     const usual = tree.best.bits
     expect(usual).toBe(0x203ff7de)
+
     expect(extend(tree, 1, 1201).bits).toBe(network.limit)
     expect(extend(tree, 1, 1200).bits).toBe(usual)
+
     extend(tree, 2012, 300)
     expect(extend(tree, 1, 1201).bits).toBe(network.limit)
     // testnet3 retargets from the minimum-difficulty block, and testnet4 from the period's first block.
@@ -227,18 +252,21 @@ describe('a tree that begins with a later header', () => {
   test.each([{ height: 1990 }, { height: undefined }])(
     'accepts valid headers when the start height is $height',
     ({ height }) => {
-      const [header = new Uint8Array(), ...rest] = headers.slice(1989)
+      const header = present(headers[1989], 'there is a header at height 1990')
+      const rest = headers.slice(1990)
       const start = height === undefined ? { header } : { header, height }
+
       const tree = new HeaderTree({ network: easy, now, start })
-      for (const one of rest) tree.add(one)
+      for (const later of rest) tree.add(later)
+
       expect(tree.best).toMatchObject({ height: (height ?? 0) + 50, bits: whole.best.bits })
       expect([tree.fromGenesis, tree.heightsKnown]).toEqual([false, height !== undefined])
     },
   )
 
   test('checks targets whenever it has the blocks that determine them', () => {
-    const [header = new Uint8Array()] = headers
+    const header = present(headers[0], 'there are headers')
     const tree = new HeaderTree({ network: easy, now, start: { header, height: 1 } })
-    expect(refusal(tree, { bits: 0x207ffffe })).toBe('wrong-target')
+    expect(tryToExtend(tree, { bits: 0x207ffffe })).toBe('wrong-target')
   })
 })

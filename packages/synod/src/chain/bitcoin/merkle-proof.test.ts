@@ -26,17 +26,27 @@ function headerOf(ids: readonly string[]): Uint8Array {
   return writeHeader({ ...mainnet.genesis, merkleRoot: merkleRoot(ids).root })
 }
 
-const ids = ['coinbase', 'a', 'b', 'c', 'd'].map(idOf)
-const [coinbase = '', a = '', b = '', c = ''] = ids
+const coinbase = idOf('coinbase')
+const a = idOf('a')
+const b = idOf('b')
+const c = idOf('c')
+const ids = [coinbase, a, b, c, idOf('d')]
+
+/** A proof begins with the block's header, its number of transactions, and the number of hashes that follow. */
+const transactionCountOffset = 80
+const firstHashOffset = 85
 
 test('a proof proves exactly the selected transactions, for any block and selection', () => {
   const blocks = fc
     .integer({ min: 1, max: 40 })
     .chain((length) => fc.record({ length: fc.constant(length), indexes: fc.uniqueArray(fc.nat(length - 1)) }))
+
   fc.assert(
     fc.property(blocks, ({ length, indexes }) => {
       const all = Array.from({ length }, (_, i) => idOf(`${i}`))
+
       const { proven, transactions } = readProof(proofBytes(headerOf(all), all, indexes))
+
       const expected = indexes.toSorted((x, y) => x - y).map((index) => ({ id: all[index], index }))
       expect({ proven, transactions }).toEqual({ proven: expected, transactions: length })
     }),
@@ -48,7 +58,7 @@ describe('a proof is malformed', () => {
   const proof = proofBytes(headerOf(ids), ids, [0, 3])
 
   test('if a hash is modified or the proof is truncated', () => {
-    for (let at = 85; at < proof.length - 2; at += 7) {
+    for (let at = firstHashOffset; at < proof.length - 2; at += 7) {
       const changed = proof.slice()
       changed[at] = (changed[at] ?? 0) ^ 1
       expect(() => readProof(changed), `byte ${at}`).toThrow(Malformed)
@@ -57,47 +67,55 @@ describe('a proof is malformed', () => {
   })
 
   test.each([
-    { what: 'no transactions', at: 80, bytes: [0, 0, 0, 0], message: 'a block of 0 transactions' },
+    { what: 'no transactions', bytes: [0, 0, 0, 0], message: 'a block of 0 transactions' },
     {
       what: 'more transactions than fit in a block',
-      at: 80,
       bytes: [0x1b, 0x41, 0, 0],
       message: 'a block of 16667 transactions',
     },
-    { what: 'fewer transactions than hashes', at: 80, bytes: [1, 0, 0, 0], message: 'more hashes or flags' },
-  ])('with $what', ({ at, bytes, message }) => {
+    { what: 'fewer transactions than hashes', bytes: [1, 0, 0, 0], message: 'more hashes or flags' },
+  ])('with $what', ({ bytes, message }) => {
     const changed = proof.slice()
-    changed.set(bytes, at)
+    changed.set(bytes, transactionCountOffset)
+
     expect(() => readProof(changed)).toThrow(message)
   })
 
   test('with more flags than its tree has nodes', () => {
+    // Append a third byte of flags, and update their count.
     const longer = Uint8Array.from([...proof, 0])
     longer[longer.length - 4] = 3
+
     expect(() => readProof(longer)).toThrow('more hashes or flags')
   })
 
   test('pitfall M8: if it duplicates the last node of an odd row', () => {
     const three = [coinbase, a, b]
     const repeated = proofBytes(headerOf(three), [...three, b], [2, 3])
+
     expect(() => readProof(repeated)).toThrow('the proof repeats a node')
     expect(readProof(proofBytes(headerOf(three), three, [2])).proven).toEqual([{ id: b, index: 2 }])
   })
 })
 
+// An inner node of the tree is the hash of 64 bytes, and so is a 64-byte transaction. A proof therefore may leave open
+// whether an ID is really a transaction (`inner-node`), and whether the tree has the claimed height (`depth`).
 describe('pitfall M9: ambiguities in a proof', () => {
   test('there are none if the transaction is given and the proof includes the coinbase', () => {
     const proof = readProof(proofBytes(headerOf(ids), ids, [0, 3]))
     expect(openQuestions(proof, { id: c, size: 250 })).toEqual([])
     expect(openQuestions(proof, undefined)).toEqual(['inner-node'])
+
     const alone = readProof(proofBytes(headerOf(ids), ids, [3]))
     expect(openQuestions(alone, { id: c, size: 250 })).toEqual(['depth'])
   })
 
   test('an ID may be an inner node if the prover hides the bottom row', () => {
     const nodes = [merkleRoot([coinbase, a]).root, merkleRoot([b, c]).root]
+
     const proof = readProof(proofBytes(headerOf([coinbase, a, b, c]), nodes, [0, 1]))
     expect(proof.proven.map(({ id }) => id)).toEqual(nodes)
+
     // The supposed transaction consists of the two IDs below the node.
     const bytes = Uint8Array.from([...hashBytes(b), ...hashBytes(c)])
     expect(doubleHash(bytes)).toBe(nodes[1])
@@ -110,6 +128,7 @@ describe('pitfall M9: ambiguities in a proof', () => {
     const mined = headerOf([coinbase, doubleHash(carrier)])
     // The prover claims that there are four leaves, and does not reveal the first two.
     const forged = Uint8Array.from([...mined, 4, 0, 0, 0, 3, ...hashBytes(coinbase), ...carrier, 1, 0b10101])
+
     const proof = readProof(forged)
     expect(proof.proven).toEqual([{ id: unmined, index: 3 }])
     expect(openQuestions(proof, { id: unmined, size: 250 })).toEqual(['depth'])
@@ -118,6 +137,7 @@ describe('pitfall M9: ambiguities in a proof', () => {
   test('the first half of a 64-byte coinbase may pose as the coinbase ID', () => {
     const left = `${'0'.repeat(54)}0100000001`
     const first = Uint8Array.from([...hashBytes(left), ...hashBytes(c)])
+
     const proof = readProof(proofBytes(headerOf([doubleHash(first)]), [left, c], [0, 1]))
     expect(openQuestions(proof, { id: c, size: 250 })).toEqual(['depth'])
   })

@@ -11,6 +11,10 @@ import {
 } from './irreversibility.ts'
 import { longestAboveIrreversible } from './longest-chain.ts'
 
+// Goal: the finality and fork choice rules of delegated proof of stake work in isolation. Method: apply blocks by hand.
+// A block is "proposed" once more than two thirds of the k producers have confirmed it, and irreversible once that many
+// have built on that knowledge.
+
 function names(count: number): string[] {
   return Array.from({ length: count }, (_, i) => `producer ${i}`)
 }
@@ -24,10 +28,12 @@ describe('irreversibility', () => {
   ])('with %d producers, each of the two stages takes %d turns', (count, lag) => {
     const producers = names(count)
     let agreement: Agreement = firstAgreement
+
     for (let height = 1; height <= 5 * count; height++) {
       const producer = producers[height % count] ?? ''
       const confirmsFrom = confirmableFrom(agreement.last[producer]?.height ?? 0)
       agreement = present(agreementAfter(agreement, { producer, confirmsFrom }, producers), 'the block is valid')
+
       expect(agreement.proposed).toBe(Math.max(0, height - lag))
       expect(agreement.irreversible).toBe(Math.max(0, height - 2 * lag))
     }
@@ -41,6 +47,7 @@ describe('irreversibility', () => {
     const producers = names(4)
     const first = agreementAfter(firstAgreement, { producer: 'producer 1', confirmsFrom: 1 }, producers)
     const again: ProducedBlock = { producer: 'producer 1', confirmsFrom: 1 }
+
     expect(agreementAfter(present(first, 'valid'), again, producers)).toBe(undefined)
     expect(agreementAfter(present(first, 'valid'), { ...again, confirmsFrom: 2 }, producers)).toBeDefined()
   })
@@ -70,6 +77,7 @@ test('the longest branch above the last irreversible block wins, and the first o
     { id: 'd', parent: 'a', height: 2, arrival: 4 },
     { id: 'e', parent: 'c', height: 3, arrival: 5 },
   ]
+
   expect(longestAboveIrreversible(blocks, 'g')).toBe('e')
   expect(longestAboveIrreversible(blocks.slice(0, 4), 'g')).toBe('c')
   expect(longestAboveIrreversible(blocks, 'a')).toBe('d')

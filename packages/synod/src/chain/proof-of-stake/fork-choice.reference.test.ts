@@ -34,6 +34,8 @@ function checkpoint({ epoch, root }: PublishedCheckpoint): Checkpoint {
 
 describe.each(['no-votes', 'votes', 'ffg-case-01', 'ffg-case-02'])('%s', (name) => {
   const { operations } = JSON.parse(readFileSync(join(folder, `${name}.json`), 'utf8')) as { operations: Operation[] }
+
+  // Replay the operations, and record the head at each `findHead`. Each becomes one test.
   const blocks: VotedBlock[] = []
   const votes: Record<string, LatestVote> = {}
   const heads = operations.flatMap((operation, i) => {
@@ -42,7 +44,9 @@ describe.each(['no-votes', 'votes', 'ffg-case-01', 'ffg-case-02'])('%s', (name) 
       blocks.push({ id: idOf(root), parent: idOf(parent), finalized: checkpoint(operation.finalized) })
     if (op === 'vote') votes[validator] = laterVote(votes[validator], { root: idOf(root), targetEpoch })
     if (op !== 'findHead') return []
-    const [justified, finalized] = [checkpoint(operation.justified), checkpoint(operation.finalized)]
+
+    const justified = checkpoint(operation.justified)
+    const finalized = checkpoint(operation.finalized)
     const stakes = Object.fromEntries(balances.entries())
     const found = heaviestHead({ blocks: [...blocks], votes: { ...votes }, justified, finalized, stakes })
     return { step: i + 1, found, expected: idOf(operation.expectedHead) }

@@ -12,10 +12,13 @@ import { evidenceAgainst, offenceOf, type Span } from './slashing.ts'
 const genesis: Checkpoint = { epoch: 0, root: 'g' }
 
 describe('the fork choice', () => {
-  const blocks = ['g a', 'a b', 'g c', 'c d'].map((text): VotedBlock => {
-    const [parent = '', id = ''] = text.split(' ')
-    return { id, parent, finalized: genesis }
-  })
+  // Two branches: g ← a ← b, and g ← c ← d. The validators are x and y.
+  const blocks: VotedBlock[] = [
+    { id: 'a', parent: 'g', finalized: genesis },
+    { id: 'b', parent: 'a', finalized: genesis },
+    { id: 'c', parent: 'g', finalized: genesis },
+    { id: 'd', parent: 'c', finalized: genesis },
+  ]
   const choice: ForkChoice = {
     blocks,
     justified: genesis,
@@ -26,6 +29,7 @@ describe('the fork choice', () => {
 
   test('weighs branches by stake, not by the number of validators or blocks', () => {
     expect(heaviestHead(choice)).toBe('b')
+
     const votes = { x: { root: 'b', targetEpoch: 1 }, y: { root: 'c', targetEpoch: 1 } }
     expect(heaviestHead({ ...choice, votes })).toBe('d')
   })
@@ -39,83 +43,96 @@ describe('the fork choice', () => {
   test('pitfall N9: the proposer boost adds weight to the boosted block', () => {
     const stakes = { x: 2, y: 2 }
     const votes = { x: { root: 'b', targetEpoch: 1 }, y: { root: 'd', targetEpoch: 1 } }
+
     expect(heaviestHead({ ...choice, stakes, votes })).toBe('d')
     expect(heaviestHead({ ...choice, stakes, votes, boost: { root: 'b', weight: 1 } })).toBe('b')
   })
 
   test('pitfall N10: the larger ID breaks a tie between branches', () => {
+    const reordered = blocks.toReversed().toSorted((block) => (block.parent === 'g' ? -1 : 1))
+
     expect(heaviestHead({ ...choice, stakes: {} })).toBe('d')
-    expect(
-      heaviestHead({ ...choice, stakes: {}, blocks: blocks.toReversed().toSorted((a) => (a.parent === 'g' ? -1 : 1)) }),
-    ).toBe('d')
+    expect(heaviestHead({ ...choice, stakes: {}, blocks: reordered })).toBe('d')
   })
 
   test('pitfall N11: a branch that conflicts with the finalized checkpoint never wins', () => {
     const finalized = { epoch: 1, root: 'c' }
-    const know = blocks.map(({ id, parent }) => ({ id, parent, finalized }))
-    expect(heaviestHead({ ...choice, blocks: know, finalized })).toBe('d')
+    const informedBlocks = blocks.map(({ id, parent }) => ({ id, parent, finalized }))
+
+    expect(heaviestHead({ ...choice, blocks: informedBlocks, finalized })).toBe('d')
   })
 
   // Excluding such a branch would also exclude its descendants, and the chain would stop growing.
   test('pitfall N11: a branch may win even if the finalizing votes are in another branch', () => {
     const finalized = { epoch: 1, root: 'a' }
-    const more = ['a x', 'a y'].map((text): VotedBlock => {
-      const [parent = '', id = ''] = text.split(' ')
-      return { id, parent, finalized: id === 'x' ? finalized : genesis }
-    })
+    const more: VotedBlock[] = [
+      { id: 'x', parent: 'a', finalized },
+      { id: 'y', parent: 'a', finalized: genesis },
+    ]
     const votes = { x: { root: 'x', targetEpoch: 1 }, y: { root: 'y', targetEpoch: 1 } }
+
     expect(heaviestHead({ ...choice, blocks: [...blocks, ...more], finalized, votes })).toBe('y')
   })
 })
 
 describe('finality', () => {
-  const [one, two, other] = [
-    { epoch: 1, root: 'g1' },
-    { epoch: 2, root: 'g12' },
-    { epoch: 1, root: 'g3' },
-  ]
+  // A block's name begins with the names of its ancestors. The total stake is 3, so a link with 2 is a supermajority.
+  const one = { epoch: 1, root: 'g1' }
+  const two = { epoch: 2, root: 'g12' }
+  const other = { epoch: 1, root: 'g3' }
   const link = (source: Checkpoint, target: Checkpoint, stake = 2): SupportedLink => ({ source, target, stake })
-  const names = (...links: readonly SupportedLink[]): { justified: string[]; finalized: string[] } => {
+  const finalityAfter = (...links: readonly SupportedLink[]): { justified: string[]; finalized: string[] } => {
     const { justified, finalized } = finalityOf(genesis, links, 3, (a, b) => b.startsWith(a))
     return { justified: justified.map(({ root }) => root), finalized: finalized.map(({ root }) => root) }
   }
 
   test('a supermajority link justifies its target, and finalizes its source if their epochs are consecutive', () => {
-    expect(names(link(genesis, one))).toEqual({ justified: ['g', 'g1'], finalized: ['g'] })
-    expect(names(link(one, two), link(genesis, one))).toEqual({ justified: ['g', 'g1', 'g12'], finalized: ['g', 'g1'] })
-    expect(names(link(genesis, one, 1.9))).toEqual({ justified: ['g'], finalized: ['g'] })
+    expect(finalityAfter(link(genesis, one))).toEqual({ justified: ['g', 'g1'], finalized: ['g'] })
+    expect(finalityAfter(link(one, two), link(genesis, one))).toEqual({
+      justified: ['g', 'g1', 'g12'],
+      finalized: ['g', 'g1'],
+    })
+    expect(finalityAfter(link(genesis, one, 1.9))).toEqual({ justified: ['g'], finalized: ['g'] })
   })
 
   test('pitfall N5: a link counts only from a justified ancestor', () => {
-    expect(names(link(one, two)).justified).toEqual(['g'])
-    expect(names(link(genesis, other), link(other, two)).justified).toEqual(['g', 'g3'])
+    expect(finalityAfter(link(one, two)).justified).toEqual(['g'])
+    expect(finalityAfter(link(genesis, other), link(other, two)).justified).toEqual(['g', 'g3'])
   })
 
   test('pitfall N6: a checkpoint is not finalized if its child was justified from another source', () => {
-    expect(names(link(genesis, one), link(genesis, two))).toEqual({ justified: ['g', 'g1', 'g12'], finalized: ['g'] })
+    expect(finalityAfter(link(genesis, one), link(genesis, two))).toEqual({
+      justified: ['g', 'g1', 'g12'],
+      finalized: ['g'],
+    })
     const later = { epoch: 3, root: 'g123' }
-    expect(names(link(genesis, one), link(one, later))).toEqual({ justified: ['g', 'g1', 'g123'], finalized: ['g'] })
+    expect(finalityAfter(link(genesis, one), link(one, later))).toEqual({
+      justified: ['g', 'g1', 'g123'],
+      finalized: ['g'],
+    })
   })
 
   test('votes that come an epoch late finalize a checkpoint if the next one is justified too', () => {
     const three = { epoch: 3, root: 'g123' }
     const late = [link(genesis, one), link(genesis, two), link(one, three)]
-    expect(names(...late).finalized).toEqual(['g', 'g1'])
+    expect(finalityAfter(...late).finalized).toEqual(['g', 'g1'])
   })
 
   test('pitfall N18: finalizing a conflicting branch by skipping epochs requires a surround vote', () => {
-    const [b3, b4] = [
-      { epoch: 3, root: 'gb' },
-      { epoch: 4, root: 'gb4' },
-    ]
-    const votes = [link(genesis, one), link(one, two), link(genesis, b3), link(b3, b4)]
-    expect(names(...votes).finalized).toEqual(['g', 'g1', 'gb'])
-    const [, short, long] = votes.map(({ source, target }) => ({
+    const b3 = { epoch: 3, root: 'gb' }
+    const b4 = { epoch: 4, root: 'gb4' }
+    const inner = link(one, two)
+    const outer = link(genesis, b3)
+    const spanOf = ({ source, target }: SupportedLink): Span => ({
       source: source.epoch,
       target: target.epoch,
       root: target.root,
-    }))
-    expect(short && long && offenceOf(short, long)).toBe('surround')
+    })
+
+    const { finalized } = finalityAfter(link(genesis, one), inner, outer, link(b3, b4))
+
+    expect(finalized).toEqual(['g', 'g1', 'gb'])
+    expect(offenceOf(spanOf(inner), spanOf(outer))).toBe('surround')
   })
 })
 
@@ -125,6 +142,7 @@ describe('slashing', () => {
   test('pitfall N1: two different votes for one epoch are slashable, but a repeated vote is not', () => {
     expect(offenceOf(span(0, 1, 'a'), span(0, 1, 'b'))).toBe('double-vote')
     expect(offenceOf(span(0, 1, 'a'), span(0, 1, 'a'))).toBe(undefined)
+
     const vote = { ...span(0, 1, 'a'), validators: ['x', 'y'] }
     expect(evidenceAgainst({ ...vote, root: 'b', validators: ['y', 'z'] }, [vote])).toMatchObject([
       { validators: ['y'] },
@@ -135,6 +153,7 @@ describe('slashing', () => {
   test('pitfall N2: a surround vote must strictly enclose the other vote', () => {
     expect(offenceOf(span(0, 3), span(1, 2))).toBe('surround')
     expect(offenceOf(span(0, 3), span(0, 2))).toBe(undefined)
+
     expect(judgeVote(span(0, 3), [span(1, 2)])).toBe('surrounds-previous')
     expect(judgeVote(span(1, 2), [span(0, 3)])).toBe('surrounded-by-previous')
     expect(judgeVote(span(0, 3), [span(0, 2)])).toBe('ok')
@@ -144,24 +163,27 @@ describe('slashing', () => {
 describe('the leader of a slot', () => {
   test('pitfall N16: is the same on every machine, and drawn by stake', () => {
     const stakes = { a: 1, b: 2, c: 5, d: 0 }
-    const led: Record<string, number> = {}
+
+    const slotsLed: Record<string, number> = {}
     for (let slot = 0; slot < 2000; slot++) {
       const leader = leaderOf('seed', slot, stakes) ?? ''
-      led[leader] = (led[leader] ?? 0) + 1
+      slotsLed[leader] = (slotsLed[leader] ?? 0) + 1
     }
+
     const inAnotherOrder = { d: 0, c: 5, b: 2, a: 1 }
     for (let slot = 0; slot < 20; slot++)
       expect(leaderOf('seed', slot, inAnotherOrder)).toBe(leaderOf('seed', slot, stakes))
+
     // The expected counts are 250, 500 and 1250. The tolerance is four standard deviations.
-    expect(Object.keys(led).toSorted()).toEqual(['a', 'b', 'c'])
-    expect(Math.abs((led['a'] ?? 0) - 250)).toBeLessThan(60)
-    expect(Math.abs((led['c'] ?? 0) - 1250)).toBeLessThan(87)
+    expect(Object.keys(slotsLed).toSorted()).toEqual(['a', 'b', 'c'])
+    expect(Math.abs((slotsLed['a'] ?? 0) - 250)).toBeLessThan(60)
+    expect(Math.abs((slotsLed['c'] ?? 0) - 1250)).toBeLessThan(87)
   })
 })
 
 describe('the inactivity leak', () => {
   /** The number of leak epochs until the active validators hold two thirds of the stake. */
-  const epochs = (absentPart: number, quotient: number): number => {
+  const epochsUntilFinality = (absentPart: number, quotient: number): number => {
     let absent = absentPart
     for (let epoch = 1; ; epoch++) {
       absent = leakedStake(absent, leakAfter + epoch, quotient)
@@ -176,13 +198,13 @@ describe('the inactivity leak', () => {
     [0.5, 10_000, 118],
     [0.4, 10_000, 76],
   ])('with %d absent and a quotient of %d, finality returns after %d epochs', (absent, quotient, expected) => {
-    expect(Math.abs(epochs(absent, quotient) - expected)).toBeLessThanOrEqual(1)
+    expect(Math.abs(epochsUntilFinality(absent, quotient) - expected)).toBeLessThanOrEqual(1)
   })
 
   test('pitfall N15: starts after four epochs, and lets both sides of a partition finalize separately', () => {
     expect([1, 2, 3, 4].map((epochs) => leakedStake(32, epochs, 100))).toEqual([32, 32, 32, 32])
-    // Each side considers the other inactive. No validator votes twice, so none can be slashed.
-    const [one, other] = [epochs(0.5, 1000), epochs(0.5, 1000)]
-    expect([one, other].every((needed) => needed < 40)).toBe(true)
+
+    // Each side considers the other half inactive. No validator votes twice, so none can be slashed.
+    expect(epochsUntilFinality(0.5, 1000)).toBeLessThan(40)
   })
 })

@@ -20,6 +20,7 @@ interface EvidenceCase {
     readonly target: number
     readonly root: number
   }[]
+  /** The expected pairs of conflicting votes, by their positions in `votes`. */
   readonly evidence: readonly (readonly [number, number])[]
   readonly slashed: readonly number[]
 }
@@ -30,8 +31,10 @@ test.each(read('evidence.json') as EvidenceCase[])('$name', ({ votes, evidence, 
     root: String(vote.root),
     validators: vote.validators.map(String),
   }))
+
   const found = cast.flatMap((vote, i) => evidenceAgainst(vote, cast.slice(0, i)))
-  expect(found.map((one) => one.votes.map((vote) => cast.indexOf(vote)))).toEqual(evidence)
+
+  expect(found.map((piece) => piece.votes.map((vote) => cast.indexOf(vote)))).toEqual(evidence)
   expect([...new Set(found.flatMap(({ validators }) => validators))].map(Number)).toEqual(slashed)
 })
 
@@ -50,13 +53,16 @@ interface GuardCase {
 test.each(read('signing-guard.json') as GuardCase[])('$name', ({ votes, validators }) => {
   const signed = new Map<number, Span[]>()
   for (const { validator, source, target, data, expect: expected } of votes) {
-    const own = signed.get(validator) ?? []
-    signed.set(validator, own)
+    const history = signed.get(validator) ?? []
+    signed.set(validator, history)
     const vote = { source, target, root: String(data) }
+
     // Checking that the validator is registered is the caller's job.
     const isRegistered = validators?.includes(validator) ?? true
-    const verdict = isRegistered ? judgeVote(vote, own) : 'unregistered'
+    const verdict = isRegistered ? judgeVote(vote, history) : 'unregistered'
+
+    // Lighthouse writes its verdicts in camel case.
     expect(verdict.replaceAll(/-(\w)/g, (_, letter: string) => letter.toUpperCase())).toBe(expected)
-    if (verdict === 'ok') own.push(vote)
+    if (verdict === 'ok') history.push(vote)
   }
 })

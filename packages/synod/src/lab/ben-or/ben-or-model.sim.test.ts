@@ -8,7 +8,8 @@ import { benOrModel, type BenOrBounds } from './ben-or-model.ts'
 
 const small: BenOrBounds = { participants: 2, faults: 0, ones: 1, rounds: 2, crashes: 0, lateDisk: false }
 
-function explored(bounds: Partial<BenOrBounds>, prove = false): SearchReport & { situations: unknown } {
+/** With `prove`, the search also delivers the messages that it would otherwise prune as irrelevant. */
+function explore(bounds: Partial<BenOrBounds>, prove = false): SearchReport & { situations: unknown } {
   const space = new ActorSpace({ ...benOrModel({ ...small, ...bounds }), prove })
   return { ...search(space), situations: space.statistics()['situations'] }
 }
@@ -17,17 +18,19 @@ describe('an exhaustive search of events and coin tosses', () => {
   test.each<Partial<BenOrBounds>>([{ crashes: 1 }, { crashes: 1, lateDisk: true }])(
     'finds no violation, and prunes only irrelevant messages: %j',
     (bounds) => {
-      const [without, all] = [explored(bounds), explored(bounds, true)]
-      for (const { findings, complete } of [without, all]) {
+      const pruned = explore(bounds)
+      const unpruned = explore(bounds, true)
+
+      for (const { findings, complete } of [pruned, unpruned]) {
         expect(findings.filter(({ kind }) => kind === 'always')).toEqual([])
         expect(complete).toBe(true)
       }
-      expect(without.situations).toBe(all.situations)
+      expect(pruned.situations).toBe(unpruned.situations)
     },
   )
 
   test('reaches both decisions from mixed inputs', () => {
-    const seen = explored({}).findings.map(({ property }) => property)
+    const seen = explore({}).findings.map(({ property }) => property)
     expect(seen).toEqual(expect.arrayContaining(['0 is decided', '1 is decided', 'a second round']))
   })
 })
@@ -47,6 +50,8 @@ class Forgetful extends BenOr {
 test('forgetting a proposal at a restart is detected', () => {
   const make = (env: ConstructorParameters<typeof BenOr>[0]): BenOr =>
     new Forgetful(env, ['a', 'b'], { ...defaultBenOrOptions, f: 0 })
+
   const { findings } = search(new ActorSpace({ ...benOrModel({ ...small, crashes: 1 }), make }))
+
   expect(findings.find(({ kind }) => kind === 'always')?.property).toBe('durable before sent')
 })

@@ -12,6 +12,7 @@ test('25 seeds violate no invariant and reach the coverage goals', () => {
     expect(run.violation, `seed ${seed}`).toBe(undefined)
     for (const situation of run.reached) reached.add(situation)
   }
+
   expect([...reached]).toEqual(
     expect.arrayContaining(['a third round', 'a value is taken over', 'going on after a restart']),
   )

@@ -16,14 +16,16 @@ import type { ChainWorld } from './chain-world.ts'
 
 const ids: readonly NodeId[] = ['a', 'b', 'c', 'd']
 const reward = 50
+const initialBalance = 10
 
+/** What a random run has covered. */
 interface Played {
   readonly ledgers: ReadonlyMap<string, string>
   readonly reorganizations: number
   readonly payments: number
 }
 
-/** `grow` advances time, which may produce a block. */
+/** Runs the random steps and checks each one. `grow` advances time, which may produce a block. */
 function play<P extends Protocol<unknown, M, D> & Exchanges<B, V>, M, D, B extends ChainBlock, V>(
   world: ChainWorld<P, M, D, B, V>,
   grow: (id: NodeId) => void,
@@ -32,43 +34,60 @@ function play<P extends Protocol<unknown, M, D> & Exchanges<B, V>, M, D, B exten
   const stream = seeded(seed)
   /** The ledger after each block, as computed by the first node that reached it. */
   const ledgers = new Map<string, string>()
-  const heads = new Map<NodeId, readonly string[]>()
+  const previousChains = new Map<NodeId, readonly string[]>()
   let reorganizations = 0
-  const check = (): void => {
+
+  const checkAllNodes = (): void => {
     for (const { state, chain, env } of world.nodes) {
       const accounts = ids.map((id) => state.ledger.accounts[id])
       const ledger = JSON.stringify([Object.keys(state.ledger.accounts).length, accounts, state.ledger.rewards])
       const known = ledgers.get(chain.head) ?? ledger
       ledgers.set(chain.head, known)
       expect(ledger, 'undoing and redoing blocks restores the ledger exactly').toBe(known)
-      expect(moneyIn(state.ledger)).toBe(10 * ids.length + reward * state.ledger.height)
+
+      expect(moneyIn(state.ledger)).toBe(initialBalance * ids.length + reward * state.ledger.height)
       expect(chain.tree.get(chain.head)?.height, 'the tip is valid').toBe(state.ledger.height)
+
       const applied = state.applied.map(({ id }) => id)
-      if (heads.get(env.self)?.some((id, i) => applied[i] !== undefined && applied[i] !== id) === true)
-        reorganizations++
-      heads.set(env.self, applied)
+      const previous = previousChains.get(env.self) ?? []
+      const hasReplacedBlock = previous.some((id, i) => applied[i] !== undefined && applied[i] !== id)
+      if (hasReplacedBlock) reorganizations++
+      previousChains.set(env.self, applied)
     }
   }
+
   for (let step = 0; step < 60; step++) {
     const id = present(ids[choose(stream, ids.length)], 'there are four nodes')
-    const what = choose(stream, 10)
-    if (what === 0) world.partition(ids.slice(0, 1 + choose(stream, 3)), [])
-    else if (what === 1) world.heal()
-    else if (what === 2) {
-      world.crash(id)
-      world.start(id)
-    } else if (what === 3) {
-      const order = { to: choose(stream, ids.length), amount: 1 + choose(stream, 5) }
-      world.ask(id, (node) => void onPayment(node, paymentOf(node, world.signatures.port(id), order)))
-    } else grow(id)
+    switch (choose(stream, 10)) {
+      case 0:
+        world.partition(ids.slice(0, 1 + choose(stream, 3)), [])
+        break
+      case 1:
+        world.heal()
+        break
+      case 2:
+        world.crash(id)
+        world.start(id)
+        break
+      case 3: {
+        const order = { to: choose(stream, ids.length), amount: 1 + choose(stream, 5) }
+        world.ask(id, (node) => void onPayment(node, paymentOf(node, world.signatures.port(id), order)))
+        break
+      }
+      default:
+        grow(id)
+    }
     world.deliverAll()
-    check()
+    checkAllNodes()
   }
+
+  // Without faults, the nodes converge.
   world.heal()
-  for (let step = 0; step < 30; step++) grow(ids[step % 4] ?? 'a')
+  for (let step = 0; step < 30; step++) grow(present(ids[step % ids.length], 'there are four nodes'))
   expect(new Set(world.nodes.map(({ chain }) => chain.head)).size, 'all agree in the end').toBe(1)
-  const blocks = world.nodes.flatMap(({ state }) => Object.values(state.tree.entries).map(({ block }) => block))
   for (const { state } of world.nodes) expect(state.tree.invalid, 'a block from the pool is valid').toEqual({})
+
+  const blocks = world.nodes.flatMap(({ state }) => Object.values(state.tree.entries).map(({ block }) => block))
   return { ledgers, reorganizations, payments: blocks.flatMap(({ payments }) => payments).length }
 }
 
@@ -98,6 +117,8 @@ const chains: Readonly<Record<string, (seed: number) => Played>> = {
 describe.each(Object.entries(chains))('%s', (_, run) => {
   test('rollback is exact, blocks built from the pool are valid, and a restart leaves a valid tip', () => {
     const runs = [1, 2, 3].map(run)
+
+    // `play` has made the checks. These two make sure that the runs gave them something to check.
     expect(runs.reduce((sum, { reorganizations }) => sum + reorganizations, 0)).toBeGreaterThan(0)
     expect(runs.reduce((sum, { payments }) => sum + payments, 0)).toBeGreaterThan(0)
   })

@@ -8,16 +8,20 @@ import { spendAsProducer, spendAsValidator } from './two-blocks.ts'
 // lockstep.
 
 test('pitfall N18: a validator can double-spend by equivocating until it is slashed', () => {
-  const [free, punished] = [false, true].map((punishment) => spendAsValidator({ slots: 60, punishment }))
-  expect(free?.takenBack).toBeGreaterThan(2)
-  expect(punished?.paid).toBe(1)
+  const unpunished = spendAsValidator({ slots: 60, punishment: false })
+  const punished = spendAsValidator({ slots: 60, punishment: true })
+
+  expect(unpunished.takenBack).toBeGreaterThan(2)
+  expect(punished.paid).toBe(1)
 })
 
 test('pitfall N18: a producer that equivocated is not elected again', () => {
-  const [free, punished] = [false, true].map((punishment) => spendAsProducer({ slots: 40, punishment }))
-  expect(free).toEqual({ paid: 10, takenBack: 10 })
+  const unpunished = spendAsProducer({ slots: 40, punishment: false })
+  const punished = spendAsProducer({ slots: 40, punishment: true })
+
+  expect(unpunished).toEqual({ paid: 10, takenBack: 10 })
   // The new schedule takes effect once the block with the evidence is irreversible.
-  expect(punished?.paid).toBe(2)
+  expect(punished.paid).toBe(2)
 })
 
 /** Signs a different block for the same slot. */
@@ -39,10 +43,13 @@ test('a second block for a finalized slot is evidence too, and survives a restar
   const old = Object.values(state.tree.entries).find(({ block, height }) => height < 10 && block.votes.length > 0)
   const block = present(old, 'an old block contains votes').block
   const rival = rivalOf(world, block)
+
   world.ask('a', (node) => node.receive({ type: 'blocks', blocks: [rival], wanted: rival.id }, 'x'))
   world.crash('a')
   world.start('a')
   expect(Object.keys(world.node('a').state.equivocations)).toEqual([block.producer])
+
+  // A later block includes the evidence, and slashes only that producer.
   world.pass(12)
   expect(stakes(world)[block.producer]).toBe(0)
   expect(Object.values(stakes(world)).filter((stake) => stake === 0)).toHaveLength(1)

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { clockErrorOf } from './wall-clock.ts'
 
+// A jump at an even time goes forward, and one at an odd time goes back. For b, it is a thousand times as large.
 const settings = { stepFactors: [1, -1], farOff: ['b'], correctedAfter: 50 }
 
 test('a jump steps the time of day until it is corrected', () => {

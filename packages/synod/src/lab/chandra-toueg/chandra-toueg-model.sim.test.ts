@@ -11,7 +11,7 @@ type Model = System<ChandraToueg, ChandraTouegEnvironment, ChandraTouegPast>
 
 const small: ChandraTouegBounds = { servers: 3, rounds: 2, proposals: 2, crashes: 0, suspicions: 0, lateDisk: false }
 
-function explored(
+function explore(
   bounds: Partial<ChandraTouegBounds>,
   change: Partial<Model> = {},
   make?: Parameters<typeof chandraTouegModel>[1],
@@ -19,7 +19,7 @@ function explored(
   return search(new ActorSpace({ ...chandraTouegModel({ ...small, ...bounds }, make), ...change }))
 }
 
-function broken({ findings }: SearchReport): Finding | undefined {
+function firstViolation({ findings }: SearchReport): Finding | undefined {
   return findings.find(({ kind }) => kind === 'always')
 }
 
@@ -29,12 +29,15 @@ describe('an exhaustive search', () => {
     { servers: 2, suspicions: 2 },
     { servers: 2, suspicions: 1, crashes: 1, proposals: 1, lateDisk: true },
   ])('finds no violation, and prunes only irrelevant messages: %j', (bounds) => {
-    const [without, all] = [explored(bounds), explored(bounds, { prove: true })]
-    for (const report of [without, all]) {
-      expect(broken(report)).toBe(undefined)
+    const pruned = explore(bounds)
+    // With `prove`, the search also delivers the messages that it would otherwise prune as irrelevant.
+    const unpruned = explore(bounds, { prove: true })
+
+    for (const report of [pruned, unpruned]) {
+      expect(firstViolation(report)).toBe(undefined)
       expect(report.complete).toBe(true)
     }
-    expect(without.states).toBeLessThan(all.states)
+    expect(pruned.states).toBeLessThan(unpruned.states)
   })
 })
 
@@ -45,6 +48,7 @@ class HalfIsEnough extends ChandraToueg {
   }
 }
 
+/** A buggy variant that does not restore the estimate that it has adopted. */
 class Forgetful extends ChandraToueg {
   override restore(record: Durable): void {
     super.restore(record.type === 'stand' ? { ...record, estimate: undefined, timestamp: 0 } : record)
@@ -53,13 +57,15 @@ class Forgetful extends ChandraToueg {
 
 describe('omitting a rule yields a shortest counterexample', () => {
   test('pitfall L12: a quorum of half the processes violates agreement', () => {
-    const finding = broken(explored({ servers: 2, suspicions: 1 }, {}, HalfIsEnough))
+    const finding = firstViolation(explore({ servers: 2, suspicions: 1 }, {}, HalfIsEnough))
+
     expect(finding?.property).toBe('agreement')
     expect(finding?.path.length).toBeLessThan(12)
   })
 
   test('pitfall L8: a restart forgets the adopted estimate', () => {
-    const finding = broken(explored({ suspicions: 1, crashes: 1 }, { steps: [] }, Forgetful))
+    const finding = firstViolation(explore({ suspicions: 1, crashes: 1 }, { steps: [] }, Forgetful))
+
     expect(finding?.property).toMatch(/agreement|counts what is durable/)
   })
 })

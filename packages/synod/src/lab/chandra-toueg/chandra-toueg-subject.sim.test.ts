@@ -6,25 +6,29 @@ import { strongConsensusSubject } from './strong-subject.ts'
 
 // Goal: consensus is reached exactly when the paper says it can be, also if half of the processes crash (pitfall L12).
 // Method: random simulator runs, and runs with a fixed number of permanent crashes.
+//
+// A failure detector of class S never suspects some correct process. One of class ◊S only does so eventually, and then
+// consensus needs a majority.
 
-const some = Array.from({ length: 6 }, (_, i) => i + 1)
+const seeds = Array.from({ length: 6 }, (_, i) => i + 1)
 
 test('with ◊S, no invariant is violated and a majority decides', () => {
-  for (const seed of some) {
-    const { violation, progress } = simulate(
-      chandraTouegSubject,
-      drawPlan(chandraTouegSubject, seed, { duration: 8000 }),
-    )
+  for (const seed of seeds) {
+    const plan = drawPlan(chandraTouegSubject, seed, { duration: 8000 })
+
+    const { violation, progress } = simulate(chandraTouegSubject, plan)
+
     expect(violation, `seed ${seed}`).toBe(undefined)
     expect(progress).not.toBe(undefined)
   }
 })
 
 test('with S, no invariant is violated and the surviving processes decide', () => {
-  for (const seed of some)
-    expect(simulate(strongConsensusSubject, drawPlan(strongConsensusSubject, seed)).violation, `seed ${seed}`).toBe(
-      undefined,
-    )
+  for (const seed of seeds) {
+    const { violation } = simulate(strongConsensusSubject, drawPlan(strongConsensusSubject, seed))
+
+    expect(violation, `seed ${seed}`).toBe(undefined)
+  }
 })
 
 test("with S, a partition that outlasts the detector's bound violates agreement", () => {
@@ -36,11 +40,14 @@ test("with S, a partition that outlasts the detector's bound violates agreement"
     node: plan.nodes[i] ?? '',
     operation: { ask: color },
   }))
-  expect(simulate(strongConsensusSubject, { ...plan, faults, operations }).violation?.invariant).toBe('agreement')
+
+  const { violation } = simulate(strongConsensusSubject, { ...plan, faults, operations })
+
+  expect(violation?.invariant).toBe('agreement')
 })
 
 /** Makes the first `crashes` nodes crash permanently before any proposal. */
-function crashing(plan: Plan, crashes: number): Plan {
+function withCrashes(plan: Plan, crashes: number): Plan {
   const faults = plan.nodes.slice(0, crashes).map((node) => ({ type: 'crash' as const, node, at: 50, for: 10 }))
   const operations = plan.nodes.map((node, i) => ({
     at: 1000 + i,
@@ -61,14 +68,18 @@ describe.each([
   [5, 3],
 ])('pitfall L12: of %d processes %d crash', (n, f) => {
   test(`with ◊S ${n > 2 * f ? 'the others decide' : 'no process ever decides'}`, () => {
-    const plan = crashing(drawPlan(crashStop, 1, { nodes: n, without: 'all', duration: 5000 }), f)
+    const plan = withCrashes(drawPlan(crashStop, 1, { nodes: n, without: 'all', duration: 5000 }), f)
+
     const { violation } = simulate(crashStop, plan)
+
     expect(violation?.invariant).toBe(n - f >= majority(n) ? undefined : 'progress')
   })
 
   test('with S the others decide', () => {
-    const plan = crashing(drawPlan(strongConsensusSubject, 1, { nodes: n, without: 'all', duration: 5000 }), f)
+    const plan = withCrashes(drawPlan(strongConsensusSubject, 1, { nodes: n, without: 'all', duration: 5000 }), f)
+
     const { violation, progress } = simulate(strongConsensusSubject, plan)
+
     expect(violation).toBe(undefined)
     expect(progress?.core).toHaveLength(n - f)
   })

@@ -13,5 +13,6 @@ test('random runs violate no invariant and reach the coverage goals', () => {
     expect(run.violation, `seed ${seed}`).toBe(undefined)
     for (const situation of run.reached) reached.add(situation)
   }
+
   expect(reached.size).toBe(9)
 })

@@ -3,6 +3,7 @@ import { present } from '../../core/index.ts'
 import { ProducerWorld } from './producer-world.ts'
 
 test('a block is accepted slightly before its slot, but no earlier', () => {
+  // b produces the first block while it is cut off, so that the test can deliver it at a chosen time.
   const world = new ProducerWorld(['a', 'b', 'c', 'd'], { rules: { blockInterval: 3000 } })
   world.partition(['b'])
   world.pass(1)
@@ -11,8 +12,11 @@ test('a block is accepted slightly before its slot, but no earlier', () => {
     world.ask('a', (node) => node.receive({ type: 'blocks', blocks: [block], wanted: block.id }, 'b'))
     return world.node('a').chain.head === block.id
   }
+
+  // The tolerance is one second.
   world.now -= 1001
   expect(deliver()).toBe(false)
+
   world.now += 1
   expect(deliver()).toBe(true)
 })

@@ -9,29 +9,33 @@ const four = ['a', 'b', 'c', 'd']
 
 test('pitfall N20: a block is sent only after its confirmed heights are durable', () => {
   const world = new ProducerWorld(four, { disks: 'by hand' })
-  const blocks = (): number => world.underWay.filter(({ message }) => message.type === 'blocks').length
+  const blocksInFlight = (): number => world.underWay.filter(({ message }) => message.type === 'blocks').length
+
   world.now += 3000
   world.fire('b', 'turn')
   expect(world.node('b').state.produced.height).toBe(1)
-  expect(blocks()).toBe(0)
+  expect(blocksInFlight()).toBe(0)
+
   world.sync('b')
-  expect(blocks()).toBe(1)
+  expect(blocksInFlight()).toBe(1)
 })
 
 test('pitfall N20: a producer that restarts on another branch confirms no height twice', () => {
   const world = new ProducerWorld(four)
   world.pass(8)
+
   world.partition(['a'], ['b', 'c', 'd'])
   world.pass(8)
   world.crash('a')
   world.heal()
   world.start('a')
   world.pass(16)
+
   const { state } = world.node('a')
-  const own = Object.values(state.tree.entries).flatMap(({ block }) =>
+  const confirmedFrom = Object.values(state.tree.entries).flatMap(({ block }) =>
     block.producer === 'a' ? [block.confirmsFrom] : [],
   )
-  expect(new Set(own).size).toBe(own.length)
+  expect(new Set(confirmedFrom).size).toBe(confirmedFrom.length)
   expect(state.decided.length).toBeGreaterThan(16)
 })
 
@@ -39,12 +43,14 @@ test('pitfall N20: a producer that restarts on another branch confirms no height
 // a different chain irreversible than its peers.
 test('pitfall N20: a restarted producer has every block that it sent', () => {
   const world = new ProducerWorld(four, { disks: 'by hand' })
+
   for (const slots of [1, 4]) {
     world.now += slots * 3000
     world.fire('b', 'turn')
   }
   world.sync('b')
   expect(world.underWay.filter(({ message }) => message.type === 'blocks')).toHaveLength(2)
+
   world.crash('b')
   world.start('b')
   const { tree } = world.node('b').state
@@ -54,11 +60,13 @@ test('pitfall N20: a restarted producer has every block that it sent', () => {
 test('a producer that has no record of its own blocks signs valid ones, and can restart', () => {
   const world = new ProducerWorld(four)
   world.pass(6)
+
   // Its peers return the blocks after a disk was replaced, but not the records of having produced them.
   const { state } = world.node('a')
   state.produced = { ...state.produced, height: 0 }
   world.pass(2)
   expect(world.nodes.map((node) => node.state.applied.length)).toEqual([8, 8, 8, 8])
+
   world.crash('a')
   world.start('a')
   expect(world.node('a').state.applied).toHaveLength(8)
@@ -67,16 +75,19 @@ test('a producer that has no record of its own blocks signs valid ones, and can 
 test('an invalid block that a producer has recorded stays out of the tree after a restart', () => {
   const world = new ProducerWorld(four)
   world.pass(7)
+  // A stored block of a's own that confirms from height 1 again, which is invalid.
   const { state, chain } = world.node('a')
   const empty = { payments: [], choices: [], equivocations: [] }
   const content = { parent: chain.head, producer: 'a', slot: 8, confirmsFrom: 1, ...empty }
   const block = delegatedProofOfStakeBlocks.sign(state.ledger.chain, content, world.signatures.port('a'))
   world.ask('a', ({ env }) => env.persist({ type: 'produced', block }))
+
   world.crash('a')
   world.start('a')
   const restarted = world.node('a')
   expect(restarted.chain.tree.get(block.id)).toBeUndefined()
   expect(restarted.state.produced.block.slot).toBe(8)
+
   world.pass(5)
   expect(world.node('b').state.applied).toHaveLength(11)
 })
@@ -86,25 +97,30 @@ test('a producer leaves its longer branch for one on which it was elected as the
   for (const id of four) world.ask(id, (node) => void node.elect(['c']))
   world.deliverAll()
   world.partition(['c'], ['a', 'b', 'd'])
+
   // The others stop as soon as the new schedule begins. c does not see it begin, and keeps its old turns.
   world.pass(60)
-  const [a, c] = [world.node('a').state, world.node('c').state]
+  const a = world.node('a').state
+  const c = world.node('c').state
   expect(c.applied.length).toBeGreaterThan(a.applied.length)
-  const decided = a.decided.length
+  const decidedBefore = a.decided.length
+
   world.heal()
   world.pass(30)
   expect(new Set(world.nodes.map(({ chain }) => chain.head)).size).toBe(1)
-  expect(a.decided.length).toBeGreaterThan(decided)
+  expect(a.decided.length).toBeGreaterThan(decidedBefore)
 })
 
 test('two of four producers make no block irreversible, and all converge after the partition', () => {
   const world = new ProducerWorld(four)
-  const final = (id: string): number => world.node(id).state.decided.length
+  const decidedCount = (id: string): number => world.node(id).state.decided.length
+
   world.partition(['a', 'b'], ['c', 'd'])
   world.pass(24)
-  expect(four.map(final)).toEqual([0, 0, 0, 0])
+  expect(four.map(decidedCount)).toEqual([0, 0, 0, 0])
+
   world.heal()
   world.pass(24)
   expect(new Set(world.nodes.map(({ chain }) => chain.head)).size).toBe(1)
-  expect(Math.min(...four.map(final))).toBeGreaterThan(20)
+  expect(Math.min(...four.map(decidedCount))).toBeGreaterThan(20)
 })

@@ -5,28 +5,45 @@ import { ProducerWorld } from './producer-world.ts'
 
 // Goal: honest producers never make two branches irreversible. Method: partitions, and producers that miss turns, so
 // that branches grow at different speeds.
+//
+// A block is "proposed" once three of the four producers have confirmed it, and irreversible once three know that.
 
 const four = ['a', 'b', 'c', 'd']
 
-/** Connects only the nodes in `group`, and lets `producers` take their next turns. All other turns are missed. */
+/** The length of a turn, in milliseconds. */
+const turn = 3000
+
+/**
+ * Connects only the nodes in `group`, and lets `producers` take their next turns. All other turns are missed. Each
+ * letter is a node: `produce(world, 'bcd', 'bcb')` cuts a off, and lets b, c and again b make a block.
+ */
 function produce(world: ProducerWorld, group: string, producers: string): void {
-  world.partition(...world.ids.filter((id) => !group.includes(id)).map((id) => [id]))
+  const isolated = world.ids.filter((id) => !group.includes(id))
+  world.partition(...isolated.map((id) => [id]))
+
+  // The connected nodes announce their heads, and fetch each other's blocks.
   for (const { env, chain } of world.nodes) {
     for (const peer of world.ids)
       if (peer !== env.self) world.ask(env.self, () => env.send(peer, { type: 'head', id: chain.head }))
   }
   world.deliverAll()
+
   for (const id of producers) {
-    do world.now += 3000
-    while (four[++world.slot % 4] !== id)
+    do {
+      world.now += turn
+      world.slot++
+    } while (four[world.slot % four.length] !== id)
+
     world.fire(id, 'turn')
     world.deliverAll()
   }
 }
 
+/** Heals the network, and checks that all nodes go on deciding blocks on top of the same first one. */
 function expectOneChain(world: ProducerWorld): void {
   world.heal()
   world.pass(40)
+
   const decided = world.nodes.map(({ state }) => state.decided)
   for (const ids of decided) expect(ids[0]).toBe(decided[0]?.[0])
   for (const ids of decided) expect(ids.length).toBeGreaterThan(20)
@@ -34,28 +51,34 @@ function expectOneChain(world: ProducerWorld): void {
 
 test('producers do not leave a proposed block for a longer branch', () => {
   const world = new ProducerWorld(four)
+
   produce(world, 'bcd', 'bcdb')
   produce(world, 'c', 'c')
   expect(world.nodes.map(({ state }) => state.decided.length)).toEqual([0, 0, 1, 0])
+
   produce(world, 'a', 'aaaaa')
   produce(world, 'abd', 'bdabdabda')
+
   expectOneChain(world)
 })
 
 test('a producer does not leave a block that it has just proposed, while its disk is slow', () => {
   const world = new ProducerWorld(four)
   produce(world, 'bcd', 'bc')
+
   const slots = [1, 4].map((turns) => {
-    world.now += turns * 3000
+    world.now += turns * turn
     // The block that d sends to itself is not delivered.
     world.fire('d', 'turn')
     return world.node('d').state.produced.block.slot
   })
+
   expect(slots).toEqual([3, 3])
 })
 
 test('producers that have confirmed a higher rival block do not make a lower one irreversible', () => {
   const world = new ProducerWorld(four)
+
   produce(world, 'bcd', 'bc')
   // Only d knows that block 1 is proposed.
   produce(world, 'd', 'd')
@@ -66,6 +89,7 @@ test('producers that have confirmed a higher rival block do not make a lower one
   produce(world, 'abd', 'b')
   produce(world, 'a', 'a')
   produce(world, 'bcd', 'bcdbcdbcd')
+
   expectOneChain(world)
 })
 
@@ -73,18 +97,20 @@ test('a producer resumes if its clock was set back while its block waited for th
   const world = new ProducerWorld(four)
   world.crash('a')
   world.pass(8)
-  world.now += 3000
+
+  world.now += turn
   world.fire('b', 'turn')
-  world.now -= 1500
+  world.now -= turn / 2
   world.deliverAll()
-  world.now += 1500
+  world.now += turn / 2
   world.pass(24)
+
   expectOneChain(world)
 })
 
 const elected = ['e', 'f', 'g', 'h']
 
-/** Four producers and four candidates. b holds all the stake. */
+/** Four producers and four candidates. b holds all the stake. With `Infinity`, the earlier election rules apply. */
 function electionWorld(safeElectionsFrom: number): ProducerWorld {
   const genesis = { ...defaultDelegatedProofOfStakeOptions.genesis, stakes: { b: 1 }, schedule: four }
   return new ProducerWorld([...four, ...elected], { rules: { genesis, producers: 4, safeElectionsFrom } })

@@ -10,10 +10,12 @@ const kinds = ['heartbeat 300 ms', 'ring 300 ms', 'gossip 300 ms', 'φ normal 8'
 
 describe('once the faults end, the connected processes', () => {
   test.each(kinds)('suspect crashed processes, but not each other: %s', (name) => {
-    const settings = detectorSettings.find((one) => one.name === name)
+    const settings = detectorSettings.find((candidate) => candidate.name === name)
     for (const seed of [1, 2]) {
       const plan = { ...drawPlan(detectorSubject, seed, { duration: 30_000 }), settings }
+
       const { violation, progress, figures, checks } = simulate(detectorSubject, plan)
+
       expect(violation).toBe(undefined)
       expect(progress?.took).toBeGreaterThan(0)
       expect(checks?.get('a crash is detected in time')).toBe(true)
@@ -22,17 +24,21 @@ describe('once the faults end, the connected processes', () => {
   })
 })
 
-test('P makes no mistake while the delay bound holds', () => {
-  for (let seed = 1; seed <= 4; seed++)
-    expect(simulate(perfectDetectorSubject, drawPlan(perfectDetectorSubject, seed)).violation).toBe(undefined)
+test('the perfect detector makes no mistake while the delay bound holds', () => {
+  for (let seed = 1; seed <= 4; seed++) {
+    const { violation } = simulate(perfectDetectorSubject, drawPlan(perfectDetectorSubject, seed))
+
+    expect(violation).toBe(undefined)
+  }
 })
 
-test('P violates strong accuracy if the delay bound is exceeded', () => {
+test('the perfect detector violates strong accuracy if the delay bound is exceeded', () => {
   const plan = drawPlan(perfectDetectorSubject, 1, { without: 'all', nodes: 3, duration: 30_000 })
   const partition = { type: 'partition', shape: 'mute', at: 5000, for: 8000, links: ['a>b', 'a>c'] } as const
-  expect(simulate(perfectDetectorSubject, { ...plan, faults: [partition] }).violation?.invariant).toBe(
-    'strong accuracy',
-  )
+
+  const { violation } = simulate(perfectDetectorSubject, { ...plan, faults: [partition] })
+
+  expect(violation?.invariant).toBe('strong accuracy')
 })
 
 test('detection time, mistake rate and mistake duration are measured correctly', () => {
@@ -45,15 +51,22 @@ test('detection time, mistake rate and mistake duration are measured correctly',
       (id) => up.has(id),
       (id) => suspected.includes(id),
     )
+
+  // a wrongly suspects b for 500 ms.
   observe(0)
   observe(1000, 'b')
   observe(1500)
+
+  // b crashes, and a suspects it 300 ms later.
   up.delete('b')
   observe(2000)
   observe(2300, 'b')
+
+  // b restarts, and a notices.
   up.add('b')
   observe(3000, 'b')
   observe(3100)
+
   const figures = Object.fromEntries(quality.figures('x').map(({ quantity, values }) => [quantity, values]))
   // Two pairs were watched for 2 s, until b was seen to be down, and 0.1 s at the end.
   expect(figures).toEqual({

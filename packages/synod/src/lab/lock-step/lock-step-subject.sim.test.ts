@@ -8,7 +8,7 @@ import { dolevStrongSubject } from '../dolev-strong/dolev-strong-subject.ts'
 // small.
 
 /** Runs 20 seeds, and returns the coverage goals that they reach. */
-function reached<Simulated extends SimulatedNode, Node>(subject: Subject<Simulated, Node>): ReadonlySet<string> {
+function reachedGoals<Simulated extends SimulatedNode, Node>(subject: Subject<Simulated, Node>): ReadonlySet<string> {
   const situations = new Set<string>()
   for (let seed = 1; seed <= 20; seed++) {
     const run = simulate(subject, drawPlan(subject, seed, { duration: 5000, load: 5 }))
@@ -19,7 +19,7 @@ function reached<Simulated extends SimulatedNode, Node>(subject: Subject<Simulat
 }
 
 test('Dolev-Strong: honest nodes agree despite crashes and Byzantine faults', () => {
-  expect([...reached(dolevStrongSubject)]).toEqual(
+  expect([...reachedGoals(dolevStrongSubject)]).toEqual(
     expect.arrayContaining([
       'the default is decided',
       'a value is extracted in the last of several rounds',
@@ -32,30 +32,38 @@ test('Dolev-Strong: honest nodes agree despite crashes and Byzantine faults', ()
 })
 
 test('SM(m) and OM(m): loyal generals agree, whatever the traitors send', () => {
-  expect([...reached(signedMessagesSubject)]).toEqual(
+  expect([...reachedGoals(signedMessagesSubject)]).toEqual(
     expect.arrayContaining(['two orders are seen', 'an order arrives in the last round, with m ≥ 2']),
   )
-  expect(reached(oralMessagesSubject)).toContain('a lieutenant does not do what the commander told it')
+  expect(reachedGoals(oralMessagesSubject)).toContain('a lieutenant does not do what the commander told it')
 })
 
 /** No traitor and no crash. Each frame takes between 1 and 100 ms. */
-function quiet(seed: number, delayMax: number): Plan {
+function faultlessPlan(seed: number, delayMax: number): Plan {
   const plan = drawPlan(dolevStrongSubject, seed, { nodes: 4, duration: 5000, load: 5, without: 'all' })
   const settings = { sender: 'a', faults: 1, liars: [], delayMax, driftMax: 0 }
   return { ...plan, settings, latency: { kind: 'uniform', min: 1, max: 100 } }
 }
 
 test('exceeding the delay bound violates agreement without any traitor', () => {
-  const broken = (delayMax: number): (string | undefined)[] =>
-    Array.from({ length: 12 }, (_, seed) => simulate(dolevStrongSubject, quiet(seed, delayMax)).violation?.invariant)
-  expect(new Set(broken(110))).toEqual(new Set([undefined]))
-  expect(broken(20).filter((one) => one?.startsWith('IC') === true).length).toBeGreaterThan(0)
+  const violationsWith = (delayMax: number): (string | undefined)[] =>
+    Array.from(
+      { length: 12 },
+      (_, seed) => simulate(dolevStrongSubject, faultlessPlan(seed, delayMax)).violation?.invariant,
+    )
+
+  const withinBound = violationsWith(110)
+  const beyondBound = violationsWith(20)
+
+  expect(new Set(withinBound)).toEqual(new Set([undefined]))
+  // The names of the agreement and validity properties begin with IC1 and IC2.
+  expect(beyondBound.filter((name) => name?.startsWith('IC') === true).length).toBeGreaterThan(0)
 })
 
 test('a node that crashes after its decision reports it again', () => {
   const crash = { type: 'crash', node: 'b', at: 4500, for: 100 } as const
 
-  const { violation, checks } = simulate(dolevStrongSubject, { ...quiet(1, 110), faults: [crash] })
+  const { violation, checks } = simulate(dolevStrongSubject, { ...faultlessPlan(1, 110), faults: [crash] })
 
   expect(violation).toBe(undefined)
   expect(checks?.get('a decision is reported again after a restart')).toBe(true)
@@ -64,12 +72,13 @@ test('a node that crashes after its decision reports it again', () => {
 test('an unknown attack is reported with the known ones', () => {
   const settings = { sender: 'a', faults: 1, liars: ['a'], attack: 'siege' }
 
-  const { violation } = simulate(dolevStrongSubject, { ...quiet(1, 110), settings })
+  const { violation } = simulate(dolevStrongSubject, { ...faultlessPlan(1, 110), settings })
 
   expect(violation?.message).toContain('the attack must be one of random, late reveal, equivocation, forgery')
 })
 
 test('invalid settings are reported as a violation instead of throwing', () => {
-  const { violation } = simulate(dolevStrongSubject, { ...quiet(1, 110), settings: { sender: 'a', faults: 9 } })
+  const { violation } = simulate(dolevStrongSubject, { ...faultlessPlan(1, 110), settings: { sender: 'a', faults: 9 } })
+
   expect(violation?.message).toContain('0 ≤ f < n')
 })

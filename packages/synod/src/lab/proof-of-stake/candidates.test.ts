@@ -6,6 +6,7 @@ import { StakeWorld } from './stake-world.ts'
 // which too few run for finality.
 
 test('votes alone bring back a branch that the fork choice has left out', () => {
+  // c builds a rival branch, which loses and is later dropped from the candidates for the head.
   const absent = ['d', 'e', 'f', 'g']
   const world = new StakeWorld(['a', 'b', 'c', ...absent], { nodes: ['a', 'b', 'c'] })
   world.partition(['a', 'b'], ['c'])
@@ -17,6 +18,7 @@ test('votes alone bring back a branch that the fork choice has left out', () => 
   expect(chain.tree.get(rival)).toBeDefined()
   expect(state.candidates?.places[rival]).toBeUndefined()
 
+  // The four absent validators vote for it.
   const source = { epoch: 0, root: state.ledger.chain }
   const target = { epoch: world.epoch, root: rival }
   for (const validator of absent) {

@@ -7,7 +7,7 @@ import { StakeWorld } from './stake-world.ts'
 // Goal: ten times as many blocks cost at most twelve times as much, with and without finality. Method: count how often
 // the nodes read an entry of the block tree or a field of a vote, which every search through either must do.
 
-const short = 120
+const shortRunSlots = 120
 const growthMax = 12
 
 /** Two validators run. With four in all, they lack two thirds of the stake. */
@@ -16,6 +16,7 @@ const chains = [
   { name: 'without finality', validators: ['a', 'b', 'c', 'd'] },
 ]
 
+/** Counts the reads of the objects that it watches. */
 class Meter {
   reads = 0
 
@@ -65,6 +66,7 @@ function costsOf(validators: readonly NodeId[], slots: number): Record<string, n
   const a = world.node('a')
   const costs = { running: running.reads }
 
+  // A node that restores a's disk.
   const restart = new Meter()
   const restarted = new SimulatedValidator(a.env, [], world.rules)
   restart.watchTree(restarted)
@@ -72,6 +74,7 @@ function costsOf(validators: readonly NodeId[], slots: number): Record<string, n
   restarted.start()
   expect(restarted.chain.head).toBe(a.chain.head)
 
+  // A new node that receives a's chain.
   const catchUp = new Meter()
   const empty = new SimulatedValidator(a.env, [], world.rules)
   empty.abstain()
@@ -84,8 +87,8 @@ function costsOf(validators: readonly NodeId[], slots: number): Record<string, n
 }
 
 test.each(chains)('the cost of running, restart and catch-up is linear $name', ({ validators }) => {
-  const small = costsOf(validators, short)
-  const large = costsOf(validators, 10 * short)
+  const small = costsOf(validators, shortRunSlots)
+  const large = costsOf(validators, 10 * shortRunSlots)
 
   for (const [name, cost] of Object.entries(large))
     expect(cost / (small[name] ?? 0), name).toBeLessThanOrEqual(growthMax)
@@ -104,5 +107,5 @@ test('the cost of receiving a long rival branch is linear', () => {
     return meter.reads
   }
 
-  expect(costOf(10 * short) / costOf(short)).toBeLessThanOrEqual(growthMax)
+  expect(costOf(10 * shortRunSlots) / costOf(shortRunSlots)).toBeLessThanOrEqual(growthMax)
 })

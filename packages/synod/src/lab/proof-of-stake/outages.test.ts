@@ -7,6 +7,7 @@ import { StakeWorld } from './stake-world.ts'
 // with two slots per epoch.
 
 const four = ['a', 'b', 'c', 'd']
+/** A node that was away for more than `absenceMax` epochs waits until it is given a checkpoint to trust. */
 const rules = { slotsPerEpoch: 2, absenceMax: 4 }
 
 function decidedAt(world: StakeWorld, id: NodeId): number {
@@ -15,7 +16,9 @@ function decidedAt(world: StakeWorld, id: NodeId): number {
 
 function trust(world: StakeWorld, id: NodeId, checkpoint: Checkpoint): boolean {
   let isAccepted = false
-  world.ask(id, (node) => void (isAccepted = node.trust(checkpoint)))
+  world.ask(id, (node) => {
+    isAccepted = node.trust(checkpoint)
+  })
   return isAccepted
 }
 

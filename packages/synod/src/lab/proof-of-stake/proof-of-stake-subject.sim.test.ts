@@ -14,6 +14,7 @@ test('random runs violate no invariant and reach the coverage goals', () => {
     expect(run.violation, `seed ${seed}`).toBe(undefined)
     for (const situation of run.reached) reached.add(situation)
   }
+
   expect([...reached]).toEqual(
     expect.arrayContaining([
       'a payment in a block',
@@ -26,11 +27,13 @@ test('random runs violate no invariant and reach the coverage goals', () => {
 })
 
 test('a stake that has leaked to zero is not mistaken for a violation of accountable safety', () => {
+  // With this quotient, each half of the partition soon leaks the other half's whole stake.
   const drawn = drawPlan(proofOfStakeSubject, 3, { nodes: 4, duration: 3000, without: 'all' })
   const proofOfStake = rulesFor(drawn.nodes, { blockInterval: 100, slotsPerEpoch: 2, leakQuotient: 3, maturity: 0 })
   const stakes = Object.fromEntries(drawn.nodes.map((id) => [id, 32e9]))
   const balances = Object.fromEntries(drawn.nodes.map((id) => [id, 100]))
   const links = ['a>c', 'c>a', 'a>d', 'd>a', 'b>c', 'c>b', 'b>d', 'd>b']
+
   const { violation } = simulate(proofOfStakeSubject, {
     ...drawn,
     settings: { proofOfStake: { ...proofOfStake, genesis: { time: 1_700_000_022, stakes, balances } } },
@@ -42,5 +45,6 @@ test('a stake that has leaked to zero is not mistaken for a violation of account
     faults: [{ type: 'partition', shape: 'halves', at: 190, for: 2100, links }],
     patience: 0,
   })
+
   expect(violation).toBe(undefined)
 })

@@ -11,7 +11,9 @@ const four = ['a', 'b', 'c', 'd']
 
 test('all agree, and a block is final after two epochs of votes', () => {
   const world = new StakeWorld(four)
+
   world.pass(24)
+
   const states = world.nodes.map(({ state }) => state)
   expect(new Set(states.map(({ applied }) => applied.at(-1)?.id)).size).toBe(1)
   expect(states.map(({ applied }) => applied.length)).toEqual([24, 24, 24, 24])
@@ -22,24 +24,28 @@ test('all agree, and a block is final after two epochs of votes', () => {
 
 test('finality continues without one of four validators, and stalls without two', () => {
   const world = new StakeWorld(four)
-  const epoch = (id: string): number => world.node(id).state.finalized.epoch
+  const finalizedEpoch = (id: string): number => world.node(id).state.finalized.epoch
+
   world.partition(['a', 'b', 'c'], ['d'])
   world.pass(24)
-  expect(epoch('a')).toBeGreaterThan(1)
+  expect(finalizedEpoch('a')).toBeGreaterThan(1)
+
   world.partition(['a', 'b'], ['c', 'd'])
   world.pass(12)
-  const before = epoch('a')
+  const before = finalizedEpoch('a')
   world.pass(12)
-  expect(epoch('a')).toBe(before)
+  expect(finalizedEpoch('a')).toBe(before)
+
   world.heal()
   world.pass(24)
-  expect(new Set(four.map(epoch)).size).toBe(1)
-  expect(epoch('d')).toBeGreaterThan(before + 4)
+  expect(new Set(four.map(finalizedEpoch)).size).toBe(1)
+  expect(finalizedEpoch('d')).toBeGreaterThan(before + 4)
 })
 
 test('a validator restarts after it has signed an invalid block, and restores each valid block once', () => {
   const world = new StakeWorld(four)
   world.pass(3)
+
   const { state, chain } = world.node('a')
   const head = present(chain.tree.get(chain.head), 'the head is in the tree').block
   const { producer } = head
@@ -50,6 +56,7 @@ test('a validator restarts after it has signed an invalid block, and restores ea
     expect(node.take(invalid)).toBe(false)
     node.env.persist({ type: 'block', block: head })
   })
+
   world.crash(producer)
   world.start(producer)
   expect(world.node(producer).state.open).toEqual(state.open)
@@ -58,26 +65,30 @@ test('a validator restarts after it has signed an invalid block, and restores ea
 describe('pitfall N3: the signing guard', () => {
   test('a vote is not sent or resent before it is durable', () => {
     const world = new StakeWorld(['a', 'b'], { slot: 9, disks: 'by hand' })
-    const votes = (): number =>
+    const votesInFlight = (): number =>
       world.underWay.filter(({ from, message }) => from === 'a' && message.type === 'vote').length
+
     for (let slot = 0; slot < 2; slot++) {
       world.now += world.rules.blockInterval
       world.fire('a', 'slot')
       world.fire('a', 'vote')
     }
     expect(world.node('a').state.signed).toHaveLength(1)
-    expect(votes()).toBe(0)
+    expect(votesInFlight()).toBe(0)
+
     world.sync('a')
-    expect(votes()).toBeGreaterThan(0)
+    expect(votesInFlight()).toBeGreaterThan(0)
   })
 
   test('a restarted validator casts no conflicting vote', () => {
     const world = new StakeWorld(four)
+
     for (let i = 0; i < 6; i++) {
       world.pass(3)
       world.crash('a')
       world.start('a')
     }
+
     for (const { state } of world.nodes) expect(state.proofs).toEqual({})
     expect(world.node('a').state.finalized.epoch).toBeGreaterThan(1)
   })
@@ -93,25 +104,33 @@ describe('pitfall N8: equivocating validators', () => {
     world.partition(['a'], ['b', 'c'])
     world.pass(8)
     const { chain, state } = world.node('a')
-    const own = chain.head
-    for (const each of [world, twins])
-      for (const vote of ['b', 'c'].flatMap((id) => each.node(id).state.signed))
-        world.ask('a', (node) => node.receive({ type: 'vote', vote }, 'b'))
+    const headOfA = chain.head
+
+    // a receives the votes of both instances, which is evidence against b and c.
+    for (const instances of [world, twins]) {
+      const votes = ['b', 'c'].flatMap((id) => instances.node(id).state.signed)
+      for (const vote of votes) world.ask('a', (node) => node.receive({ type: 'vote', vote }, 'b'))
+    }
     expect(Object.keys(state.proofs).toSorted()).toEqual(['b', 'c'])
+
+    // Their branch would outweigh a's, if their votes still counted.
     world.heal()
     world.pass(1)
-    expect(state.applied.map(({ id }) => id)).toContain(own)
+    expect(state.applied.map(({ id }) => id)).toContain(headOfA)
   })
 
   test('are slashed by a block that contains the evidence', () => {
     const world = new StakeWorld(four)
     world.pass(8)
+    // A second instance of d sees other blocks, and so casts a conflicting vote.
     const twin = new StakeWorld(four, { slot: 8, signatures: world.signatures, nodes: ['d'] })
     twin.pass(4)
     world.pass(4)
     const other = present(twin.node('d').state.signed.at(-1), 'it has voted')
+
     world.ask('a', (node) => node.receive({ type: 'vote', vote: other }, 'd'))
     world.pass(8)
+
     const { state } = world.node('b')
     expect(state.tree.entries[state.applied.at(-1)?.id ?? '']?.stakes).toMatchObject({ a: 32_000_000, d: 0 })
   })
@@ -123,11 +142,16 @@ test('pitfall N13: a vote for a distant epoch is dropped without verifying its s
   const node = world.node('a')
   const vote = present(node.state.signed.at(-1), 'it has voted')
   let verified = 0
-  node.env.verify = () => ++verified > 0
+  node.env.verify = () => {
+    verified++
+    return true
+  }
+
   for (const epoch of [5, 1000]) {
     const far = { ...vote, target: { epoch, root: vote.head } }
     node.receive({ type: 'vote', vote: far }, 'b')
   }
+
   expect(verified).toBe(0)
 })
 
@@ -138,13 +162,16 @@ test('pitfall N14: branches that conflict with a finalized block are pruned', ()
   world.pass(8)
   world.heal()
   const { state } = world.node('a')
-  const besides = (): number => Object.keys(state.tree.entries).length - 1 - state.applied.length
+  const blocksOffChain = (): number => Object.keys(state.tree.entries).length - 1 - state.applied.length
+
+  // a receives the branch that d has built alone.
   const blocks = Object.values(world.node('d').state.tree.entries).map(({ block }) => block)
   world.ask('a', (node) => node.receive({ type: 'blocks', blocks, wanted: state.finalized.root }, 'd'))
-  expect(besides()).toBeGreaterThan(0)
+  expect(blocksOffChain()).toBeGreaterThan(0)
+
   world.pass(20)
   expect(state.open.length).toBeLessThan(12)
-  expect(besides()).toBe(0)
+  expect(blocksOffChain()).toBe(0)
 })
 
 test('a validator that was offline neither votes nor proposes until it has the trusted checkpoint', () => {
@@ -154,9 +181,14 @@ test('a validator that was offline neither votes nor proposes until it has the t
   const truth = others.node('b').state
   const late = new StakeWorld(four, { nodes: ['a'], signatures, rules: { absenceMax: 6 }, slot: others.slot })
   const a = late.node('a')
+
+  // a trusts the checkpoint, but does not have its block yet.
   late.ask('a', (node) => expect(node.trust(truth.finalized)).toBe(true))
   late.pass(32)
-  expect([a.state.signed, a.state.produced, a.state.applied]).toEqual([[], 0, []])
+
+  expect(a.state).toMatchObject({ signed: [], produced: 0, applied: [] })
+
+  // Once the chain has arrived, it takes part.
   const blocks = truth.applied.map(({ id }) => present(truth.tree.entries[id], 'the tree has the chain').block)
   const wanted = present(blocks.at(-1), 'the others have made blocks').id
   late.ask('a', (node) => node.receive({ type: 'blocks', blocks, wanted }, 'b'))

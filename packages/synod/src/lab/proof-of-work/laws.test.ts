@@ -19,7 +19,9 @@ describe("the double-spend rate matches the exact formula, not Nakamoto's approx
   test.each(cases)('share %d, %d confirmations, %s', (share, confirmations, attack) => {
     const stream = seeded(1)
     const attempt = { share, confirmations, attack }
+
     const races = Array.from({ length: 1000 }, () => (doubleSpendSucceeds(attempt, stream) ? 1 : 0))
+
     const { average, margin } = mean(races)
     expect(Math.abs(average - doubleSpendProbability(share, confirmations, attack))).toBeLessThan(margin)
     expect(margin).toBeLessThan(0.055)
@@ -32,10 +34,13 @@ test.each([
   [0.35, 1],
 ])('pitfall M20: a selfish miner with %d of the work, followed by %d of the others', (share, followed) => {
   const stream = seeded(1)
+
   const rounds = Array.from({ length: 2000 }, () => selfishRound({ share, followed }, stream))
-  const whole = mean(rounds.map(({ all }) => all)).average
-  const revenue = mean(rounds.map(({ own }) => own)).average / whole
-  const { margin } = mean(rounds.map(({ own, all }) => (own - revenue * all) / whole))
+
+  // The revenue is a ratio of two means, so its margin comes from each round's deviation from that ratio.
+  const blocksPerRound = mean(rounds.map(({ all }) => all)).average
+  const revenue = mean(rounds.map(({ own }) => own)).average / blocksPerRound
+  const { margin } = mean(rounds.map(({ own, all }) => (own - revenue * all) / blocksPerRound))
   expect(Math.abs(revenue - selfishRevenue(share, followed))).toBeLessThan(margin)
   expect(margin).toBeLessThan(0.08)
 })
@@ -46,18 +51,22 @@ test('pitfall M21: no depth protects a payment from a miner with most of the wor
     const attempt = { share, confirmations: 50, attack: 'get-ahead' } as const
     return Array.from({ length: 50 }, () => doubleSpendSucceeds(attempt, stream)).filter(Boolean).length
   }
-  expect([succeeded(0.3), succeeded(0.6)]).toEqual([0, 50])
+
+  expect(succeeded(0.3)).toBe(0)
+  expect(succeeded(0.6)).toBe(50)
 })
 
 test('the chain grows by 1/(1 + blocks per delay) with many miners, and faster with four', () => {
   const growth = (miners: number): { average: number; margin: number } => {
     const heights = delayedGrowth({ blocksPerDelay: 0.5, miners }, seeded(1))
-    const marks = Array.from({ length: 41 }, () => {
+    // Sample the chain's height after every hundredth block that is found.
+    const samples = Array.from({ length: 41 }, () => {
       for (let i = 1; i < 100; i++) heights.next()
       return heights.next().value
     })
-    return mean(marks.slice(1).map((height, i) => (height - (marks[i] ?? 0)) / 100))
+    return mean(samples.slice(1).map((height, i) => (height - (samples[i] ?? 0)) / 100))
   }
+
   const many = growth(100_000)
   expect(Math.abs(many.average - chainGrowth(0.5))).toBeLessThan(many.margin)
   expect(many.margin).toBeLessThan(0.03)

@@ -12,6 +12,7 @@ test('random runs violate no invariant and reach the coverage goals', () => {
     expect(run.violation, `seed ${seed}`).toBe(undefined)
     for (const situation of run.reached) reached.add(situation)
   }
+
   expect([...reached].toSorted()).toEqual([
     'a decided block left the chain',
     'a payment in a block',
