@@ -24,10 +24,12 @@ async function main() {
 }
 main()`
 
+/** Bundles the application in a temporary folder, and returns the path of the result. */
 async function bundled(format: 'es' | 'cjs'): Promise<string> {
   const root = mkdtempSync(join(tmpdir(), 'synod-bundle-'))
   onTestFinished(() => rmSync(root, { recursive: true }))
   writeFileSync(join(root, 'main.js'), application)
+
   const resolve = { conditions: ['@synod/source', 'node', 'import'] }
   const entryFileNames = format === 'es' ? 'app.mjs' : 'app.cjs'
   await build({
@@ -45,10 +47,13 @@ async function bundled(format: 'es' | 'cjs'): Promise<string> {
 test('a bundled application keeps its lock, and is notified if it blocks its event loop for too long', async () => {
   const { url } = await startedNode()
   const programs = [await bundled('es'), await bundled('cjs')]
+
   const outputs = programs.map(async (program, i) => {
     const run = promisify(execFile)(process.execPath, [program, url, `lock${i}`])
     onTestFinished(() => void run.child.kill())
-    return (await run).stdout
+    const { stdout } = await run
+    return stdout
   })
+
   expect(await Promise.all(outputs)).toEqual(['kept\nLeaseLost\n', 'kept\nLeaseLost\n'])
 })

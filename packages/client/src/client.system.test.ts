@@ -13,17 +13,30 @@ import type { Client, ConnectOptions } from './api/index.ts'
 // Goal: the client behaves as documented. Above all, it never confuses "rejected" with "unknown", and never resends a
 // write that may have been applied. Method: real services without a cluster, and servers with scripted responses.
 
+/** Connects a client that is closed when the test ends. */
 function client(endpoints: string | readonly string[], options?: ConnectOptions): Client {
-  const one = connect(endpoints, options)
-  onTestFinished(() => one.close())
-  return one
+  const connected = connect(endpoints, options)
+  onTestFinished(() => connected.close())
+  return connected
 }
 
-test('keys are written, read, listed and deleted', async () => {
+/** A client of a member with the keys `a/1`, `a/2` and `b`. `revision` is that of the first put. */
+async function withThreeKeys(): Promise<{ kv: Client; revision: number }> {
   const kv = client((await startedNode()).url)
   const { revision } = await kv.put('a/1', 'one')
   await kv.put('a/2', 'two')
   await kv.put('b', new Uint8Array([0xff]))
+  return { kv, revision }
+}
+
+async function listValues(kv: Client, ...args: Parameters<Client['list']>): Promise<string[]> {
+  const { entries } = await kv.list(...args)
+  return entries.map(({ value }) => value)
+}
+
+test('get returns the entry of a key, or undefined', async () => {
+  const { kv, revision } = await withThreeKeys()
+
   expect(await kv.get('a/1')).toMatchObject({
     key: 'a/1',
     value: 'one',
@@ -33,15 +46,25 @@ test('keys are written, read, listed and deleted', async () => {
   })
   expect((await kv.get('b'))?.valueBytes).toEqual(Buffer.of(0xff))
   expect(await kv.get('c')).toBeUndefined()
-  const values = async (...args: Parameters<Client['list']>): Promise<string[]> =>
-    (await kv.list(...args)).entries.map(({ value }) => value)
-  expect(await values({ prefix: 'a/' })).toEqual(['one', 'two'])
-  expect([await values('a/1'), await values('a/')]).toEqual([['one'], []])
-  expect(await values({ from: 'a/2', to: 'b' })).toEqual(['two'])
+})
+
+test('list selects one key, a prefix or a range', async () => {
+  const { kv } = await withThreeKeys()
+
+  expect(await listValues(kv, { prefix: 'a/' })).toEqual(['one', 'two'])
+  expect(await listValues(kv, 'a/1')).toEqual(['one'])
+  expect(await listValues(kv, 'a/')).toEqual([])
+  expect(await listValues(kv, { from: 'a/2', to: 'b' })).toEqual(['two'])
   expect(await kv.list({ prefix: '' }, { limit: 1 })).toMatchObject({ count: 3, entries: [{ key: 'a/1' }] })
+})
+
+test('deleted keys are gone, but can be read at an earlier revision', async () => {
+  const { kv, revision } = await withThreeKeys()
+
   expect(await kv.delete({ prefix: 'a/' })).toMatchObject({ deleted: 2 })
-  expect(await values({ prefix: '' }, { revision })).toEqual(['one'])
-  expect(await values({ from: '' })).toHaveLength(1)
+
+  expect(await listValues(kv, { prefix: '' }, { revision })).toEqual(['one'])
+  expect(await listValues(kv, { from: '' })).toHaveLength(1)
 })
 
 test('the results of a transaction match its operations', async () => {
@@ -52,40 +75,57 @@ test('the results of a transaction match its operations', async () => {
       do: [{ put: 'seat', value: name }, { get: 'seat' }],
       else: [{ get: 'seat' }],
     })
+
   const first = await take('Ada')
   // The compiler knows that the second result has entries and the first does not.
   if (!first.succeeded) throw new Error('the seat was free')
   expect(first.answers[1].entries[0]?.value).toBe('Ada')
+
+  expect(first.revision).toBe((await kv.get('seat'))?.modRevision)
   const second = await take('Leslie')
   if (second.succeeded) throw new Error('the seat was taken')
   expect(second.answers[0].entries[0]?.value).toBe('Ada')
+
+  expect(await kv.transaction({ do: [{ delete: 'seat' }] })).toMatchObject({ answers: [{ deleted: 1 }] })
+})
+
+test("a transaction's conditions compare a key's value and metadata", async () => {
+  const kv = client((await startedNode()).url)
+  const { revision } = await kv.put('seat', 'Ada')
   const holds = async (condition: object): Promise<boolean> =>
     (await kv.transaction({ if: [{ key: 'seat', ...condition } as never] })).succeeded
+
   expect(await holds({ exists: true })).toBe(true)
   expect(await holds({ value: 'Ada' })).toBe(true)
   expect(await holds({ value: 'Ada', is: 'not equal' })).toBe(false)
   expect(await holds({ version: 1, is: 'greater' })).toBe(false)
   expect(await holds({ version: 2, is: 'less' })).toBe(true)
-  expect(await holds({ modRevision: first.revision })).toBe(true)
-  expect(await holds({ createRevision: first.revision + 1 })).toBe(false)
+  expect(await holds({ modRevision: revision })).toBe(true)
+  expect(await holds({ createRevision: revision + 1 })).toBe(false)
   expect(await holds({ lease: 0n })).toBe(true)
-  expect(await kv.transaction({ do: [{ delete: 'seat' }] })).toMatchObject({ answers: [{ deleted: 1 }] })
 })
 
 test('a write that may have been applied is unknown and is not resent, but a read fails over', async () => {
-  const [first, second] = [await startedNode(), await startedNode()]
+  const first = await startedNode()
+  const second = await startedNode()
   const kv = client([first.url, second.url])
   first.replica.failure = new MemberUnknown('no answer in time', { code: 'timeout' })
+
   await expect(kv.put('a', '1')).rejects.toBeInstanceOf(Unknown)
+
+  // A new store is at revision 1, so the second member has not received the write.
   expect(second.etcd.member.store.revision).toBe(1)
   expect(await kv.get('a')).toBeUndefined()
 })
 
 test('a write that was certainly not applied goes to another member, and is rejected if there is none', async () => {
-  const [first, second] = [await startedNode(), await startedNode()]
+  const first = await startedNode()
+  const second = await startedNode()
   first.replica.failure = new MemberRejected('no leader', { code: 'no-leader' })
+
   await client([first.url, second.url]).put('a', '1')
   expect(second.etcd.member.store.revision).toBe(2)
+
   await expect(client(first.url).put('a', '1')).rejects.toBeInstanceOf(Rejected)
 })
 
@@ -97,7 +137,8 @@ async function serving(
   const routes = new Map(Object.entries(calls).map(([path, unary]) => [`/etcdserverpb.${path}`, { unary }]))
   const server = serve({ routes, log: silent, ...options })
   onTestFinished(async () => server.close())
-  return `127.0.0.1:${(await server.listen('127.0.0.1', 0)).port}`
+  const { port } = await server.listen('127.0.0.1', 0)
+  return `127.0.0.1:${port}`
 }
 
 test.each([
@@ -109,19 +150,21 @@ test.each([
 ])(
   'pitfall G2: after "$message" from etcd, a write is neither lost nor repeated',
   async ({ code, message, outcome }) => {
-    let asked = 0
+    let attempts = 0
     const put = (call: Unary): void => {
-      asked++
+      attempts++
       call.fail(code, message)
     }
     const both = [await serving({ 'KV/Put': put }), await serving({ 'KV/Put': put })]
+
     await expect(client(both).put('a', '1')).rejects.toBeInstanceOf(outcome)
-    expect(asked).toBe(1)
+    expect(attempts).toBe(1)
   },
 )
 
 test('a response that cannot be decoded leaves the outcome of a write unknown', async () => {
   const url = await serving({ 'KV/Put': (call) => call.respond(Uint8Array.of(0xff)) })
+
   await expect(client(url).put('a', '1')).rejects.toBeInstanceOf(Unknown)
 })
 
@@ -139,14 +182,18 @@ test('a user logs in once, and again when the token has expired', async () => {
     },
   })
   const kv = client(url, { user: { name: 'ada', password: 'x' } })
+
   await Promise.all([kv.get('a'), kv.get('b')])
   await kv.get('a')
+
+  // Two logins, each the encoded name and password.
   expect(logins).toEqual(['\n\u0003ada\u0012\u0001x', '\n\u0003ada\u0012\u0001x'])
 })
 
 test('a lease is lost from the start if its response arrives after its TTL', async () => {
   // An ID, and a TTL of 0.
   const url = await serving({ 'Lease/LeaseGrant': (call) => call.respond(Uint8Array.of(0x10, 1, 0x18, 0)) })
+
   expect((await client(url).lease(1)).signal.reason).toBeInstanceOf(LeaseLost)
   await expect(client(url).lock('a', { ttl: 1 })).rejects.toThrow(LeaseLost)
 })
@@ -155,60 +202,71 @@ test('a client whose lease expires while it waits for a lock keeps waiting, even
   const stop = new AbortController()
   let leases = 0
   const url = await serving({
-    // An ID, and a TTL of ten minutes.
+    // The second grant meets an outage, and the fourth ends the test.
     'Lease/LeaseGrant': (call) => {
       leases++
-      if (leases === 2) return call.fail(14, 'etcdserver: no leader')
       if (leases === 4) stop.abort(new Error('enough'))
-      call.respond(Uint8Array.of(0x10, leases, 0x18, 0xd8, 0x04))
+      if (leases === 2) call.fail(14, 'etcdserver: no leader')
+      // An ID, and a TTL of ten minutes.
+      else call.respond(Uint8Array.of(0x10, leases, 0x18, 0xd8, 0x04))
     },
     // The condition does not hold, which means that this client's key is gone.
     'KV/Txn': (call) => call.respond(new Uint8Array(0)),
     'Lease/LeaseRevoke': (call) => call.respond(new Uint8Array(0)),
   })
+
   await expect(client(url).lock('a', { signal: stop.signal })).rejects.toThrow('enough')
   expect(leases).toBe(4)
 })
 
 test('a TLS cluster is reachable only with its CA', async () => {
   const authority = new TestAuthority()
-  const own = authority.issue({ purposes: ['server'] })
+  const issued = authority.issue({ purposes: ['server'] })
   const tls = {
-    options: () => ({ cert: own.certificate, key: own.key }),
+    options: () => ({ cert: issued.certificate, key: issued.key }),
     onRenewed: () => () => undefined,
     requiresCertificate: false,
     refuses: () => undefined,
   }
   const url = await serving({ 'KV/Range': (call) => call.respond(new Uint8Array(0)) }, { tls })
+
   expect(await client(url, { tls: { ca: authority.pem } }).get('a')).toBeUndefined()
   await expect(client(`https://${url}`).get('a')).rejects.toThrow(/certificate/)
   await expect(client(url).get('a')).rejects.toThrow(/TLS/)
   expect(() => connect(`http://${url}`, { tls: {} })).toThrow('is a plaintext endpoint, but the tls option is set')
 })
 
-test('an invalid endpoint throws immediately, and a call to a server that is not gRPC is rejected', async () => {
+test('an invalid endpoint throws immediately', () => {
   for (const wrong of ['', 'localhost', 'localhost:99999', 'ftp://localhost:2379', 'http://a:1/b'])
     expect(() => connect(wrong), wrong).toThrow('is not a valid endpoint: expected host:port or https://host:port')
   expect(() => connect([])).toThrow('at least one endpoint is required')
+})
+
+test('a call to a server that is not gRPC is rejected', async () => {
   const web = createServer((_, response) => response.end('hello'))
   onTestFinished(() => void web.close())
   await new Promise<void>((resolve) => void web.listen(0, '127.0.0.1', resolve))
+
   await expect(client(`127.0.0.1:${Object(web.address()).port}`).get('a')).rejects.toBeInstanceOf(Rejected)
 })
 
 test('a watch that is aborted while no member responds ends without an error', async () => {
+  // Find a port on which nothing listens.
   const gone = createServer()
   await new Promise<void>((resolve) => void gone.listen(0, '127.0.0.1', resolve))
   const { port } = Object(gone.address())
   await new Promise((resolve) => gone.close(resolve))
   const stop = new AbortController()
   const kv = client(`127.0.0.1:${port}`)
+
   await expect(kv.watch('a').next()).rejects.toBeInstanceOf(Rejected)
-  const told = kv.watch('a', { signal: stop.signal }).next()
+
+  const next = kv.watch('a', { signal: stop.signal }).next()
   stop.abort()
-  expect(await told).toEqual({ done: true, value: undefined })
+  expect(await next).toEqual({ done: true, value: undefined })
 })
 
+/** A timeout that no test reaches. */
 const endless = 600_000
 
 test('pitfall G2: an abort ends every call immediately, and a call that was not sent is rejected', async () => {
@@ -217,6 +275,7 @@ test('pitfall G2: an abort ends every call immediately, and a call that was not 
   await new Promise<void>((resolve) => void silentServer.listen(0, '127.0.0.1', resolve))
   onTestFinished(() => void silentServer.close())
   const kv = client(`127.0.0.1:${Object(silentServer.address()).port}`, { timeout: endless })
+
   const stop = new AbortController()
   const { signal } = stop
   const rejected = [
@@ -227,27 +286,30 @@ test('pitfall G2: an abort ends every call immediately, and a call that was not 
     kv.transaction({ do: [{ delete: 'a' }] }, { signal }),
     kv.lease(9, { signal }),
   ]
-  const turns = [kv.lock('a', { signal }), kv.campaign('a', '1', { signal })]
-  const told = [kv.watch('a', { signal }).next(), kv.leaders('a', signal).next()]
+  const lockCalls = [kv.lock('a', { signal }), kv.campaign('a', '1', { signal })]
+  const iterations = [kv.watch('a', { signal }).next(), kv.leaders('a', signal).next()]
   const enough = new Error('enough')
-  const outcomes = Promise.allSettled([...rejected, ...turns, ...told])
+  const outcomes = Promise.allSettled([...rejected, ...lockCalls, ...iterations])
+
   // Wait until the calls are searching for a member.
   await new Promise(setImmediate)
   stop.abort(enough)
-  const over = { status: 'fulfilled', value: { done: true, value: undefined } }
+
+  const ended = { status: 'fulfilled', value: { done: true, value: undefined } }
   const expected = [
     ...rejected.map(() => ({ reason: { name: 'Rejected', cause: enough } })),
-    ...turns.map(() => ({ reason: enough })),
-    ...told.map(() => over),
+    ...lockCalls.map(() => ({ reason: enough })),
+    ...iterations.map(() => ended),
   ]
   expect(await outcomes).toMatchObject(expected)
 })
 
 test('pitfall G2: an aborted write that was sent is unknown, and a waiting lock call ends immediately', async () => {
-  let [asked, heard] = [0, (): void => undefined]
+  let received = 0
+  let onReceived = (): void => undefined
   const silence = (): void => {
-    asked++
-    heard()
+    received++
+    onReceived()
   }
   const url = await serving({
     'KV/Put': silence,
@@ -257,6 +319,7 @@ test('pitfall G2: an aborted write that was sent is unknown, and a waiting lock 
     'Lease/LeaseGrant': (call) => call.respond(Uint8Array.of(0x10, 1, 0x18, 60)),
     'Lease/LeaseRevoke': () => undefined,
   })
+
   const kv = client(url, { timeout: endless })
   const stop = new AbortController()
   const { signal } = stop
@@ -268,53 +331,70 @@ test('pitfall G2: an aborted write that was sent is unknown, and a waiting lock 
     kv.lock('a', { signal }),
     kv.leaders('a', signal).next(),
   ]
+
   const outcomes = Promise.allSettled(calls)
+  // Wait until the server has the request of each call.
   await new Promise<void>((resolve) => {
-    heard = () => {
-      if (asked === calls.length) resolve()
+    onReceived = () => {
+      if (received === calls.length) resolve()
     }
   })
+
   const enough = new Error('enough')
   stop.abort(enough)
+
   const unknown = { reason: { name: 'Unknown', cause: enough } }
   const rejected = { reason: { name: 'Rejected', cause: enough } }
-  const over = { value: { done: true, value: undefined } }
-  expect(await outcomes).toMatchObject([unknown, unknown, unknown, rejected, { reason: enough }, over])
+  const ended = { value: { done: true, value: undefined } }
+  expect(await outcomes).toMatchObject([unknown, unknown, unknown, rejected, { reason: enough }, ended])
 })
 
-test('invalid arguments from JavaScript callers are rejected, not misinterpreted', async () => {
-  const kv = client('localhost:1')
+test('invalid arguments of connect are rejected, not misinterpreted', () => {
   for (const timeout of [-1, Number.NaN, '5s' as never])
     expect(() => connect('localhost:1', { timeout })).toThrow(
       'connect: `timeout` must be a number greater than 0, but got ',
     )
   expect(() => connect(undefined as never)).toThrow('endpoints must be a "host:port" string')
+})
+
+test('invalid arguments of lock are rejected, not misinterpreted', async () => {
+  const kv = client('localhost:1')
+
   for (const ttl of [0, '10s' as never])
     await expect(kv.lock('a', { ttl })).rejects.toThrow('client.lock: `ttl` must be a number greater than 0')
   await expect(kv.lock(undefined as never)).rejects.toThrow('the name must be a string')
+})
+
+test('a misspelled transaction is rejected, not misinterpreted', async () => {
+  const kv = client('localhost:1')
   const misspelled = { key: 'a', versoin: 1 } as never
+  const greatest = { key: 'a', version: 1, is: 'greatest' } as never
+
   await expect(kv.transaction({ if: [misspelled] })).rejects.toThrow('invalid transaction condition: { key: ')
   await expect(kv.transaction({ when: [], do: [] } as never)).rejects.toThrow('a transaction has no option `when`')
-  const greatest = { key: 'a', version: 1, is: 'greatest' } as never
   await expect(kv.transaction({ if: [greatest] })).rejects.toThrow('invalid transaction condition')
   await expect(kv.transaction({ do: [{ putt: 'a' } as never] })).rejects.toThrow('invalid transaction operation')
 })
 
 test('a value that is neither a string nor bytes is rejected', async () => {
   const kv = client((await startedNode()).url)
+
   await expect(kv.put('a', 5 as never)).rejects.toThrow('a key or value must be a string or a Uint8Array, but got 5')
 })
 
 test('the errors of the client and of `replicate` have the same names', () => {
   const ofMember = [new MemberRejected('', { code: 'no-leader' }), new MemberUnknown('', { code: 'timeout' })]
   const ofClient = [new Rejected('', 14), new Unknown('')]
+
   expect(ofClient.map(({ name }) => name)).toEqual(ofMember.map(({ name }) => name))
 })
 
 test('a closed client makes no more calls', async () => {
   const kv = client((await startedNode()).url)
   await kv.put('a', '1')
+
   kv.close()
+
   await expect(kv.get('a')).rejects.toThrow('the client is closed')
   await expect(kv.lock('a')).rejects.toThrow('the client is closed')
 })

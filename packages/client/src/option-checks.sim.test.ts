@@ -2,6 +2,8 @@ import { expect, test, vi } from 'vitest'
 import { simulateCluster } from '../../server/src/api/testing.ts'
 import { connect, type Client } from './client.ts'
 
+// Goal: a wrong option causes an error that says what to do, or only a warning if an earlier release accepted it.
+
 /** Options as a JavaScript caller may pass them. */
 const untyped = (options: unknown): never => options as never
 const useSignal = 'for a time limit, pass `signal: AbortSignal.timeout(ms)`'
@@ -35,10 +37,13 @@ test.each<[string, (client: Client) => Promise<unknown>]>([
 
 test('a released call with an unknown option still works, and warns once', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+
   await simulateCluster({ members: 1, seeds: 2, faults: [] }, async (world) => {
+    // Each call has one unknown option. The scenario runs twice, but each warning must appear only once.
     const client = world.connect(untyped({ timout: 5 }))
     await client.put('a', '1', untyped({ ttl: 5, prevKv: true }))
-    await (await client.lock('job', untyped({ timeout: 5 }))).release()
+    const lock = await client.lock('job', untyped({ timeout: 5 }))
+    await lock.release()
     expect((await client.list(untyped({ prefix: 'a', limit: 1 }), { limit: 5 })).count).toBe(1)
     await client.transaction({
       if: [untyped({ key: 'a', value: '1', version: 7 })],
@@ -47,7 +52,9 @@ test('a released call with an unknown option still works, and warns once', async
     expect((await client.get('b', untyped({ serialisable: true })))?.value).toBe('2')
     expect((await client.delete(untyped({ from: 'b', note: 'c' }))).deleted).toBe(1)
   })
+
   connect('m1:2379', untyped({ tls: { cacert: '' }, user: { username: 'ada' } })).close()
+
   expect(warn.mock.calls.map(([warning]) => warning)).toEqual([
     'connect has no option `timout`: did you mean `timeout`?',
     'client.put has no option `ttl`: expected lease, previous, signal',
@@ -65,8 +72,10 @@ test('a released call with an unknown option still works, and warns once', async
 test("the client's timeout does not limit the wait for a lock, but a signal does", async () => {
   await simulateCluster({ members: 1, seeds: 1, faults: [] }, async (world) => {
     await world.connect().lock('job')
+
     const start = performance.now()
     const waiting = world.connect({ timeout: 1000 }).lock('job', { signal: AbortSignal.timeout(5000) })
+
     await expect(waiting).rejects.toMatchObject({ name: 'TimeoutError' })
     expect(performance.now() - start).toBeGreaterThanOrEqual(5000)
   })

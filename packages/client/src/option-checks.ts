@@ -1,5 +1,5 @@
-// Checks the options that JavaScript callers pass to `connect` and to the methods of `Client`. Each table has a rule for
-// every known option. `anyValue` only declares the option's name.
+// Checks the options that JavaScript callers pass to `connect` and to the methods of `Client`. Each table has a rule
+// for every known option. `anyValue` only declares the option's name.
 
 import {
   aBoolean,

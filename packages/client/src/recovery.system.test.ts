@@ -13,20 +13,24 @@ import type { Client } from './api/index.ts'
 // changes nothing. Method: single members with chosen IDs and writes, behind an address that moves between them.
 
 function client(...endpoints: string[]): Client {
-  const one = connect(endpoints)
-  onTestFinished(() => one.close())
-  return one
+  const connected = connect(endpoints)
+  onTestFinished(() => connected.close())
+  return connected
 }
 
-/** The token determines the cluster ID. `puts` has the form `key=value key=value`. */
+/** Starts a cluster of one member, and writes `puts`, which has the form `key=value key=value`. `token` sets its ID. */
 async function clusterWith(token: string, puts: string): Promise<OneNode> {
   const node = await startedNode({ initialClusterToken: token })
   const writer = client(node.url)
-  for (const [key = '', value = ''] of puts.split(' ').map((put) => put.split('='))) await writer.put(key, value)
+  for (const put of puts.split(' ')) {
+    const [key = '', value = ''] = put.split('=')
+    await writer.put(key, value)
+  }
   return node
 }
 
-async function addressOf(first: OneNode): Promise<{ readonly url: string; moveTo(node: OneNode): void }> {
+/** A TCP proxy in front of a member. `moveTo` closes its connections, and sends later ones to another member. */
+async function proxyTo(first: OneNode): Promise<{ readonly url: string; moveTo(node: OneNode): void }> {
   let { port } = first
   const sockets = new Set<Socket>()
   const server = createServer({ noDelay: true }, (socket) => {
@@ -35,6 +39,7 @@ async function addressOf(first: OneNode): Promise<{ readonly url: string; moveTo
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   onTestFinished(() => void server.close())
+
   const moveTo = (node: OneNode): void => {
     port = node.port
     for (const socket of sockets) socket.destroy()
@@ -42,15 +47,16 @@ async function addressOf(first: OneNode): Promise<{ readonly url: string; moveTo
   return { url: `127.0.0.1:${(server.address() as AddressInfo).port}`, moveTo }
 }
 
-async function watching(node: OneNode, count: number): Promise<void> {
+async function waitForWatches(node: OneNode, count: number): Promise<void> {
   await expect.poll(() => node.etcd.watches.watches.count, { interval: 5 }).toBe(count)
 }
 
 /** Reads until the client has noticed that its connection was closed. */
-async function reconnected(kv: Client): Promise<void> {
+async function waitForReconnection(kv: Client): Promise<void> {
   await expect.poll(async () => kv.count('none'), { interval: 5 }).toBe(0)
 }
 
+/** Creates a lease with this ID, as if the cluster had recovered it. */
 function grantIn({ etcd }: OneNode, id: bigint): Promise<void> {
   return new Promise((resolve, failed) => {
     etcd.member.submit(
@@ -67,21 +73,26 @@ for (const [what, token, puts, why] of [
 ] as const) {
   test(`after ${what}, a watch fails, and mirrors and leaders reload`, async () => {
     const old = await clusterWith('old', 'x=1 e/a=old')
-    const address = await addressOf(old)
+    const address = await proxyTo(old)
+
     // Each has its own client, so that none learns of the change from another.
     const mirror = await client(address.url).mirror({ prefix: 'e/' })
     const leaders = client(address.url).leaders('e')
     const watch = client(address.url).watch('e/a', { from: 1 })
     await Promise.all([leaders.next(), watch.next()])
     const leader = leaders.next()
-    await watching(old, 3)
+    await waitForWatches(old, 3)
+
     const recovered = await clusterWith(token, puts)
     address.moveTo(recovered)
+
     const error: unknown = await watch.next().catch((reason: unknown) => reason)
     expect(error).toBeInstanceOf(Compacted)
     expect(String(error)).toMatch(why)
     expect((await leader).value).toBe('new')
     await expect.poll(() => mirror.get('e/a')?.value, { timeout: 20_000 }).toBe('new')
+
+    // The mirror keeps following the new cluster.
     await client(recovered.url).put('e/b', 'later')
     await expect.poll(() => mirror.get('e/b')?.value).toBe('later')
   })
@@ -92,15 +103,19 @@ for (const [what, token] of [
   ['a survivor of an earlier cluster', 'earlier'],
 ] as const) {
   test(`${what} is not mistaken for a recovery`, async () => {
-    const [current, stale] = [await clusterWith('current', 'a=1 a=2'), await clusterWith(token, 'a=1')]
+    const current = await clusterWith('current', 'a=1 a=2')
+    const stale = await clusterWith(token, 'a=1')
     // It accepts watches, but cannot reach a quorum.
     stale.replica.failure = noLeader
     const asked = vi.spyOn(stale.replica, 'read')
-    const address = await addressOf(current)
+    const address = await proxyTo(current)
+
     const kv = client(current.url, stale.url)
     const lock = await kv.lock('job')
     const watch = kv.watch('a', { from: 3 })
     await watch.next()
+
+    // The watch fails over to the stale member, which cannot confirm its history, and then returns to the current one.
     await current.restart()
     const next = watch.next()
     await expect.poll(() => asked).toHaveBeenCalled()
@@ -108,6 +123,7 @@ for (const [what, token] of [
     await client(current.url).put('a', '3')
     expect((await next).value).toMatchObject({ changes: [{ value: '3' }] })
 
+    // A serializable read from the stale member ends no lock or lease either.
     const reader = client(address.url)
     const lease = await reader.lease()
     address.moveTo(stale)
@@ -120,51 +136,64 @@ test('a mirror reports each change that it missed while its member restarted', a
   const node = await clusterWith('one', 'a=1')
   const values: string[] = []
   await client(node.url).mirror('a', { onChange: ({ changes }) => values.push(...changes.map(({ value }) => value)) })
-  await watching(node, 1)
+  await waitForWatches(node, 1)
+
   await node.restart()
   for (const value of ['2', '3']) await client(node.url).put('a', value)
+
   await expect.poll(() => values).toEqual(['2', '3'])
 })
 
 test('a mirror leaves a survivor once another call of its client has reached the new cluster', async () => {
-  const [old, recovered] = [await clusterWith('old', 'a=old'), await clusterWith('new', 'a=new')]
+  const old = await clusterWith('old', 'a=old')
+  const recovered = await clusterWith('new', 'a=new')
   const kv = client(old.url, recovered.url)
   const mirror = await kv.mirror('a')
-  await watching(old, 1)
+  await waitForWatches(old, 1)
+
   old.replica.failure = noLeader
   await kv.get('a')
+
   await expect.poll(() => mirror.get('a')?.value, { timeout: 20_000 }).toBe('new')
 })
 
 test('a lock is lost although its lease was recovered, and a registration is written again', async () => {
-  const [address, recovered] = [await addressOf(await clusterWith('old', 'a=1')), await clusterWith('new', 'a=1')]
+  const address = await proxyTo(await clusterWith('old', 'a=1'))
+  const recovered = await clusterWith('new', 'a=1')
   const kv = client(address.url)
   const lock = await kv.lock('job', { ttl: 600 })
   await kv.register('service', 'here', { ttl: 600 })
   await grantIn(recovered, (await kv.get(lock.key))?.lease ?? 0n)
+
   address.moveTo(recovered)
-  await reconnected(kv)
+  await waitForReconnection(kv)
+
   expect(String(lock.signal.reason)).toMatch(/LeaseLost.*recovered or replaced/)
   await expect.poll(async () => kv.get('service')).toMatchObject({ value: 'here' })
 })
 
 test('a renewal in another cluster does not extend a lease', async () => {
-  const [address, recovered] = [await addressOf(await clusterWith('old', 'a=1')), await clusterWith('new', 'a=1')]
+  const address = await proxyTo(await clusterWith('old', 'a=1'))
+  const recovered = await clusterWith('new', 'a=1')
   const { id, signal } = await client(address.url).lease(6)
   await grantIn(recovered, id)
+
   address.moveTo(recovered)
   await once(signal, 'abort')
+
   expect(String(signal.reason)).toMatch(/recovered or replaced/)
 })
 
 test('pages and new watches do not continue at a revision of the old cluster', async () => {
-  const address = await addressOf(await clusterWith('old', 'a=1 b=1'))
+  const address = await proxyTo(await clusterWith('old', 'a=1 b=1'))
   const kv = client(address.url)
   const pages = kv.pages({ prefix: '' }, { size: 1 })
   await pages.next()
   const { revision } = await kv.put('c', '1')
+
   address.moveTo(await clusterWith('new', 'a=2 b=2'))
-  await reconnected(kv)
+  await waitForReconnection(kv)
+
   await expect(pages.next()).rejects.toThrow(/recovered or replaced/)
   await expect(kv.watch('a', { from: revision + 1 }).next()).rejects.toThrow(/went back from 4 to 3/)
 })
@@ -172,11 +201,17 @@ test('pages and new watches do not continue at a revision of the old cluster', a
 test('a failed release can be retried', async () => {
   const node = await startedNode()
   const kv = client(node.url)
-  for (const held of [await kv.lock('job', { ttl: 600 }), await kv.register('service', '', { ttl: 600 })]) {
+
+  const lock = await kv.lock('job', { ttl: 600 })
+  const registration = await kv.register('service', '', { ttl: 600 })
+
+  for (const held of [lock, registration]) {
     node.replica.failure = noLeader
     await expect(held.release()).rejects.toThrow(Rejected)
+
     node.replica.failure = undefined
     await held.release()
   }
+
   expect(await kv.count({ prefix: '' })).toBe(0)
 })

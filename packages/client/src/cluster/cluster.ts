@@ -46,7 +46,8 @@ const writeUnknown = 'the write may have been applied, or may still be. Read bef
 
 /**
  * The layer below `Client`, which sends any RPC to a cluster through one of its members. `ask` is for reads, and
- * `change` for writes. Both take the RPC's path, a function that encodes the request, and one that decodes the response.
+ * `change` for writes. Both take the RPC's path, a function that encodes the request, and one that decodes the
+ * response.
  *
  * If a member does not respond, a read fails over to the next one. A write fails over only if it was certainly not
  * applied: the connection failed before it was sent, or the member said so.
@@ -104,9 +105,7 @@ export class Cluster {
     const ready = this.members.search(deadline, hedge.signal)
     const call = { path, write, read, signal: hedge.signal }
 
-    const response = await hedge.run(ready, async (endpoint) =>
-      this.sendAndRank(endpoint, call, deadline - performance.now()),
-    )
+    const response = await hedge.run(ready, async (to) => this.sendAndRank(to, call, deadline - performance.now()))
     if (response === undefined) throw this.noResponseError(ready, signal)
     return response.answer
   }

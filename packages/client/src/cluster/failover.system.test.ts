@@ -11,17 +11,22 @@ import type { Client } from '../api/index.ts'
 // independent members, whose revisions show which of them got a write.
 
 function client(endpoints: readonly string[]): Client {
-  const one = connect(endpoints)
-  onTestFinished(() => one.close())
-  return one
+  const connected = connect(endpoints)
+  onTestFinished(() => connected.close())
+  return connected
 }
 
 test('a write leaves a member whose disk is full, and reports the disk if no member is left', async () => {
-  const [first, second] = [await startedNode(), await startedNode()]
+  const first = await startedNode()
+  const second = await startedNode()
   vi.spyOn(first.replica, 'submit').mockImplementation((_, context) => context.failed(noSpace()))
+
   await client([first.url, second.url]).put('a', '1')
   expect(second.etcd.member.store.revision).toBe(2)
+
+  // A lease is a write too, and must also succeed.
   await client([first.url, second.url]).lease(60)
+
   const refusal = { name: 'Rejected', code: 8, message: expect.stringContaining('the disk is full') }
   await expect(client([first.url]).put('a', '1')).rejects.toMatchObject(refusal)
 })
@@ -38,9 +43,15 @@ async function outputOf(url: string, body: string): Promise<string> {
 test('an idle client lets its process exit, but a watch or a held lock does not', async () => {
   const { url } = await startedNode()
   // This timer does not keep the process alive, so it fires only if the client does.
-  const later = 'const later = (run) => setTimeout(run, 300).unref();'
-  const lock = `const lock = await client.lock('L'); later(async () => { await lock.release(); console.log('released') })`
-  expect(await outputOf(url, later + lock)).toBe('released\n')
-  const watch = `later(() => client.put('w', '')); for await (const _ of client.watch('w', { from: 1 })) break; console.log('seen')`
-  expect(await outputOf(url, later + watch)).toBe('seen\n')
+  const defineLater = 'const later = (run) => setTimeout(run, 300).unref();'
+  const holdLock = `
+    const lock = await client.lock('L')
+    later(async () => { await lock.release(); console.log('released') })`
+  const awaitChange = `
+    later(() => client.put('w', ''))
+    for await (const _ of client.watch('w', { from: 1 })) break
+    console.log('seen')`
+
+  expect(await outputOf(url, defineLater + holdLock)).toBe('released\n')
+  expect(await outputOf(url, defineLater + awaitChange)).toBe('seen\n')
 })

@@ -7,11 +7,16 @@ import { Cluster } from './cluster.ts'
 import { endpointOf } from './endpoint.ts'
 import { keepAlivePath } from './first-response.ts'
 
+// Goal: a renewal, which is one request and one response on a stream, ends that stream properly. Method: servers with a
+// scripted keep-alive call.
+
 const timeout = 60_000
 
+/** Connects to a server that handles keep-alive calls with this route. */
 async function clusterWith(route: Route): Promise<Cluster> {
   const server = serve({ routes: new Map([[keepAlivePath, route]]), log: silent })
   onTestFinished(async () => server.close())
+
   const { port } = await server.listen('127.0.0.1', 0)
   const cluster = new Cluster({ endpoints: [endpointOf(`127.0.0.1:${port}`, 'http')], timeout })
   onTestFinished(() => cluster.close())
@@ -22,6 +27,7 @@ test('a lease is renewed through a proxy that cancels a stream when its client h
   let isClosed = false
   const cluster = await clusterWith({
     stream: (call) => ({
+      // The response has the ID 1 and a TTL of 60 seconds.
       message: () => void setImmediate(() => call.send(Uint8Array.of(0x10, 1, 0x18, 60))),
       halfClosed: () => {
         isClosed = true
@@ -29,12 +35,14 @@ test('a lease is renewed through a proxy that cancels a stream when its client h
       },
     }),
   })
+
   expect(await renewLease(cluster, 1n)).toMatchObject({ id: 1n, ttl: 60 })
   await vi.waitUntil(() => isClosed, { timeout })
 })
 
 test('a renewal fails if the stream ends without a response', async () => {
   const cluster = await clusterWith({ stream: (call) => ({ message: () => call.end() }) })
+
   await expect(renewLease(cluster, 1n)).rejects.toThrow('the response has no message')
 })
 
@@ -44,6 +52,7 @@ test('an aborted renewal cancels its stream', async () => {
   const cluster = await clusterWith({
     stream: () => ({ message: () => stop.abort(), cancelled: () => void (isCancelled = true) }),
   })
+
   await expect(renewLease(cluster, 1n, timeout, stop.signal)).rejects.toMatchObject({ name: 'Rejected' })
   await vi.waitUntil(() => isCancelled, { timeout })
 })

@@ -10,7 +10,9 @@ async function secondsToRead(pauses: Readonly<Record<string, number>>): Promise<
   await simulateCluster({ seeds: 1, faults: [] }, async (world) => {
     await using client = world.connect({ timeout: 9000 })
     await client.get('a')
+
     for (const [name, duration] of Object.entries(pauses)) world.inject('pause', name, { duration })
+
     const start = performance.now()
     await client.get('a', { serializable: true })
     seconds = Math.round((performance.now() - start) / 1000)
@@ -23,5 +25,6 @@ test('a read succeeds if its member responds late, and no other member responds'
 })
 
 test('a read also goes to the next member once the first has used its share of the timeout', async () => {
+  // Each of the three members has a third of the nine seconds.
   expect(await secondsToRead({ m1: Infinity })).toBe(3)
 })

@@ -23,8 +23,10 @@ async function afterFreeze(world: World): Promise<{ kv: Client; second: OneNode 
 test('a write to a frozen member is unknown and is not resent, and the next write goes to another member', () =>
   inSimulatedTime(async (world) => {
     const { kv, second } = await afterFreeze(world)
+
     await expect(kv.put('a', '1', { signal: AbortSignal.timeout(20) })).rejects.toBeInstanceOf(Unknown)
     await kv.put('b', '2')
+
     expect(second.etcd.member.store.revision).toBe(2)
   }))
 
@@ -32,8 +34,10 @@ test('a write is not sent to a member that froze while the client was idle', () 
   inSimulatedTime(async (world) => {
     const { kv, second } = await afterFreeze(world)
     await sleep(2000)
+
     await expect(kv.put('a', '1', { signal: AbortSignal.timeout(20) })).rejects.toBeInstanceOf(Rejected)
     await kv.put('b', '2')
+
     expect(second.etcd.member.store.revision).toBe(2)
   }))
 
@@ -41,20 +45,27 @@ test('a watch leaves a frozen member', () =>
   inSimulatedTime(async (world) => {
     const { kv, second } = await afterFreeze(world)
     const next = kv.watch('b', { from: 1 }).next()
+
     await connect([second.url]).put('b', '1')
+
     expect((await next).value).toMatchObject({ changes: [{ key: 'b' }] })
   }))
 
 test('a write skips a member without a leader, and waits while no member has one', () =>
   inSimulatedTime(async () => {
-    const [first, second] = [await new OneNode().start(), await new OneNode().start()]
+    const first = await new OneNode().start()
+    const second = await new OneNode().start()
     const kv = connect([first.url, second.url])
+
     first.replica.leader = undefined
     await kv.put('a', '1')
+
     second.replica.leader = undefined
     const waiting = kv.put('a', '3')
     setTimeout(() => (first.replica.leader = first.replica.self), 10)
     await waiting
+
+    // A new store is at revision 1, so each member has applied one of the writes.
     expect([first, second].map(({ etcd }) => etcd.member.store.revision)).toEqual([2, 2])
   }))
 
@@ -62,10 +73,9 @@ test('a write is rejected, not unknown, if no member gets a leader in time', () 
   inSimulatedTime(async () => {
     const nodes = [await new OneNode().start(), await new OneNode().start()]
     for (const { replica } of nodes) replica.leader = undefined
-    const kv = connect(
-      nodes.map(({ url }) => url),
-      { timeout: 1500 },
-    )
+    const urls = nodes.map(({ url }) => url)
+    const kv = connect(urls, { timeout: 1500 })
+
     await expect(kv.put('a', '1')).rejects.toMatchObject({
       name: 'Rejected',
       message: expect.stringContaining('no leader'),

@@ -4,6 +4,9 @@ import { HolderTime } from './holder-time.ts'
 import { LeaseClock } from './lease-clock.ts'
 import { Renewals } from './renewal.ts'
 
+// Goal: the thread that renews leases estimates the clock of the thread that holds them, and is never ahead of it.
+// Method: a fake clock, and a holder whose clock has another origin.
+
 const millisecond = 1_000_000n
 const hour = 3_600_000n * millisecond
 

@@ -84,7 +84,9 @@ class Renewal {
     clearTimeout(this.timer)
   }
 
-  /** Returns the delay until the next renewal. A slow response has used part of the TTL, so it may have to be shorter. */
+  /**
+   * Returns the delay until the next renewal. A slow response has used part of the TTL, so it may have to be shorter.
+   */
   private interval(seconds: number): number {
     return Math.max(0, Math.min((seconds * 1000) / renewalsPerTime, this.clock.left / 2))
   }

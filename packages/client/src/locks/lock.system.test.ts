@@ -25,33 +25,40 @@ afterAll(async () => {
 })
 
 /** Resolves when `count` clients hold the lock or wait for it. */
-async function queued(name: string, count: number): Promise<void> {
+async function waitForQueue(name: string, count: number): Promise<void> {
   while ((await kv.list({ prefix: name })).count !== count) await new Promise(setImmediate)
 }
 
 test('a lock has one holder at a time, with increasing tokens, and passes on as soon as it is released', async () => {
   const held = await kv.lock('A', { ttl: 600 })
   const waiting = kv.lock('A', { ttl: 600 })
-  await queued('A', 2)
+  await waitForQueue('A', 2)
   expect(held.signal.aborted).toBe(false)
+
   await held.release()
   expect(held.signal.reason).toBeInstanceOf(LeaseLost)
+
   const next = await waiting
   expect(next.token).toBeGreaterThan(held.token)
+
   await next.release()
-  await queued('A', 0)
+  await waitForQueue('A', 0)
 })
 
 test('a holder is notified when another client deletes its key', async () => {
   await using held = await kv.lock('deleted', { ttl: 600 })
+
   await kv.delete(held.key)
+
   await expect.poll(() => held.signal.reason, { timeout: 15_000 }).toBeInstanceOf(LeaseLost)
 })
 
 test('a client that is closed while it asks for its first lock rejects that call', async () => {
   const client = connect(node.url)
   const asked = client.lock('closed')
+
   client.close()
+
   await expect(asked).rejects.toThrow('the client is closed')
 })
 
@@ -59,10 +66,12 @@ test('a client that gives up waiting leaves nothing behind', async () => {
   await using held = await kv.lock('B')
   const stop = new AbortController()
   const waiting = kv.lock('B', { signal: stop.signal })
-  await queued('B', 2)
+  await waitForQueue('B', 2)
+
   stop.abort(new Error('enough'))
   await expect(waiting).rejects.toThrow('enough')
-  await queued('B', 1)
+  await waitForQueue('B', 1)
+
   await expect(kv.lock('B', { signal: stop.signal })).rejects.toThrow('enough')
   expect(held.signal.aborted).toBe(false)
 })
@@ -70,12 +79,16 @@ test('a client that gives up waiting leaves nothing behind', async () => {
 test('pitfall G4: a client whose lease ended while it waited gets the lock only with a new lease', async () => {
   const held = await kv.lock('C', { ttl: 600 })
   const waiting = kv.lock('C', { ttl: 600 })
-  await queued('C', 2)
+  await waitForQueue('C', 2)
+
+  // Revoke the waiting client's lease behind its back.
   const [, second] = (await kv.list({ prefix: 'C' })).entries.toSorted((a, b) => a.createRevision - b.createRevision)
   const ignored = { applied: () => {}, readable: () => {}, failed: () => {} }
   node.etcd.member.submit({ type: 'leaseRevoke', id: second?.lease ?? 0n }, ignored)
+
   await held.release()
   const next = await waiting
+
   expect((await kv.get(next.key))?.lease).not.toBe(second?.lease)
   expect((await kv.list({ prefix: 'C' })).entries.map(({ key }) => key)).toEqual([next.key])
   await next.release()
@@ -83,45 +96,60 @@ test('pitfall G4: a client whose lease ended while it waited gets the lock only 
 
 test('pitfall G4: after a pause, the signal shows that the lock is lost before any timer fires', () => {
   const cluster = new Cluster({ endpoints: [], timeout: 1 })
-  const looks = [
+  const checks = [
     (signal: AbortSignal) => expect(signal.aborted).toBe(true),
     (signal: AbortSignal) => expect(() => signal.throwIfAborted()).toThrow(LeaseLost),
   ]
-  for (const look of looks) {
+
+  // Each check gets a new lease, so that it is the first to read the clock after the pause.
+  for (const expectAborted of checks) {
     const clock = new LeaseClock()
     clock.renewed(process.hrtime.bigint(), 600)
     const { signal } = new Lease(cluster, 1n, clock, () => undefined)
     signal.throwIfAborted()
     expect(signal.aborted).toBe(false)
+
+    // Move the lease's end into the past, as a long pause would.
     new BigInt64Array(clock.memory).fill(0n)
-    look(signal)
+
+    expectAborted(signal)
     expect(signal.reason).toBeInstanceOf(LeaseLost)
   }
 })
 
 test('observers see each elected leader', async () => {
-  const one = await kv.campaign('E', 'one')
+  const firstLeader = await kv.campaign('E', 'one')
   const leaders = kv.leaders('E')
+
   expect((await leaders.next()).value).toBe('one')
-  const two = kv.campaign('E', 'two')
-  await one.release()
+
+  const secondLeader = kv.campaign('E', 'two')
+  await firstLeader.release()
   expect((await leaders.next()).value).toBe('two')
-  await (await two).release()
+
+  await (await secondLeader).release()
   await leaders.return()
 })
 
 test('observers that ask for vacancies see them, and others see only leaders', async () => {
   const stop = new AbortController()
-  const [all, elected] = [kv.leaders('V', { vacancies: true }), kv.leaders('V', stop.signal)]
+  const all = kv.leaders('V', { vacancies: true })
+  const elected = kv.leaders('V', stop.signal)
   const first = elected.next()
+
   expect(await all.next()).toEqual({ done: false, value: undefined })
-  const one = await kv.campaign('V', 'one')
+
+  const leader = await kv.campaign('V', 'one')
   expect([(await all.next()).value, (await first).value]).toEqual(['one', 'one'])
-  await one.release()
+
+  await leader.release()
   const second = elected.next()
   expect(await all.next()).toEqual({ done: false, value: undefined })
+
+  // An empty value is a leader too, not a vacancy.
   await using _ = await kv.campaign('V', '')
   expect([(await all.next()).value, (await second).value]).toEqual(['', ''])
+
   stop.abort()
   expect(await elected.next()).toMatchObject({ done: true })
   await all.return()
@@ -129,12 +157,16 @@ test('observers that ask for vacancies see them, and others see only leaders', a
 
 test('exactly one of several attempts takes a free lock, and the others write nothing', async () => {
   const { revision } = await kv.list('T')
+
   const attempts = await Promise.all([1, 2, 3].map(async () => kv.tryLock('T', { ttl: 600 })))
   const winners = attempts.filter((lock) => lock !== undefined)
+
   expect(winners.map(({ token }) => token)).toEqual([revision + 1])
   expect((await kv.list('T')).revision).toBe(revision + 1)
+
+  // The winner's lock passes on to a waiting client as usual.
   const waiting = kv.lock('T')
-  await queued('T', 2)
+  await waitForQueue('T', 2)
   await winners[0]?.release()
   await using next = await waiting
   expect(next.token).toBeGreaterThan(revision + 1)
@@ -144,22 +176,34 @@ test('exactly one of several attempts takes a free lock, and the others write no
 test('an attempt with a deadline leaves the queue when it passes, and takes a lock that is released in time', async () => {
   const held = await kv.tryLock('W', { wait: 0.001, ttl: 600 })
   expect(held).toBeDefined()
+
   expect(await kv.tryLock('W', { wait: 30 })).toBeUndefined()
-  await queued('W', 1)
+  await waitForQueue('W', 1)
+
   const waiting = kv.tryLock('W', { wait: Infinity })
-  await queued('W', 2)
+  await waitForQueue('W', 2)
   await held?.release()
   await using next = await waiting
   expect(next?.signal.aborted).toBe(false)
+})
+
+test('an attempt rejects if its signal is aborted, or its deadline is not a number', async () => {
   await expect(kv.tryLock('W', { signal: AbortSignal.abort(new Error('enough')) })).rejects.toThrow('enough')
   await expect(kv.tryLock('W', { wait: NaN })).rejects.toThrow('`wait` must be a number')
 })
 
-test('a leader resigns when its work returns or fails', async () => {
+test('a leader resigns when its work returns', async () => {
   const seen: (string | undefined)[] = []
+
   await kv.lead('R', 'me', async ({ key }) => seen.push((await kv.get(key))?.value))
+
   expect(seen).toEqual(['me'])
+  expect(await kv.count({ prefix: 'R/' })).toBe(0)
+})
+
+test('a leader resigns when its work fails', async () => {
   await expect(kv.lead('R', 'me', () => Promise.reject(new Error('a bug')))).rejects.toThrow('a bug')
+
   expect(await kv.count({ prefix: 'R/' })).toBe(0)
 })
 
@@ -169,18 +213,21 @@ test('a leader that is stopped keeps its key until its work has ended, and does 
     stop.abort()
     throw new Error(`aborted: ${signal.aborted}, keys: ${await kv.count(key)}`)
   }
+
   await expect(kv.lead('S', 'me', work, { signal: stop.signal })).rejects.toThrow('aborted: true, keys: 1')
   expect(await kv.count({ prefix: 'S/' })).toBe(0)
 })
 
 test('a partitioned holder is notified before the next client acquires the lock', async () => {
-  const way = await wayTo(node.port)
-  const other = connect(way.url, { timeout: 1000 })
+  const proxy = await wayTo(node.port)
+  const other = connect(proxy.url, { timeout: 1000 })
   onTestFinished(() => other.close())
   const held = await other.lock('D', { ttl: 3 })
   const waiting = kv.lock('D', { ttl: 600 })
-  way.cut()
+
+  proxy.cut()
   const next = await waiting
+
   expect(held.signal.reason).toBeInstanceOf(LeaseLost)
   expect(next.token).toBeGreaterThan(held.token)
   await next.release()
@@ -202,15 +249,18 @@ test('a holder whose event loop is blocked keeps its lock', async () => {
   const module = pathToFileURL(`${import.meta.dirname}/../api/index.ts`).href
   const holder = new Worker(blockedHolder, { eval: true, workerData: { url: node.url, client: module } })
   onTestFinished(async () => void (await holder.terminate()))
-  const heard: string[] = []
+
+  const messages: string[] = []
   await new Promise<void>((resolve, reject) => {
     holder.on('error', reject)
     holder.on('message', (text: string) => {
-      heard.push(text)
+      messages.push(text)
       resolve()
     })
   })
+
+  // This lock is granted only after the holder has closed its client, and its lease has expired.
   const next = await kv.lock('F', { ttl: 600 })
-  expect(heard).toEqual(['held', 'kept'])
+  expect(messages).toEqual(['held', 'kept'])
   await next.release()
 })

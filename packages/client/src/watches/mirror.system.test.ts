@@ -8,9 +8,9 @@ import type { Changes, Client } from '../api/index.ts'
 // member, whose history is compacted between the mirror's calls.
 
 function client({ url }: OneNode): Client {
-  const one = connect(url, { namespace: 'ns/' })
-  onTestFinished(() => one.close())
-  return one
+  const connected = connect(url, { namespace: 'ns/' })
+  onTestFinished(() => connected.close())
+  return connected
 }
 
 function compact({ etcd: { member } }: OneNode): Promise<void> {
@@ -20,30 +20,42 @@ function compact({ etcd: { member } }: OneNode): Promise<void> {
   })
 }
 
+/** Formats each change as "type key: previous value>new value". */
 function described({ changes }: Changes): string[] {
   return changes.map(({ type, key, value, previous }) => `${type} ${key}: ${previous?.value ?? ''}>${value}`)
 }
 
-test('a mirror applies each transaction as a whole, and keeps binary keys apart', async () => {
+test('a mirror applies each transaction as a whole', async () => {
   const kv = client(await startedNode())
   await kv.put('b', '1')
   const batches: string[][] = []
   await using mirror = await kv.mirror({ prefix: '' }, { onChange: (batch) => batches.push(described(batch)) })
   const before = mirror.list()
+
   const { revision } = await kv.transaction({
     do: [{ put: 'c', value: '2' }, { put: 'a', value: '2' }, { delete: 'b' }],
   })
+
   await expect.poll(() => mirror.revision).toBe(revision)
   expect(batches).toEqual([['put c: >2', 'put a: >2', 'delete b: 1>']])
-  expect([before, mirror.list()]).toMatchObject([[{ key: 'b' }], [{ key: 'a' }, { key: 'c' }]])
+  expect(before).toMatchObject([{ key: 'b' }])
+  expect(mirror.list()).toMatchObject([{ key: 'a' }, { key: 'c' }])
+})
+
+test('a mirror keeps binary keys apart, although they decode to the same text', async () => {
+  const kv = client(await startedNode())
+  await using mirror = await kv.mirror({ prefix: '' })
+
   for (const byte of [0xfe, 0xff]) await kv.put(Uint8Array.of(byte), String(byte))
-  await expect.poll(() => mirror.list().length).toBe(4)
+
+  await expect.poll(() => mirror.list().length).toBe(2)
   expect(mirror.get(Uint8Array.of(0xfe))?.value).toBe('254')
 })
 
 test('a mirror whose changes were compacted reads its range again, and reports the difference', async () => {
   const node = await startedNode()
-  const [kv, writer] = [client(node), client(node)]
+  const kv = client(node)
+  const writer = client(node)
   await writer.transaction({ do: ['changed', 'deleted', 'same'].map((put) => ({ put, value: '1' })) })
   const pages = kv.pages.bind(kv)
   // The range changes, and is compacted, between the mirror's first read and its watch.
@@ -55,9 +67,12 @@ test('a mirror whose changes were compacted reads its range again, and reports t
     await compact(node)
   })
   const batches: string[][] = []
+
   await using mirror = await kv.mirror({ prefix: '' }, { onChange: (batch) => batches.push(described(batch)) })
+
   await expect.poll(() => batches).toHaveLength(1)
   expect(batches).toEqual([['put changed: 1>2', 'put new: >2', 'delete deleted: 1>']])
+
   await writer.put('later', '3')
   await expect.poll(() => mirror.list().map(({ key }) => key)).toEqual(['changed', 'later', 'new', 'same'])
 })
@@ -67,6 +82,7 @@ test('a mirror starts its read again if the revision is compacted between two pa
   const kv = client(node)
   await kv.transaction({ do: ['a', 'b'].map((put) => ({ put, value: '1' })) })
   const pages = kv.pages.bind(kv)
+  // The first read takes one key at a time, and its revision is compacted after the first page.
   vi.spyOn(kv, 'pages').mockImplementationOnce(async function* (keys) {
     for await (const page of pages(keys, { size: 1 })) {
       yield page
@@ -74,7 +90,9 @@ test('a mirror starts its read again if the revision is compacted between two pa
       await compact(node)
     }
   })
+
   await using mirror = await kv.mirror({ prefix: '' })
+
   expect(mirror.list()).toMatchObject([{ key: 'b' }])
 })
 
@@ -83,12 +101,17 @@ test('a mirror that has stopped throws the reason instead of serving old entries
   const onChange = (): never => {
     throw new Error('a bug')
   }
-  const [closed, failed, orphaned] = [await kv.mirror('a'), await kv.mirror('a', { onChange }), await kv.mirror('a')]
+  const closed = await kv.mirror('a')
+  const failed = await kv.mirror('a', { onChange })
+  const orphaned = await kv.mirror('a')
+
   closed.close()
   expect(() => closed.list()).toThrow('the mirror is closed')
+
   await kv.put('a', '1')
   await expect.poll(() => failed.signal.aborted).toBe(true)
   expect(() => failed.get('a')).toThrow('a bug')
+
   kv.close()
   await expect.poll(() => orphaned.signal.aborted).toBe(true)
   expect(() => orphaned.get('a')).toThrow('the client is closed')

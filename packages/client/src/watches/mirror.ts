@@ -101,7 +101,9 @@ export class Mirror implements AsyncDisposable {
     this.follow(copy.timeline).catch((error: unknown) => this.ended.abort(error))
   }
 
-  /** Applies the changes from a watch, and reads the range again whenever that watch ends, until the mirror is closed. */
+  /**
+   * Applies the changes from a watch, and reads the range again whenever that watch ends, until the mirror is closed.
+   */
   private async follow(first: Timeline): Promise<void> {
     const { signal } = this
     let timeline: Timeline | undefined = first

@@ -29,11 +29,16 @@ test('a replay file survives a round trip', () => {
 
 test('events that differ only in their numbers share a template', () => {
   const path = Array.from({ length: 1000 }, (_, i) => ({ event: `a receives {"round":${i}} from b`, alternative: 0 }))
-  expect(writeExploration({ ...exploration, path }).length).toBeLessThan(20_000)
+
+  const text = writeExploration({ ...exploration, path })
+
+  expect(text.length).toBeLessThan(20_000)
 })
 
 describe('an invalid file is rejected', () => {
+  // The first event is written as [0,0,1]: template 0, alternative 0, and the number 1.
   const text = writeExploration(exploration)
+
   test.each([
     ['a simulator replay file', '{"synod":"artefact"}', 'it does not begin with'],
     [
@@ -53,11 +58,9 @@ describe('an invalid file is rejected', () => {
   })
 
   test('the file type is recognized in every version', () => {
-    expect([text, '{"format": "synod exploration 1"}', '{"synod":"artefact"}', ''].map(isExploration)).toEqual([
-      true,
-      true,
-      false,
-      false,
-    ])
+    expect(isExploration(text)).toBe(true)
+    expect(isExploration('{"format": "synod exploration 1"}')).toBe(true)
+    expect(isExploration('{"synod":"artefact"}')).toBe(false)
+    expect(isExploration('')).toBe(false)
   })
 })

@@ -108,7 +108,7 @@ function parseJson(text: string): Partial<Written> {
 }
 
 function eventText(event: WrittenEvent, forms: readonly Form[], at: number): string {
-  const [formIndex, _alternative, ...values] = event
+  const [formIndex, , ...values] = event
   const form = forms[formIndex]
   if (form?.length !== values.length + 1)
     throw new ExplorationUnreadable(`event ${at + 1} does not match any entry of "forms"`)

@@ -7,6 +7,7 @@ import { searchWithSleepSets } from './search/sleep-sets.ts'
 
 // Goal: a mistake that only a type check would catch is refused, instead of passing a search that tests nothing.
 
+/** Searches a valid system of one node, after `change` has replaced some options and `handlers` some methods. */
 function searchSystem(change: object, handlers: object = {}): SearchReport {
   const make = (env: {
     send(to: string, message: string): void
@@ -25,12 +26,14 @@ function searchSystem(change: object, handlers: object = {}): SearchReport {
   return search(new ActorSpace({ nodes: ['a'], make, network: 'set', ...change }))
 }
 
+/** Searches a valid model with one state, after `change` has replaced some options. */
 function searchModel(change: object): SearchReport {
   const initial = [{ processes: [0], shared: 0, messages: [] }]
   return search(new ModelSpace({ initial, actions: () => undefined, ...change }))
 }
 
-const later = async (): Promise<boolean> => false
+const returnsPromise = async (): Promise<boolean> => false
+/** Options with one property, which is named "p". */
 const property = (kind: string, test: object): object => ({ properties: [{ kind, name: 'p', ...test }] })
 
 describe('a system', () => {
@@ -54,23 +57,24 @@ describe('a system', () => {
     [{ recovers: 'false' }, 'ActorSpace: `recovers` must be true or false, but got "false"'],
     [{ network: 'fifo' }, '`network` must be one of "set", "multiset", "duplicating", "ordered", but got "fifo"'],
     [{ sync: 'now' }, '`sync` must be one of'],
-    [property('allways', { broken: later }), 'the `kind` of the property "p" must be one of'],
-    [property('always', { holds: later }), 'needs the function `broken` or `brokenHistory`'],
+    [property('allways', { broken: returnsPromise }), 'the `kind` of the property "p" must be one of'],
+    [property('always', { holds: returnsPromise }), 'needs the function `broken` or `brokenHistory`'],
     [property('always', { broken: () => false }), 'the property "p" returned false: return a string'],
-    [property('always', { brokenHistory: later }), 'the property "p" returned a promise'],
-    [property('sometimes', { seen: later }), 'the property "p" returned a promise'],
-    [property('sometimes', { sent: later }), 'the property "p" returned a promise'],
-    [property('eventually', { holds: later }), 'the property "p" returned a promise'],
-    [{ steps: [{ name: 'p', broken: later }] }, 'the step property "p" returned a promise'],
-    [{ bounds: { within: later } }, 'the bound "within" returned a promise'],
-    [{ bounds: { fires: later } }, 'the bound "fires" returned a promise'],
-    [{ bounds: { inputs: [{ name: 'go', call: later }] } }, 'the input "go" returned a promise'],
+    [property('always', { brokenHistory: returnsPromise }), 'the property "p" returned a promise'],
+    [property('sometimes', { seen: returnsPromise }), 'the property "p" returned a promise'],
+    [property('sometimes', { sent: returnsPromise }), 'the property "p" returned a promise'],
+    [property('eventually', { holds: returnsPromise }), 'the property "p" returned a promise'],
+    [{ steps: [{ name: 'p', broken: returnsPromise }] }, 'the step property "p" returned a promise'],
+    [{ bounds: { within: returnsPromise } }, 'the bound "within" returned a promise'],
+    [{ bounds: { fires: returnsPromise } }, 'the bound "fires" returned a promise'],
+    [{ bounds: { inputs: [{ name: 'go', call: returnsPromise }] } }, 'the input "go" returned a promise'],
   ])('with %j is refused: %s', (change, message) => {
     expect(() => searchSystem(change)).toThrow(message)
   })
 
   test.each(['restore', 'start', 'receive', 'timeout'])('with an async %s is refused', (handler) => {
     const fails = async (): Promise<void> => Promise.reject(new Error('must not be an unhandled rejection'))
+
     expect(() => searchSystem({ bootstrap: () => [1] }, { [handler]: fails })).toThrow(
       `"${handler}" returned a promise`,
     )
@@ -79,6 +83,7 @@ describe('a system', () => {
   test("may have the caller's own fields, which cause warnings, and inputs that return a value", () => {
     using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
     const bounds = { crashes: 1, maxCrashes: 1, terms: 2, inputs: [{ name: 'go', call: () => false }] }
+
     expect(searchSystem({ crashes: 1, invariants: [], bounds }).complete).toBe(true)
     expect(warn.mock.calls.map(([warning]) => warning)).toEqual([
       expect.stringContaining('ActorSpace has no option `crashes`'),
@@ -91,16 +96,17 @@ describe('a system', () => {
 
 test.each<[object, string]>([
   [{ property: [] }, 'did you mean `properties`?'],
-  [property('eventually', { holds: later }), 'must be one of "always", "sometimes", but got "eventually"'],
+  [property('eventually', { holds: returnsPromise }), 'must be one of "always", "sometimes", but got "eventually"'],
   [property('always', { broken: () => null }), 'the property "p" returned null'],
-  [property('sometimes', { seen: later }), 'the property "p" returned a promise'],
-  [{ actions: later }, 'the function "actions" returned a promise'],
+  [property('sometimes', { seen: returnsPromise }), 'the property "p" returned a promise'],
+  [{ actions: returnsPromise }, 'the function "actions" returned a promise'],
 ])('a model with %j is refused: %s', (change, message) => {
   expect(() => searchModel(change)).toThrow(message)
 })
 
 test("a model may have the caller's own fields, which cause warnings", () => {
   using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+
   expect(searchModel({ title: 'mine' }).complete).toBe(true)
   expect(warn.mock.calls[0]?.[0]).toContain('ModelSpace has no option `title`')
 })
@@ -121,6 +127,7 @@ describe('the options of a search', () => {
 
   test('cause a warning if they belong to the space', () => {
     using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+
     expect(search(space, { crashes: 1 } as never).complete).toBe(true)
     expect(warn.mock.calls[0]?.[0]).toBe('search has no option `crashes`: pass it to `new ActorSpace`, inside `bounds`')
   })

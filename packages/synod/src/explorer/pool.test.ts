@@ -6,18 +6,20 @@ import { Pool } from './pool.ts'
 
 test('equal values share one object, also when nested', () => {
   const pool = new Pool()
-  const [one, other] = [
-    { log: [{ term: 1 }], vote: 'a' },
-    { vote: 'b', log: [{ term: 1 }] },
-  ].map((it) => pool.intern(it))
-  expect(one?.value).toEqual({ log: [{ term: 1 }], vote: 'a' })
-  expect(other?.value.log).toBe(one?.value.log)
-  expect(pool.intern({ vote: 'a', log: [{ term: 1 }] })).toEqual(one)
-  expect(pool.intern({ vote: 'a', log: [{ term: 1 }] }).value).toBe(one?.value)
+
+  const first = pool.intern({ log: [{ term: 1 }], vote: 'a' })
+  const sameLog = pool.intern({ vote: 'b', log: [{ term: 1 }] })
+  const reordered = pool.intern({ vote: 'a', log: [{ term: 1 }] })
+
+  expect(first.value).toEqual({ log: [{ term: 1 }], vote: 'a' })
+  expect(sameLog.value.log).toBe(first.value.log)
+  expect(reordered).toEqual(first)
+  expect(reordered.value).toBe(first.value)
 })
 
 test('an undefined field equals a missing one', () => {
   const pool = new Pool()
+
   expect(pool.intern({ a: 1, b: undefined }).text).toBe(pool.intern({ a: 1 }).text)
 })
 
@@ -27,7 +29,9 @@ test('values that differ have different texts', () => {
   const records = [{}, { a: 0 }, { a: '0' }, { a: { a: 0 } }, { 'a:0,': 0 }, { a: [0] }]
   const values = [...simple, ...lists, ...records, Uint8Array.of(), Uint8Array.of(0), Uint8Array.of(0, 0)]
   const pool = new Pool()
+
   const texts = values.map((value) => pool.intern(value).text)
+
   expect(new Set(texts).size).toBe(values.length)
   expect(values.map((value) => pool.intern(value).text)).toEqual(texts)
 })

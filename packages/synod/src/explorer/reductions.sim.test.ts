@@ -8,17 +8,25 @@ import { pingPong } from './models/ping-pong.ts'
 import { abdRegister } from './models/register/attiya-bar-noy-dolev.ts'
 import { paxosRegister } from './models/register/paxos-register.ts'
 import { singleCopyRegister } from './models/register/single-copy.ts'
-import { search } from './search/search.ts'
+import { search, type SearchReport } from './search/search.ts'
 import { searchWithSleepSets } from './search/sleep-sets.ts'
 import type { Space } from './space.ts'
 
 // Goal: state space reductions hide no finding. Method: search small models with and without each reduction, and check
 // that an unsound reduction is rejected.
 
-type Make = () => Space
+type CreateSpace = () => Space
+
+function decidedProperties({ findings }: SearchReport): string[] {
+  return findings.map(({ property }) => property).toSorted()
+}
+
+function pathLengths({ findings }: SearchReport): unknown {
+  return findings.map(({ property, path }) => [property, path.length])
+}
 
 describe('sleep sets reach the same states, terminal states and findings with fewer transitions', () => {
-  const models: readonly (readonly [string, Make])[] = [
+  const models: readonly (readonly [string, CreateSpace])[] = [
     ['Paxos', () => new ActorSpace(paxosRegister({ clients: 2, servers: 3 }))],
     ['ABD', () => new ActorSpace(abdRegister({ clients: 2, servers: 2 }))],
     ['ABD, messages in order', () => new ActorSpace(abdRegister({ clients: 2, servers: 2, network: 'ordered' }))],
@@ -26,13 +34,15 @@ describe('sleep sets reach the same states, terminal states and findings with fe
     ['one single copy', () => new ActorSpace(singleCopyRegister({ clients: 3, servers: 1 }))],
     ['votes', () => new ActorSpace(votes({ crashes: 1, losses: 1 }))],
   ]
-  test.each(models)('%s', (_, make) => {
-    const [all, fewer] = [search(make(), { stop: 'never' }), searchWithSleepSets(make(), { stop: 'never' })]
-    expect(fewer.states).toBe(all.states)
-    expect(fewer.ends).toBe(all.ends)
-    const named = ({ findings }: typeof all): string[] => findings.map(({ property }) => property).toSorted()
-    expect(named(fewer)).toEqual(named(all))
-    expect(fewer.generated).toBeLessThan(all.generated)
+
+  test.each(models)('%s', (_, createSpace) => {
+    const full = search(createSpace(), { stop: 'never' })
+    const reduced = searchWithSleepSets(createSpace(), { stop: 'never' })
+
+    expect(reduced.states).toBe(full.states)
+    expect(reduced.ends).toBe(full.ends)
+    expect(decidedProperties(reduced)).toEqual(decidedProperties(full))
+    expect(reduced.generated).toBeLessThan(full.generated)
   })
 
   test('nothing commutes if the last delivered message is part of the state', () => {
@@ -90,6 +100,7 @@ class Voter implements Protocol<State, Message, NodeId> {
 
 const voters = ['a', 'b', 'c']
 
+/** An election among three `Voter`s, in which at most one may get a majority. */
 function votes(
   bounds: System<Voter, Env>['bounds'] = {},
   { prefers = false, ...change }: Partial<System<Voter, Env>> & { prefers?: boolean } = {},
@@ -120,53 +131,64 @@ function votes(
 }
 
 describe('symmetry', () => {
+  // Three nodes have six permutations.
   test.each([{}, { crashes: 1 }, { losses: 2 }])(
     'merges up to six states into one, with the same findings: %j',
     (bounds) => {
-      const all = search(new ActorSpace(votes(bounds)), { stop: 'never' })
-      const one = search(new ActorSpace(votes(bounds, { symmetric: true })), { stop: 'never' })
-      expect(one.states).toBeLessThan(all.states / 4)
-      expect(one.states).toBeGreaterThanOrEqual(all.states / 6)
-      expect(one.depth).toBe(all.depth)
-      const lengths = ({ findings }: typeof all): unknown =>
-        findings.map(({ property, path }) => [property, path.length])
-      expect(lengths(one)).toEqual(lengths(all))
-      const deep = search(new ActorSpace(votes(bounds, { symmetric: true })), { stop: 'never', order: 'depth' })
-      expect(deep.states).toBe(one.states)
+      const full = search(new ActorSpace(votes(bounds)), { stop: 'never' })
+      const reduced = search(new ActorSpace(votes(bounds, { symmetric: true })), { stop: 'never' })
+      const depthFirst = search(new ActorSpace(votes(bounds, { symmetric: true })), { stop: 'never', order: 'depth' })
+
+      expect(reduced.states).toBeLessThan(full.states / 4)
+      expect(reduced.states).toBeGreaterThanOrEqual(full.states / 6)
+      expect(reduced.depth).toBe(full.depth)
+      expect(pathLengths(reduced)).toEqual(pathLengths(full))
+      expect(depthFirst.states).toBe(reduced.states)
     },
   )
 
   test('is refused if a handler compares node names', () => {
     const run = (): unknown => search(new ActorSpace(votes({}, { prefers: true, symmetric: true })))
+
     expect(run).toThrow(NamesMatter)
-    // Ballots contain server names.
-    expect(() => search(new ActorSpace({ ...paxosRegister({ clients: 1, servers: 3 }), symmetric: true }))).toThrow(
-      NamesMatter,
-    )
+  })
+
+  test('is refused for Paxos, whose ballots contain server names', () => {
+    const system = { ...paxosRegister({ clients: 1, servers: 3 }), symmetric: true }
+
+    expect(() => search(new ActorSpace(system))).toThrow(NamesMatter)
   })
 })
 
 describe('irrelevant messages', () => {
-  const whoHasVoted: System<Voter, Env>['dead'] = ({ type }, _, { vote }) => type === 'ask' && vote !== undefined
+  const isAskAfterVote: System<Voter, Env>['dead'] = ({ type }, _, { vote }) => type === 'ask' && vote !== undefined
 
   test('are pruned without losing any node state', () => {
-    const all = new ActorSpace(votes({ crashes: 1 }, { dead: whoHasVoted, prove: true }))
-    const fewer = new ActorSpace(votes({ crashes: 1 }, { dead: whoHasVoted }))
-    const [full, short] = [search(all), search(fewer)]
-    expect(short.states).toBeLessThan(full.states)
-    for (const what of ['node states', 'situations']) expect(fewer.statistics()[what]).toBe(all.statistics()[what])
+    // With `prove`, irrelevant messages are delivered instead of dropped.
+    const full = new ActorSpace(votes({ crashes: 1 }, { dead: isAskAfterVote, prove: true }))
+    const pruned = new ActorSpace(votes({ crashes: 1 }, { dead: isAskAfterVote }))
+
+    const fullReport = search(full)
+    const prunedReport = search(pruned)
+
+    expect(prunedReport.states).toBeLessThan(fullReport.states)
+    for (const counter of ['node states', 'situations']) {
+      expect(pruned.statistics()[counter]).toBe(full.statistics()[counter])
+    }
   })
 
   test('that have an effect are reported', () => {
     const system = votes({}, { dead: ({ type }) => type === 'yes', prove: true })
+
     expect(() => search(new ActorSpace(system))).toThrow(NotIrrelevant)
     expect(() => search(new ActorSpace(system))).toThrow('its delivery has an effect')
   })
 
   test('that become relevant again are reported', () => {
-    const rash: System<Voter, Env>['dead'] = ({ type }, _, { vote, granted }) =>
+    const isDeadUntilGranted: System<Voter, Env>['dead'] = ({ type }, _, { vote, granted }) =>
       type === 'ask' && vote !== undefined && granted.length === 0
-    const run = (): unknown => search(new ActorSpace(votes({}, { dead: rash, prove: true })))
+    const run = (): unknown => search(new ActorSpace(votes({}, { dead: isDeadUntilGranted, prove: true })))
+
     expect(run).toThrow('it became relevant again')
   })
 })
@@ -174,21 +196,24 @@ describe('irrelevant messages', () => {
 describe('durable before sent', () => {
   test('holds messages until the sync, which keeps an election safe across a crash', () => {
     const space = new ActorSpace(votes({ crashes: 1 }))
+
     const events = new Set<string>()
     let state = new Int32Array(0)
     space.starts((start) => (state = start.slice()))
     space.successors(state, (_, event) => events.add(space.eventText(event)))
     expect([...events]).toEqual(voters.flatMap((id) => [`${id}: the timer ask fires`, `${id} crashes`]))
+
     const { findings } = search(space, { stop: 'never' })
     expect(findings.find(({ kind }) => kind === 'always')).toBe(undefined)
   })
 
   test('sending before the sync can elect two nodes', () => {
-    const hasty = votes(
-      { crashes: 1 },
-      { make: (env) => new Voter(Object.assign(Object.create(env) as Env, { send: env.sendAhead.bind(env) }), false) },
-    )
-    const { findings } = search(new ActorSpace(hasty))
+    const withoutWaiting = (env: Env): Env =>
+      Object.assign(Object.create(env) as Env, { send: env.sendAhead.bind(env) })
+    const system = votes({ crashes: 1 }, { make: (env) => new Voter(withoutWaiting(env), false) })
+
+    const { findings } = search(new ActorSpace(system))
+
     expect(findings.find(({ kind }) => kind === 'always')?.path.map(({ event }) => event)).toEqual([
       'a: the timer ask fires',
       'b receives {"type":"ask"} from a',
@@ -207,9 +232,10 @@ describe('a response enters the history when its client accepts it', () => {
   test.each([
     ['accepted', undefined],
     ['delivered', 'linearizable'],
-  ] as const)('%s: %s', (answerCounts, property) => {
+  ] as const)('if %s responses count, the violated property is %s', (answerCounts, property) => {
     const system = paxosRegister({ clients: 2, servers: 3, network: 'ordered', answerCounts })
     const { findings } = search(new ActorSpace(system), { maxStates: 400_000 })
+
     expect(findings.find(({ kind }) => kind === 'always')?.property).toBe(property)
   })
 })

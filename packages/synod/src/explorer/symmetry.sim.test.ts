@@ -7,9 +7,9 @@ import { twoPhaseCommit } from './models/two-phase-commit.ts'
 import { search } from './search/search.ts'
 import { permutations } from './symmetry.ts'
 
-// Goal: states that differ only in node names are merged, regardless of the search order. Method: compare the orbit
-// counts of breadth-first search, depth-first search and an independent enumeration. Also reproduce a published
-// checker's order-dependent count, which comes from sorting by only one field.
+// Goal: states that differ only in node names are merged, regardless of the search order. Each group of such states is
+// an _orbit_. Method: compare the orbit counts of breadth-first search, depth-first search and an independent
+// enumeration. Also reproduce a published checker's order-dependent count, which comes from sorting by only one field.
 
 type World = ModelState<Manager, Transaction, Message>
 type Manager = 'working' | 'prepared' | 'committed' | 'aborted'
@@ -40,27 +40,22 @@ describe('two-phase commit', () => {
 
   test('has the same number of orbits when they are counted in the full graph', () => {
     const orbits = new Set<string>()
-    walk(4, 'breadth', (world) => void orbits.add(least(world)), encode)
+
+    walk(4, 'breadth', (world) => void orbits.add(canonicalText(world)), encode)
+
     expect(orbits.size).toBe(166)
   })
 
   test('has 665 or 508 states, depending on the search order, if states are sorted by only one field', () => {
-    let states = 0
-    walk(
-      5,
-      'depth',
-      () => states++,
-      (world) => encode(sortedByState(world)),
-    )
-    expect(states).toBe(665)
-    states = 0
-    walk(
-      5,
-      'breadth',
-      () => states++,
-      (world) => encode(sortedByState(world)),
-    )
-    expect(states).toBe(508)
+    const countStates = (order: 'breadth' | 'depth'): number => {
+      const visited: World[] = []
+      const key = (world: World): string => encode(sortedByState(world))
+      walk(5, order, (world) => void visited.push(world), key)
+      return visited.length
+    }
+
+    expect(countStates('depth')).toBe(665)
+    expect(countStates('breadth')).toBe(508)
   })
 })
 
@@ -84,7 +79,7 @@ function walk(
     if (world === undefined) return
     visit(world)
     model.actions(world as (typeof model.initial)[number], (_, change) => {
-      const next = changed(world, change)
+      const next = applyChange(world, change)
       if (known.has(key(next))) return
       known.add(key(next))
       pending.push(next)
@@ -92,7 +87,8 @@ function walk(
   }
 }
 
-function changed(world: World, { process, shared, sends = [] }: Change<Manager, Transaction, Message>): World {
+/** Returns the state after an action. Its messages are distinct and sorted, so equal states have equal encodings. */
+function applyChange(world: World, { process, shared, sends = [] }: Change<Manager, Transaction, Message>): World {
   const processes = world.processes.map((state, i) => (i === process?.[0] ? process[1] : state))
   const messages = new Map([...world.messages, ...sends].map((message) => [encode(message), message]))
   const sorted = [...messages.entries()].toSorted(([a], [b]) => (a < b ? -1 : 1))
@@ -107,22 +103,22 @@ function renamed(world: World, order: readonly number[]): World {
   const messages = world.messages.map((message) =>
     message.manager === undefined ? message : { ...message, manager: to(message.manager) },
   )
-  return changed({ processes, shared: { ...world.shared, prepared }, messages }, {})
+  return applyChange({ processes, shared: { ...world.shared, prepared }, messages }, {})
 }
 
-function least(world: World): string {
+/** Returns a text that is the same for all states of an orbit: the smallest encoding under any renaming. */
+function canonicalText(world: World): string {
   const all = permutations(world.processes.length).map((order) => encode(renamed(world, order)))
   return all.toSorted()[0] ?? ''
 }
 
 const ranks: readonly Manager[] = ['working', 'prepared', 'committed', 'aborted']
 
+/** Renames the managers so that their states are in order, ignoring the rest of the world. */
 function sortedByState(world: World): World {
   const ids = [...world.processes.keys()]
   const rank = (i: number): number => ranks.indexOf(world.processes[i] ?? 'working')
   const sorted = ids.toSorted((a, b) => rank(a) - rank(b))
-  return renamed(
-    world,
-    ids.map((i) => sorted.indexOf(i)),
-  )
+  const order = ids.map((i) => sorted.indexOf(i))
+  return renamed(world, order)
 }

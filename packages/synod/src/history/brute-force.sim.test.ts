@@ -51,26 +51,34 @@ function isLinearizable<Operation, Result, State>(
   model: Model<Operation, Result, State>,
 ): boolean {
   const all = candidates.map((_, i) => i)
-  // Bit sets for each call: the required calls that precede it, and all calls that follow it.
+  // Sets of calls are bit sets. For each call: the required calls that precede it, and all calls that follow it.
   const before = all.map((i) =>
     bits(all.filter((k) => candidates[k]?.isRequired === true && precedes(candidates, k, i))),
   )
   const behind = all.map((i) => bits(all.filter((k) => precedes(candidates, i, k))))
   const needed = bits(all.filter((i) => candidates[i]?.isRequired === true))
   const deadEnds = new Set<string>()
+
+  // Whether the order that has placed these calls and reached this state can be completed.
   const extend = (placed: number, state: State): boolean => {
     if ((placed & needed) === needed) return true
+
     const here = `${placed} ${JSON.stringify(state)}`
     if (deadEnds.has(here)) return false
+
     const canExtend = candidates.some(({ call }, i) => {
-      const isNext =
-        ((placed >>> i) & 1) === 0 && ((before[i] ?? 0) & ~placed) === 0 && ((behind[i] ?? 0) & placed) === 0
-      const after = isNext ? model.step(state, call.operation, call.result) : undefined
+      const isPlaced = ((placed >>> i) & 1) === 1
+      const lacksPredecessor = ((before[i] ?? 0) & ~placed) !== 0
+      const isOvertaken = ((behind[i] ?? 0) & placed) !== 0
+      if (isPlaced || lacksPredecessor || isOvertaken) return false
+
+      const after = model.step(state, call.operation, call.result)
       return after !== undefined && extend(placed | (1 << i), after)
     })
     if (!canExtend) deadEnds.add(here)
     return canExtend
   }
+
   return extend(0, model.initial)
 }
 
@@ -80,7 +88,8 @@ function bits(places: readonly number[]): number {
 
 /** The real-time order. Events with the same timestamp are ordered only within one client. */
 function precedes(candidates: readonly Candidate<unknown, unknown>[], i: number, k: number): boolean {
-  const [a, b] = [candidates[i]?.call, candidates[k]?.call]
+  const a = candidates[i]?.call
+  const b = candidates[k]?.call
   if (a === undefined || b === undefined || i === k) return false
   return a.returned < b.invoked || (a.client === b.client && a.returned === b.invoked && i < k)
 }
@@ -95,17 +104,24 @@ interface Workload<Operation, Result, State> {
   readonly changes?: (before: State, after: State) => { revision: number; changes: readonly Change[] } | undefined
 }
 
+/** Simulates clients of a correct system, but replaces some of their results with guesses. */
 function randomHistory<Operation, Result, State>(
   random: RandomState,
   { model, operation: draw, answer, guess, changes }: Workload<Operation, Result, State>,
 ): History<Operation, Result> {
   const recorder = new Recorder<Operation, Result>(model.name)
+  // An operation in flight has a result once it has taken effect.
   const inFlight = new Map<string, { operation: Operation; result?: Result }>()
+  // Operations whose client has timed out, and which may still take effect.
   const late: Operation[] = []
-  const [events, clients, timeStep] = [6 + choose(random, 8), 2 + choose(random, 3), 1 + choose(random, 3)]
-  const [lost, wrong] = [[0, 1, 4, 7][choose(random, 4)] ?? 0, [2, 4, 8][choose(random, 3)] ?? 2]
+  const events = 6 + choose(random, 8)
+  const clients = 2 + choose(random, 3)
+  const timeStep = 1 + choose(random, 3)
+  const timeoutsInTen = [0, 1, 4, 7][choose(random, 4)] ?? 0
+  const resultsPerGuess = [2, 4, 8][choose(random, 3)] ?? 2
   let { initial: state } = model
   let time = 0
+
   const execute = (operation: Operation): Result => {
     const result = answer(state, operation, random)
     const after = model.step(state, operation, result) ?? state
@@ -114,10 +130,13 @@ function randomHistory<Operation, Result, State>(
     state = after
     return result
   }
+
   for (let i = 0; i < events; i++) {
     time += choose(random, timeStep)
     if (late.length > 0 && choose(random, 3) === 0)
       for (const operation of late.splice(choose(random, late.length), 1)) execute(operation)
+
+    // A random client starts an operation, or gets the outcome of the one that it has in flight.
     const client = `c${choose(random, clients)}`
     const waiting = inFlight.get(client)
     if (waiting === undefined) {
@@ -126,17 +145,18 @@ function randomHistory<Operation, Result, State>(
       inFlight.set(client, choose(random, 2) === 0 ? { operation, result: execute(operation) } : { operation })
       continue
     }
+
     inFlight.delete(client)
     const { operation, result } = waiting
     const fate = choose(random, 10)
-    if (fate < lost) {
+    if (fate < timeoutsInTen) {
       recorder.unknown(client, time, 'timeout')
       if (result === undefined) late.push(operation)
     } else if (fate === 9 && (result === undefined || choose(random, 3) === 0)) {
       recorder.rejected(client, time, 'no leader')
     } else {
       const truth = result === undefined ? execute(operation) : result
-      recorder.ok(client, time, choose(random, wrong) === 0 ? guess(operation, random) : truth)
+      recorder.ok(client, time, choose(random, resultsPerGuess) === 0 ? guess(operation, random) : truth)
     }
   }
   return recorder.history()
@@ -148,25 +168,20 @@ function partsOf<Operation, Result, State>(
   model: Model<Operation, Result, State>,
 ): Call<Operation, Result>[][] {
   const calls = callsOf({ model: model.name, events }, model.observe?.bind(model))
-  return [
-    ...partition(
-      calls.filter(({ outcome }) => outcome !== 'rejected'),
-      model,
-    ).values(),
-  ]
+  const happened = calls.filter(({ outcome }) => outcome !== 'rejected')
+  return [...partition(happened, model).values()]
 }
 
-function definition<Operation, Result, State>(
+/** The verdict according to the definition of linearizability. */
+function verdictByDefinition<Operation, Result, State>(
   history: Pick<History<Operation, Result>, 'events'>,
   model: Model<Operation, Result, State>,
 ): 'linearizable' | 'not-linearizable' {
-  const isGood = partsOf(history, model).every((calls) =>
-    isLinearizable(
-      calls.map((call) => ({ call, isRequired: call.outcome === 'ok' })),
-      model,
-    ),
-  )
-  return isGood ? 'linearizable' : 'not-linearizable'
+  const isEachPartLinearizable = partsOf(history, model).every((calls) => {
+    const candidates = calls.map((call) => ({ call, isRequired: call.outcome === 'ok' }))
+    return isLinearizable(candidates, model)
+  })
+  return isEachPartLinearizable ? 'linearizable' : 'not-linearizable'
 }
 
 /** Compares both checkers with the definition, with and without limits. */
@@ -175,22 +190,23 @@ function expectVerdicts<Operation, Result, State>(
   model: Model<Operation, Result, State>,
   random: RandomState,
 ): 'linearizable' | 'not-linearizable' {
-  const expected = definition(history, model)
+  const expected = verdictByDefinition(history, model)
   expect(check(history, model).outcome, 'by the search').toBe(expected)
-  expect([expected, 'unknown'], 'with a step limit').toContain(
-    check(history, model, { steps: 1 + choose(random, 20) }).outcome,
-  )
-  expect([expected, 'unknown'], 'with a memory limit').toContain(
-    check(history, model, { bytes: 3000 + choose(random, 9000) }).outcome,
-  )
+
+  const withStepLimit = check(history, model, { steps: 1 + choose(random, 20) })
+  const withMemoryLimit = check(history, model, { bytes: 3000 + choose(random, 9000) })
+  expect([expected, 'unknown'], 'with a step limit').toContain(withStepLimit.outcome)
+  expect([expected, 'unknown'], 'with a memory limit').toContain(withMemoryLimit.outcome)
+
   const checker = new IncrementalChecker(model)
   const checksEachEvent = choose(random, 8) === 0
   for (const [i, event] of history.events.entries()) {
     const verdict = checker.feed(event)
     if (!checksEachEvent) continue
-    expect(verdict, `after event ${i + 1}`).toBe(definition({ events: history.events.slice(0, i + 1) }, model))
+    expect(verdict, `after event ${i + 1}`).toBe(verdictByDefinition({ events: history.events.slice(0, i + 1) }, model))
   }
   expect(checker.verdict, 'incrementally').toBe(expected)
+
   const bounded = new IncrementalChecker(model, 1 + choose(random, 6))
   for (const event of history.events) bounded.feed(event)
   expect([expected, 'unknown'], 'with few configurations').toContain(bounded.verdict)
@@ -204,33 +220,37 @@ function expectProofs<Operation, Result, State>(
 ): void {
   const verdict = check(history, model)
   if (verdict.outcome !== 'not-linearizable') throw new Error(verdict.outcome)
+
   const { blocked, calls } = verdict
-  const isRefuted = (all: readonly Call<Operation, Result>[], isRequired: (call: Call) => boolean): boolean =>
-    !isLinearizable(
-      all.map((call) => ({ call, isRequired: call.outcome === 'ok' && isRequired(call) })),
-      model,
-    )
-  const isAmong = (some: readonly Call[], call: Call): boolean => some.some((one) => isSame(one, call))
+  // Whether the calls are not linearizable, even if only the selected ones have to take effect.
+  const isRefuted = (all: readonly Call<Operation, Result>[], isRequired: (call: Call) => boolean): boolean => {
+    const candidates = all.map((call) => ({ call, isRequired: call.outcome === 'ok' && isRequired(call) }))
+    return !isLinearizable(candidates, model)
+  }
+  const isAmong = (some: readonly Call[], call: Call): boolean => some.some((other) => isSame(other, call))
+
   expect(partsOf(history, model)).toContainEqual(calls)
+
   const { window, proof } = explain(verdict, model)
-  expect(proof.every((one) => isAmong(calls, one))).toBe(true)
+  expect(proof.every((call) => isAmong(calls, call))).toBe(true)
   const proves = isRefuted(calls, (call) => isAmong(proof, call))
   expect(proves, 'the proof').toBe(true)
 
   // The window and the blocked call use all responses as evidence about calls with an unknown outcome.
   const known = model.prepare?.(calls) ?? calls
-  expect([isRefuted(known, ({ returned }) => returned <= blocked.returned), isAmong(window, blocked)]).toEqual([
-    true,
-    true,
-  ])
-  expect(isRefuted(known, ({ returned }) => returned < blocked.returned)).toBe(false)
-  const quiescence = Math.max(
-    -1,
-    ...known
-      .flatMap(({ invoked, returned }) => [invoked, returned])
-      .filter((time) => window.every(({ invoked }) => invoked > time))
-      .filter((time) => !known.some((call) => isOpen(call, time) && call.returned <= blocked.returned)),
-  )
+  // The history stops being linearizable exactly at the blocked call's response.
+  const isRefutedAtBlocked = isRefuted(known, ({ returned }) => returned <= blocked.returned)
+  const isRefutedEarlier = isRefuted(known, ({ returned }) => returned < blocked.returned)
+  expect(isRefutedAtBlocked).toBe(true)
+  expect(isRefutedEarlier).toBe(false)
+  expect(isAmong(window, blocked)).toBe(true)
+
+  // The window begins after the last moment at which no call was in flight.
+  const quiescentTimes = known
+    .flatMap(({ invoked, returned }) => [invoked, returned])
+    .filter((time) => window.every(({ invoked }) => invoked > time))
+    .filter((time) => !known.some((call) => isOpen(call, time) && call.returned <= blocked.returned))
+  const quiescence = Math.max(-1, ...quiescentTimes)
   const isImpossible = isRefuted(known, (call) => call.returned <= quiescence || isAmong(window, call))
   expect(isImpossible, 'the window, after the earlier calls').toBe(true)
 }
@@ -264,11 +284,11 @@ function testAgainstDefinition<Operation, Result, State>(
         seen[verdict]++
         if (verdict === 'not-linearizable') expectProofs(history, workload.model)
       } catch (error) {
-        throw new Error(`seed ${seed}:\n${history.events.map((event) => JSON.stringify(event)).join('\n')}`, {
-          cause: error,
-        })
+        const lines = history.events.map((event) => JSON.stringify(event))
+        throw new Error(`seed ${seed}:\n${lines.join('\n')}`, { cause: error })
       }
     }
+
     // Both verdicts must be common, or the test would prove little.
     expect(Math.min(...Object.values(seen))).toBeGreaterThan(seeds / 8)
   })
@@ -294,7 +314,10 @@ testAgainstDefinition('a register with compare-and-set', {
     return { type: 'cas', from: choose(random, 3), to: choose(random, 3) }
   },
   answer: answerOf(register(0)),
-  guess: ({ type }, random) => (type === 'read' ? choose(random, 3) : type === 'write' ? null : flip(random)),
+  guess: ({ type }, random) => {
+    if (type === 'read') return choose(random, 3)
+    return type === 'write' ? null : flip(random)
+  },
 })
 
 testAgainstDefinition('a key-value store', {
@@ -348,26 +371,23 @@ testAgainstDefinition('a nondeterministic register', {
   guess: ({ type }, random) => (type === 'put-any' ? null : [0, 1].filter(() => flip(random))),
 })
 
+/** Draws a request. `isInside` means that it is part of a transaction, so it cannot be another one. */
 function storeRequest(random: RandomState, isInside = false): StoreRequest {
   const key = choose(random, 3) === 0 ? 'b' : 'a'
   switch (choose(random, isInside ? 3 : 4)) {
     case 0: {
       const range = choose(random, 4) === 0 ? { end: '\0' } : {}
       const past = choose(random, isInside ? 2 : 3) === 0 ? { revision: [1, 2, 3, 9][choose(random, 4)] ?? 1 } : {}
-      return {
-        type: 'get',
-        key,
-        ...range,
-        ...past,
-        ...(!isInside && choose(random, 4) === 0 && { serializable: true }),
-      }
+      const staleness = !isInside && choose(random, 4) === 0 ? { serializable: true } : {}
+      return { type: 'get', key, ...range, ...past, ...staleness }
     }
     case 1:
       return { type: 'put', key, value: flip(random) ? 'x' : 'y' }
     case 2:
       return { type: 'delete', key }
     default: {
-      const [success, failure] = [[storeRequest(random, true)], flip(random) ? [storeRequest(random, true)] : []]
+      const success = [storeRequest(random, true)]
+      const failure = flip(random) ? [storeRequest(random, true)] : []
       return {
         type: 'txn',
         compare: [{ key, target: 'version', is: '=', operand: choose(random, 2) }],
@@ -388,6 +408,7 @@ function storeAnswer(state: StoreState, operation: StoreOperation, random: Rando
     if (operation.revision <= state.compacted) return { type: 'error', error: 'compacted' }
     return { type: 'compact', revision: state.revision }
   }
+
   const isStale = operation.type === 'get' && operation.serializable === true && flip(random)
   const source = (isStale ? at(state, state.revision - 1) : undefined) ?? state
   const { after, response } = run(source, operation as StoreRequest)
@@ -404,6 +425,7 @@ const storeWorkload: Workload<StoreOperation, StoreResult, StoreState> = {
   guess: (operation, random) => {
     const mayBeRefused = operation.type === 'compact' || operation.type === 'txn'
     if (mayBeRefused && flip(random)) return { type: 'error', error: flip(random) ? 'compacted' : 'future-revision' }
+
     let state = storeModel.initial
     for (let i = choose(random, 4); i > 0; i--)
       state = storeModel.step(state, storeOperation(random), undefined) ?? state

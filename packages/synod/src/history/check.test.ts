@@ -17,38 +17,38 @@ import type {
 type Event = HistoryEvent<RegisterOperation, RegisterResult>
 
 /**
+ * Builds a history's events from a short notation, with one text for each call.
+ *
  * `w1 a 0 5` means that client a writes 1 from time 0 to 5. `r1` reads 1, and `c12` swaps 1 for 2. The suffix `?` marks
  * an unknown outcome, and `!` a rejection.
  */
 function events(...texts: string[]): Event[] {
-  const all = texts.flatMap((text): Event[] => {
-    const [what = '', client = '', from, to] = text.split(' ')
-    const digits = what.match(/\d/g)?.map(Number) ?? []
-    const [first = 0, second = 0] = digits
-    const operation: RegisterOperation = what.startsWith('r')
-      ? { type: 'read' }
-      : what.startsWith('w')
-        ? { type: 'write', value: first }
-        : { type: 'cas', from: first, to: second }
-    const time = Number(to)
-    const answer: Event = what.endsWith('?')
-      ? { type: 'unknown', time, client, reason: 'timeout' }
-      : what.endsWith('!')
-        ? { type: 'rejected', time, client, reason: 'no leader' }
-        : {
-            type: 'ok',
-            time,
-            client,
-            result: operation.type === 'read' ? first : operation.type === 'write' ? null : true,
-          }
-    return [{ type: 'invoke', time: Number(from), client, operation }, answer]
-  })
-  return all.toSorted((a, b) => a.time - b.time)
+  return texts.flatMap(eventsOfCall).toSorted((a, b) => a.time - b.time)
 }
 
+function eventsOfCall(text: string): Event[] {
+  const [call = '', client = '', from, to] = text.split(' ')
+  const { operation, result } = parseCall(call)
+  const invoke: Event = { type: 'invoke', time: Number(from), client, operation }
+
+  const time = Number(to)
+  if (call.endsWith('?')) return [invoke, { type: 'unknown', time, client, reason: 'timeout' }]
+  if (call.endsWith('!')) return [invoke, { type: 'rejected', time, client, reason: 'no leader' }]
+  return [invoke, { type: 'ok', time, client, result }]
+}
+
+function parseCall(call: string): { operation: RegisterOperation; result: RegisterResult } {
+  const [first = 0, second = 0] = call.match(/\d/g)?.map(Number) ?? []
+  if (call.startsWith('r')) return { operation: { type: 'read' }, result: first }
+  if (call.startsWith('w')) return { operation: { type: 'write', value: first }, result: null }
+  return { operation: { type: 'cas', from: first, to: second }, result: true }
+}
+
+/** Returns the verdict on a register that starts at 0, and checks that both checkers agree on it. */
 function outcome(...texts: string[]): string {
   const history: History<RegisterOperation, RegisterResult> = { model: 'register', events: events(...texts) }
   const verdict = check(history, register(0)).outcome
+
   const checker = new IncrementalChecker(register(0))
   for (const event of history.events) checker.feed(event)
   expect(checker.verdict, 'the incremental checker').toBe(verdict)
@@ -59,20 +59,27 @@ describe('an operation of unknown outcome', () => {
   test('may have happened', () => {
     expect(outcome('w1? a 0 5', 'r1 b 6 7')).toBe('linearizable')
   })
+
   test('may not have happened', () => {
     expect(outcome('w1? a 0 5', 'r0 b 6 7')).toBe('linearizable')
   })
+
   test('may happen long after its client gave up', () => {
     expect(outcome('w1? a 0 5', 'r0 b 6 7', 'r1 b 8 9')).toBe('linearizable')
   })
+
   test('happens at most once', () => {
     expect(outcome('w1? a 0 5', 'r1 b 6 7', 'w2 b 8 9', 'r1 b 10 11')).toBe('not-linearizable')
   })
+
   test('does not happen before its invocation', () => {
     expect(outcome('r1 b 0 1', 'w1? a 2 3')).toBe('not-linearizable')
   })
-  test('results if it is still in flight when the history ends', () => {
+
+  test('includes one that is still in flight when the history ends', () => {
+    // The last event, the write's response, is cut off.
     const history = { model: 'register', events: events('w1 a 0 9', 'r1 b 1 2').slice(0, 3) }
+
     expect(check(history, register(0)).outcome).toBe('linearizable')
   })
 })
@@ -93,7 +100,9 @@ describe('identical operations with an unknown outcome are interchangeable', () 
     }
     recorder.invoke('r', 20, { type: 'get', key: 'k' })
     recorder.ok('r', 21, 'no')
+
     const verdict = check(recorder.history(), keyValue())
+
     expect(verdict.outcome).toBe('not-linearizable')
     expect(verdict.steps).toBeLessThan(200)
   })
@@ -110,14 +119,12 @@ test('an empty history is linearizable', () => {
 
 test('unpaired events are rejected with their position', () => {
   const [invoke, ok] = events('w1 a 0 5') as [Event, Event]
-  const wrong =
-    (...all: Event[]) =>
-    () =>
-      check({ model: 'register', events: all }, register(0))
-  expect(wrong(ok)).toThrow('event 1: a gets a response without an invocation')
-  expect(wrong(invoke, invoke)).toThrow('event 2: a invokes an operation while another one is in flight')
-  expect(wrong(invoke, { ...ok, time: -1 })).toThrow(MalformedHistory)
+  const checking = (all: Event[]) => () => check({ model: 'register', events: all }, register(0))
   const checker = new IncrementalChecker(register(0))
+
+  expect(checking([ok])).toThrow('event 1: a gets a response without an invocation')
+  expect(checking([invoke, invoke])).toThrow('event 2: a invokes an operation while another one is in flight')
+  expect(checking([invoke, { ...ok, time: -1 }])).toThrow(MalformedHistory)
   expect(() => checker.feed(ok)).toThrow(MalformedHistory)
 })
 
@@ -126,9 +133,11 @@ describe('porcupine#40: events at one instant are not ordered', () => {
     expect(outcome('w1 a 0 5', 'r0 b 5 6')).toBe('linearizable')
     expect(outcome('w1 a 0 5', 'r0 b 6 7')).toBe('not-linearizable')
   })
+
   test('operations that take no time are concurrent', () => {
     expect(outcome('w1 a 5 5', 'r0 b 5 5', 'r1 c 5 5')).toBe('linearizable')
   })
+
   test("one client's operations keep their order", () => {
     expect(outcome('w1 a 0 5', 'r0 a 5 6')).toBe('not-linearizable')
     expect(outcome('w1 a 5 5', 'r0 a 5 5')).toBe('not-linearizable')
@@ -156,7 +165,9 @@ describe('limits', () => {
         return model.step(state, operation, result)
       },
     }
+
     const verdict = check(intractable(40), slow, { milliseconds: 1000, clock: () => now })
+
     expect(verdict).toMatchObject({ outcome: 'unknown', limit: 'time', unfinished: ['k'] })
     expect(now).toBeLessThanOrEqual(1100)
   })
@@ -177,17 +188,16 @@ describe('limits', () => {
   })
 
   test('an intractable partition does not hide a violation in another', () => {
-    const recorder = new Recorder<
-      { type: 'get'; key: string } | { type: 'append'; key: string; value: string },
-      string | null
-    >('key-value')
+    const recorder = new Recorder<KeyValueOperation, KeyValueResult>('key-value')
     for (let i = 0; i < 30; i++) recorder.invoke(`c${i}`, 0, { type: 'append', key: 'hard', value: `${i} ` })
     recorder.invoke('b', 0, { type: 'get', key: 'wrong' })
     recorder.ok('b', 1, 'never written')
     for (let i = 0; i < 30; i++) recorder.ok(`c${i}`, 2, null)
     recorder.invoke('b', 3, { type: 'get', key: 'hard' })
     recorder.ok('b', 4, 'impossible')
+
     const verdict = check(recorder.history(), keyValue(), { steps: 10_000 })
+
     expect(verdict).toMatchObject({ outcome: 'not-linearizable', partition: 'wrong' })
     expect(verdict.steps).toBeLessThan(3000)
   })
@@ -198,7 +208,9 @@ describe('limits', () => {
 
   test('the incremental checker reports unknown at its limit', () => {
     const checker = new IncrementalChecker(keyValue(), 100)
+
     for (const event of intractable(40).events) checker.feed(event)
+
     expect(checker.verdict).toBe('unknown')
   })
 })
@@ -211,17 +223,18 @@ test('knossos#10: the cache key includes the state, not only the placed calls', 
 })
 
 test('knossos#25, #26: an infinite model is evaluated only in the states that are reached', () => {
-  let asked = 0
+  let stepCalls = 0
   const counter: Model<'increment', number, number> = {
     name: 'counter',
     initial: 0,
     step(count, _, result) {
-      asked++
+      stepCalls++
       return result === undefined || result === count + 1 ? count + 1 : undefined
     },
     encode: String,
     describe: (_, result) => `increment → ${result ?? '?'}`,
   }
+
   const recorder = new Recorder<'increment', number>('counter')
   for (let i = 1; i <= 100; i++) {
     recorder.invoke('a', 2 * i, 'increment')
@@ -229,8 +242,9 @@ test('knossos#25, #26: an infinite model is evaluated only in the states that ar
   }
   recorder.invoke('b', 300, 'increment')
   recorder.unknown('b', 301, 'timeout')
+
   expect(check(recorder.history(), counter).outcome).toBe('linearizable')
-  expect(asked).toBe(100)
+  expect(stepCalls).toBe(100)
 })
 
 test('a pure operation that changes the state is reported as a bug in the model', () => {
@@ -238,6 +252,7 @@ test('a pure operation that changes the state is reported as a bug in the model'
   const recorder = new Recorder<{ type: 'add'; value: number }, null>('set')
   recorder.invoke('a', 0, { type: 'add', value: 1 })
   recorder.ok('a', 1, null)
+
   expect(() => check(recorder.history(), wrong)).toThrow('model: a pure operation must not change the state')
 })
 
@@ -252,7 +267,8 @@ test('a non-deterministic model follows every choice', () => {
     encode: (side) => side,
     describe: (operation, result) => `${operation} → ${result ?? '?'}`,
   })
-  const looks = (...sides: string[]): string => {
+
+  const outcomeAfterSeeing = (...sides: string[]): string => {
     const recorder = new Recorder<'toss' | 'look', string | null>('coin')
     recorder.invoke('a', 0, 'toss')
     recorder.ok('a', 1, null)
@@ -262,16 +278,16 @@ test('a non-deterministic model follows every choice', () => {
     }
     return check(recorder.history(), coin).outcome
   }
-  expect([looks('heads'), looks('tails', 'tails'), looks('tails', 'heads')]).toEqual([
-    'linearizable',
-    'linearizable',
-    'not-linearizable',
-  ])
+
+  expect(outcomeAfterSeeing('heads')).toBe('linearizable')
+  expect(outcomeAfterSeeing('tails', 'tails')).toBe('linearizable')
+  expect(outcomeAfterSeeing('tails', 'heads')).toBe('not-linearizable')
 })
 
 test('calls are found in the order of their invocation', () => {
   const calls = callsOf({ model: 'register', events: events('w1 a 0 5', 'r1! b 1 2', 'w2? c 3 4') })
-  expect(calls.map(({ client, outcome: became, returned }) => [client, became, returned])).toEqual([
+
+  expect(calls.map((call) => [call.client, call.outcome, call.returned])).toEqual([
     ['a', 'ok', 5],
     ['b', 'rejected', 2],
     ['c', 'unknown', Infinity],

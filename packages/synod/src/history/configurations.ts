@@ -65,7 +65,8 @@ const valuesPerConfiguration = 16
  *
  * To _place_ a call is to let it take effect next. Calls are placed as late as possible: only a response causes its own
  * call to be placed, after each possible sequence of other open calls. A call that may have taken effect without
- * changing the state, such as a read, stays _idle_ instead, and collects its possible results until its response arrives.
+ * changing the state, such as a read, stays _idle_ instead, and collects its possible results until its response
+ * arrives.
  *
  * The methods throw `LimitReached` if one step produces more than `limit` configurations.
  */
@@ -195,11 +196,8 @@ export class JustInTime<Operation, Result> {
     const found = new Antichain(this.limit)
     for (const configuration of from.all) {
       const isPlaced = configuration.placed.some((placed) => placed.id === id)
-      found.add(
-        isPlaced
-          ? { ...without(configuration, id), used: inserted(configuration.used, id) }
-          : without(configuration, id),
-      )
+      const rest = without(configuration, id)
+      found.add(isPlaced ? { ...rest, used: inserted(configuration.used, id) } : rest)
     }
     return { open: new Map(from.open).set(id, { ...call, isUnknown: true }), all: found.members() }
   }
@@ -228,6 +226,7 @@ export class JustInTime<Operation, Result> {
       used,
     }))
 
+    // Keep the cached transitions whose two states have both survived.
     for (const [state, steps] of transitions) {
       const kept = [...steps].flatMap(([text, to]): [string, number][] => (moved.has(to) ? [[text, move(to)]] : []))
       if (moved.has(state) && kept.length > 0) this.transitions.set(move(state), new Map(kept))
@@ -273,9 +272,8 @@ export class JustInTime<Operation, Result> {
       }
     }
 
-    const states = this.statesAfter(configuration.state, call, undefined).filter(
-      (state) => isAwaited || state !== configuration.state,
-    )
+    const possible = this.statesAfter(configuration.state, call, undefined)
+    const states = possible.filter((state) => isAwaited || state !== configuration.state)
     if (isUnknown) {
       const used = inserted(configuration.used, id)
       return states.map((state) => this.recordIdleResults({ ...configuration, state, used }, open))

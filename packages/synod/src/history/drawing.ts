@@ -228,7 +228,9 @@ class Draft<Operation, Result, State> {
   }
 }
 
-/** Returns the index of a text in a list, appending it if it is new. `indexes` maps the list's texts to their indexes. */
+/**
+ * Returns the index of a text in a list, appending it if it is new. `indexes` maps the list's texts to their indexes.
+ */
 function indexIn(list: string[], indexes: Map<string, number>, text: string): number {
   const known = indexes.get(text)
   if (known !== undefined) return known

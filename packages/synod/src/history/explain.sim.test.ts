@@ -19,7 +19,8 @@ import { arrange } from './problem.ts'
 import { Search } from './search.ts'
 
 // Goal: a violation comes with a readable explanation. Method: small histories, and recorded ones with a stale read.
-// The window and the proof must be non-linearizable and minimal.
+// The window (the calls around the violation) and the proof (the same from the initial state) must be non-linearizable
+// and minimal.
 
 const folder = join(import.meta.dirname, '../../testdata/histories')
 
@@ -36,6 +37,7 @@ function explained(history: History): { explanation: Explanation; text: string }
 }
 
 describe('a stale read', () => {
+  // The values 1 to 50 are each written and read back. Then a late read returns 7.
   const recorder = new Recorder<RegisterOperation, RegisterResult>('register')
   for (let i = 1; i <= 50; i++) {
     recorder.invoke('writer', 10 * i, { type: 'write', value: i })
@@ -76,28 +78,32 @@ describe.each(['register-stale-read.jsonl', 'appends-stale-read.jsonl'])('%s', (
     const verdict = check(history, model)
     if (verdict.outcome !== 'not-linearizable') throw new Error(verdict.outcome)
     const { blocked, proof } = explanation
-    const isWrong = (needed: readonly Call[]): boolean => {
+
+    // Whether the history up to the blocked call is still not linearizable if all other calls are optional.
+    const isRefutedBy = (required: readonly Call[]): boolean => {
       const calls = verdict.calls.flatMap((call): Call[] => {
         if (call.invoked > blocked.returned) return []
         if (call.returned > blocked.returned) return [{ ...call, outcome: 'unknown', returned: Infinity }]
-        return [needed.some((one) => one === call) ? call : { ...call, outcome: 'unknown' }]
+        return [required.includes(call) ? call : { ...call, outcome: 'unknown' }]
       })
       return new Search(arrange(calls, model), model, new Meter({})).run(Infinity) === 'not-linearizable'
     }
-    const own = proof.map(
-      (one) => verdict.calls.find(({ client, invoked }) => client === one.client && invoked === one.invoked) ?? one,
+    // The proof comes from another check, so its calls are replaced by this verdict's objects.
+    const proofCalls = proof.map(
+      (call) => verdict.calls.find(({ client, invoked }) => client === call.client && invoked === call.invoked) ?? call,
     )
+
     expect(proof.length).toBeGreaterThan(0)
     expect(proof.length).toBeLessThan(15)
-    expect(isWrong(own)).toBe(true)
-    for (const [i] of own.entries()) expect(isWrong(own.toSpliced(i, 1)), `without ${i}`).toBe(false)
+    expect(isRefutedBy(proofCalls)).toBe(true)
+    for (const i of proofCalls.keys()) expect(isRefutedBy(proofCalls.toSpliced(i, 1)), `without ${i}`).toBe(false)
   })
 })
 
 test('a proof includes the write that overwrote the stale value', () => {
   const recorder = new Recorder<RegisterOperation, RegisterResult>('register')
   recorder.invoke('long', 0, { type: 'read' })
-  const one = (
+  const recordCall = (
     client: string,
     from: number,
     to: number,
@@ -107,34 +113,40 @@ test('a proof includes the write that overwrote the stale value', () => {
     recorder.invoke(client, from, operation)
     recorder.ok(client, to, result)
   }
-  one('a', 0, 1, { type: 'write', value: 1 }, null)
-  one('b', 1.5, 2, { type: 'write', value: 0 }, null)
+
+  recordCall('a', 0, 1, { type: 'write', value: 1 }, null)
+  recordCall('b', 1.5, 2, { type: 'write', value: 0 }, null)
   // This call fits anywhere. Placing it too early would pass the deadline of `write 1`.
-  one('c', 3, 4, { type: 'cas', from: 5, to: 6 }, false)
-  one('d', 5, 6, { type: 'read' }, 1)
+  recordCall('c', 3, 4, { type: 'cas', from: 5, to: 6 }, false)
+  recordCall('d', 5, 6, { type: 'read' }, 1)
   recorder.ok('long', 9, 0)
+
   const { explanation } = explained({ ...recorder.history(), initial: 0 })
+
   expect(explanation.proof.map(({ client }) => client)).toEqual(['b', 'd'])
 })
 
 describe('a proof for the store model is self-contained', () => {
-  const history = (later: boolean): History => {
+  // The put by a claims revision 2, but an observation shows that b's unknown put created it.
+  const history = (isPutLater: boolean): History => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     const put = (time: number): void => {
       recorder.invoke('a', time, { type: 'put', key: 'k', value: '1' })
       recorder.ok('a', time + 1, { type: 'put', revision: 2 })
     }
+
     recorder.invoke('b', 0, { type: 'put', key: 'k', value: '2' })
     recorder.unknown('b', 0, 'timeout')
-    if (!later) put(0)
+    if (!isPutLater) put(0)
     recorder.observed(3, 2, [{ type: 'put', key: 'k', value: '2' }])
-    if (later) put(4)
+    if (isPutLater) put(4)
     return recorder.history()
   }
 
-  test.each([false, true])('it includes the response that rules out an unknown write', (later) => {
-    const { explanation } = explained(history(later))
-    expect(explanation.proof.map(({ client }) => client)).toEqual(later ? ['observer', 'a'] : ['a', 'observer'])
+  test.each([false, true])('it includes the response that rules out an unknown write', (isPutLater) => {
+    const { explanation } = explained(history(isPutLater))
+
+    expect(explanation.proof.map(({ client }) => client)).toEqual(isPutLater ? ['observer', 'a'] : ['a', 'observer'])
   })
 })
 
@@ -146,7 +158,9 @@ test('with too many configurations to track, the explanation starts from the ini
   recorder.ok('r', 3, 'no')
   const verdict = check(recorder.history(), keyValue())
   if (verdict.outcome !== 'not-linearizable') throw new Error(verdict.outcome)
+
   const explanation = explain(verdict, keyValue())
+
   expect(explanation.window).toContainEqual(explanation.blocked)
   expect(explanation).toMatchObject({ before: ['""'], possible: [] })
 })
@@ -158,7 +172,10 @@ test('a long window shows only its last fifty operations', () => {
   const { explanation } = explained(recorder.history())
   const verdict = check(recorder.history(), register(0))
   const window = Array.from({ length: 60 }, (_, i) => ({ ...explanation.blocked, invoked: i, returned: i + 0.5 }))
+
   const text = verdictText(verdict, register(0) as Model<unknown, unknown, unknown>, { ...explanation, window })
+
+  // One mention is in the headline.
   expect(text.match(/read → 1/g)).toHaveLength(1 + 50)
   expect(text).toContain('… 10 earlier operations')
   expect(text).toContain('59    59.5  a       read → 1')
@@ -192,13 +209,15 @@ describe('a timeline', () => {
 
   test('has the longest partial linearization that contains each operation, with its states', () => {
     const { calls, partials, states } = draw(history, model, verdict)
-    const through = (call: number): string[] | undefined => {
+    // The steps of the partial linearization that contains a call, each as "operation: state after it".
+    const stepsThrough = (call: number): string[] | undefined => {
       const partial = partials[calls[call]?.partial ?? -1]
       return partial?.order.map((id, i) => `${calls[id]?.text ?? ''}: ${states[partial.states[i + 1] ?? -1] ?? ''}`)
     }
-    expect(through(0)).toHaveLength(2)
-    expect(through(1)).toContain('write 2: 2')
-    expect(through(2)).toBeUndefined()
+
+    expect(stepsThrough(0)).toHaveLength(2)
+    expect(stepsThrough(1)).toContain('write 2: 2')
+    expect(stepsThrough(2)).toBeUndefined()
   })
 
   test('of more than ten thousand operations shows only those around the violation', () => {
@@ -209,8 +228,10 @@ describe('a timeline', () => {
     }
     long.invoke('a', 24_000, { type: 'read' })
     long.ok('a', 24_001, -1)
+
     const verdictOfLong = check(long.history(), model)
     const drawing = draw(long.history(), model, verdictOfLong)
+
     expect(drawing.operations).toBe(12_001)
     expect(drawing.calls.length).toBeLessThanOrEqual(10_000)
     expect(drawing.calls.some(({ mark }) => mark === 'blocked')).toBe(true)

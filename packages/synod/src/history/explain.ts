@@ -66,8 +66,8 @@ export function explain<Operation, Result, State>(
   // Calls outside the window count too, as evidence about calls with an unknown outcome.
   const known = upTo(prepare(calls), blocked)
   const { starts, possible } = findStarts(known, blocked, model)
-  // `findStarts` ignores responses after the blocked call's, so its states may allow a linearization. Then start from the
-  // initial state.
+  // `findStarts` ignores responses after the blocked call's, so its states may allow a linearization. Then start from
+  // the initial state.
   const shrunk =
     shrink(starts, blocked, model, windowMeter, identity) ??
     shrink([initialStart(known, model)], blocked, model, windowMeter, identity)

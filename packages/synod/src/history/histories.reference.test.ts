@@ -62,7 +62,8 @@ describe('the search checks', () => {
 
   test('all of them in at most five million steps, and c50-bad in at most 100,000', () => {
     const steps = all.map(({ history }) => check(history, modelOf(history)).steps)
-    expect(steps.reduce((sum, one) => sum + one, 0)).toBeLessThanOrEqual(5_000_000)
+    expect(steps.reduce((sum, count) => sum + count, 0)).toBeLessThanOrEqual(5_000_000)
+
     const bad = keyValues.find(({ name }) => name === 'c50-bad.txt')
     expect(bad && check(bad.history, modelOf(bad.history)).steps).toBeLessThanOrEqual(100_000)
   })
@@ -75,22 +76,27 @@ describe('the incremental checker agrees', () => {
   test.each(all.filter(({ name }) => !bounded.has(name)))('on $name: $verdict', ({ history, verdict }) => {
     const checker = new IncrementalChecker(modelOf(history))
     for (const event of history.events) checker.feed(event)
+
     expect(checker.verdict).toBe(verdict)
   })
 
-  test.each(all.filter(({ name }) => bounded.has(name)))('on $name, unless it reaches its limit', (one) => {
-    const checker = new IncrementalChecker(modelOf(one.history), 1000)
-    for (const event of one.history.events) checker.feed(event)
-    expect([one.verdict, 'unknown']).toContain(checker.verdict)
-  })
+  test.each(all.filter(({ name }) => bounded.has(name)))(
+    'on $name, unless it reaches its limit',
+    ({ history, verdict }) => {
+      const checker = new IncrementalChecker(modelOf(history), 1000)
+      for (const event of history.events) checker.feed(event)
+
+      expect([verdict, 'unknown']).toContain(checker.verdict)
+    },
+  )
 
   test('after each event of the small cases', () => {
     for (const { history } of cases) {
       const checker = new IncrementalChecker(modelOf(history))
       for (const [i, event] of history.events.entries()) {
-        const sofar = { ...history, events: history.events.slice(0, i + 1) }
+        const prefix = { ...history, events: history.events.slice(0, i + 1) }
         expect(checker.feed(event), `${history.name ?? ''}, event ${i + 1}`).toBe(
-          check(sofar, modelOf(history)).outcome,
+          check(prefix, modelOf(history)).outcome,
         )
       }
     }
@@ -100,8 +106,8 @@ describe('the incremental checker agrees', () => {
     const { history } = jepsen.find(({ name }) => name === 'etcd_000.log') ?? { history: cases[0]?.history as History }
     const checker = new IncrementalChecker(modelOf(history))
     for (const [i, event] of history.events.entries()) {
-      const sofar = { ...history, events: history.events.slice(0, i + 1) }
-      expect(checker.feed(event), `event ${i + 1}`).toBe(check(sofar, modelOf(history)).outcome)
+      const prefix = { ...history, events: history.events.slice(0, i + 1) }
+      expect(checker.feed(event), `event ${i + 1}`).toBe(check(prefix, modelOf(history)).outcome)
     }
   })
 })

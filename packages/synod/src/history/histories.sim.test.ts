@@ -24,6 +24,7 @@ describe.each([
 
   test(`by the search, in at most ${steps} steps`, () => {
     const found = check(history, modelOf(history))
+
     expect(found.outcome).toBe(verdict)
     expect(found.steps).toBeLessThanOrEqual(steps)
   })
@@ -31,15 +32,19 @@ describe.each([
   test('by the incremental checker, unless it reaches its limit', () => {
     const checker = new IncrementalChecker(modelOf(history), 10_000)
     for (const event of history.events) checker.feed(event)
-    expect(name.startsWith('appends') ? [verdict, 'unknown'] : [verdict]).toContain(checker.verdict)
+
+    // Concurrent appends may need more configurations than the limit allows.
+    const allowed = name.startsWith('appends') ? [verdict, 'unknown'] : [verdict]
+    expect(allowed).toContain(checker.verdict)
   })
 })
 
 test.each(['register-right.jsonl', 'register-stale-read.jsonl'])('%s: both agree after each event', (name) => {
   const history = read(name)
   const checker = new IncrementalChecker(modelOf(history))
+
   for (const [i, event] of history.events.entries()) {
-    const sofar = { ...history, events: history.events.slice(0, i + 1) }
-    expect(checker.feed(event), `event ${i + 1}`).toBe(check(sofar, modelOf(history)).outcome)
+    const prefix = { ...history, events: history.events.slice(0, i + 1) }
+    expect(checker.feed(event), `event ${i + 1}`).toBe(check(prefix, modelOf(history)).outcome)
   }
 })

@@ -6,6 +6,7 @@ import type { StoreOperation, StoreResult } from './index.ts'
 // Goal: a history has exactly what was recorded, and only valid events can be recorded. Method: record, write, parse,
 // compare.
 
+/** A recorder with eight events of all kinds. The last is at time 6, and leaves an operation of client b in flight. */
 function recorded(): Recorder<StoreOperation, StoreResult> {
   const recorder = new Recorder<StoreOperation, StoreResult>('store')
   recorder.invoke('a', 0, { type: 'put', key: 'k', value: '</script>"\u2028' })
@@ -29,6 +30,7 @@ function recorded(): Recorder<StoreOperation, StoreResult> {
 
 test('a history survives a write and parse round trip, including an operation in flight', () => {
   const history = recorded().history()
+
   expect(history.events).toHaveLength(8)
   expect(parseHistory(writeHistory(history))).toEqual(history)
 })
@@ -36,18 +38,21 @@ test('a history survives a write and parse round trip, including an operation in
 test('a returned history is not affected by later events', () => {
   const recorder = recorded()
   const history = recorder.history()
+
   recorder.unknown('b', 7, 'the end')
+
   expect(history.events).toHaveLength(8)
   expect(recorder.history().events).toHaveLength(9)
 })
 
-test('a client has one operation in flight, each has one outcome, and time never goes back', () => {
-  const wrong: ((recorder: Recorder<StoreOperation, StoreResult>) => void)[] = [
-    (recorder) => recorder.invoke('b', 7, { type: 'get', key: 'k' }),
-    (recorder) => recorder.ok('a', 7, { type: 'put', revision: 3 }),
-    (recorder) => recorder.rejected('a', 7, 'twice'),
-    (recorder) => recorder.unknown('nobody', 7, 'timeout'),
-    (recorder) => recorder.invoke('a', 5, { type: 'get', key: 'k' }),
-  ]
-  for (const misuse of wrong) expect(() => misuse(recorded())).toThrow(AssertionFailed)
+test.each<[string, (recorder: Recorder<StoreOperation, StoreResult>) => void]>([
+  ['a second operation in flight', (recorder) => recorder.invoke('b', 7, { type: 'get', key: 'k' })],
+  ['a second result', (recorder) => recorder.ok('a', 7, { type: 'put', revision: 3 })],
+  ['a rejection after a result', (recorder) => recorder.rejected('a', 7, 'twice')],
+  ['an outcome without an invocation', (recorder) => recorder.unknown('nobody', 7, 'timeout')],
+  ['a time that goes back', (recorder) => recorder.invoke('a', 5, { type: 'get', key: 'k' })],
+])('the recorder refuses %s', (_, misuse) => {
+  const recorder = recorded()
+
+  expect(() => misuse(recorder)).toThrow(AssertionFailed)
 })

@@ -17,41 +17,48 @@ test('each configuration is added once, despite hash collisions and table growth
   const visited = new Visited(3, 0, new Meter({}))
   const known = new Set<string>()
   const wrong: string[] = []
+
   for (let i = 0; i < 20_000; i++) {
     const state = choose(random, 40)
     const members = new Set(Array.from({ length: choose(random, 4) }, () => choose(random, 96)))
     const text = `${state} ${[...members].toSorted((a, b) => a - b).join()}`
-    const isNew = visited.add(setOf(96, members), members.size % 2, setOf(0, []), state)
+    // A hash with only two values forces collisions.
+    const hash = members.size % 2
+    const isNew = visited.add(setOf(96, members), hash, setOf(0, []), state)
     if (isNew === known.has(text)) wrong.push(text)
     known.add(text)
   }
+
   expect(wrong).toEqual([])
   expect(known.size).toBeGreaterThan(10_000)
 })
 
 test('a configuration is subsumed by one that has placed a subset of its unknown calls', () => {
   const visited = new Visited(1, 2, new Meter({}))
-  const add = (state: number, ...unknown: number[]): boolean => visited.add(setOf(8, [3]), 7, setOf(40, unknown), state)
-  expect(add(0, 1, 35)).toBe(true)
-  expect(add(0, 1, 35)).toBe(false)
-  expect(add(0, 1, 2, 35)).toBe(false)
-  expect(add(0, 1)).toBe(true)
-  expect(add(0, 1, 2)).toBe(false)
-  expect(add(0, 2)).toBe(true)
-  expect(add(1, 1, 35)).toBe(true)
+  // All configurations have the same completed calls and hash. `add` returns false for a subsumed one.
+  const add = (state: number, unknown: number[]): boolean => visited.add(setOf(8, [3]), 7, setOf(40, unknown), state)
+
+  expect(add(0, [1, 35])).toBe(true)
+  expect(add(0, [1, 35]), 'the same set').toBe(false)
+  expect(add(0, [1, 2, 35]), 'a superset').toBe(false)
+  expect(add(0, [1]), 'a subset').toBe(true)
+  expect(add(0, [1, 2]), 'a superset of the second set').toBe(false)
+  expect(add(0, [2]), 'an unrelated set').toBe(true)
+  expect(add(1, [1, 35]), 'another state').toBe(true)
 })
 
 test('a call set tracks its first non-full word and its last non-empty word', () => {
-  const set = setOf(
-    96,
-    Array.from({ length: 64 }, (_, i) => i),
-  )
+  const twoFullWords = Array.from({ length: 64 }, (_, i) => i)
+  const set = setOf(96, twoFullWords)
   expect([set.low, set.high]).toEqual([2, 1])
+
   set.add(90)
   expect([set.low, set.high, set.has(90), set.has(89)]).toEqual([2, 2, true, false])
+
   set.delete(5)
   set.delete(90)
   expect([set.low, set.high, set.has(5)]).toEqual([0, 1, false])
+
   set.add(5)
   expect([set.low, set.high]).toEqual([2, 1])
 })

@@ -42,8 +42,9 @@ const chunkWords = 1 << 16
  * calls with an _unknown_ outcome. A configuration subsumes those that differ only by placing more unknown calls.
  * Comparisons are exact, never by hash alone.
  *
- * A hash table points to one entry for each pair of a state and known calls. Each entry has a linked list of the sets of
- * unknown calls that it was reached with. Both are stored in chunks of integers, and a _place_ is a position in those:
+ * A hash table points to one entry for each pair of a state and known calls. Each entry has a linked list of the sets
+ * of unknown calls that it was reached with. Both are stored in chunks of integers, and a _place_ is a position in
+ * those:
  *
  * ```text
  * entry:  place of the first set, or -1 | state | index of the first word | word count | words of the known calls…

@@ -9,7 +9,9 @@ import type { NetworkKind, System } from './system.ts'
 
 type Env = Environment<string, number>
 interface State {
+  /** The messages that the node has received since its last start. */
   heard: string[]
+  /** The last record that the node restored. Records count from 1. */
   kept: number
 }
 
@@ -43,15 +45,17 @@ class Talker implements Protocol<State, string, number> {
   }
 }
 
-function talking(
+/** A system of the nodes a and b, in which a sends `words` to the node `to`. */
+function createSpace(
   to: string,
   words: readonly string[],
-  change: Partial<System<Talker, Env>>,
+  overrides: Partial<System<Talker, Env>>,
 ): ActorSpace<Talker, Env, null> {
-  return new ActorSpace({ nodes: ['a', 'b'], make: (env) => new Talker(env, to, words), network: 'set', ...change })
+  return new ActorSpace({ nodes: ['a', 'b'], make: (env) => new Talker(env, to, words), network: 'set', ...overrides })
 }
 
-function broken({ findings }: SearchReport): readonly string[] | undefined {
+/** The events that lead to a violated invariant, or undefined if there is none. */
+function counterexample({ findings }: SearchReport): readonly string[] | undefined {
   return findings.find(({ kind }) => kind === 'always')?.path.map(({ event }) => event)
 }
 
@@ -74,8 +78,9 @@ describe('a duplicate delivery', () => {
   test.each<NetworkKind>(['set', 'multiset', 'ordered'])(
     'is explored if the bounds allow it, with the network kind %s',
     (network) => {
-      const space = talking('b', ['hello'], { network, bounds: { duplicates: 1 }, properties: heardOnce })
-      expect(broken(search(space))).toEqual([
+      const space = createSpace('b', ['hello'], { network, bounds: { duplicates: 1 }, properties: heardOnce })
+
+      expect(counterexample(search(space))).toEqual([
         'b receives "hello" from a, and not for the last time',
         'b receives "hello" from a',
       ])
@@ -83,20 +88,23 @@ describe('a duplicate delivery', () => {
     },
   )
 
-  test('happens at the receiver', () => {
-    const space = talking('b', ['hello'], { bounds: { duplicates: 1 } })
+  test('is an event at the receiver, like a normal delivery', () => {
+    const space = createSpace('b', ['hello'], { bounds: { duplicates: 1 } })
     const actors: unknown[] = []
+
     space.starts((state) =>
       space.successors(state.slice(), (_, event) => {
         if (space.eventText(event).includes('receives')) actors.push(space.actor(event))
       }),
     )
+
     expect(actors).toEqual(['b', 'b'])
   })
 
-  test('is otherwise reported as excluded', () => {
-    const space = talking('b', ['hello'], { properties: heardOnce })
-    expect(broken(search(space))).toBe(undefined)
+  test('is reported as excluded if the bounds do not allow it', () => {
+    const space = createSpace('b', ['hello'], { properties: heardOnce })
+
+    expect(counterexample(search(space))).toBe(undefined)
     expect(space.leftOut()).toContain('messages that arrive twice')
   })
 })
@@ -107,6 +115,7 @@ describe('a power failure', () => {
     ['multiset', ['hello', 'hello']],
     ['ordered', ['hello', 'again']],
   ])("loses a node's messages to itself, with the network kind %s", (network, words) => {
+    // After its first start, a node has `kept > 0` only if it has restarted.
     const heardAfterwards: System<Talker, Env>['properties'] = [
       {
         kind: 'always',
@@ -115,12 +124,14 @@ describe('a power failure', () => {
           a?.up === true && a.state.kept > 0 && a.state.heard.length > 0 ? 'heard' : undefined,
       },
     ]
-    const space = talking('a', words, { network, bounds: { crashes: 1 }, properties: heardAfterwards })
-    expect(broken(search(space))).toBe(undefined)
+    const space = createSpace('a', words, { network, bounds: { crashes: 1 }, properties: heardAfterwards })
+
+    expect(counterexample(search(space))).toBe(undefined)
   })
 
   test('may keep any prefix of the unsynced records', () => {
     const kept = new Set<number>()
+    // This property is never satisfied. It only collects what the disk holds whenever a is down.
     const property = {
       kind: 'sometimes' as const,
       name: 'never',
@@ -129,32 +140,33 @@ describe('a power failure', () => {
         return false
       },
     }
-    search(talking('b', ['one', 'two', 'three'], { bounds: { crashes: 1 }, properties: [property] }))
+
+    search(createSpace('b', ['one', 'two', 'three'], { bounds: { crashes: 1 }, properties: [property] }))
+
     expect([...kept].toSorted((a, b) => a - b)).toEqual([0, 1, 2, 3])
   })
 })
 
 test('bounds that overflow the budget are rejected', () => {
-  expect(() => talking('b', [], { bounds: { crashes: 2 ** 16, losses: 2 ** 16 } })).toThrow(RangeError)
+  expect(() => createSpace('b', [], { bounds: { crashes: 2 ** 16, losses: 2 ** 16 } })).toThrow(RangeError)
 })
 
 describe('a search with a fixed prefix of events', () => {
   const words = ['hello', 'again']
 
   test('starts after the prefix, and reports other runs as excluded', () => {
-    const [all, near] = [
-      talking('b', words, { properties: heardOnce }),
-      talking('b', words, { properties: heardOnce, before: [['b receives', 'again']] }),
-    ]
-    expect(broken(search(all))).toHaveLength(2)
-    expect(broken(search(near))).toEqual(['b receives "hello" from a'])
-    expect(near.leftOut()).toContain('runs that begin otherwise than: b receives … again')
-    expect(all.leftOut().join()).not.toContain('runs that begin')
+    const whole = createSpace('b', words, { properties: heardOnce })
+    const withPrefix = createSpace('b', words, { properties: heardOnce, before: [['b receives', 'again']] })
+
+    expect(counterexample(search(whole))).toHaveLength(2)
+    expect(counterexample(search(withPrefix))).toEqual(['b receives "hello" from a'])
+    expect(withPrefix.leftOut()).toContain('runs that begin otherwise than: b receives … again')
+    expect(whole.leftOut().join()).not.toContain('runs that begin')
   })
 
   test('repeats a step until no event matches, and may lose messages that the search could not', () => {
     const before = [{ each: ['is lost'], except: [['again']] }]
-    const space = talking('b', ['hello', 'there', 'again'], { sync: 'at once', before })
+    const space = createSpace('b', ['hello', 'there', 'again'], { sync: 'at once', before })
 
     expect(firstEvents(space)).toEqual(['b receives "again" from a'])
     expect(space.leftOut()).toContain(
@@ -163,12 +175,13 @@ describe('a search with a fixed prefix of events', () => {
   })
 
   test('rejects an impossible prefix', () => {
-    const space = talking('b', words, {
+    const space = createSpace('b', words, {
       before: [
         ['b receives', 'again'],
         ['b receives', 'again'],
       ],
     })
+
     expect(() => search(space)).toThrow('no possible event matches b receives … again')
   })
 })
@@ -177,7 +190,7 @@ describe('an excluded event', () => {
   const excluded = [['b receives', 'hello'], ['a crashes']]
 
   test('never happens, and is reported', () => {
-    const space = talking('b', ['hello', 'again'], { sync: 'at once', bounds: { crashes: 1, excluded } })
+    const space = createSpace('b', ['hello', 'again'], { sync: 'at once', bounds: { crashes: 1, excluded } })
 
     expect(firstEvents(space)).toEqual(['b receives "again" from a', 'b crashes'])
     expect(space.leftOut()).toContain('these events: b receives … hello; a crashes')
@@ -185,8 +198,8 @@ describe('an excluded event', () => {
 
   test('may still be part of the prefix', () => {
     const before = [['b receives', 'hello']]
-    const space = talking('b', ['hello', 'again'], { bounds: { excluded }, before, properties: heardOnce })
+    const space = createSpace('b', ['hello', 'again'], { bounds: { excluded }, before, properties: heardOnce })
 
-    expect(broken(search(space))).toEqual(['b receives "again" from a'])
+    expect(counterexample(search(space))).toEqual(['b receives "again" from a'])
   })
 })

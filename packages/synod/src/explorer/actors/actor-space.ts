@@ -220,6 +220,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     return this.checker.check(state, open, sent)
   }
 
+  /** A fair run must eventually deliver each message whose recipient is up, and take the nodes' due local events. */
   due(state: Int32Array): readonly number[] {
     const { transitions, deliverable } = this
     const count = this.listDeliverable(state)
@@ -280,7 +281,6 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
 
   stateText(state: Int32Array): string {
     const images = this.system.nodes.map((id, slot) => `${id} ${encode(this.transitions.image(state[slot] ?? 0))}`)
-
     const sent = this.inFlight(state).map(({ from, to, message }) => `${from} to ${to} ${encode(message)}`)
     return [...images, ...sent].join('\n')
   }

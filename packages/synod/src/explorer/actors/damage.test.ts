@@ -10,6 +10,7 @@ import type { Damage, SituationNode, System } from './system.ts'
 type Env = Environment<string, string>
 
 interface State {
+  /** The records that the node restored, joined. The bootstrap record is `0`, and `?` marks lost records. */
   read: string
   heard: string[]
 }
@@ -42,7 +43,7 @@ class Writer implements Protocol<State, string, string> {
 
 const damage: Damage<Writer> = { node: 'a', report: (node) => node.restore('?') }
 
-/** The results of `describeNode` for both nodes, in all states. */
+/** Searches all states, and returns the distinct results of `describeNode`, each with the node's name in front. */
 function observe(change: Partial<System<Writer, Env>>, describeNode: (node: SituationNode<State>) => string): string[] {
   const observed = new Set<string>()
   const seen = ({ nodes }: { readonly nodes: readonly SituationNode<State>[] }): boolean => {

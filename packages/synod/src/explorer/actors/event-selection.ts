@@ -1,4 +1,5 @@
-// Selects events by their text, for the two options of an `ActorSpace` that name events: `before` and `bounds.excluded`.
+// Selects events by their text, for the two options of an `ActorSpace` that name events: `before` and
+// `bounds.excluded`.
 
 import { present } from '../../core/index.ts'
 import type { Space } from '../space.ts'

@@ -18,8 +18,8 @@ export interface Disk<State, Durable> {
 }
 
 /**
- * Everything that the model checker knows about one node: its protocol state, timers, held messages and disk. Images are
- * interned, so a system state holds only an ID for each node.
+ * Everything that the model checker knows about one node: its protocol state, timers, held messages and disk. Images
+ * are interned, so a system state holds only an ID for each node.
  */
 export type Image<State, Message, Durable> =
   | (Disk<State, Durable> & {

@@ -17,6 +17,7 @@ interface State {
   seen: NodeId[]
 }
 
+/** Tosses a coin once, and then decides. The history records the order of the decisions. */
 class Tosser implements Protocol<State, never, never> {
   state: State = { coin: undefined, seen: [] }
   readonly env: Env
@@ -55,7 +56,7 @@ const tossing: Tossing = {
   },
 }
 
-const orderly: Tossing['properties'] = [
+const orderProperty: Tossing['properties'] = [
   {
     kind: 'always',
     name: 'coin 0 never decides before the other coin',
@@ -66,20 +67,22 @@ const orderly: Tossing['properties'] = [
   },
 ]
 
-function explored(change: Partial<Tossing>): SearchReport {
+function explore(change: Partial<Tossing>): SearchReport {
   return search(new ActorSpace({ ...tossing, ...change }), { stop: 'never' })
 }
 
 test('symmetry reduction preserves the order of node lists', () => {
-  const [all, one] = [explored({ properties: orderly }), explored({ properties: orderly, symmetric: true })]
-  for (const { findings } of [all, one]) expect(findings.map(({ path }) => path.length)).toEqual([2])
-  expect(one.states).toBeLessThan(all.states)
+  const full = explore({ properties: orderProperty })
+  const reduced = explore({ properties: orderProperty, symmetric: true })
+
+  for (const { findings } of [full, reduced]) expect(findings.map(({ path }) => path.length)).toEqual([2])
+  expect(reduced.states).toBeLessThan(full.states)
 })
 
 describe('symmetry is refused', () => {
   const initial: Past = { latestFirst: [] }
   test.each<[string, Partial<Tossing>]>([
-    ['if a property depends on names', { properties: [first(({ latestFirst: [node] }) => node === 'b')] }],
+    ['if a property depends on names', { properties: [violatedIf(({ latestFirst: [node] }) => node === 'b')] }],
     [
       'if a property depends on the order of the nodes',
       { properties: [{ kind: 'sometimes', name: 'first', seen: ({ nodes: [node] }) => node?.state.coin === 1 }] },
@@ -92,21 +95,25 @@ describe('symmetry is refused', () => {
       'if the initial history contains a name',
       { history: { initial: { latestFirst: ['a'] }, record: (past) => past } },
     ],
-    ['if a bound depends on names', { bounds: { within: ({ seen }) => !seen.includes('a') }, make: watching }],
-    ['if a timer fires only on some nodes', { bounds: { fires: (_, { seen }) => seen[0] !== 'a' }, make: watching }],
+    ['if a bound depends on names', { bounds: { within: ({ seen }) => !seen.includes('a') }, make: createSelfAware }],
+    [
+      'if a timer fires only on some nodes',
+      { bounds: { fires: (_, { seen }) => seen[0] !== 'a' }, make: createSelfAware },
+    ],
     ['if a field that is declared a set is not sorted', { sets: ['latestFirst'] }],
   ])('%s', (_, change) => {
-    expect(() => explored(change)).not.toThrow()
-    expect(() => explored({ ...change, symmetric: true })).toThrow(NamesMatter)
+    expect(() => explore(change)).not.toThrow()
+    expect(() => explore({ ...change, symmetric: true })).toThrow(NamesMatter)
   })
 })
 
-function first(broken: (past: Past) => boolean): NonNullable<Tossing['properties']>[number] {
+/** An invariant on the history. */
+function violatedIf(broken: (past: Past) => boolean): NonNullable<Tossing['properties']>[number] {
   return { kind: 'always', name: 'first', brokenHistory: (past) => (broken(past) ? 'broken' : undefined) }
 }
 
 /** Creates a node whose state contains its own name. */
-function watching(env: Env, self: NodeId): Tosser {
+function createSelfAware(env: Env, self: NodeId): Tosser {
   const node = new Tosser(env)
   node.start = () => {
     node.state.seen = [self]

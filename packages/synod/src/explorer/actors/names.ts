@@ -4,8 +4,8 @@ import { encode } from '../encoding.ts'
 import { unordered, type Image, type Outcome } from './image.ts'
 
 /**
- * One permutation of the node names, such as "swap a and b", for symmetry reduction. It renames every string that equals
- * a node's name in a state, message or record. A _slot_ is a node's index in `System.nodes`.
+ * One permutation of the node names, such as "swap a and b", for symmetry reduction. It renames every string that
+ * equals a node's name in a state, message or record. A _slot_ is a node's index in `System.nodes`.
  */
 export class Names {
   private readonly nodes: readonly NodeId[]

@@ -108,6 +108,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     this.budget = new Budget(system.bounds ?? {})
     this.envelopes = new Directory(system.nodes)
 
+    // The first permutation is the identity.
     const orders = system.symmetric === true ? permutations(system.nodes.length).slice(1) : []
     this.renamings = orders.map((order) => new Names(system.nodes, order, system.sets ?? []))
     this.runners = system.nodes.map((self) => new HandlerRunner(system, self))

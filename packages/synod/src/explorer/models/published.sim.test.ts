@@ -30,14 +30,26 @@ function isReproduced({ reproduced }: Published, figure: 'generated' | 'depth'):
   return reproduced === true || (typeof reproduced === 'string' && reproduced.includes(figure))
 }
 
-test('there are 35 rows', () => {
+/** A row for a model whose published count comes from a search that stopped early. */
+const singleCopies = {
+  model: 'single-copy-register',
+  parameters: { clients: 2, servers: 2 },
+  distinct: 62,
+  reproduced: true,
+}
+
+test('the table has 35 reproduced rows', () => {
   expect(rows.length).toBe(35)
 })
 
 describe('as published', () => {
-  test.each(rows.filter(({ id }) => ![...large, orderDependent].includes(id)))('$id: $distinct states', (row) => {
+  const quickRows = rows.filter(({ id }) => !large.includes(id) && id !== orderDependent)
+
+  test.each(quickRows)('$id: $distinct states', (row) => {
     const { space, options } = publishedSpace(row)
+
     const { states, generated, depth } = search(space, options)
+
     expect(states).toBe(row.distinct)
     if (row.depth !== undefined) expect(depth, 'depth').toBe(row.depth)
     if (row.generated !== undefined && isReproduced(row, 'generated'))
@@ -46,18 +58,13 @@ describe('as published', () => {
 
   test('two single-copy registers have 62 states if the search does not stop early', () => {
     const { space } = publishedSpace({ ...rows[0], id: '', ...singleCopies })
+
     expect(search(space, { stop: 'never' }).states).toBe(62)
   })
 })
 
 test('one Byzantine participant more than the thresholds tolerate can forge a broadcast', () => {
   const space = new ModelSpace(srikanthToueg({ participants: 4, faults: 1, liars: 2, isSent: false }))
+
   expect(JSON.stringify(search(space))).toContain('has accepted what the sender never sent')
 })
-
-const singleCopies = {
-  model: 'single-copy-register',
-  parameters: { clients: 2, servers: 2 },
-  distinct: 62,
-  reproduced: true,
-}

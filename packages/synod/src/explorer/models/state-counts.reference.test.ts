@@ -5,17 +5,18 @@ import type { Published } from './published.ts'
 
 // Goal: the state counts that the tests and `npm run explore:counts` expect match the published ones.
 
-const own = join(import.meta.dirname, '../../../testdata/state-counts/counts.json')
-const theirs = join(inject('published')['state-counts'] ?? '', 'state-counts/counts.json')
+const ourFile = join(import.meta.dirname, '../../../testdata/state-counts/counts.json')
+const publishedFile = join(inject('published')['state-counts'] ?? '', 'state-counts/counts.json')
 
+/** Reads the counts by row ID: those of the reproduced rows, and of any other row that `alsoOf` has. */
 function figures(file: string, alsoOf: ReadonlyMap<string, unknown> = new Map()): Map<string, unknown> {
   const rows = JSON.parse(readFileSync(file, 'utf8')) as Published[]
   const counted = rows.filter(({ id, reproduced }) => reproduced !== false || alsoOf.has(id))
   return new Map(counted.map(({ id, distinct, generated, depth }) => [id, { distinct, generated, depth }]))
 }
 
-const expected = figures(own)
-const published = figures(theirs, expected)
+const expected = figures(ourFile)
+const published = figures(publishedFile, expected)
 
 test.each([...published])('%s', (id, counts) => {
   expect(expected.get(id)).toEqual(counts)

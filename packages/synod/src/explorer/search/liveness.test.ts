@@ -46,6 +46,7 @@ class Scripted {
 
 type Change = Partial<System<Scripted, Env>>
 
+/** A system of the nodes a and b, with the property that some node is eventually done. */
 function spaceOf(script: Script, change: Change = {}): Space {
   return new ActorSpace<Scripted, Env, null>({
     nodes: ['a', 'b'],
@@ -56,36 +57,44 @@ function spaceOf(script: Script, change: Change = {}): Space {
   })
 }
 
-/** `proven`, `unproven`, or the counterexample's events with `loop:` before those that repeat. */
+/** Returns `proven`, `unproven`, or the counterexample's events with `loop:` before those that repeat. */
 function verdict(script: Script, change?: Change): string | string[] {
   const { findings, unproven } = search(spaceOf(script, change))
   const [finding] = findings
   if (finding === undefined) return unproven.length > 0 ? 'unproven' : 'proven'
+
   expectReplay(spaceOf(script, change), finding)
   return finding.path.map(({ event }) => event).toSpliced(finding.loopStart ?? 0, 0, 'loop:')
 }
 
+/** Checks that a counterexample can be replayed, and that its loop ends in the state in which it began. */
 function expectReplay(space: Space, { start, path, loopStart }: Finding): void {
-  const [before, after] = [path.slice(0, loopStart), path].map((steps) => replay(space, start.number, steps))
-  expect(after?.at).toBeUndefined()
-  expect(space.stateText(present(after?.state, 'it replays'))).toBe(space.stateText(present(before?.state, 'too')))
+  const atLoopStart = replay(space, start.number, path.slice(0, loopStart))
+  const atLoopEnd = replay(space, start.number, path)
+
+  expect(atLoopEnd.at).toBeUndefined()
+  const endText = space.stateText(present(atLoopEnd.state, 'the whole path must replay'))
+  const startText = space.stateText(present(atLoopStart.state, 'the path to the loop must replay'))
+  expect(endText).toBe(startText)
 }
 
-const finish = (_: Env, state: State): void => void (state.isDone = true)
+const finish = (_: Env, state: State): void => {
+  state.isDone = true
+}
+/** Node a sends one ping, and b is done when it arrives. */
 const once: Script = { 'a start': (env) => env.send('b', 'ping'), 'b ping': finish }
 const retry = (env: Env): void => {
   env.send('b', 'ping')
   env.setTimer('retry', 1, 1)
 }
+/** Like `once`, but a keeps sending the ping. */
 const retrying: Script = { 'a start': retry, 'a retry': retry, 'b ping': finish }
 
 describe('an eventually property', () => {
   test('holds if only an unfair run avoids it', () => {
-    expect([verdict(once), verdict(retrying), verdict(retrying, { bounds: { losses: 2 } })]).toEqual([
-      'proven',
-      'proven',
-      'proven',
-    ])
+    expect(verdict(once)).toBe('proven')
+    expect(verdict(retrying)).toBe('proven')
+    expect(verdict(retrying, { bounds: { losses: 2 } })).toBe('proven')
   })
 
   test('is violated by a deadlock', () => {
@@ -107,6 +116,7 @@ describe('an eventually property', () => {
       'b ready': (_, state) => void (state.isReady = true),
       'b ping': (_, state) => void (state.isDone = state.isReady),
     }
+
     expect(verdict(script)).toEqual(['b receives "ping" from a', 'b: the timer ready fires', 'loop:'])
   })
 
@@ -115,14 +125,22 @@ describe('an eventually property', () => {
       state.isDone = env.choose(2) === 1
       if (!state.isDone) env.setTimer('toss', 1, 1)
     }
+
     expect(verdict({ 'a start': (env) => env.setTimer('toss', 1, 1), 'a toss': toss })).toEqual(['loop:'])
   })
 
-  test('can rely on inputs and restarts, but must hold again after a crash', () => {
+  test('can rely on an input', () => {
     const inputs = [{ name: 'finish', call: (node: Scripted) => void (node.state.isDone = true) }]
+
     expect(verdict({}, { bounds: { inputs } })).toBe('proven')
+  })
+
+  test('can rely on a restart, unless crashed nodes stay down', () => {
     expect(verdict(retrying, { bounds: { crashes: 1 } })).toBe('proven')
     expect(verdict(retrying, { bounds: { crashes: 1 }, recovers: false })).toContain('b crashes')
+  })
+
+  test('must hold again after a crash', () => {
     expect(verdict(once, { bounds: { crashes: 1 } })).toEqual([
       'b receives "ping" from a',
       'b crashes',
@@ -145,6 +163,7 @@ describe('an eventually property', () => {
       randomWalk(spaceOf(once)),
       searchWithSleepSets(spaceOf(once)),
     ]
+
     expect(reports.map(({ findings, unproven }) => [findings, unproven])).toEqual(reports.map(() => [[], ['done']]))
   })
 
@@ -162,6 +181,7 @@ describe('a Byzantine node', () => {
     const properties: Change['properties'] = [
       { kind: 'sometimes', name: 'done', seen: ({ nodes }) => nodes.some(({ state }) => state.isDone) },
     ]
+
     const { findings } = search(spaceOf(script, { byzantine, properties }))
     expect(findings[0]?.path.map(({ event }) => event)).toEqual(['b receives "ping" from c'])
     expect(verdict(script, { byzantine })).toEqual(['loop:'])
@@ -173,8 +193,11 @@ describe('a Byzantine node', () => {
   })
 })
 
-test('a protocol may decide without listing that ability, and is told that there is no clock', () => {
+test('a protocol may decide without listing that ability', () => {
   expect(verdict({ ...once, 'b start': (env) => env.decide(1, 0, undefined) })).toBe('proven')
+})
+
+test('a protocol that reads the time is told that there is no clock', () => {
   expect(() => verdict({ 'b start': (env) => env.now() })).toThrow(
     'b called env.now(), but the model checker has no clock',
   )
@@ -200,50 +223,60 @@ function graphSpace(size: number, edges: readonly Edge[]): Required<Pick<Space, 
   }
 }
 
-test('on random graphs, it agrees with a check of every set of states, and its loops are fair', () => {
+/**
+ * Whether a run that forever visits these states and takes these events is fair: no event stays due without happening.
+ */
+function isFair(space: Required<Pick<Space, 'due'>>, visited: readonly number[], taken: readonly number[]): boolean {
+  const isAlwaysDue = (event: number): boolean =>
+    visited.every((state) => space.due(Int32Array.of(state)).includes(event))
+  return [0, 1, 2].every((event) => taken.includes(event) || !isAlwaysDue(event))
+}
+
+/** Whether each state of a set can reach all others by these edges. */
+function isStronglyConnected(set: readonly number[], edges: readonly Edge[]): boolean {
+  return set.every((start) => {
+    const reached = new Set([start])
+    for (const state of reached) {
+      for (const [from, , to] of edges) if (from === state) reached.add(to)
+    }
+    return reached.size === set.length
+  })
+}
+
+test('on random graphs, the search agrees with a check of every set of states, and its loops are fair', () => {
   const stream = seeded(1)
+  // The states in which the property does not hold, and their 31 subsets that are not empty.
   const states = [1, 2, 3, 4, 5]
+  const sets = Array.from({ length: 31 }, (_, bits) => states.filter((state) => (bits + 1) & (1 << (state - 1))))
   let violated = 0
+
   for (let graph = 0; graph < 300; graph++) {
+    // Each state has an edge to a lower one, and five more edges are arbitrary.
     const edges = [
       ...states.map((state): Edge => [state, choose(stream, 2), choose(stream, state)]),
       ...Array.from({ length: 5 }, (): Edge => [choose(stream, 6), choose(stream, 4), choose(stream, 6)]),
     ]
     const space = graphSpace(6, edges)
-    const isFair = (set: readonly number[], taken: readonly number[]): boolean =>
-      [0, 1, 2].every(
-        (event) => taken.includes(event) || set.some((at) => !space.due(Int32Array.of(at)).includes(event)),
-      )
-    const sets = Array.from({ length: 31 }, (_, bits) => states.filter((state) => (bits + 1) & (1 << (state - 1))))
     const hasFairLoop = sets.some((set) => {
       const inside = edges.filter(([from, , to]) => set.includes(from) && set.includes(to))
-      const isConnected = set.every((start) => {
-        const reached = new Set([start])
-        for (const at of reached) for (const [from, , to] of inside) if (from === at) reached.add(to)
-        return reached.size === set.length
-      })
-      return (
-        isConnected &&
-        isFair(
-          set,
-          inside.map(([, event]) => event),
-        )
-      )
+      const events = inside.map(([, event]) => event)
+      return isStronglyConnected(set, inside) && isFair(space, set, events)
     })
+
     const [finding] = search(space).findings
+
     expect(finding !== undefined).toBe(hasFairLoop)
     if (finding === undefined) continue
+
     violated++
     expectReplay(space, finding)
     const visited = [finding.start, ...finding.path].map(({ state }) => Number(state))
+    const taken = finding.path.map(({ event }) => Number(event))
     expect(visited).not.toContain(0)
-    expect(
-      isFair(
-        visited,
-        finding.path.map(({ event }) => Number(event)),
-      ),
-    ).toBe(true)
+    expect(isFair(space, visited, taken)).toBe(true)
   }
+
+  // Both outcomes must be common.
   expect(violated).toBeGreaterThan(50)
   expect(violated).toBeLessThan(250)
 })

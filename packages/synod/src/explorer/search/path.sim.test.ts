@@ -26,12 +26,21 @@ test.each([
   ['walked at random', (space: ModelSpace<number, null, never>) => randomWalk(space, { walks: 20 })],
 ] as const)('a path records its initial state: %s', (_, explore) => {
   const space = new ModelSpace(counting(-1, 1))
+
   const [finding] = explore(space).findings
+
+  const path = finding?.path ?? []
   expect(finding?.start.number).toBe(1)
-  expect(finding?.path.map(({ event }) => event)).toEqual(['count', 'count'])
-  const { state, at } = replay(space, 1, finding?.path ?? [])
-  expect([at, space.judge(state ?? new Int32Array(0), 1)]).toEqual([undefined, 1])
-  expect(replay(space, 0, finding?.path ?? []).at).toBe(0)
+  expect(path.map(({ event }) => event)).toEqual(['count', 'count'])
+
+  // From its own initial state, the whole path replays and violates the property.
+  const propertyBit = 1
+  const { state, at } = replay(space, 1, path)
+  expect(at).toBe(undefined)
+  expect(space.judge(state ?? new Int32Array(0), propertyBit)).toBe(propertyBit)
+
+  // From the other initial state its first step is impossible, and there is no third initial state.
+  expect(replay(space, 0, path).at).toBe(0)
   expect(replay(space, 2, []).at).toBe('start')
 })
 
@@ -45,16 +54,19 @@ test('a path that is found under symmetry reduction uses consistent node names',
     properties: [
       {
         kind: 'always',
-        name: 'no process is two behind',
+        name: 'no process is three behind',
         broken: ({ processes: [a = 0, b = 0] }) => (a + b === 3 && a * b === 0 ? `${a} and ${b}` : undefined),
       },
     ],
     symmetry: [{ number: exchanged, process: (count) => count, shared: () => null, message: (message) => message }],
   }
   const space = new ModelSpace(race)
+
   const [finding] = search(space).findings
-  const names = new Set(finding?.path.map(({ event }) => event))
-  expect(names.size).toBe(1)
+
+  // One process takes all steps, although the search stores some states with the names exchanged.
+  const events = new Set(finding?.path.map(({ event }) => event))
+  expect(events.size).toBe(1)
   expect(replay(space, 0, finding?.path ?? []).at).toBe(undefined)
   expect(finding?.path.at(-1)?.state).toContain(finding?.text === '0 and 3' ? '[0,3]' : '[3,0]')
 })

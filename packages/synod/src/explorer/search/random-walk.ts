@@ -94,7 +94,9 @@ class Walker {
     }
   }
 
-  /** Checks and counts a state. The walk reached it from initial state number `start`, by these choices of successors. */
+  /**
+   * Checks and counts a state. The walk reached it from initial state number `start`, by these choices of successors.
+   */
   private visit(state: Int32Array, start: number, choices: readonly number[]): void {
     const { space, findings, decided } = this
     const { representative = (same) => same } = space

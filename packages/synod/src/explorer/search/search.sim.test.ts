@@ -15,6 +15,7 @@ import { searchingWithSleepSets, searchWithSleepSets } from './sleep-sets.ts'
 afterEach(() => void vi.unstubAllGlobals())
 
 describe('at the state limit', () => {
+  // This model is not linearizable. The violation is four events from the initial state.
   const twoCopies = (): Space => new ActorSpace(singleCopyRegister({ clients: 2, servers: 2 }))
 
   test.each<[string, (maxStates: number) => SearchReport]>([
@@ -22,13 +23,15 @@ describe('at the state limit', () => {
     ['depth first', (maxStates) => search(twoCopies(), { maxStates, order: 'depth' })],
     ['with sleep sets', (maxStates) => searchWithSleepSets(twoCopies(), { maxStates })],
   ])('every counted state has been checked, %s', (_, explore) => {
-    const whole = search(twoCopies(), { stop: 'never' }).states
-    for (let maxStates = 1; maxStates < whole; maxStates++) {
+    const allStates = search(twoCopies(), { stop: 'never' }).states
+    for (let maxStates = 1; maxStates < allStates; maxStates++) {
       const { states, findings, pending } = explore(maxStates)
       const isBroken = findings.some(({ kind }) => kind === 'always')
       // A search that has not reached the violation must report unexpanded states.
       if (!isBroken) expect(pending, `${maxStates} of ${states}`).toBeGreaterThan(0)
     }
+
+    // With a limit of 24, a breadth-first search has counted a violating state, so it must report it.
     const found = search(twoCopies(), { maxStates: 24 }).findings.filter(({ kind }) => kind === 'always')
     expect(found.map(({ path }) => path.length)).toEqual([4])
   })
@@ -52,13 +55,15 @@ describe('running out of memory', () => {
     ['with sleep sets', (space) => searchWithSleepSets(space)],
     ['at random', (space) => randomWalk(space, { walks: 100_000 })],
   ])('ends the search with a partial report, %s', (how, explore) => {
+    const allStates = 16_668
     limitArrayLength(65_536)
-    const { states, outOfMemory, complete, pending, findings } = explore(
-      new ActorSpace(paxosRegister({ clients: 2, servers: 3 })),
-    )
+    const space = new ActorSpace(paxosRegister({ clients: 2, servers: 3 }))
+
+    const { states, outOfMemory, complete, pending, findings } = explore(space)
+
     expect({ outOfMemory, complete }).toEqual({ outOfMemory: true, complete: false })
     expect(states).toBeGreaterThan(1000)
-    expect(states).toBeLessThan(16_668)
+    expect(states).toBeLessThan(allStates)
     // Random walks do not count pending states.
     expect(pending > 0).toBe(how !== 'at random')
     expect(findings.filter(({ kind }) => kind === 'always')).toEqual([])
@@ -71,6 +76,7 @@ describe('running out of memory', () => {
         throw new RangeError('by the model')
       },
     }
+
     for (const explore of [search, randomWalk]) expect(() => explore(new ModelSpace(model))).toThrow('by the model')
   })
 })
@@ -82,7 +88,9 @@ test.each([
   const run = begin(new ActorSpace(paxosRegister({ clients: 2, servers: 3 })))
   const { value: progress, done } = run.next()
   expect(done).toBe(false)
+
   const { value: report } = run.next(false)
+
   expect(report).toMatchObject({ states: progress.states, outOfMemory: false })
   expect('complete' in report && report.complete).toBe(false)
 })
@@ -97,7 +105,10 @@ test('more than 32 properties are rejected', () => {
     initial: [{ processes: [0], shared: null, messages: [] }],
     actions: () => undefined,
   }
+
   expect(() => new ModelSpace({ ...model, properties })).toThrow('at most 32 properties, not 33')
+
   const actors = { ...paxosRegister({ clients: 1, servers: 3 }), properties }
+  // An `ActorSpace` adds one property of its own, for failed assertions.
   expect(() => new ActorSpace(actors)).toThrow('at most 32 properties, not 34')
 })

@@ -94,8 +94,8 @@ export function* searching(space: Space, options: SearchOptions = {}): Searching
   const decided = new Decided(space)
   const { known, pending } = frontier
 
+  // Expand states until none is left, one of them ends the search (`isDecided`), or a limit is reached (`!continues`).
   let isDecided = false
-  // Expand states until none is left, one of them ends the search, or a limit is reached.
   let continues = frontier.begin()
   for (let expanded = 1; pending.size > 0 && continues && !isDecided; expanded++) {
     const index = frontier.take()

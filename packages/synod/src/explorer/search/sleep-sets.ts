@@ -37,8 +37,8 @@ export function searchingWithSleepSets(space: Space, options: SleepOptions = {})
 }
 
 /**
- * An event _sleeps_ in a state if the search need not try it there. Suppose that events a and b commute, and a was tried
- * first. Then a sleeps in the state after b, because "b, then a" leads to the same state as "a, then b".
+ * An event _sleeps_ in a state if the search need not try it there. Suppose that events a and b commute, and a was
+ * tried first. Then a sleeps in the state after b, because "b, then a" leads to the same state as "a, then b".
  */
 class SleepSearch {
   private readonly space: Space

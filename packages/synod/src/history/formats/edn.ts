@@ -3,7 +3,9 @@ import type { Line } from './lines.ts'
 import { exactNumber, malformed } from './lines.ts'
 import { excerpt } from './shape.ts'
 
-/** A flat map in EDN, Clojure's data notation: `{:process 0, :type :invoke}`. Its keys are stored without their colon. */
+/**
+ * A flat map in EDN, Clojure's data notation: `{:process 0, :type :invoke}`. Its keys are stored without their colon.
+ */
 export type EdnMap = ReadonlyMap<string, string | number | null | { readonly keyword: string }>
 
 /**

@@ -1,5 +1,5 @@
-// Readers for the history formats of two other checkers, Porcupine and Jepsen. In both, a _process_ is a client, and `f`
-// is the name of the function that it calls.
+// Readers for the history formats of two other checkers, Porcupine and Jepsen. In both, a _process_ is a client, and
+// `f` is the name of the function that it calls.
 
 import type { History, HistoryEvent } from '../history.ts'
 import { MalformedHistory } from '../history.ts'

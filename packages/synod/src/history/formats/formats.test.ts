@@ -8,6 +8,7 @@ const header = '{"synod":"history","version":1,"model":"register"}'
 const invoke = '{"type":"invoke","time":1,"client":"a","operation":{"type":"write","value":1}}'
 const ok = '{"type":"ok","time":2,"client":"a","result":null}'
 
+/** Returns the error message for a file with these lines, or `no error`. */
 function messageOf(...lines: string[]): string {
   try {
     parseHistories(lines.join('\n'))
@@ -20,16 +21,21 @@ function messageOf(...lines: string[]): string {
 
 describe("Synod's JSON lines", () => {
   test('may contain several histories and empty lines', () => {
-    const [first, second] = parseHistories(
-      [header, invoke, '', ok, header.replace('}', ',"initial":7,"name":"two"}'), invoke].join('\n'),
-    )
+    const secondHeader = header.replace('}', ',"initial":7,"name":"two"}')
+
+    const [first, second] = parseHistories([header, invoke, '', ok, secondHeader, invoke].join('\n'))
+
     expect(first?.events).toHaveLength(2)
     expect(second).toMatchObject({ model: 'register', initial: 7, name: 'two', events: [{ type: 'invoke' }] })
+  })
+
+  test('with several histories are rejected by parseHistory', () => {
     expect(() => parseHistory([header, header].join('\n'))).toThrow('expected one history, found 2')
   })
 
   test('of another version are rejected with both versions and advice', () => {
     const message = messageOf(header.replace('"version":1', '"version":2'))
+
     expect(message).toContain('line 1: the history has version 2, and this version of Synod reads version 1')
     expect(message).toContain('or record it again')
   })
@@ -40,17 +46,21 @@ describe("Synod's JSON lines", () => {
       '{"client":"a","operation":{"type":"write","value":"\\"synod\\":\\"history\\""},"time":1,"type":"invoke"}',
       '{"client":"a","result":null,"time":2,"type":"ok"}',
     ]
+
     const history = parseHistory(sorted.join('\n'))
+
     expect(history).toMatchObject({ model: 'register', events: [{ type: 'invoke' }, { type: 'ok' }] })
     for (const end of ['\r\n', '\r']) expect(parseHistory(sorted.join(end))).toEqual(history)
-    const other = parseHistory(
-      [header.replace('register', 'own'), invoke.replace('1}}', '{"synod":"history"}}}')].join('\n'),
-    )
-    expect(other.events).toHaveLength(1)
+  })
+
+  test('may have an operation that contains the fields of a header', () => {
+    const lines = [header.replace('register', 'own'), invoke.replace('1}}', '{"synod":"history"}}}')]
+
+    expect(parseHistory(lines.join('\n')).events).toHaveLength(1)
   })
 
   test('with numbers that would be rounded are rejected with the line and the number', () => {
-    const large = [
+    const inexact = [
       '9007199254740993',
       '1797612183074123457',
       '-9007199254740993',
@@ -58,15 +68,18 @@ describe("Synod's JSON lines", () => {
       '1e400',
       '1e-400',
     ]
-    for (const number of large) {
-      const says = `line 2: the number ${number} cannot be represented exactly`
-      expect(messageOf(header, invoke.replace('"value":1', `"value":${number}`))).toContain(says)
-      expect(messageOf(header, invoke.replace('"time":1', `"time":${number}`))).toContain(says)
+
+    for (const number of inexact) {
+      const expected = `line 2: the number ${number} cannot be represented exactly`
+      expect(messageOf(header, invoke.replace('"value":1', `"value":${number}`))).toContain(expected)
+      expect(messageOf(header, invoke.replace('"time":1', `"time":${number}`))).toContain(expected)
       const cases = `[{"name":"n","model":"register","initial":null,"operations":[\n{"client":1,"call":1,"return":2,"op":"put","value":${number}}]}]`
-      expect(messageOf(cases)).toContain(says)
+      expect(messageOf(cases)).toContain(expected)
     }
-    // These numbers lose no precision, however they are written.
-    for (const number of [
+  })
+
+  test('may have numbers that lose no precision, however they are written, and any number in a string', () => {
+    const exact = [
       '9007199254740992',
       '0.1',
       '1.10',
@@ -78,78 +91,78 @@ describe("Synod's JSON lines", () => {
       '1E+2',
       '0.30000000000000004',
       '1797612183074123520',
-    ])
+      '"9007199254740993"',
+    ]
+
+    for (const number of exact)
       expect(messageOf(header, invoke.replace('"value":1', `"value":${number}`))).toBe('no error')
-    expect(messageOf(header, invoke.replace('"value":1', '"value":"9007199254740993"'))).toBe('no error')
-    const jepsen = (value: string): string => messageOf(`INFO  jepsen.util - 0\t:invoke\t:write\t${value}`)
-    expect(jepsen('9007199254740993')).toContain('line 1: the number 9007199254740993')
-    expect(messageOf('{:process 9007199254740993, :type :invoke, :f :get, :key "0", :value nil}')).toContain(
-      'line 1: the',
-    )
   })
 
-  const wrong: { name: string; lines: string[]; says: RegExp }[] = [
+  const defects: { name: string; lines: string[]; expected: RegExp }[] = [
     {
       name: 'a header without a model',
       lines: ['{"synod":"history","version":1}'],
-      says: /^line 1: expected a history header.*model: text/,
+      expected: /^line 1: expected a history header.*model: text/,
     },
-    { name: 'invalid JSON', lines: [header, invoke, 'oops'], says: /^line 3: expected an event.*found oops/ },
-    { name: 'a truncated line', lines: [header, invoke.slice(0, 30)], says: /^line 2: expected an event/ },
+    { name: 'invalid JSON', lines: [header, invoke, 'oops'], expected: /^line 3: expected an event.*found oops/ },
+    { name: 'a truncated line', lines: [header, invoke.slice(0, 30)], expected: /^line 2: expected an event/ },
     {
       name: 'an unknown type',
       lines: [header, '{"type":"fail"}'],
-      says: /^line 2: expected an event with the type invoke, ok/,
+      expected: /^line 2: expected an event with the type invoke, ok/,
     },
     {
       name: 'a type inherited from Object.prototype',
       lines: [header, '{"type":"constructor"}'],
-      says: /^line 2: expected an event/,
+      expected: /^line 2: expected an event/,
     },
     {
       name: 'a non-numeric time',
       lines: [header, invoke.replace('1', '"1"')],
-      says: /^line 2: expected \{type: "invoke", time: number/,
+      expected: /^line 2: expected \{type: "invoke", time: number/,
     },
     {
       name: 'an operation of another model',
       lines: [header, invoke.replace('write', 'put')],
-      says: /^line 2: expected .*"cas", from: text/,
+      expected: /^line 2: expected .*"cas", from: text/,
     },
     {
       name: 'a result of another model',
       lines: [header, invoke, ok.replace('null', '{}')],
-      says: /^line 3: expected a response to the call in line 2, with the result: null/,
+      expected: /^line 3: expected a response to the call in line 2, with the result: null/,
     },
     {
       name: 'a response without a call',
       lines: [header, ok],
-      says: /^line 2: expected a call by a before its response/,
+      expected: /^line 2: expected a call by a before its response/,
     },
     {
       name: 'two invocations',
       lines: [header, invoke, invoke],
-      says: /^line 3: expected a response to a's call in line 2/,
+      expected: /^line 3: expected a response to a's call in line 2/,
     },
     {
       name: 'decreasing times',
       lines: [header, invoke, ok.replace('2', '0')],
-      says: /^line 3: expected a time of 1 or later/,
+      expected: /^line 3: expected a time of 1 or later/,
     },
   ]
-  test.each(wrong)('with $name are refused', ({ lines, says }) => {
-    expect(messageOf(...lines)).toMatch(says)
+
+  test.each(defects)('with $name are refused', ({ lines, expected }) => {
+    expect(messageOf(...lines)).toMatch(expected)
   })
 
   test('for a custom model are parsed unchanged, but modelOf rejects them', () => {
     const history = parseHistory([header.replace('register', 'bank'), invoke.replace('write', 'transfer')].join('\n'))
     expect(history.events).toHaveLength(1)
+
     expect(() => modelOf(history)).toThrow("the model 'bank' is unknown: expected register, cas-register")
     expect(() => modelOf({ ...history, model: 'constructor' })).toThrow("the model 'constructor' is unknown")
   })
 
   test('can be checked against another model that has the same operations', () => {
     const history = parseHistory([header, invoke, ok].join('\n'))
+
     expect(modelOf(history, 'cas-register').name).toBe('cas-register')
     expect(() => modelOf(history, 'queue')).toThrow(/^event 1: expected an operation of 'queue'/)
     expect(() => modelOf({ ...history, initial: {} })).toThrow(/initial state of 'register'/)
@@ -158,24 +171,33 @@ describe("Synod's JSON lines", () => {
 
 describe('other formats are detected by their content, and errors name the line', () => {
   test.each([
-    { file: '', says: /^expected a history: .* found nothing/ },
-    { file: 'hello', says: /^line 1: expected a history: our own JSON lines/ },
-    { file: '[1]', says: /^case 1: expected \{name: text, model/ },
-    { file: '[{"name":', says: /^line 1: expected a list of cases/ },
-    { file: '{:process 0, :type :invoke, :f :pop, :key "0", :value nil}', says: /^line 1: expected \{:process N/ },
-    { file: '{:process 0, :type :invoke, :f :get, :key "0" "x"}', says: /^line 1: expected \{:process N/ },
-    { file: 'INFO  jepsen.util - 0\t:invoke\t:read\tnil\nhello', says: /^line 2: expected INFO {2}jepsen.util/ },
-    { file: 'INFO  jepsen.util - 0\t:invoke\t:cas\t[1]', says: /^line 1: expected INFO {2}jepsen.util/ },
+    { file: '', expected: /^expected a history: .* found nothing/ },
+    { file: 'hello', expected: /^line 1: expected a history: our own JSON lines/ },
+    { file: '[1]', expected: /^case 1: expected \{name: text, model/ },
+    { file: '[{"name":', expected: /^line 1: expected a list of cases/ },
+    { file: '{:process 0, :type :invoke, :f :pop, :key "0", :value nil}', expected: /^line 1: expected \{:process N/ },
+    { file: '{:process 0, :type :invoke, :f :get, :key "0" "x"}', expected: /^line 1: expected \{:process N/ },
+    { file: 'INFO  jepsen.util - 0\t:invoke\t:read\tnil\nhello', expected: /^line 2: expected INFO {2}jepsen.util/ },
+    { file: 'INFO  jepsen.util - 0\t:invoke\t:cas\t[1]', expected: /^line 1: expected INFO {2}jepsen.util/ },
     {
       file: 'INFO  jepsen.util - 0\t:invoke\t:read\tnil\nINFO  jepsen.util - 0\t:ok\t:write\t1',
-      says: /^line 2: expected a response to the :read call in line 1/,
+      expected: /^line 2: expected a response to the :read call in line 1/,
     },
-  ])('$file', ({ file, says }) => {
-    expect(messageOf(file)).toMatch(says)
+  ])('$file', ({ file, expected }) => {
+    expect(messageOf(file)).toMatch(expected)
+  })
+
+  test('a number that would be rounded is rejected', () => {
+    const jepsen = 'INFO  jepsen.util - 0\t:invoke\t:write\t9007199254740993'
+    const porcupine = '{:process 9007199254740993, :type :invoke, :f :get, :key "0", :value nil}'
+
+    expect(messageOf(jepsen)).toContain('line 1: the number 9007199254740993')
+    expect(messageOf(porcupine)).toContain('line 1: the')
   })
 
   test('quoted input is truncated, and its control characters are escaped', () => {
     const message = messageOf(`\u001B[2J\u009B2J\u202E${'\u0000\uFFFD'.repeat(100)}`)
+
     expect(message).toContain(
       String.raw`found \u001b[2J\u009b2J\u202e\u0000\uFFFD`.replace(String.raw`\uFFFD`, '\uFFFD'),
     )
@@ -187,10 +209,12 @@ describe('other formats are detected by their content, and errors name the line'
   test('nemesis lines are skipped, and a failed read counts as rejected', () => {
     const lines = [':nemesis\t:info\t:start\tnil', '0\t:invoke\t:read\tnil', '0\t:fail\t:read\t:timed-out']
     const { events } = parseHistory(lines.map((line) => `INFO  jepsen.util - ${line}`).join('\n'))
+
     expect(events.map(({ type }) => type)).toEqual(['invoke', 'rejected'])
   })
 })
 
+// Builders for small files in each format: Porcupine's EDN, a Jepsen log, a list of cases, and Synod's JSON lines.
 const edn = (...events: string[]): string => events.map((event) => `{:process 0, ${event}}`).join('\n')
 const ednPut = ':type :invoke, :f :put, :key "a", :value "x"'
 const jepsenLog = (...events: string[]): string => events.map((event) => `INFO  jepsen.util - 0 ${event}`).join('\n')
@@ -216,8 +240,8 @@ test.each([
   [edn(':type :invoke, :f :get, :key "a", :vaule nil'), 'line 1: unknown field :vaule'],
   [`${header}\n${invoke.replace('"value":1', '"value":1,"value":2')}`, 'line 2: the field "value" appears twice'],
   [edn(`${ednPut}, :key "b"`), 'line 1: the field :key appears twice'],
-])('an unknown or repeated field is refused: %s', (file, says) => {
-  expect(messageOf(file)).toContain(says)
+])('an unknown or repeated field is refused: %s', (file, expected) => {
+  expect(messageOf(file)).toContain(expected)
 })
 
 test.each([
@@ -241,25 +265,31 @@ test.each([
   [edn(`${ednPut}, :time 5`, ':type :ok, :f :put, :key "a", :time 4'), 'line 2: expected lines in the order of'],
   [edn(ednPut.replace('"x"', String.raw`"\q"`)), 'line 1: expected an escape'],
   [edn(ednPut.replace(':put', '":put"')), 'line 1: expected {:process N'],
-])('%s is refused', (file, says) => {
-  expect(messageOf(file)).toContain(says)
+])('%s is refused', (file, expected) => {
+  expect(messageOf(file)).toContain(expected)
 })
 
-test('a model refuses a result of another operation, and observations that it cannot check', () => {
+test('a model refuses a result of another operation', () => {
   expect(() => modelOf(parseHistory(caseOf('"return":2,"op":"put","value":1,"result":1')))).toThrow(
     'event 2: expected the result of the call by client 0, null, found 1',
   )
+})
+
+test('a model refuses observations that it cannot check', () => {
   const observed = '{"type":"observed","time":1,"revision":2,"changes":[]}'
+
   expect(() => modelOf(parseHistory(`${header}\n${observed}`))).toThrow('cannot check events of the type "observed"')
 })
 
 test('EDN may have tabs and escapes in strings, and needs no commas', () => {
   const { events } = parseHistory('{ :process 0 :type :invoke :f :put :key "a\tb" :value "\\t\\"\\u00e9" :index 0 }')
+
   expect(events).toMatchObject([{ operation: { key: 'a\tb', value: '\t"é' } }])
 })
 
 test('a compare-and-set that failed with an error says nothing about the register', () => {
   const { events } = parseHistory(jepsenLog(':invoke :cas [1 2]', ':fail :cas :connection-refused'))
+
   expect(events.map(({ type }) => type)).toEqual(['invoke', 'rejected'])
 })
 
@@ -269,6 +299,7 @@ test('the nondeterministic register starts in its initial state, and gives up on
     const history = parseHistory(file)
     return check(history, modelOf(history)).outcome
   }
+
   expect(outcomeOf('"op":"get-all","result":[7]')).toBe('linearizable')
   expect(outcomeOf(`"op":"put-any","value":[${Array.from({ length: 30 }, (_, i) => i).join()}]`)).toBe('unknown')
 })

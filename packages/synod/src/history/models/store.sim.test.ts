@@ -24,6 +24,8 @@ const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 const none = new Uint8Array()
 
+// The following functions translate between the model's operations and the real store's requests and results.
+
 function toRequest(operation: StoreRequest): NonNullable<RequestOp> {
   const key = 'key' in operation ? encoder.encode(operation.key) : none
   const rangeEnd = 'end' in operation && operation.end !== undefined ? encoder.encode(operation.end) : none
@@ -42,7 +44,8 @@ function toRequest(operation: StoreRequest): NonNullable<RequestOp> {
       return { type: 'deleteRange', key, rangeEnd, prevKv: false }
     case 'txn': {
       const compare = operation.compare.map(toCompare)
-      const [success, failure] = [operation.success.map(toRequest), operation.failure.map(toRequest)]
+      const success = operation.success.map(toRequest)
+      const failure = operation.failure.map(toRequest)
       return { type: 'txn', compare, success, failure }
     }
   }
@@ -90,18 +93,21 @@ function toResult(found: OperationResult | RangeResult | StoreError): StoreResul
   return { ...toResponse(found as ResponseOp), revision: found.revision }
 }
 
-function ask(store: Store, operation: StoreOperation): StoreResult {
-  if (operation.type === 'compact') return toResult(store.apply({ ...operation, physical: false }))
+function execute(real: Store, operation: StoreOperation): StoreResult {
+  if (operation.type === 'compact') return toResult(real.apply({ ...operation, physical: false }))
+
   const request = toRequest(operation as StoreRequest)
-  if (request.type === 'range') return toResult(store.range(request))
-  return toResult(store.apply(request))
+  if (request.type === 'range') return toResult(real.range(request))
+  return toResult(real.apply(request))
 }
 
+/** The last two keys sort differently in UTF-8 and in UTF-16. */
 const keys = ['a', 'b', 'c', 'd', 'e', '\u{1F600}', '\uFFFD']
 
 function randomRequest(random: RandomState, revision: number, value: string): StoreRequest {
   const key = keys[choose(random, keys.length)] ?? 'a'
-  const end = choose(random, 3) === 0 ? (choose(random, 2) === 0 ? '\0' : '\u{1F600}') : undefined
+  const isRange = choose(random, 3) === 0
+  const end = isRange ? ['\0', '\u{1F600}'][choose(random, 2)] : undefined
   const range = end === undefined ? { key } : { key, end }
   switch (choose(random, 9)) {
     case 0:
@@ -148,6 +154,25 @@ interface Workload {
   readonly observe?: 'at once' | 'at the end'
 }
 
+/** An operation in flight. */
+interface Flight {
+  readonly client: string
+  readonly operation: StoreOperation
+  /** Set once the operation has taken effect. */
+  result?: StoreResult
+  /** The client gets no response. */
+  readonly isLost: boolean
+  /** The request never reaches the store. */
+  readonly isDropped: boolean
+}
+
+/** Returns the first client that has no operation in flight. */
+function idleClient(flights: readonly Flight[]): string {
+  let number = 0
+  while (flights.some(({ client }) => client === `client-${number}`)) number++
+  return `client-${number}`
+}
+
 /** A history of the real store under concurrent clients. */
 function record({ seed, operations, clients, lost = 0, observe }: Workload): History<StoreOperation, StoreResult> {
   const random = seeded(seed)
@@ -166,39 +191,38 @@ function record({ seed, operations, clients, lost = 0, observe }: Workload): His
       else seen.push({ revision, changes })
     },
   }
-  const flights: {
-    client: string
-    operation: StoreOperation
-    result?: StoreResult
-    isLost: boolean
-    isDropped: boolean
-  }[] = []
+
+  // Each step starts an operation, lets one take effect, or ends one.
+  const flights: Flight[] = []
   for (let i = 0; i < operations || flights.length > 0; time += 1 + choose(random, 3)) {
     if (i < operations && flights.length < clients && choose(random, 2) === 0) {
       const operation = randomOperation(random, real.revision, `v${i}`)
-      const client = `client-${[...Array(clients).keys()].find((n) => flights.every((one) => one.client !== `client-${n}`)) ?? 0}`
+      const client = idleClient(flights)
       recorder.invoke(client, time, operation)
       const isLost = lost > 0 && choose(random, lost) === 0
       flights.push({ client, operation, isLost, isDropped: isLost && choose(random, 2) === 0 })
       i++
       continue
     }
+
     const flight = flights[choose(random, flights.length)]
     if (flight === undefined) continue
     const { client, operation, isLost, isDropped } = flight
     if (flight.result === undefined && !isDropped) {
-      flight.result = ask(real, operation)
+      flight.result = execute(real, operation)
       continue
     }
+
     flights.splice(flights.indexOf(flight), 1)
     if (isLost || flight.result === undefined) recorder.unknown(client, time, 'timeout')
     else recorder.ok(client, time, flight.result)
   }
+
   if (observe === 'at the end') for (const { revision, changes } of seen) recorder.observed(time, revision, changes)
   return recorder.history()
 }
 
-/** The same history with one event replaced. */
+/** Returns the history with one event replaced: the last one for which `replace` returns a replacement. */
 function tampered(
   history: History<StoreOperation, StoreResult>,
   replace: (event: HistoryEvent<StoreOperation, StoreResult>) => HistoryEvent<StoreOperation, StoreResult> | undefined,
@@ -215,6 +239,7 @@ const seeds = Array.from({ length: 15 }, (_, i) => i + 1)
 describe("the real store's histories are linearizable", () => {
   test.each(seeds)('seed %i, no response lost', (seed) => {
     const verdict = check(record({ seed, operations: 300, clients: 6 }), store())
+
     expect(verdict.outcome).toBe('linearizable')
     expect(verdict.steps).toBeLessThan(300 * 12)
   })
@@ -234,6 +259,7 @@ describe("the real store's histories are linearizable", () => {
 
   test('five thousand operations in at most twelve steps each', () => {
     const history = record({ seed: 1, operations: 5000, clients: 10, lost: 50, observe: 'at the end' })
+
     const verdict = check(history, store())
     expect(verdict.outcome).toBe('linearizable')
     expect(verdict.steps).toBeLessThan(60_000)
@@ -244,45 +270,50 @@ describe("the real store's histories are linearizable", () => {
       const checker = new IncrementalChecker(store())
       for (const event of record({ seed, operations: 200, clients: 4, lost: 40, observe: 'at once' }).events)
         checker.feed(event)
+
       expect(checker.verdict, `seed ${seed}`).toBe('linearizable')
     }
   })
 })
 
 describe('wrong responses are not linearizable', () => {
-  const expectBad = (history: History<StoreOperation, StoreResult>): void => {
+  const expectNotLinearizable = (history: History<StoreOperation, StoreResult>): void => {
     expect(check(history, store(), { steps: 1_000_000 }).outcome).toBe('not-linearizable')
   }
 
   test.each(seeds)('seed %i: a read of an older revision that claims to be current', (seed) => {
     const history = record({ seed, operations: 200, clients: 4 })
-    expectBad(
-      tampered(history, (event) => {
-        if (event.type !== 'ok' || event.result.type !== 'get' || event.result.kvs.length === 0) return undefined
-        return { ...event, result: { ...event.result, revision: event.result.revision - 20 } }
-      }),
-    )
+
+    const wrong = tampered(history, (event) => {
+      if (event.type !== 'ok' || event.result.type !== 'get' || event.result.kvs.length === 0) return undefined
+      return { ...event, result: { ...event.result, revision: event.result.revision - 20 } }
+    })
+
+    expectNotLinearizable(wrong)
   })
 
   test.each(seeds)('seed %i: two writes with the same revision', (seed) => {
-    expectBad(
-      tampered(record({ seed, operations: 200, clients: 4 }), (event) =>
-        event.type === 'ok' && event.result.type === 'put'
-          ? { ...event, result: { ...event.result, revision: event.result.revision - 1 } }
-          : undefined,
-      ),
-    )
+    const history = record({ seed, operations: 200, clients: 4 })
+
+    const wrong = tampered(history, (event) => {
+      if (event.type !== 'ok' || event.result.type !== 'put') return undefined
+      return { ...event, result: { ...event.result, revision: event.result.revision - 1 } }
+    })
+
+    expectNotLinearizable(wrong)
   })
 
   test('a key with the wrong version', () => {
-    expectBad(
-      tampered(record({ seed: 1, operations: 200, clients: 4 }), (event) => {
-        if (event.type !== 'ok' || event.result.type !== 'get') return undefined
-        const [first, ...others] = event.result.kvs
-        if (first === undefined) return undefined
-        return { ...event, result: { ...event.result, kvs: [{ ...first, version: first.version + 1 }, ...others] } }
-      }),
-    )
+    const history = record({ seed: 1, operations: 200, clients: 4 })
+
+    const wrong = tampered(history, (event) => {
+      if (event.type !== 'ok' || event.result.type !== 'get') return undefined
+      const [first, ...others] = event.result.kvs
+      if (first === undefined) return undefined
+      return { ...event, result: { ...event.result, kvs: [{ ...first, version: first.version + 1 }, ...others] } }
+    })
+
+    expectNotLinearizable(wrong)
   })
 
   test('an acknowledged write that is lost', () => {
@@ -291,7 +322,8 @@ describe('wrong responses are not linearizable', () => {
     recorder.ok('a', 1, { type: 'put', revision: 2 })
     recorder.invoke('b', 2, { type: 'get', key: 'k' })
     recorder.ok('b', 3, { type: 'get', kvs: [], count: 0, revision: 1 })
-    expectBad(recorder.history())
+
+    expectNotLinearizable(recorder.history())
   })
 
   test('an observed revision that differs from the write that created it', () => {
@@ -299,13 +331,15 @@ describe('wrong responses are not linearizable', () => {
     recorder.invoke('a', 0, { type: 'put', key: 'k', value: '1' })
     recorder.ok('a', 1, { type: 'put', revision: 2 })
     recorder.observed(2, 2, [{ type: 'put', key: 'k', value: '2' }])
-    expectBad(recorder.history())
+
+    expectNotLinearizable(recorder.history())
   })
 
   test('an observed revision that no write made', () => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     recorder.observed(0, 2, [{ type: 'put', key: 'k', value: '1' }])
-    expectBad(recorder.history())
+
+    expectNotLinearizable(recorder.history())
   })
 
   test('a read that misses a write that a watch had already seen', () => {
@@ -314,7 +348,8 @@ describe('wrong responses are not linearizable', () => {
     recorder.observed(1, 2, [{ type: 'put', key: 'k', value: '1' }])
     recorder.invoke('b', 2, { type: 'get', key: 'k' })
     recorder.ok('b', 3, { type: 'get', kvs: [], revision: 1 })
-    expectBad(recorder.history())
+
+    expectNotLinearizable(recorder.history())
   })
 })
 
@@ -343,6 +378,7 @@ describe('observations', () => {
     }
     recorder.observed(2, 2, [{ type: 'put', key: 'b', value: '1' }])
     recorder.observed(2, 3, [{ type: 'put', key: 'a', value: '1' }])
+
     expect(check(recorder.history(), store()).outcome).toBe('linearizable')
   })
 
@@ -356,8 +392,10 @@ describe('observations', () => {
     recorder.observed(1, 3, [{ type: 'put', key: 'b', value: 'x' }])
     // No client wrote this one.
     recorder.observed(1, 4, [{ type: 'put', key: 'a', value: 'x' }])
+
     const checker = new IncrementalChecker(store(), 3)
     for (const event of recorder.history().events) checker.feed(event)
+
     expect(checker.verdict).toBe('unknown')
   })
 })
