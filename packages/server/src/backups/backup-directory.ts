@@ -22,7 +22,8 @@ export interface Backup {
 
 /**
  * The backups of one member of one cluster. Other files are never touched, so a restored cluster keeps the backups of
- * its predecessor. A file is in the subdirectory `pending` until its backup has succeeded.
+ * its predecessor. A backup is written to `partial`, gets its name in the subdirectory `pending` once it is verified
+ * (`stage`), and moves up when its upload has succeeded (`commit`).
  */
 export class BackupDirectory {
   readonly path: string
@@ -40,7 +41,7 @@ export class BackupDirectory {
     this.partial = join(this.pending, `${this.prefix}next.part`)
   }
 
-  /** Times are in milliseconds since the epoch. */
+  /** The name is MEMBER-CLUSTER-20300102T030405.678Z-REVISION.db. `time` is in milliseconds since the epoch. */
   nameOf(time: number, revision: number): string {
     return `${this.prefix}${new Date(time).toISOString().replaceAll(/[-:]/g, '')}-${revision}.db`
   }
@@ -89,6 +90,7 @@ export class BackupDirectory {
   async setAsideIfAhead(revision: number): Promise<string | undefined> {
     const backups = await this.list(this.path)
     if (backups.every((backup) => backup.revision <= revision)) return undefined
+
     const earlier = join(this.path, 'earlier')
     await mkdir(earlier, { recursive: true, mode: 0o700 })
     // The highest revision moves last, so that the next attempt continues after a crash.
@@ -103,6 +105,7 @@ export class BackupDirectory {
     await this.deleteOthers(this.path, newest, keep - 1)
   }
 
+  /** Deletes all backups except `kept` and the newest `spared` others. */
   private async deleteOthers(directory: string, kept: string, spared: number): Promise<void> {
     const others = (await this.list(directory)).filter(({ name }) => name !== kept)
     for (const { name } of others.slice(spared)) await rm(join(directory, name), { force: true })
@@ -113,14 +116,22 @@ export class BackupDirectory {
    * from the future count as the oldest, or they would be kept forever.
    */
   private async list(directory: string): Promise<Backup[]> {
-    const files = (await readdir(directory)).map((name) => {
-      const [stamp = '', rest = ''] = name.slice(this.prefix.length).split('-')
-      const time = Date.parse(stamp.replace(/^(\d{4})(\d\d)(\d\dT\d\d)(\d\d)/, '$1-$2-$3:$4:'))
-      return { name, time, revision: Number.parseInt(rest, 10) }
-    })
+    const names = await readdir(directory)
+    const backups = names.flatMap((name) => this.parseName(name) ?? [])
+
     const now = this.now()
-    return files
-      .filter(({ name, time, revision }) => !Number.isNaN(time + revision) && name === this.nameOf(time, revision))
-      .toSorted((a, b) => b.revision - a.revision || Number(a.time > now) - Number(b.time > now) || b.time - a.time)
+    return backups.toSorted(
+      (a, b) => b.revision - a.revision || Number(a.time > now) - Number(b.time > now) || b.time - a.time,
+    )
+  }
+
+  /** The inverse of `nameOf`. Returns undefined for any file that is not one of this member's backups. */
+  private parseName(name: string): Backup | undefined {
+    const [stamp = '', rest = ''] = name.slice(this.prefix.length).split('-')
+    const time = Date.parse(stamp.replace(/^(\d{4})(\d\d)(\d\dT\d\d)(\d\d)/, '$1-$2-$3:$4:'))
+    const revision = Number.parseInt(rest, 10)
+
+    const isBackup = !Number.isNaN(time + revision) && name === this.nameOf(time, revision)
+    return isBackup ? { name, time, revision } : undefined
   }
 }

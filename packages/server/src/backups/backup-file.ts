@@ -40,6 +40,7 @@ export async function saveBackup(
   }
 }
 
+/** Writes the database and its checksum piece by piece. Always closes `database`, even while a write hangs. */
 async function writeDatabase(
   database: StoreDatabase,
   file: FileHandle,
@@ -52,15 +53,20 @@ async function writeDatabase(
     state.isClosed = true
   }
   const watchdog = startTimeout(close, stalledMs)
-  const proceed = (): void => {
+  const checkProgress = (): void => {
     signal.throwIfAborted()
     if (state.isClosed) throw new Error(`a write took longer than ${stalledMs / 1000} s`)
     watchdog.refresh()
   }
+
   try {
-    for (; !database.prepare(); proceed()) await nextTick()
+    while (!database.prepare()) {
+      await nextTick()
+      checkProgress()
+    }
     await reserve(database.size)
-    proceed()
+    checkProgress()
+
     const hash = createHash('sha256')
     let unsynced = 0
     for (let piece = nextPiece(database); piece.length > 0; piece = nextPiece(database)) {
@@ -69,8 +75,9 @@ async function writeDatabase(
       unsynced += piece.length
       if (unsynced >= syncBytes) await file.datasync()
       unsynced %= syncBytes
-      proceed()
+      checkProgress()
     }
+
     const checksum = hash.copy().digest()
     await file.writeFile(checksum)
     const digest = hash.update(checksum).digest('hex')
@@ -81,9 +88,11 @@ async function writeDatabase(
   }
 }
 
+/** Returns about `pieceBytes` of the database, or nothing at its end. */
 function nextPiece(database: StoreDatabase): Uint8Array {
   const pages: Uint8Array[] = []
-  for (let length = 0; length < pieceBytes;) {
+  let length = 0
+  while (length < pieceBytes) {
     const page = database.next()
     if (page === undefined) break
     pages.push(page)

@@ -41,15 +41,18 @@ export class BackupSpace {
 
   /** Frees space for a new backup. If that is impossible, it deletes nothing and rejects. */
   async reserve(bytes: number): Promise<void> {
-    const [disk, dataDisk] = [await this.diskOf(this.backups.path), await this.diskOf(this.data.directory)]
+    const disk = await this.diskOf(this.backups.path)
+    const dataDisk = await this.diskOf(this.data.directory)
     const reserved = sharesSpace(disk, dataDisk) ? await this.neededOn(dataDisk) : 0
     const missing = bytes + reserved - disk.freeBytes
     if (missing <= 0) return
+
     const files = await this.expendable()
     if (bytesOf(files) >= missing) return this.delete(files, missing)
-    const rest = reserved === 0 ? '' : `, and ${size(reserved)} must stay free for the member's data`
+
+    const reserveNote = reserved === 0 ? '' : `, and ${size(reserved)} must stay free for the member's data`
     throw new Error(
-      `${this.backups.path} has ${size(disk.freeBytes)} free, but the backup needs ${size(bytes)}${rest}: enlarge the disk, or move --backup-dir to another`,
+      `${this.backups.path} has ${size(disk.freeBytes)} free, but the backup needs ${size(bytes)}${reserveNote}: enlarge the disk, or move --backup-dir to another`,
     )
   }
 
@@ -57,8 +60,10 @@ export class BackupSpace {
   async release(): Promise<void> {
     const dataDisk = await this.diskOf(this.data.directory)
     if (dataDisk.freeBytes >= this.allowanceOn(dataDisk)) return
+
     const missing = (await this.neededOn(dataDisk)) - dataDisk.freeBytes
     if (missing <= 0 || !sharesSpace(await this.diskOf(this.backups.path), dataDisk)) return
+
     const files = await this.expendable()
     // If something else has filled the disk, deleting small backups would only add a second loss.
     if (bytesOf(files) >= missing / 2) await this.delete(files, missing)
@@ -76,18 +81,22 @@ export class BackupSpace {
     return 3 * this.data.store().sizeBytes + Math.min(journalBytes, totalBytes / 2)
   }
 
-  /** The next snapshot needs space even if the directory is larger than expected. */
+  /** The space that must stay free for the member. Its next snapshot needs some even if the allowance is used up. */
   private async neededOn(disk: Disk): Promise<number> {
     const { directory } = this.data
-    const used = bytesOf(await sized(directory, await readdir(directory)))
+    const files = await withSizes(directory, await readdir(directory))
+    const used = bytesOf(files)
     return Math.max(this.allowanceOn(disk) - used, this.allowanceOn(disk) / 3)
   }
 
-  /** Oldest first. The newest backup is always kept, and so are all if the cluster may have lost data. */
+  /**
+   * The backups that may be deleted early, oldest first. The newest is always kept, and so are all if the cluster may
+   * have lost data.
+   */
   private async expendable(): Promise<SizedFile[]> {
     const [newest, ...older] = await this.backups.saved()
     if (newest === undefined || newest.revision > this.data.store().revision) return []
-    return sized(this.backups.path, older.map(({ name }) => name).toReversed())
+    return withSizes(this.backups.path, older.map(({ name }) => name).toReversed())
   }
 
   private async delete(files: readonly SizedFile[], missing: number): Promise<void> {
@@ -102,8 +111,8 @@ export class BackupSpace {
 }
 
 /** Btrfs subvolumes and ZFS datasets are separate devices, but report the free space of their common pool. */
-function sharesSpace(one: Disk, other: Disk): boolean {
-  return one.device === other.device || Math.abs(one.freeBytes - other.freeBytes) < 1024 * 1024
+function sharesSpace(first: Disk, second: Disk): boolean {
+  return first.device === second.device || Math.abs(first.freeBytes - second.freeBytes) < 1024 * 1024
 }
 
 function bytesOf(files: readonly SizedFile[]): number {
@@ -111,7 +120,7 @@ function bytesOf(files: readonly SizedFile[]): number {
 }
 
 /** Leaves out files that have been deleted meanwhile. One at a time, because the journal uses the same thread pool. */
-async function sized(directory: string, names: readonly string[]): Promise<SizedFile[]> {
+async function withSizes(directory: string, names: readonly string[]): Promise<SizedFile[]> {
   const files: SizedFile[] = []
   for (const path of names.map((name) => join(directory, name))) {
     try {

@@ -3,7 +3,7 @@ import type { ScheduledBackups } from './scheduled-backups.ts'
 /** A backup that has been due for this long, and has neither succeeded nor failed, is probably stuck. */
 const overdueMs = 15 * 60_000
 
-/** Every user may see this much, as the metrics show it too. */
+/** Summarizes how a member's backups are doing. Every user may see this much, as the metrics show it too. */
 export function backupState(
   backups: Pick<ScheduledBackups, 'lastError' | 'dueAt'> | undefined,
   now: number = Date.now(),

@@ -13,6 +13,7 @@ import { saveBackup, verifyBackup, type SavedFile } from './backup-file.ts'
 import { BackupMount } from './backup-mount.ts'
 import { BackupSpace } from './backup-space.ts'
 
+/** How often the schedule and the free disk space are checked. */
 const checkMs = 250
 const minute = 60_000
 /** A directory that takes this long to be examined is reported as failing. */
@@ -46,6 +47,7 @@ export class ScheduledBackups {
   private timer: NodeJS.Timeout | undefined
   /** All work on the directory goes through here, so a mount that hangs occupies only one thread. */
   private readonly fileWork = new OneAtATime()
+  // Each of these four is the pending run of its task, so that no task overlaps itself.
   private stopped: Promise<void> | undefined
   private running: Promise<void> | undefined
   private releasing: Promise<void> | undefined
@@ -82,7 +84,8 @@ export class ScheduledBackups {
   async stop(): Promise<void> {
     clearInterval(this.timer)
     this.stopping.abort()
-    await (this.stopped ??= this.awaitTasks())
+    this.stopped ??= this.awaitTasks()
+    await this.stopped
   }
 
   private async awaitTasks(): Promise<void> {
@@ -148,23 +151,30 @@ export class ScheduledBackups {
         this.lastError = undefined
         this.next = { since: this.lastSuccess, waitMs: this.lastSuccess === 0 ? 0 : intervalMs }
       }
+
       // If the clock has been set back, the wait ends early rather than late.
       if (began >= this.next.since && began < this.next.since + this.next.waitMs) return
+
       await this.backUp(began)
       this.next = { since: began, waitMs: intervalMs }
       this.retryMs = minute
       this.lastError = undefined
     } catch (error) {
-      if (this.stopping.signal.aborted)
-        return this.log.info('the backup was interrupted, because the member is stopping')
-      const waitMs = Math.min(this.retryMs, intervalMs)
-      this.next = { since: this.now(), waitMs }
-      this.retryMs = 2 * waitMs
-      this.failures++
-      this.lastError = messageOf(error)
-      const lastSuccess = this.lastSuccess === 0 ? 'never' : new Date(this.lastSuccess).toISOString()
-      this.log.error(`the backup failed, and is retried in ${waitMs / 1000} s: ${messageOf(error)}`, { lastSuccess })
+      if (this.stopping.signal.aborted) this.log.info('the backup was interrupted, because the member is stopping')
+      else this.scheduleRetry(error)
     }
+  }
+
+  /** Records a failed attempt. The wait before the next one doubles each time, up to the backup interval. */
+  private scheduleRetry(error: unknown): void {
+    const waitMs = Math.min(this.retryMs, this.settings.intervalMs)
+    this.next = { since: this.now(), waitMs }
+    this.retryMs = 2 * waitMs
+
+    this.failures++
+    this.lastError = messageOf(error)
+    const lastSuccess = this.lastSuccess === 0 ? 'never' : new Date(this.lastSuccess).toISOString()
+    this.log.error(`the backup failed, and is retried in ${waitMs / 1000} s: ${messageOf(error)}`, { lastSuccess })
   }
 
   /** Creates the directory, unless its mount is missing. A mount that hangs is reported, and awaited. */
@@ -231,6 +241,7 @@ export class ScheduledBackups {
     const { member } = this
     const { signal } = this.stopping
     signal.throwIfAborted()
+
     return new Promise((resolve, reject) => {
       const abort = (): void => fail('the member is stopping')
       const fail = (why: string): void => {
@@ -249,6 +260,7 @@ export class ScheduledBackups {
           reject(error)
         }
       }
+
       signal.addEventListener('abort', abort)
       member.read(readable, ({ message }) => fail(`this member cannot reach a quorum (${message})`))
     })

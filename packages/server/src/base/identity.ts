@@ -2,6 +2,9 @@ import { createHash } from 'node:crypto'
 import { defaultEngine, type EngineName } from 'synod/internal/assembly/names'
 import type { NodeId } from 'synod/internal/core'
 
+// Derives the IDs of a cluster and of its initial members from the settings. Every member computes the same IDs by
+// itself, so a new cluster needs no discovery service.
+
 /** One of a cluster's initial members. */
 export interface FirstMember {
   readonly name: string
@@ -40,20 +43,17 @@ export function identify(
   engine: EngineName = defaultEngine,
   signers: ReadonlyMap<string, string> = new Map(),
 ): ClusterIdentity {
-  const named = members
-    .map((member) => {
-      const id = digest('synod member', token, ...peerUrlsOf(member))
-      return { ...member, id, node: hexadecimal(id) }
-    })
-    .toSorted((a, b) => (a.id < b.id ? -1 : 1))
-  const id = digest(
-    'synod cluster',
-    token,
-    ...named.map(({ node }) => node),
-    ...(engine === defaultEngine ? [] : [engine]),
-    ...named.flatMap(({ name }) => signers.get(name) ?? []),
-  )
-  return { id, text: hexadecimal(id), members: named }
+  const identified = members.map((member) => {
+    const id = digest('synod member', token, ...peerUrlsOf(member))
+    return { ...member, id, node: hexadecimal(id) }
+  })
+  const sorted = identified.toSorted((a, b) => (a.id < b.id ? -1 : 1))
+
+  const memberIds = sorted.map(({ node }) => node)
+  const otherEngine = engine === defaultEngine ? [] : [engine]
+  const publicKeys = sorted.flatMap(({ name }) => signers.get(name) ?? [])
+  const id = digest('synod cluster', token, ...memberIds, ...otherEngine, ...publicKeys)
+  return { id, text: hexadecimal(id), members: sorted }
 }
 
 /**
@@ -64,6 +64,7 @@ export function memberWithKey(publicKey: string): NodeId {
   return hexadecimal(digest('synod signer', publicKey))
 }
 
+/** The first this many hexadecimal digits of a cluster ID depend only on its initial members, even after a restore. */
 const digitsOfMembers = 8
 
 /**

@@ -2,9 +2,13 @@ import { isUtf8 } from 'node:buffer'
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs'
 import { CommandError, messageOf, UsageError } from './exit.ts'
 
+// Reads the files and the standard input that users give to a command. Sizes are limited, text is decoded strictly, and
+// every error names the input.
+
 /** The default limit for a file or standard input: devices and pipes may be endless, and a string holds 512 MB at most. */
 const inputBytesMax = 256_000_000
 const chunkBytes = 1 << 20
+const newline = 0x0a
 
 /** The input is too large, or is not text. */
 export class NotText extends UsageError {}
@@ -34,12 +38,16 @@ export function readBytes(file: string, name: string = file, limit: InputLimit =
     try {
       const { size } = fstatSync(descriptor)
       input.checkSize(size)
+
       // A regular file is read in one piece. Pipes and devices report no size.
-      for (let length = size || chunkBytes; ; length = chunkBytes) {
+      let length = size || chunkBytes
+      for (;;) {
         const chunk = Buffer.allocUnsafe(length)
         const count = readSync(descriptor, chunk)
         if (count === 0) return input.bytes()
+
         input.add(count === length ? chunk : Buffer.from(chunk.subarray(0, count)))
+        length = chunkBytes
       }
     } finally {
       closeSync(descriptor)
@@ -80,6 +88,7 @@ async function readStream(stream: AsyncIterable<Buffer>, input: Input): Promise<
   return input.bytes()
 }
 
+/** Collects the chunks of one input, and enforces its size limit. */
 class Input {
   private readonly name: string
   private readonly limit: InputLimit
@@ -99,16 +108,19 @@ class Input {
   checkSize(size: number): void {
     const { bytes = inputBytesMax, advice } = this.limit
     if (size <= bytes) return
+
     const message = `${this.name} has more than ${bytes / 1_000_000} MB, and no more is read`
     throw new NotText(advice === undefined ? message : `${message}. ${advice}`)
   }
 
   add(chunk: Buffer): void {
-    this.checkSize((this.size += chunk.length))
+    this.size += chunk.length
+    this.checkSize(this.size)
     this.chunks.push(chunk)
   }
 
   bytes(): Buffer {
+    // A single chunk needs no copy.
     const [first, second] = this.chunks
     return first !== undefined && second === undefined ? first : Buffer.concat(this.chunks)
   }
@@ -119,10 +131,13 @@ class Input {
  * is removed. Other encodings are not guessed, because two different values could decode to the same one.
  */
 export function decodeText(bytes: Buffer, name: string): string {
-  const first = bytes.length < 2 ? undefined : bytes.readUInt16BE(0)
-  if (first === 0xfffe || (bytes[0] !== 0 && bytes[1] === 0)) return utf16(bytes, name)
-  if (first === 0xfeff || (bytes[0] === 0 && bytes[1] !== 0 && bytes.length > 1)) return utf16(swapped(bytes), name)
+  const mark = bytes.length < 2 ? undefined : bytes.readUInt16BE(0)
+  const isLittleEndian = mark === 0xfffe || (bytes[0] !== 0 && bytes[1] === 0)
+  const isBigEndian = mark === 0xfeff || (bytes[0] === 0 && bytes[1] !== 0 && bytes.length > 1)
+  if (isLittleEndian) return decodeUtf16(bytes, name)
+  if (isBigEndian) return decodeUtf16(swapped(bytes), name)
   if (isUtf8(bytes)) return bytes.toString('utf8').replace(/^\uFEFF/, '')
+
   const { line, offset } = firstInvalid(bytes)
   const byte = (bytes[offset] ?? 0).toString(16).padStart(2, '0')
   throw new NotText(
@@ -131,37 +146,43 @@ export function decodeText(bytes: Buffer, name: string): string {
   )
 }
 
-function utf16(littleEndian: Buffer, name: string): string {
+function decodeUtf16(littleEndian: Buffer, name: string): string {
   try {
     return new TextDecoder('utf-16le', { fatal: true }).decode(littleEndian)
   } catch (cause) {
-    throw new NotText(
-      `${name}: expected UTF-16 because of its first bytes, but part of it is invalid: save it as UTF-8`,
-      {
-        cause,
-      },
-    )
+    const message = `${name}: expected UTF-16 because of its first bytes, but part of it is invalid: save it as UTF-8`
+    throw new NotText(message, { cause })
   }
 }
 
+/** Converts big-endian UTF-16 in place. An odd length is invalid anyway, and is left for the decoder to reject. */
 function swapped(bytes: Buffer): Buffer {
   return bytes.length % 2 === 0 ? bytes.swap16() : bytes
 }
 
 /** Whether there is a control character that no text encoding uses. Converting such a file would destroy it. */
 function isBinary(bytes: Uint8Array): boolean {
+  // Text may have the characters from bell to carriage return, and escape.
   return bytes.some((byte) => byte < 0x20 && (byte < 0x07 || byte > 0x0d) && byte !== 0x1b)
 }
 
 /** Where the first invalid character begins; offsets count from 0, lines from 1. */
 function firstInvalid(bytes: Uint8Array): { readonly line: number; readonly offset: number } {
   let line = 1
-  for (let offset = 0; offset < bytes.length;) {
+  let offset = 0
+  while (offset < bytes.length) {
     const lead = bytes[offset] ?? 0
-    const length = lead < 0x80 ? 1 : lead < 0xe0 ? 2 : lead < 0xf0 ? 3 : 4
+    const length = utf8Length(lead)
     if (length > 1 && !isUtf8(bytes.subarray(offset, offset + length))) return { line, offset }
-    if (lead === 10) line++
+    if (lead === newline) line++
     offset += length
   }
   return { line, offset: bytes.length }
+}
+
+/** The length of the UTF-8 character that begins with this byte. */
+function utf8Length(lead: number): number {
+  if (lead < 0x80) return 1
+  if (lead < 0xe0) return 2
+  return lead < 0xf0 ? 3 : 4
 }

@@ -2,9 +2,13 @@ import type { Membership } from 'synod/internal/core'
 import { LevelSupport } from 'synod/internal/member'
 import { levels, newestLevel } from 'synod/internal/store'
 
-/** Tells which of the store's cluster levels the members support. */
+/**
+ * Tells which of the store's cluster levels the members support. A level enables a set of features, and is raised only
+ * when the members' releases have them.
+ */
 export const levelSupport: LevelSupport = new LevelSupport(newestLevel, levelOfEarlierRelease)
 
+/** An earlier release publishes only the names of its features, from which its level follows. */
 function levelOfEarlierRelease(features: readonly string[]): number {
   const highest = levels.findLastIndex(({ feature }) => feature !== undefined && features.includes(feature))
   return Math.max(highest, 0)

@@ -2,6 +2,8 @@ import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 import { size } from './size.ts'
 
+// A member keeps its whole store in memory, so the store's limits are derived from the memory that the process has.
+
 const mebibyte = 1024 * 1024
 
 /** The memory that a process may use, in bytes. */
@@ -31,7 +33,7 @@ export function storeHeapMax({ heapBytes }: Memory): number {
   return Math.floor(Math.max(heapBytes / 8, (heapBytes - heapBesideStore) / 2))
 }
 
-const quotaMost = 2 * 1024 * mebibyte
+const defaultQuotaMax = 2 * 1024 * mebibyte
 
 /** The largest quota that fits in memory. The process uses up to three times the quota while it receives a snapshot. */
 export function quotaMax({ machineBytes }: Memory): number {
@@ -39,12 +41,16 @@ export function quotaMax({ machineBytes }: Memory): number {
 }
 
 export function defaultQuota(memory: Memory): number {
-  return Math.min(quotaMost, quotaMax(memory))
+  return Math.min(defaultQuotaMax, quotaMax(memory))
 }
 
-/** The quota for a value of `--quota-backend-bytes`. In etcd, -1 turns it off, but Synod's data must fit in memory. */
+/**
+ * The quota for a value of `--quota-backend-bytes`, where 0 selects the default. In etcd, -1 turns the quota off, but
+ * Synod's data must fit in memory.
+ */
 export function quotaOf(setting: number, memory: Memory): number {
-  return setting < 0 ? quotaMax(memory) : setting || defaultQuota(memory)
+  if (setting < 0) return quotaMax(memory)
+  return setting || defaultQuota(memory)
 }
 
 /** Returns undefined if the machine has enough memory for the quota. */

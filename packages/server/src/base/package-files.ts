@@ -43,16 +43,22 @@ export function packageFilesIn(folder: string): string[] {
 /** Self-contained programs for threads, by the name of their file. */
 const retained = new Map<string, string>()
 
-/** Keeps a bundled program in memory with the files that it requires, so that a thread can start without them. */
+/**
+ * Keeps a bundled program in memory with the files that it requires, so that a thread can start without them. The
+ * result is one script: a table of CommonJS modules by path, and a small `require` that runs them.
+ */
 export function retainThreadProgram(file: URL): void {
   const name = basename(file.pathname)
   const paths = new Set([`./${name}`])
   const modules: string[] = []
+
+  // The loop also visits the paths that it adds.
   for (const path of paths) {
     const source = readFileSync(new URL(path, file), 'utf8')
     for (const [required] of source.matchAll(/(?<=require\(")\.\/[^"]+/g)) paths.add(required)
     modules.push(`'${path}': { run(exports, require, module) {${source}\n} }`)
   }
+
   retained.set(
     name,
     `const modules = { ${modules.join(', ')} }

@@ -34,7 +34,10 @@ export function continuedLines(lines: readonly string[]): string {
 function quotedForPosix(word: string): string {
   if (/^[\w@%+=:,./-]+$/.test(word)) return word
   if (printable(word) === word) return `'${word.replaceAll("'", String.raw`'\''`)}'`
-  return `$'${word.replaceAll(/[^ -&(-[\]-~]+/g, (run) => Buffer.from(run).toString('hex').replaceAll(/../g, '\\x$&'))}'`
+
+  // Only printable ASCII, other than the quote and the backslash, stays as it is.
+  const hexEscapes = (run: string): string => Buffer.from(run).toString('hex').replaceAll(/../g, '\\x$&')
+  return `$'${word.replaceAll(/[^ -&(-[\]-~]+/g, hexEscapes)}'`
 }
 
 /** cmd.exe has no notation for control characters, so they are only made safe to print. */

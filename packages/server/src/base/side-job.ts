@@ -33,6 +33,7 @@ export class SideJob {
     this.failures++
     const now = performance.now()
     if (now < this.quietUntil) return
+
     this.quietUntil = now + quietMs
     const fields = { error, failures: this.failures }
     this.log.error(`internal error in ${this.name}: the member keeps serving. Please report this bug`, fields)

@@ -3,6 +3,10 @@ export function size(bytes: number): string {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB']
   let value = bytes
   let unit = 0
-  for (; value >= 1024 && unit < units.length - 1; unit++) value /= 1024
+  while (value >= 1024 && unit < units.length - 1) {
+    value /= 1024
+    unit++
+  }
+
   return `${unit === 0 ? value : value.toFixed(1)} ${units[unit] ?? ''}`
 }

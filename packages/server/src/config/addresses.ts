@@ -26,19 +26,23 @@ export function parseAddress(text: string, flag: string, assumed: Scheme = 'http
   if (!explicit && text.includes('://')) {
     throw new UsageError(`${flag}: ${text}: only http:// and https:// URLs are supported`)
   }
-  const address = addressIn(`${explicit ? '' : `${assumed}://`}${text.replace(/\/$/, '')}`)
+
+  const assumedScheme = explicit ? '' : `${assumed}://`
+  const address = addressIn(`${assumedScheme}${text.replace(/\/$/, '')}`)
   if (address === undefined) {
     throw new UsageError(`${flag}: ${text}: ${expected}`)
   }
+
   const host = address.host.toLowerCase()
   const { port, secure } = address
-  const url = `${secure ? 'https' : 'http'}://${host.includes(':') ? `[${host}]` : host}:${port}`
+  const hostInUrl = host.includes(':') ? `[${host}]` : host
+  const url = `${secure ? 'https' : 'http'}://${hostInUrl}:${port}`
   return { host, port, secure, url, explicit }
 }
 
 /** Parses a comma-separated list of at least one address. */
 export function parseAddresses(text: string, flag: string, assumed: Scheme = 'http'): readonly Address[] {
-  return text.split(',').map((one) => parseAddress(one.trim(), flag, assumed))
+  return text.split(',').map((entry) => parseAddress(entry.trim(), flag, assumed))
 }
 
 /** The limit of macOS. Linux allows four bytes more, and Node.js 20 silently truncates a longer path. */
@@ -51,7 +55,7 @@ export function isSocketUrl(url: string): boolean {
 
 /** The first of a member's client URLs that is not a Unix domain socket, which the commands cannot connect to. */
 export function networkAddressIn(clientUrls: readonly string[]): Address | undefined {
-  const url = clientUrls.find((one) => !isSocketUrl(one))
+  const url = clientUrls.find((entry) => !isSocketUrl(entry))
   return url === undefined ? undefined : parseAddress(url, 'member list')
 }
 
@@ -60,9 +64,10 @@ export function networkAddressIn(clientUrls: readonly string[]): Address | undef
  * the file `name:2379` in the working directory.
  */
 export function parseClientAddresses(text: string, flag: string): readonly Address[] {
-  return text.split(',').map((one) => {
-    const url = one.trim()
+  return text.split(',').map((entry) => {
+    const url = entry.trim()
     if (!isSocketUrl(url)) return parseAddress(url, flag)
+
     const path = url.replace(/^unixs?:(\/\/)?/, '')
     if (path === '' || Buffer.byteLength(path) > socketPathBytesMax)
       throw new UsageError(

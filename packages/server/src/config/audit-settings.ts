@@ -42,8 +42,10 @@ export function auditLogSettingsOf(options: AuditLogOptions): AuditLogSettings |
     throw new UsageError('--audit-log-reads and --audit-log-prefixes need --audit-log-file')
   }
   if (file === '') throw new UsageError('--audit-log-file is empty: expected the path of a file')
+
   const prefixes = auditLogPrefixes?.split(',').map((prefix) => prefix.trim()) ?? []
   if (prefixes.includes(''))
     throw new UsageError('--audit-log-prefixes has an empty prefix: to record all keys, omit the flag')
+
   return { file: resolve(file), reads, prefixes }
 }

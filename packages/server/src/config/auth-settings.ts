@@ -2,7 +2,7 @@ import type { KeyObject } from 'node:crypto'
 import { messageOf, UsageError } from '../base/exit.ts'
 import { UnavailableFile } from '../base/input.ts'
 import { readJwtKeys } from './jwt-keys.ts'
-import { isYes, parseTime, integerIn } from './options.ts'
+import { integerIn, isYes, parseTime } from './options.ts'
 import { settingTable, type ValuesOf } from './setting-table.ts'
 import type { TlsOptions } from './tls-settings.ts'
 
@@ -65,28 +65,41 @@ export function authSettingsOf(options: AuthOptions): AuthSettings {
 
 const methods = /^(?:[RPEH]S(?:256|384|512)|EdDSA)$/
 
+/** Reads the `name=value` options that follow `jwt` in `--auth-token`. */
+function parseJwtOptions(pairs: readonly string[]): Map<string, string> {
+  const bare = pairs.find((pair) => !pair.includes('='))
+  if (bare !== undefined)
+    throw new UsageError(`--auth-token: expected an option as name=value, not ${JSON.stringify(bare)}`)
+
+  const options = new Map<string, string>()
+  for (const pair of pairs) {
+    const equals = pair.indexOf('=')
+    const name = pair.slice(0, equals)
+    if (!['sign-method', 'pub-key', 'priv-key', 'ttl'].includes(name))
+      throw new UsageError(`--auth-token: jwt has no option ${name}: expected sign-method, pub-key, priv-key and ttl`)
+    options.set(name, pair.slice(equals + 1))
+  }
+  return options
+}
+
+/** Parses `--auth-token`, such as `jwt,sign-method=RS256,priv-key=FILE`. Returns undefined for simple tokens. */
 function jwtSettings(text: string): JwtSettings | undefined {
   if (text === 'simple') return undefined
   const [kind, ...pairs] = text.split(',')
   if (kind !== 'jwt') throw new UsageError(`--auth-token ${text}: expected simple, or jwt with its options`)
-  const bare = pairs.find((pair) => !pair.includes('='))
-  if (bare !== undefined)
-    throw new UsageError(`--auth-token: expected an option as name=value, not ${JSON.stringify(bare)}`)
-  const options = new Map(pairs.map((pair) => [pair.slice(0, pair.indexOf('=')), pair.slice(pair.indexOf('=') + 1)]))
-  for (const name of options.keys()) {
-    if (!['sign-method', 'pub-key', 'priv-key', 'ttl'].includes(name))
-      throw new UsageError(`--auth-token: jwt has no option ${name}: expected sign-method, pub-key, priv-key and ttl`)
-  }
+
+  const options = parseJwtOptions(pairs)
   const method = options.get('sign-method') ?? ''
   if (!methods.test(method))
     throw new UsageError(
       `--auth-token: sign-method=${method}: expected EdDSA, or RS, PS, ES or HS followed by 256, 384 or 512`,
     )
+
   try {
     return {
       method,
       ...readJwtKeys(method, options.get('pub-key'), options.get('priv-key')),
-      ttlMs: ttl(options.get('ttl')),
+      ttlMs: parseTtl(options.get('ttl')),
     }
   } catch (error) {
     const message = `--auth-token: ${messageOf(error)}`
@@ -94,7 +107,7 @@ function jwtSettings(text: string): JwtSettings | undefined {
   }
 }
 
-function ttl(text: string = '5m'): number {
+function parseTtl(text: string = '5m'): number {
   const time = parseTime(text)
   if (time < 1000) throw new UsageError(`ttl ${text}: at least 1s is expected`)
   return time

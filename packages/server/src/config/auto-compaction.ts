@@ -36,11 +36,14 @@ export function autoCompaction(mode: string, retention: string): AutoCompaction 
   const flag = `--auto-compaction-retention ${retention}`
   const count = /^\d+$/.test(retention) ? Number(retention) : undefined
   if (count !== undefined && !Number.isSafeInteger(count * hour)) throw new UsageError(`${flag} is too large`)
+
   if (mode === 'revision') {
     if (count === undefined)
       throw new UsageError(`${flag}: with --auto-compaction-mode revision, a number of revisions is expected`)
     return count === 0 ? undefined : { mode, revisions: count }
   }
+
+  // In periodic mode, a plain number counts hours.
   const periodMs = count === undefined ? timeOf(retention, flag) : count * hour
   if (periodMs === 0) return undefined
   if (periodMs < shortestPeriod) throw new UsageError(`${flag}: at least 1s is expected, or 0 for no compaction`)

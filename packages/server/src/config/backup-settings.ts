@@ -1,6 +1,6 @@
 import { resolve, sep } from 'node:path'
 import { messageOf, UsageError } from '../base/exit.ts'
-import { parseTime, integerIn } from './options.ts'
+import { integerIn, parseTime } from './options.ts'
 import { settingTable, type ValuesOf } from './setting-table.ts'
 
 /** Where and how often a member saves backups. */
@@ -51,14 +51,17 @@ export function backupSettingsOf(options: BackupOptions, dataDirectory: string):
     if ((backupInterval ?? backupKeep ?? command) === undefined) return undefined
     throw new UsageError('--backup-interval, --backup-keep and --backup-command need --backup-dir')
   }
+
   if (backupDir === '' || /^~(?:\/|$)/.test(backupDir))
     throw new UsageError(`--backup-dir ${JSON.stringify(backupDir)}: expected the path of a directory, without ~`)
   const directory = resolve(backupDir)
-  if (`${directory}${sep}`.startsWith(`${resolve(dataDirectory)}${sep}`))
+  const isInsideData = `${directory}${sep}`.startsWith(`${resolve(dataDirectory)}${sep}`)
+  if (isInsideData)
     throw new UsageError(
       `--backup-dir ${backupDir} is inside the data directory: choose another, ideally on another disk`,
     )
   if (command?.trim() === '') throw new UsageError('--backup-command is empty: expected a shell command')
+
   return {
     directory,
     intervalMs: intervalOf(backupInterval ?? defaultInterval),

@@ -17,18 +17,22 @@ export function resolveSigning(options: StartOptions, cluster: ClusterIdentity):
     if (signingKeyFile === undefined && signersFile === undefined) return undefined
     throw new UsageError('--signing-key-file and --signers-file are only for --engine pbft: remove them')
   }
+
   const { length } = cluster.members
   const { min, max } = initialMembers
   // A cluster that was forced from one member grows back one member at a time.
-  const least = options.initialClusterState === 'existing' || isYes(options.forceNewCluster) ? 1 : min
+  const mayBeSmaller = options.initialClusterState === 'existing' || isYes(options.forceNewCluster)
+  const least = mayBeSmaller ? 1 : min
   if (length < least || length > max)
     throw new UsageError(
       `--engine ${engine} needs ${min} to ${max} members, but --initial-cluster names ${length}. Four members tolerate one Byzantine fault, and seven tolerate two`,
     )
+
   if (isYes(insecurePeers))
     throw new UsageError(
       '--insecure-peers cannot be used with --engine pbft, which needs authenticated peer connections',
     )
+
   return resolveSigners(options, cluster)
 }
 
@@ -58,10 +62,11 @@ export function mustFitBudget(quotaBytes: number, engine: EngineName): void {
 /** In Byzantine mode, every member enforces fixed limits on the requests of the others. */
 export function checkRequestLimits({ engine, maxRequestBytes, maxTxnOps = 0 }: StartOptions): void {
   if (!faultModels[engine].isByzantine) return
+
   const limits = [
     ['--max-request-bytes', maxRequestBytes, 12 * 1024 * 1024],
     ['--max-txn-ops', maxTxnOps, txnOperationsMax],
   ] as const
-  for (const [flag, value, most] of limits)
-    if (value > most) throw new UsageError(`${flag} ${value}: with --engine ${engine}, the limit is at most ${most}`)
+  for (const [flag, value, limit] of limits)
+    if (value > limit) throw new UsageError(`${flag} ${value}: with --engine ${engine}, the limit is at most ${limit}`)
 }

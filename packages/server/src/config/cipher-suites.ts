@@ -1,3 +1,4 @@
+import { present } from 'synod/internal/core'
 import { UsageError } from '../base/exit.ts'
 
 export type TlsVersion = 'TLSv1.2' | 'TLSv1.3'
@@ -28,13 +29,14 @@ const shortGoName = /^TLS_ECDHE_(ECDSA|RSA)_WITH_CHACHA20_POLY1305$/
  */
 export function cipherList(text: string, min: TlsVersion, max: TlsVersion | undefined): string {
   const known = { ...suites['TLSv1.2'], ...suites['TLSv1.3'] }
-  const names = text.split(',').map((one) => one.trim().replace(shortGoName, '$&_SHA256'))
+  const names = text.split(',').map((name) => name.trim().replace(shortGoName, '$&_SHA256'))
   for (const name of names) {
     if (!Object.hasOwn(known, name))
       throw new UsageError(
         `--cipher-suites: ${JSON.stringify(name)} is not supported: expected ${Object.keys(known).join(', ')}`,
       )
   }
+
   const enabledVersions = (['TLSv1.2', 'TLSv1.3'] as const).filter(
     (version) => min <= version && version <= (max ?? version),
   )
@@ -42,9 +44,11 @@ export function cipherList(text: string, min: TlsVersion, max: TlsVersion | unde
     throw new UsageError(
       `--cipher-suites: none of ${names.join(', ')} belongs to an allowed TLS version: ${enabledVersions.join(', ')}`,
     )
+
   const chosen = (['TLSv1.3', 'TLSv1.2'] as const).flatMap((version) => {
-    const own = names.filter((name) => Object.hasOwn(suites[version], name))
-    return (own.length === 0 ? Object.keys(suites[version]) : own).map((name) => suites[version][name] ?? '')
+    const named = names.filter((name) => Object.hasOwn(suites[version], name))
+    if (named.length === 0) return Object.values(suites[version])
+    return named.map((name) => present(suites[version][name], 'the name is a suite of this version'))
   })
   return chosen.join(':')
 }

@@ -11,9 +11,11 @@ export function resolveClients(
   const { listenClientUrls, listenClientHttpUrls: httpUrls } = options
   const clientAddresses = clientListeners(listenClientUrls, '--listen-client-urls', warnings)
   const httpAddresses = httpUrls === undefined ? [] : clientListeners(httpUrls, '--listen-client-http-urls', warnings)
-  const shared = httpAddresses.find(({ url, port }) => port !== 0 && clientAddresses.some((one) => one.url === url))
+
+  const shared = httpAddresses.find(({ url, port }) => port !== 0 && clientAddresses.some((other) => other.url === url))
   if (shared !== undefined)
     throw new UsageError(`--listen-client-http-urls: ${shared.url} is also in --listen-client-urls: use another port`)
+
   if (options.advertiseClientUrls !== undefined) {
     const advertised = parseClientAddresses(options.advertiseClientUrls, '--advertise-client-urls')
     const unserved = advertised.find(({ secure }) => !clientAddresses.some((address) => address.secure === secure))
@@ -23,6 +25,8 @@ export function resolveClients(
     }
     return { clientAddresses, httpAddresses, advertisedClientUrls: advertised.map(({ url }) => url) }
   }
+
+  // The member advertises the addresses that it listens on, so clients must be able to connect to them.
   const wildcard = clientAddresses.find(isWildcard)
   if (wildcard !== undefined) {
     throw new UsageError(
@@ -32,10 +36,11 @@ export function resolveClients(
   return { clientAddresses, httpAddresses, advertisedClientUrls: undefined }
 }
 
-/** Plaintext beyond loopback must be asked for with `http://`. */
+/** Parses the addresses to listen on. Plaintext beyond loopback must be asked for with `http://`. */
 function clientListeners(text: string, flag: string, warnings: string[]): readonly Address[] {
   const addresses = parseClientAddresses(text, flag)
   mustHaveOneScheme(addresses, flag)
+
   for (const address of addresses) {
     if (address.secure || isLoopback(address)) continue
     if (!address.explicit) {
@@ -55,8 +60,9 @@ function clientListeners(text: string, flag: string, warnings: string[]): readon
 function mustHaveOneScheme(addresses: readonly Address[], flag: string): void {
   const both = addresses.find(
     ({ host, port, secure }) =>
-      secure && port !== 0 && addresses.some((one) => !one.secure && one.host === host && one.port === port),
+      secure && port !== 0 && addresses.some((other) => !other.secure && other.host === host && other.port === port),
   )
+
   if (both === undefined) return
   throw new UsageError(`${flag}: port ${both.port} cannot serve both TLS and plaintext: use another port for one`)
 }

@@ -12,14 +12,14 @@ import { errorInFile } from './setting-lines.ts'
 import type { SettingFault, SettingLines } from './setting-lines.ts'
 import { closest } from '../base/suggestions.ts'
 
-/** Maps the keys in the TLS sections of etcd's configuration files to flag names. */
-const sections: Readonly<Record<string, (name: string) => string>> = {
+/** Maps the keys in the TLS sections of etcd's configuration files to flag names, by section. */
+const tlsSections: Readonly<Record<string, (name: string) => string>> = {
   'client-transport-security': (name) => (name.startsWith('allowed-') ? `client-cert-${name}` : name),
   'peer-transport-security': (name) => (name.startsWith('allowed-') ? `peer-cert-${name}` : `peer-${name}`),
 }
 
 /** The keys that such a section may contain. Others, such as `name`, must not be read from there. */
-const ofTls = /cert|key-file|trusted-ca-file|auto-tls|crl-file|skip-client-san/
+const tlsKeyPattern = /cert|key-file|trusted-ca-file|auto-tls|crl-file|skip-client-san/
 
 /** The candidates to suggest for an unknown key. */
 const settingNames = startSettings.flatMap(({ flag, hidden }) => (hidden === true ? [] : [flag.slice('--'.length)]))
@@ -42,6 +42,7 @@ export function applyConfigFile(command: Command, file: string): SettingLines & 
       `--config-file ${file} is empty, so the member would form a new single-member cluster with the defaults. If you want that, omit the flag`,
     )
   }
+
   const overridden: string[] = []
   for (const [option, value] of settings.values) {
     const key = option.attributeName()
@@ -50,12 +51,15 @@ export function applyConfigFile(command: Command, file: string): SettingLines & 
     else if (source === 'env' && command.getOptionValue(key) !== value)
       overridden.push(`the environment variable ${option.envVar} overrides ${option.name()} in ${file}`)
   }
+
   return { file, lines: settings.lines, faults: settings.faults, overridden }
 }
 
+/** Parses a configuration file into values for a command's options, and collects every error with its line. */
 class SettingsFile {
   readonly faults: SettingFault[] = []
   readonly values = new Map<Option, unknown>()
+  /** The line that sets each flag. */
   readonly lines = new Map<string, number>()
   /** The file has not even a comment, so it was probably left empty by mistake. */
   readonly isBlank: boolean
@@ -68,12 +72,10 @@ class SettingsFile {
 
   constructor(command: Command, text: string) {
     this.isBlank = text.trim() === ''
-    this.options = new Map(
-      command.options.flatMap((option) => {
-        const name = (option.long ?? '').slice('--'.length)
-        return option.negate || neverInFiles.has(name) ? [] : [[name, option] as const]
-      }),
-    )
+
+    const settable = command.options.filter((option) => !option.negate && !neverInFiles.has(keyOf(option)))
+    this.options = new Map(settable.map((option) => [keyOf(option), option]))
+
     // A line ends with \n, \r\n or \r (YAML 1.2, §5.4); the parser does not support the last one.
     this.text = text.replaceAll(/\r\n?/g, '\n')
     // Keep every value as written, so that a token such as 12e3 does not become a number.
@@ -84,96 +86,137 @@ class SettingsFile {
   read(): void {
     const { errors, warnings, contents } = this.document
     for (const { pos, code, message } of [...errors, ...warnings]) {
-      const says =
+      const problem =
         code === 'MULTIPLE_DOCS' ? 'a second YAML document begins, but a file configures only one member' : message
-      this.fault(pos[0], says + this.invisibleAt(pos[0]))
+      this.fault(pos[0], problem + this.invisibleAt(pos[0]))
     }
+
     if (!this.isReadable || contents === null) return
-    if (isMap(contents)) this.readMap(contents, '')
+    if (isMap(contents)) this.readTopLevel(contents)
     else this.fault(contents.range?.[0] ?? 0, 'expected one setting per line, such as name: a')
   }
 
-  private readMap(map: YAMLMap, within: string): void {
+  /** Reads the top level of the file: settings, and the sections in which etcd groups some of them. */
+  private readTopLevel(map: YAMLMap): void {
     for (const { key, value } of map.items) {
-      const at = placeOf(key)
-      const name = isScalar(key) ? String(key.value) : ''
-      const node = isAlias(value) ? value.resolve(this.document) : (value as Node | null)
-      if (within === '' && Object.hasOwn(sections, name)) this.readSection(name, node, at)
-      else if (within === '' && name === 'socket-options') this.readSocketOptions(node, at)
-      else if (within === '' && name === 'discovery-config') this.readDiscovery(node)
-      else if (within !== '' && !ofTls.test(name) && !name.startsWith('allowed-'))
-        this.fault(
-          at,
-          `${within}.${name} is unknown: expected cert-file, key-file, trusted-ca-file or client-cert-auth`,
-        )
-      else this.readSetting(sections[within]?.(name) ?? name, within === '' ? name : `${within}.${name}`, node, at)
+      const at = offsetOf(key)
+      const name = nameOf(key)
+      const node = this.resolveAlias(value)
+
+      if (Object.hasOwn(tlsSections, name)) this.readTlsSection(name, node, at)
+      else if (name === 'socket-options') this.readSocketOptions(node, at)
+      else if (name === 'discovery-config') this.readDiscovery(node)
+      else this.readSetting(name, name, node, at)
     }
   }
 
-  private readSection(name: string, node: Node | null | undefined, at: number): void {
-    if (isMap(node)) this.readMap(node, name)
-    else if (!isNothing(node)) this.fault(at, `${name}: expected one setting per line, such as cert-file: server.crt`)
+  private resolveAlias(value: unknown): Node | null | undefined {
+    return isAlias(value) ? value.resolve(this.document) : (value as Node | null)
+  }
+
+  private readTlsSection(section: string, node: Node | null | undefined, at: number): void {
+    if (isNothing(node)) return
+    if (!isMap(node)) {
+      this.fault(at, `${section}: expected one setting per line, such as cert-file: server.crt`)
+      return
+    }
+
+    for (const { key, value } of node.items) {
+      const name = nameOf(key)
+      const written = `${section}.${name}`
+      if (tlsKeyPattern.test(name) || name.startsWith('allowed-')) {
+        this.readSetting(tlsSections[section]?.(name) ?? name, written, this.resolveAlias(value), offsetOf(key))
+      } else {
+        const expected = 'cert-file, key-file, trusted-ca-file or client-cert-auth'
+        this.fault(offsetOf(key), `${written} is unknown: expected ${expected}`)
+      }
+    }
   }
 
   private readSocketOptions(node: Node | null | undefined, at: number): void {
     if (isNothing(node)) return
-    if (!isMap<Node, Node | null>(node))
-      return this.fault(at, 'socket-options: expected one setting per line, such as reuse-port: true')
+    if (!isMap<Node, Node | null>(node)) {
+      this.fault(at, 'socket-options: expected one setting per line, such as reuse-port: true')
+      return
+    }
+
     for (const { key, value } of node.items)
-      this.readSetting(`socket-${String(key)}`, `socket-options.${String(key)}`, value, placeOf(key))
+      this.readSetting(`socket-${String(key)}`, `socket-options.${String(key)}`, value, offsetOf(key))
   }
 
   /** A token or endpoints turn discovery on. Without them, the rest of this section has no effect in etcd either. */
   private readDiscovery(node: Node | null | undefined): void {
-    for (const { key, value } of isMap<Node, Node | null>(node) ? node.items : []) {
+    if (!isMap<Node, Node | null>(node)) return
+
+    for (const { key, value } of node.items) {
       const name = String(key)
       if (name !== 'token' && name !== 'endpoints') this.readDiscovery(value)
-      else this.readSetting(`discovery-${name}`, `discovery-config.${name}`, value, placeOf(key))
+      else this.readSetting(`discovery-${name}`, `discovery-config.${name}`, value, offsetOf(key))
     }
   }
 
+  /** `name` is the flag's name, `written` the key as the file has it, and `at` the key's offset in the text. */
   private readSetting(name: string, written: string, node: Node | null | undefined, at: number): void {
     const option = this.options.get(name)
-    if (option === undefined) return this.unknown(at, name, written)
-    const flag = `--${name}`
-    const same = ownFlagOf(flag)
-    const before = this.lines.get(same)
+    if (option === undefined) {
+      this.reportUnknown(at, name, written)
+      return
+    }
+
+    // An etcd alias and Synod's own flag are the same setting.
+    const flag = ownFlagOf(`--${name}`)
+    const earlierLine = this.lines.get(flag)
     try {
       const text = textOf(node)
       // A key without a value is treated as absent.
       if (text === undefined) return
-      if (before !== undefined) return this.fault(at, `${written} is already set in line ${before}: remove one of them`)
-      this.lines.set(same, this.counter.linePos(at).line)
+      if (earlierLine !== undefined) {
+        this.fault(at, `${written} is already set in line ${earlierLine}: remove one of them`)
+        return
+      }
+
+      this.lines.set(flag, this.counter.linePos(at).line)
       this.values.set(option, valueOf(option, text))
+
+      // URLs are parsed again later, but an error here gets its line.
       if (/client(-http)?-urls$/.test(name)) parseClientAddresses(text, written)
       else if (name.endsWith('-urls')) parseAddresses(text, written)
     } catch (error) {
       if (!(error instanceof InvalidArgumentError || error instanceof UsageError)) throw error
-      const says = error.message.startsWith(`${written}: `) ? error.message : `${written}: ${error.message}`
-      this.fault(at, says, same)
+      const problem = error.message.startsWith(`${written}: `) ? error.message : `${written}: ${error.message}`
+      this.fault(at, problem, flag)
     }
   }
 
-  private fault(offset: number, says: string, flag?: string): void {
-    this.faults.push({ line: this.counter.linePos(offset).line, says, flag })
+  private fault(offset: number, problem: string, flag?: string): void {
+    this.faults.push({ line: this.counter.linePos(offset).line, says: problem, flag })
   }
 
   /** A line that looks right and is wrong was often copied from a web page, with an invisible character. */
   private invisibleAt(offset: number): string {
     const line = this.text.split('\n')[this.counter.linePos(offset).line - 1] ?? ''
     const [stray] = /(?! )[\p{Zs}\p{Cf}]/u.exec(line) ?? []
-    return stray === undefined ? '' : `; the line has ${named(stray)}`
+    return stray === undefined ? '' : `; the line has ${describeCharacter(stray)}`
   }
 
-  private unknown(at: number, name: string, written: string): void {
-    const meant = closest(name, settingNames)
-    if (meant === undefined)
-      return this.fault(at, `${written} is unknown: keys must be flag names, see \`synod start --help\``)
-    this.fault(at, `${written} is unknown: did you mean ${meant}?`, `--${meant}`)
+  private reportUnknown(at: number, name: string, written: string): void {
+    const suggestion = closest(name, settingNames)
+    if (suggestion === undefined)
+      this.fault(at, `${written} is unknown: keys must be flag names, see \`synod start --help\``)
+    else this.fault(at, `${written} is unknown: did you mean ${suggestion}?`, `--${suggestion}`)
   }
 }
 
-function placeOf(node: unknown): number {
+/** The key that sets an option: its flag without the dashes. */
+function keyOf({ long = '' }: Option): string {
+  return long.slice('--'.length)
+}
+
+function nameOf(key: unknown): string {
+  return isScalar(key) ? String(key.value) : ''
+}
+
+function offsetOf(node: unknown): number {
   return (node as Node | null)?.range?.[0] ?? 0
 }
 
@@ -192,17 +235,21 @@ function textOf(node: Node | null | undefined): string | undefined {
     return parts.length === 0 ? undefined : parts.join(',')
   }
   if (!isScalar(node)) throw new UsageError('expected a value, or a list of values')
+
   // Drop the final newline of a block scalar.
-  const text = String(node.value).replace(node.type?.startsWith('BLOCK_') === true ? /\n+$/ : /$^/, '')
+  const isBlock = node.type?.startsWith('BLOCK_') === true
+  const text = isBlock ? String(node.value).replace(/\n+$/, '') : String(node.value)
+
+  // Refuse invisible characters anywhere, and spaces or typographic quotes at either end.
   const [, stray] = /([\p{Cc}\p{Cf}\p{Zl}\p{Zp}]|(?! )\p{Zs}|^ | $|^[“”„«»‘’‚]|[“”„«»‘’]$)/u.exec(text) ?? []
   if (stray === undefined) return text
   throw new UsageError(
-    `${JSON.stringify(text)} has ${named(stray)}, which is not allowed in a setting: retype the value`,
+    `${JSON.stringify(text)} has ${describeCharacter(stray)}, which is not allowed in a setting: retype the value`,
   )
 }
 
 /** Names a character that is invisible, or that looks like another one. */
-function named(character: string): string {
+function describeCharacter(character: string): string {
   const code = (character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')
   if (character === ' ') return 'a space at its beginning or end'
   return /\p{P}/u.test(character) ? `the quotation mark ${character}` : `the invisible character U+${code}`
@@ -213,14 +260,17 @@ function withoutExponent(text: string): string {
   return /^\d+(\.\d+)?e\+?\d+$/i.test(text) ? String(Number(text)) : text
 }
 
+/** Converts a setting's text as the command line would. Throws a `UsageError` if it is invalid. */
 function valueOf(option: Option, text: string): unknown {
   const refusal = refusalOfEtcdFlag(option.long ?? '', text)
   if (refusal !== undefined) throw new UsageError(`${JSON.stringify(text)}: ${refusal}`)
+
   if (!takesValue(option)) {
-    const said = yesOrNo(text)
-    if (said === undefined) throw new UsageError(`${JSON.stringify(text)}: expected true or false`)
-    return said
+    const isOn = yesOrNo(text)
+    if (isOn === undefined) throw new UsageError(`${JSON.stringify(text)}: expected true or false`)
+    return isOn
   }
+
   try {
     return option.parseArg === undefined ? text : option.parseArg(withoutExponent(text), undefined)
   } catch (error) {

@@ -33,6 +33,8 @@ export function corruptionCheckSettingsOf(
   warnings: string[] = [],
 ): CorruptionCheckSettings {
   const settings = { intervalMs: intervalOf(corruptCheckTime), atStartup: initialCorruptCheck !== false }
+
+  // The checks are on by default, so warn only if the operator has asked for them.
   const isAsked =
     (corruptCheckTime !== undefined && settings.intervalMs < Infinity) ||
     (initialCorruptCheck !== undefined && settings.atStartup)

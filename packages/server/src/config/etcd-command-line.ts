@@ -7,6 +7,7 @@ import { closest } from '../base/suggestions.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
 
+/** A flag that the operator has set, on the command line or by a variable. */
 interface Given {
   readonly flag: string
   /** Undefined for a flag that stands alone. */
@@ -22,30 +23,39 @@ export interface Translation {
 }
 
 /**
- * Reads a command line and an environment as etcd does:
+ * Translates the command line and the environment of `synod etcd` into arguments for commander. It reads them as etcd
+ * does:
  *
  * - A flag has one dash or two, and an empty value stands for the default.
  * - `ETCD_*` variables set etcd's flags. `SYNOD_*` variables set only the flags that etcd lacks.
  * - A configuration file replaces all of etcd's other flags and variables.
  */
 export function translateCommandLine(command: Command, args: readonly string[], environment: Environment): Translation {
-  const options = new Map(command.options.flatMap((one) => (one.negate ? [] : [[one.long ?? '', one] as const])))
+  const positiveOptions = command.options.filter(({ negate }) => !negate)
+  const options = new Map(positiveOptions.map((option) => [option.long ?? '', option]))
   const flags = readFlags(args, options)
   const { variables, warnings } = readVariables(environment, options)
-  const shadowed = variables.filter(({ flag }) => flags.some((one) => one.flag === flag))
-  const given = [...variables.filter((one) => !shadowed.includes(one)), ...flags].filter(
-    ({ flag }, i, all) => !all.slice(i).some((later) => later.flag === flag && later.value === ''),
-  )
+
+  const shadowed = variables.filter((variable) => flags.some(({ flag }) => flag === variable.flag))
+  const given = withoutResets([...variables.filter((variable) => !shadowed.includes(variable)), ...flags])
+
   const hasFile = given.some(({ flag }) => flag === '--config-file')
   const replaced = given.filter(({ flag }) => hasFile && flag !== '--config-file' && isEtcdFlag(flag))
+  const effective = given.filter((setting) => !replaced.includes(setting))
+
   return {
-    args: given.filter((one) => !replaced.includes(one)).map((one) => wordFor(one, options.get(one.flag))),
+    args: effective.map((setting) => argumentFor(setting, options.get(setting.flag))),
     warnings: [
       ...warnings,
-      ...shadowed.flatMap((one) => ignoring([one], `${one.flag} on the command line takes precedence`)),
+      ...shadowed.flatMap((variable) => ignoring([variable], `${variable.flag} on the command line takes precedence`)),
       ...ignoring(replaced, "--config-file replaces etcd's flags and variables"),
     ],
   }
+}
+
+/** An empty value resets its flag to the default, so it is dropped together with the flag's earlier values. */
+function withoutResets(given: readonly Given[]): Given[] {
+  return given.filter(({ flag }, i) => !given.slice(i).some((later) => later.flag === flag && later.value === ''))
 }
 
 function readFlags(args: readonly string[], options: ReadonlyMap<string, Option>): Given[] {
@@ -57,10 +67,12 @@ function readFlags(args: readonly string[], options: ReadonlyMap<string, Option>
       const advice = /^(gateway|grpc-proxy)$/.test(word) ? 'Synod has no proxy' : 'see `synod etcd --help`'
       throw new UsageError(`${JSON.stringify(word)} is not a flag: ${advice}`)
     }
+
     const flag = `--${name}`
     const option = options.get(flag)
     const takesNext = option?.required === true || (option?.optional === true && rest[0]?.startsWith('-') === false)
     const value = attached ?? (takesNext ? rest.shift() : undefined)
+
     if (option === undefined) throw unknownFlag(name, options)
     if (option.required && value === undefined) throw new UsageError(`${flag} needs a value`)
     flags.push({ flag, value, source: flag })
@@ -69,9 +81,9 @@ function readFlags(args: readonly string[], options: ReadonlyMap<string, Option>
 }
 
 function unknownFlag(name: string, options: ReadonlyMap<string, Option>): UsageError {
-  const meant = closest(`--${name}`, options.keys())
+  const suggestion = closest(`--${name}`, options.keys())
   return new UsageError(
-    `--${name} is unknown: ${meant === undefined ? 'see `synod etcd --help`' : `did you mean ${meant}?`}`,
+    `--${name} is unknown: ${suggestion === undefined ? 'see `synod etcd --help`' : `did you mean ${suggestion}?`}`,
   )
 }
 
@@ -85,6 +97,7 @@ function readVariables(
   for (const [source, value = ''] of Object.entries(environment)) {
     if (!/^(ETCD|SYNOD)_/.test(source) || value === '' || isServiceLink(source, value)) continue
     if (source === defaultDataDirVariable) continue
+
     const flag = flagsByVariable.get(source)
     if (flag === undefined) warnings.push(`ignoring ${source}: ${whyUnread(source, [...flagsByVariable.keys()])}`)
     else variables.push({ flag, value, source })
@@ -92,12 +105,14 @@ function readVariables(
   return { variables, warnings }
 }
 
+/** Explains why a variable has no effect: it has the wrong prefix, or is unknown. */
 function whyUnread(variable: string, known: readonly string[]): string {
-  const byName = new Map(known.map((one) => [withoutPrefix(one), one]))
+  const byName = new Map(known.map((candidate) => [withoutPrefix(candidate), candidate]))
   const name = withoutPrefix(variable)
-  const meant = byName.get(closest(name, byName.keys()) ?? '')
-  if (byName.has(name)) return `use ${meant}. ETCD_* variables set etcd's flags, and SYNOD_* variables set the others`
-  return `the variable is unknown${meant === undefined ? '' : `; did you mean ${meant}?`}`
+  const suggestion = byName.get(closest(name, byName.keys()) ?? '')
+  if (byName.has(name))
+    return `use ${suggestion}. ETCD_* variables set etcd's flags, and SYNOD_* variables set the others`
+  return `the variable is unknown${suggestion === undefined ? '' : `; did you mean ${suggestion}?`}`
 }
 
 function withoutPrefix(variable: string): string {
@@ -108,15 +123,16 @@ function variableOf(flag: string): string {
   return isEtcdFlag(flag) ? environmentName(flag).replace('SYNOD_', 'ETCD_') : environmentName(flag)
 }
 
-function wordFor({ flag, value, source }: Given, option: Option | undefined): string {
+function argumentFor({ flag, value, source }: Given, option: Option | undefined): string {
   if (value === undefined) return flag
   if (option !== undefined && takesValue(option)) {
     if (source !== flag) checkVariable(source, value, option)
     return `${flag}=${value}`
   }
-  const said = yesOrNo(value)
-  if (said === undefined) throw new UsageError(`${source} is ${JSON.stringify(value)}: expected true or false`)
-  return said ? flag : flag.replace('--', '--no-')
+
+  const isOn = yesOrNo(value)
+  if (isOn === undefined) throw new UsageError(`${source} is ${JSON.stringify(value)}: expected true or false`)
+  return isOn ? flag : flag.replace('--', '--no-')
 }
 
 /** commander would name the flag in its error, but the operator has set a variable. */

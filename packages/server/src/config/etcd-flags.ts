@@ -3,6 +3,9 @@ import type { Command } from 'commander'
 import { messageOf, UsageError } from '../base/exit.ts'
 import { environmentName, parseTime, yesOrNo } from './options.ts'
 
+// Lets Synod start with etcd's flags. The tables say how each flag that Synod lacks is treated, and the functions
+// below them apply that to a parsed command line.
+
 /**
  * How Synod treats an etcd flag that it does not have.
  *
@@ -27,7 +30,7 @@ type Unsupported =
 
 const noDatabase = 'Synod does not use a bbolt database'
 const noDiscovery = 'discovery is not supported: list the members in --initial-cluster'
-const noBoundary = 'journal files are kept for as long as they are needed, and then reused'
+const noWalLimit = 'journal files are kept for as long as they are needed, and then reused'
 
 const ownKeepAlive = 'Synod has fixed keepalive limits: see docs/reference/limits.md'
 const noVersion2 = 'only the v3 API is supported'
@@ -44,9 +47,9 @@ function milliseconds(text: string): number {
 }
 
 function boolean(text: string): boolean {
-  const said = yesOrNo(text)
-  if (said === undefined) throw new UsageError(`${text} is not a boolean: expected true or false`)
-  return said
+  const isOn = yesOrNo(text)
+  if (isOn === undefined) throw new UsageError(`${text} is not a boolean: expected true or false`)
+  return isOn
 }
 
 /** Adds each flag's `--experimental-` name. */
@@ -58,7 +61,7 @@ function withExperimentalNames(treatments: Readonly<Record<string, Treatment>>):
   ])
 }
 
-function all(flags: readonly string[], treatment: Treatment): Record<string, Treatment> {
+function eachTreatedAs(flags: readonly string[], treatment: Treatment): Record<string, Treatment> {
   return Object.fromEntries(flags.map((flag) => [flag, treatment]))
 }
 
@@ -100,7 +103,7 @@ export const etcdFlags: Readonly<Record<string, Treatment>> = {
     '--compact-hash-check-enabled': { accepted: ['false'], ignored: oneCheck },
     '--compact-hash-check-time': { accepted: ['1m', '1m0s', '60000000000'], ignored: oneCheck },
     '--enable-distributed-tracing': { accepted: ['false'], ignored: noTracing },
-    ...all(
+    ...eachTreatedAs(
       ['address', 'service-name', 'instance-id', 'sampling-rate'].map((part) => `--distributed-tracing-${part}`),
       { ignored: noTracing },
     ),
@@ -109,7 +112,7 @@ export const etcdFlags: Readonly<Record<string, Treatment>> = {
       why: 'a peer certificate must name its member or its host, or any client could act as a member: see docs/operate/tls.md',
     },
   }),
-  ...all(['--experimental-enable-lease-checkpoint', '--experimental-enable-lease-checkpoint-persist'], {
+  ...eachTreatedAs(['--experimental-enable-lease-checkpoint', '--experimental-enable-lease-checkpoint-persist'], {
     accepted: ['true', 'false'],
     why: 'lease checkpoints are always on: expected true or false',
   }),
@@ -152,15 +155,17 @@ export const etcdFlags: Readonly<Record<string, Treatment>> = {
   '--enable-pprof': { accepted: ['false'], ignored: 'profiles come from Node.js: node --cpu-prof, or --inspect' },
   // A second directory could be stale or missing, and the member would then forget its votes.
   '--wal-dir': { ignored: 'the journal stays in --data-dir: put that on the fast disk' },
-  ...all(['--discovery', '--discovery-srv', '--discovery-endpoints', '--discovery-token'], { why: noDiscovery }),
-  ...all(
+  ...eachTreatedAs(['--discovery', '--discovery-srv', '--discovery-endpoints', '--discovery-token'], {
+    why: noDiscovery,
+  }),
+  ...eachTreatedAs(
     `proxy srv-name dial-timeout request-timeout keepalive-time keepalive-timeout insecure-transport
       insecure-skip-tls-verify cert key cacert user password`
       .split(/\s+/)
       .map((part) => `--discovery-${part}`),
     { ignored: noDiscovery },
   ),
-  ...all(['--client-cert-file', '--client-key-file'], {
+  ...eachTreatedAs(['--client-cert-file', '--client-key-file'], {
     ignored: 'the JSON gateway does not connect to the client port, so it needs no certificate',
   }),
   '--v2-deprecation': { accepted: ['write-only'], ignored: noVersion2 },
@@ -169,7 +174,7 @@ export const etcdFlags: Readonly<Record<string, Treatment>> = {
   '--experimental-wait-cluster-ready-timeout': { ignored: 'a member listens for clients before it has a leader' },
   '--discovery-fallback': { accepted: ['proxy', 'exit'], why: noDiscovery },
   '--proxy': { accepted: ['off'], why: noProxy },
-  ...all(
+  ...eachTreatedAs(
     ['failure-wait', 'refresh-interval', 'dial-timeout', 'write-timeout', 'read-timeout'].map(
       (part) => `--proxy-${part}`,
     ),
@@ -180,13 +185,13 @@ export const etcdFlags: Readonly<Record<string, Treatment>> = {
   '--grpc-keepalive-min-time': { accepted: ['5s', '5000000000'], ignored: ownKeepAlive },
   '--grpc-keepalive-interval': { accepted: ['2h', '2h0m0s', '7200000000000'], ignored: ownKeepAlive },
   '--grpc-keepalive-timeout': { accepted: ['20s', '20000000000'], ignored: ownKeepAlive },
-  ...all(['--socket-reuse-port', '--socket-reuse-address'], { accepted: ['false'], ignored: ownSockets }),
-  ...all(['--raft-read-timeout', '--raft-write-timeout'], {
+  ...eachTreatedAs(['--socket-reuse-port', '--socket-reuse-address'], { accepted: ['false'], ignored: ownSockets }),
+  ...eachTreatedAs(['--raft-read-timeout', '--raft-write-timeout'], {
     accepted: ['5s', '5000000000'],
     ignored: 'heartbeats detect unresponsive peers',
   }),
   '--max-snapshots': { ignored: 'one snapshot is kept' },
-  '--max-wals': { ignored: noBoundary },
+  '--max-wals': { ignored: noWalLimit },
   '--backend-batch-limit': { ignored: noDatabase },
   '--backend-batch-interval': { ignored: noDatabase },
   '--backend-bbolt-freelist-type': { ignored: noDatabase },
@@ -201,8 +206,8 @@ export const featureGates: Readonly<Record<string, Treatment | undefined>> = {
   StopGRPCServiceOnDefrag: etcdFlags['--experimental-stop-grpc-service-on-defrag'],
   TxnModeWriteWithSharedBuffer: etcdFlags['--experimental-txn-mode-write-with-shared-buffer'],
   SetMemberLocalAddr: etcdFlags['--experimental-set-member-localaddr'],
-  ...all(['FastLeaseKeepAlive', 'PriorityRequest'], { ignored: 'it tunes how etcd schedules requests' }),
-  ...all(['AllAlpha', 'AllBeta'], { accepted: ['false'], ignored: 'name each gate that you need' }),
+  ...eachTreatedAs(['FastLeaseKeepAlive', 'PriorityRequest'], { ignored: 'it tunes how etcd schedules requests' }),
+  ...eachTreatedAs(['AllAlpha', 'AllBeta'], { accepted: ['false'], ignored: 'name each gate that you need' }),
 }
 
 export function isEtcdFlag(flag: string): boolean {
@@ -220,7 +225,8 @@ export function addEtcdFlags(command: Command): Command {
   return command
 }
 
-const strength: readonly (string | undefined)[] = [undefined, 'default', 'config', 'env', 'cli']
+/** The sources of an option's value, from the lowest precedence to the highest. */
+const precedence: readonly (string | undefined)[] = [undefined, 'default', 'config', 'env', 'cli']
 
 /**
  * Copies aliases to Synod's flags, and returns warnings for ignored flags. Throws a `UsageError` for unsupported
@@ -231,12 +237,14 @@ export function takeEtcdFlags(command: Command): string[] {
   for (const option of command.options) {
     const flag = option.long ?? ''
     const treatment = etcdFlags[flag]
-    const given: unknown = treatment === undefined ? undefined : command.getOptionValue(option.attributeName())
-    if (treatment === undefined || given === undefined) continue
+    if (treatment === undefined) continue
+    const given: unknown = command.getOptionValue(option.attributeName())
+    if (given === undefined) continue
+
     const text = typeof given === 'string' ? given : 'true'
-    for (const one of usesOf(flag, treatment, text)) {
-      if ('alias' in one.treatment) rename(command, option, one.treatment.alias, converted(one.treatment, one))
-      else ignored.push(...warningsOf(one.treatment, one))
+    for (const use of usesOf(flag, treatment, text)) {
+      if ('alias' in use.treatment) copyAlias(command, option, use.treatment.alias, converted(use.treatment, use))
+      else ignored.push(...warningsOf(use.treatment, use))
     }
   }
   return ignored
@@ -255,10 +263,12 @@ function usesOf(setting: string, treatment: Treatment, text: string): Use[] {
 
 function usesOfGate(gate: string): Use[] {
   if (gate.trim() === '') return []
+
   const [, name = '', value = ''] = /^\s*(\w+)\s*=\s*(\w+)\s*$/.exec(gate) ?? []
   const isOn = yesOrNo(value)
   if (isOn === undefined)
     throw new UsageError(`--feature-gates: ${JSON.stringify(gate)}: expected Name=true or Name=false`)
+
   const treatment = Object.hasOwn(featureGates, name) ? featureGates[name] : undefined
   if (treatment !== undefined) return usesOf(`--feature-gates ${name}`, treatment, String(isOn))
   throw new UsageError(`--feature-gates: ${name} is unknown: expected ${Object.keys(featureGates).join(', ')}`)
@@ -281,8 +291,8 @@ function warningsOf(treatment: Unsupported, { setting, text }: Use): string[] {
 
 function isAccepted(accepted: readonly string[] = [], text: string): boolean {
   // There are many ways to write a yes; `1` may also be a number.
-  const said = /^\d+$/.test(text) ? text : String(yesOrNo(text) ?? text)
-  return accepted.includes(text) || accepted.includes(said)
+  const normalized = /^\d+$/.test(text) ? text : String(yesOrNo(text) ?? text)
+  return accepted.includes(text) || accepted.includes(normalized)
 }
 
 /** Returns why an etcd flag cannot have this value. Returns undefined if it can, or if it is not an etcd flag. */
@@ -290,10 +300,12 @@ export function refusalOfEtcdFlag(flag: string, text: string): string | undefine
   const treatment = Object.hasOwn(etcdFlags, flag) ? etcdFlags[flag] : undefined
   if (treatment === undefined || 'ignored' in treatment) return undefined
   if ('why' in treatment) return isAccepted(treatment.accepted, text) ? undefined : treatment.why
+
+  // Converting an alias and checking a gate both throw if the value is refused.
   try {
-    for (const one of usesOf(flag, treatment, text)) {
-      if ('alias' in one.treatment) one.treatment.convert?.(one.text)
-      else warningsOf(one.treatment, one)
+    for (const use of usesOf(flag, treatment, text)) {
+      if ('alias' in use.treatment) use.treatment.convert?.(use.text)
+      else warningsOf(use.treatment, use)
     }
     return undefined
   } catch (error) {
@@ -312,16 +324,19 @@ export function ownFlagOf(flag: string): string {
   return treatment !== undefined && 'alias' in treatment ? treatment.alias : flag
 }
 
-function rename(command: Command, alias: Option, flag: string, value: string | number | boolean): void {
+/** Gives Synod's `flag` the value of its etcd `alias`, unless the flag was set by a source of higher precedence. */
+function copyAlias(command: Command, alias: Option, flag: string, value: string | number | boolean): void {
   const option = command.options.find(({ long }) => long === flag)
   if (option === undefined) throw new TypeError(`${flag} is a setting of ${command.name()}`)
+
   const key = option.attributeName()
-  const from = command.getOptionValueSource(alias.attributeName())
-  const known = command.getOptionValueSource(key)
+  const aliasSource = command.getOptionValueSource(alias.attributeName())
+  const flagSource = command.getOptionValueSource(key)
   // etcd accepts a feature gate together with its flag, if they agree.
-  if (from === known && command.getOptionValue(key) !== value)
+  if (aliasSource === flagSource && command.getOptionValue(key) !== value)
     throw new UsageError(`${alias.long} and ${flag} are the same setting: give one of them`)
-  if (strength.indexOf(from) < strength.indexOf(known)) return
+
+  if (precedence.indexOf(aliasSource) < precedence.indexOf(flagSource)) return
   const parsed: unknown = option.parseArg === undefined ? value : option.parseArg(String(value), undefined)
-  command.setOptionValueWithSource(key, parsed, from ?? 'cli')
+  command.setOptionValueWithSource(key, parsed, aliasSource ?? 'cli')
 }

@@ -27,25 +27,24 @@ export function checkEtcdVariables(
   const variables = variablesOf(environment, 'ETCD_')
   const unsafe = variables.filter((variable) => wouldChangeMember(command, variable))
   const ignorable = variables.filter((variable) => !unsafe.includes(variable))
+  const warnings = ignoring(ignorable, 'ETCD_')
+  if (unsafe.length === 0) return { warnings, errors: [] }
+
   const renamings = unsafe.map(({ name, flag }) => `${name} to ${environmentName(flag)}`)
-  return {
-    warnings: ignoring(ignorable, 'ETCD_'),
-    errors:
-      unsafe.length === 0
-        ? []
-        : [
-            `Synod does not read ETCD_* variables, and would run without their settings. Rename ${renamings.join(', ')}. \`synod etcd\` does read them`,
-          ],
-  }
+  const error = `Synod does not read ETCD_* variables, and would run without their settings. Rename ${renamings.join(', ')}. \`synod etcd\` does read them`
+  return { warnings, errors: [error] }
 }
 
+/** Whether the variable sets something that is not set otherwise, to another value than the default. */
 function wouldChangeMember(command: Command, { flag, value }: Variable): boolean {
   const isSetting = Object.hasOwn(etcdFlags, flag) || startSettings.some((setting) => setting.flag === flag)
   if (!isSetting || isWithoutEffect(flag, value) || flag.startsWith('--log-')) return false
+
   const option = optionOf(command, ownFlagOf(flag))
   if (option === undefined || isGiven(command, option)) return false
-  const present: unknown = command.getOptionValue(option.attributeName())
-  return takesValue(option) ? String(present) !== value : yesOrNo(value) !== false
+
+  const fallback: unknown = command.getOptionValue(option.attributeName())
+  return takesValue(option) ? String(fallback) !== value : yesOrNo(value) !== false
 }
 
 /**
@@ -57,15 +56,18 @@ export function checkEtcdctlVariables(command: Command, environment: Environment
     const option = optionOf(command, flag)
     return name !== 'ETCDCTL_API' && (option === undefined || !isGiven(command, option))
   })
+
   const endpoints = unread.find(({ flag }) => flag === '--endpoints')
   // Without endpoints, doctor and `snapshot save --data-dir` use local files, and connect to nothing.
   const connects = optionOf(command, '--config-file') === undefined && command.getOptionValue('dataDir') === undefined
-  if (connects && endpoints !== undefined && !/^(http:\/\/)?(127\.0\.0\.1|localhost):2379$/.test(endpoints.value)) {
+  const isElsewhere = endpoints !== undefined && !/^(http:\/\/)?(127\.0\.0\.1|localhost):2379$/.test(endpoints.value)
+  if (connects && isElsewhere) {
     throw new UsageError(
       'Synod does not read ETCDCTL_ENDPOINTS, and would connect to 127.0.0.1:2379 instead. ' +
         'Give --endpoints, or set SYNOD_ENDPOINTS',
     )
   }
+
   return ignoring(unread, 'ETCDCTL_')
 }
 

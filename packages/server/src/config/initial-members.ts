@@ -23,7 +23,9 @@ export type InitialMemberOptions = Pick<
 type PeerAddresses = readonly [Address, ...Address[]]
 type InitialMember = Omit<FirstMember, 'id' | 'node'>
 
-/** `side` holds the peer port's TLS settings, or is undefined if they had an error. */
+/**
+ * Resolves the cluster and this member's peer addresses. `side` has the peer port's TLS settings, unless they failed.
+ */
 export function resolvePeers(
   options: StartOptions,
   side: { readonly tls: TlsSettings | undefined } | undefined,
@@ -32,8 +34,10 @@ export function resolvePeers(
 ): Pick<ServerConfig, 'peerAddress' | 'otherPeerAddresses' | 'cluster' | 'self' | 'hasDefaultPeerUrl'> {
   const { cluster, self, advertised } = resolveInitialMembers(options)
   checks.run(() => mustAgree(advertised, self))
+
   const listening = peerAddressesIn(options.listenPeerUrls ?? peerUrlsOf(self).join(), '--listen-peer-urls')
   if (side !== undefined) checks.run(() => checkPeerTls(options, side.tls, listening, cluster, self, warnings))
+
   const [peerAddress, ...otherPeerAddresses] = listening
   const hasDefaultPeerUrl = advertised === undefined && options.initialCluster === undefined
   return { peerAddress, otherPeerAddresses, cluster, self, hasDefaultPeerUrl }
@@ -55,13 +59,16 @@ function resolveInitialMembers(
     options.initialAdvertisePeerUrls === undefined
       ? undefined
       : peerAddressesIn(options.initialAdvertisePeerUrls, '--initial-advertise-peer-urls')
+
   const members =
     initialCluster === undefined
       ? [initialMember(name, advertised ?? [parseAddress('http://127.0.0.1:2380', '')])]
       : parseInitialCluster(initialCluster)
+
   const { engine, signersFile } = options
   const signers = faultModels[engine].isByzantine && signersFile !== undefined ? signersIn(signersFile) : undefined
   const cluster = identify(members, options.initialClusterToken, engine, signers)
+
   const self = cluster.members.find((member) => member.name === name)
   if (self === undefined) {
     throw new UsageError(
@@ -71,6 +78,7 @@ function resolveInitialMembers(
   return { cluster, self, advertised }
 }
 
+/** Checks that `--initial-advertise-peer-urls` lists the same URLs as `--initial-cluster` does for this member. */
 function mustAgree(advertised: PeerAddresses | undefined, self: FirstMember): void {
   const listed = peerUrlsOf(self)
   // A name that was repeated by mistake must not leave the cluster with fewer members.
@@ -79,14 +87,15 @@ function mustAgree(advertised: PeerAddresses | undefined, self: FirstMember): vo
       `--initial-cluster: ${self.name} appears twice: if it has several peer URLs, also list them in --initial-advertise-peer-urls`,
     )
   }
-  const told = advertised
-    ?.map(({ url }) => url)
-    .toSorted()
-    .join()
-  if (told === undefined || told === listed.join()) return
+  if (advertised === undefined) return
+
+  const urls = advertised.map(({ url }) => url)
+  const advertisedText = urls.toSorted().join()
+  if (advertisedText === listed.join()) return
+
   const pairs = listed.map((url) => `${self.name}=${url}`).join()
   throw new UsageError(
-    `--initial-advertise-peer-urls is ${told}, but --initial-cluster says ${pairs}: they must be equal`,
+    `--initial-advertise-peer-urls is ${advertisedText}, but --initial-cluster says ${pairs}: they must be equal`,
   )
 }
 
@@ -94,12 +103,13 @@ function peerAddressesIn(text: string, flag: string): PeerAddresses {
   const [first, ...others] = parseAddresses(text, flag)
   assert(first !== undefined, 'a list has at least one address')
   mustBeDistinct([first, ...others], flag)
+
   if (others.every(({ secure }) => secure === first.secure)) return [first, ...others]
   throw new UsageError(`${flag}: ${text}: the peer URLs of one member must use the same scheme`)
 }
 
 function mustBeDistinct(addresses: readonly Pick<Address, 'url'>[], flag: string): void {
-  const repeated = addresses.find(({ url }, i) => addresses.findIndex((one) => one.url === url) < i)
+  const repeated = addresses.find(({ url }, i) => addresses.findIndex((other) => other.url === url) < i)
   if (repeated !== undefined) throw new UsageError(`${flag}: ${repeated.url} appears twice`)
 }
 
@@ -109,6 +119,7 @@ function initialMember(name: string, addresses: PeerAddresses): InitialMember {
   return otherPeerUrls.length === 0 ? { name, peerUrl } : { name, peerUrl, otherPeerUrls }
 }
 
+/** Parses `a=http://host:2380,b=…`. A member with several peer URLs is named once for each. */
 function parseInitialCluster(text: string): InitialMember[] {
   const pairs = text.split(',').map((part) => {
     const at = part.indexOf('=')
@@ -116,13 +127,16 @@ function parseInitialCluster(text: string): InitialMember[] {
       throw new UsageError(
         `--initial-cluster: ${JSON.stringify(part)}: expected name=http://host:port or name=https://host:port, separated by commas`,
       )
+
     const address = parseAddress(part.slice(at + 1).trim(), '--initial-cluster')
     checkReachable(address, '--initial-cluster')
     return { name: part.slice(0, at).trim(), url: address.url }
   })
+
   mustBeDistinct(pairs, '--initial-cluster')
-  return [...new Set(pairs.map(({ name }) => name))].map((name) => {
-    const urls = pairs.flatMap((pair) => (pair.name === name ? pair.url : []))
+  const names = new Set(pairs.map(({ name }) => name))
+  return [...names].map((name) => {
+    const urls = pairs.filter((pair) => pair.name === name).map(({ url }) => url)
     return initialMember(name, peerAddressesIn(urls.join(), '--initial-cluster'))
   })
 }

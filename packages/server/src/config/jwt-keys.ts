@@ -18,8 +18,9 @@ const opensslCurves: Readonly<Record<string, string>> = { prime256v1: 'P-256', s
 const makeSecret = 'create a secret with: openssl rand -base64 64'
 
 /**
- * Reads the keys for a signing method. Throws a `UsageError` if others could forge tokens with them, or if the member
- * would refuse its own tokens.
+ * Reads the keys for the signing method of `--auth-token jwt`. The HS methods use one shared secret, and the others a
+ * key pair. Throws a `UsageError` if others could forge tokens with the keys, or if the member would refuse its own
+ * tokens.
  */
 export function readJwtKeys(method: string, publicFile: string | undefined, privateFile: string | undefined): JwtKeys {
   if (method.startsWith('HS')) {
@@ -28,9 +29,11 @@ export function readJwtKeys(method: string, publicFile: string | undefined, priv
     const secret = readSecret(privateFile)
     return { verifyKey: secret, signKey: secret }
   }
+
   const signKey = privateFile === undefined ? undefined : readKey(method, 'priv-key', privateFile)
   const derived = signKey === undefined ? undefined : createPublicKey(signKey)
   const verifyKey = publicFile === undefined ? derived : readKey(method, 'pub-key', publicFile)
+
   if (verifyKey === undefined)
     throw new UsageError('jwt needs priv-key, or pub-key if this member only verifies tokens')
   if (derived?.equals(verifyKey) === false) {
@@ -39,14 +42,16 @@ export function readJwtKeys(method: string, publicFile: string | undefined, priv
         'use the matching file, or leave pub-key out',
     )
   }
+
   return { verifyKey, signKey }
 }
 
 function readSecret(file: string): KeyObject {
-  const bytes = read('priv-key', file)
+  const bytes = readKeyFile('priv-key', file)
   const refuse = (fault: string): never => {
     throw new UsageError(`priv-key ${file} ${fault}, so anyone could forge tokens: ${makeSecret}`)
   }
+
   if (bytes.every((byte) => byte <= 0x20)) refuse('is empty')
   if (isPublic(bytes)) refuse('is a public key or a certificate')
   if (bytes.length < secretBytesMin) refuse(`has only ${bytes.length} of the required ${secretBytesMin} bytes`)
@@ -59,12 +64,12 @@ function isPublic(bytes: Buffer): boolean {
   if (/PRIVATE KEY-----|"[dk]"\s*:/.test(text)) return false
   if (/BEGIN [A-Z\d ]*(?:PUBLIC KEY|CERTIFICATE)|^(?:ssh|ecdsa-sha2)-\S+ AAAA|"kty"\s*:/.test(text)) return true
   return (
-    parses(() => createPublicKey({ key: bytes, format: 'der', type: 'spki' })) ||
-    parses(() => new X509Certificate(bytes))
+    canParse(() => createPublicKey({ key: bytes, format: 'der', type: 'spki' })) ||
+    canParse(() => new X509Certificate(bytes))
   )
 }
 
-function parses(parse: () => unknown): boolean {
+function canParse(parse: () => unknown): boolean {
   try {
     parse()
     return true
@@ -74,7 +79,7 @@ function parses(parse: () => unknown): boolean {
 }
 
 function readKey(method: string, option: 'pub-key' | 'priv-key', file: string): KeyObject {
-  const bytes = read(option, file)
+  const bytes = readKeyFile(option, file)
   let key: KeyObject
   try {
     key = option === 'priv-key' ? createPrivateKey(bytes) : createPublicKey(bytes)
@@ -82,6 +87,7 @@ function readKey(method: string, option: 'pub-key' | 'priv-key', file: string): 
     const wanted = option === 'priv-key' ? 'an unencrypted private key' : 'a public key or a certificate'
     throw new UsageError(`${option} ${file} is not ${wanted} in PEM format`, { cause: error })
   }
+
   const needed = unmetNeed(method, key)
   if (needed !== undefined) throw new UsageError(`${method} needs ${needed}, but ${option} ${file} is ${describe(key)}`)
   return key
@@ -93,6 +99,7 @@ function unmetNeed(method: string, key: KeyObject): string | undefined {
   if (method === 'EdDSA') return type === 'ed25519' ? undefined : 'an Ed25519 key'
   if (method.startsWith('ES'))
     return curveOf(key) === curves[method] ? undefined : `an EC key on curve ${curves[method]}`
+
   // An RSA-PSS key may be restricted to one hash and a minimum salt length. JWT's salt is as long as the hash.
   const bits = Number(method.slice(2))
   const { hashAlgorithm = `sha${bits}`, mgf1HashAlgorithm = hashAlgorithm, saltLength = 0 } = details
@@ -107,11 +114,12 @@ function curveOf({ asymmetricKeyDetails }: KeyObject): string | undefined {
 }
 
 function describe(key: KeyObject): string {
-  const [curve, bits] = [curveOf(key), key.asymmetricKeyDetails?.modulusLength]
+  const curve = curveOf(key)
+  const bits = key.asymmetricKeyDetails?.modulusLength
   if (curve !== undefined) return `an EC key on curve ${curve}`
   return `a key of type ${key.asymmetricKeyType}${bits === undefined ? '' : ` with ${bits} bits`}`
 }
 
-function read(option: string, file: string): Buffer {
+function readKeyFile(option: string, file: string): Buffer {
   return readStartupFile(file, `${option} ${file}`, { bytes: 1_000_000 })
 }

@@ -6,10 +6,13 @@ import { peerAddressesOf, type ServerConfig } from './server-config.ts'
  * Neither applies if it could collide with another of the member's addresses.
  */
 export function listenHost({ host, port }: Address, config: ServerConfig): string {
-  const hosts = [config.clientAddresses, config.httpAddresses, config.metricsAddresses, peerAddressesOf(config)]
-    .flat()
-    .flatMap((one) => (one.port === port ? one.host : []))
+  const { clientAddresses, httpAddresses, metricsAddresses } = config
+  const addresses = [...clientAddresses, ...httpAddresses, ...metricsAddresses, ...peerAddressesOf(config)]
+  const hostsOnPort = addresses.filter((address) => address.port === port).map((address) => address.host)
+
   // Given an empty host, Node.js listens on both families, or on IPv4 if the system has no IPv6.
-  if (host === '0.0.0.0' && hosts.every((one) => one === host)) return ''
-  return host === 'localhost' && !hosts.includes('127.0.0.1') && !hosts.includes('0.0.0.0') ? '127.0.0.1' : host
+  if (host === '0.0.0.0' && hostsOnPort.every((other) => other === host)) return ''
+
+  const isLoopbackTaken = hostsOnPort.includes('127.0.0.1') || hostsOnPort.includes('0.0.0.0')
+  return host === 'localhost' && !isLoopbackTaken ? '127.0.0.1' : host
 }

@@ -15,6 +15,7 @@ export function metricsAddresses(
   warnings: string[],
 ): readonly Address[] {
   if (text === undefined) return []
+
   const addresses = parseAddresses(text, flag)
   for (const address of addresses) {
     const { host, port, secure, url } = address
@@ -26,6 +27,7 @@ export function metricsAddresses(
     if (port !== 0 && others.some((other) => other.port === port && other.host === host)) {
       throw new UsageError(`${flag}: ${url} is already used for clients or peers: choose another port`)
     }
+
     if (secure || isLoopback(address)) continue
     if (!address.explicit) {
       throw new UsageError(

@@ -3,6 +3,9 @@ import type { Command } from 'commander'
 import { exitCodes, UsageError } from '../base/exit.ts'
 import { closest } from '../base/suggestions.ts'
 
+// Builds commander's options from declared settings, and parses their values. All commands use it, so that flags,
+// booleans and `SYNOD_…` variables behave alike everywhere.
+
 /** A setting that can be given as a flag or a `SYNOD_…` environment variable. The flag takes precedence. */
 export interface Setting {
   readonly flag: string
@@ -43,6 +46,7 @@ export function addSettings(command: Command, settings: readonly Setting[]): Com
     const { flag, short, argument, description, fallback, parse, choices, environment, required, hidden } = setting
     const names = short === undefined ? flag : `${short}, ${flag}`
     const option = new Option(argument === undefined ? names : `${names} <${argument}>`, description)
+
     if (setting.independent === true) option.negate = false
     if (required === true) option.makeOptionMandatory()
     if (hidden === true) option.hideHelp()
@@ -50,6 +54,7 @@ export function addSettings(command: Command, settings: readonly Setting[]): Com
     if (fallback !== undefined) option.default(fallback)
     if (choices !== undefined) option.choices([...choices])
     if (parse !== undefined) option.argParser(parse)
+
     command.addOption(option)
     if (argument === undefined && !option.negate) command.addOption(negatedOption(option))
   }
@@ -68,15 +73,21 @@ export function yesOrNo(text: string): boolean | undefined {
   return /^(false|f|no|n|off|0)$/i.test(text) ? false : undefined
 }
 
-/** etcd's users write `--flag=true` and `--flag=false`, which commander does not support for flags without a value. */
+/**
+ * Rewrites `--flag=true` to `--flag`, and `--flag=false` to `--no-flag`. etcd's users write these forms, which
+ * commander does not support for flags without a value.
+ */
 export function expandBooleanFlags(argv: readonly string[], root: Command): string[] {
-  const flags = new Set(optionsOf(root).flatMap((option) => (takesValue(option) ? [] : (option.long ?? []))))
+  const booleanOptions = optionsOf(root).filter((option) => !takesValue(option))
+  const booleanFlags = new Set(booleanOptions.flatMap(({ long }) => long ?? []))
+  // Everything after `--` is an argument, even if it looks like a flag.
   const end = argv.includes('--') ? argv.indexOf('--') : argv.length
+
   return argv.map((word, i) => {
     const [, flag = '', value = ''] = /^(--[a-z-]+)=(.+)$/.exec(word) ?? []
-    const said = i < end && flags.has(flag) ? yesOrNo(value) : undefined
-    if (said === undefined) return word
-    return said ? flag : flag.replace('--', '--no-')
+    const isOn = i < end && booleanFlags.has(flag) ? yesOrNo(value) : undefined
+    if (isOn === undefined) return word
+    return isOn ? flag : flag.replace('--', '--no-')
   })
 }
 
@@ -84,12 +95,12 @@ export function takesValue({ required, optional }: Option): boolean {
   return required || optional
 }
 
-/** A missing value counts as false. */
+/** Reads a boolean option, whose value is a string if it came from the environment. A missing value counts as false. */
 export function isYes(value: boolean | string | undefined): boolean {
   return value !== undefined && value !== false
 }
 
-const milliseconds: Readonly<Record<string, number>> = {
+const millisecondsPerUnit: Readonly<Record<string, number>> = {
   ns: 1e-6,
   us: 1e-3,
   µs: 1e-3,
@@ -104,7 +115,8 @@ export function parseTime(text: string): number {
   const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h)/g)]
   if (parts.length === 0 || parts.map(([part]) => part).join('') !== text)
     throw new UsageError(`${text} is not a duration: expected a value such as 500ms, 10s or 2m`)
-  return parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (milliseconds[unit] ?? 0), 0)
+
+  return parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (millisecondsPerUnit[unit] ?? 0), 0)
 }
 
 /** Returns a parser for integers from `least` to `greatest`, inclusive. */
@@ -126,37 +138,48 @@ export function positiveNumber(text: string): number {
   return value
 }
 
-/**
- * A misspelled variable is an error: a cluster that silently starts with a default is worse than one that does not
- * start.
- */
-export function checkEnvironment(environment: Readonly<Record<string, string | undefined>>, root: Command): void {
+type Environment = Readonly<Record<string, string | undefined>>
+
+/** Checks Synod's variables in the environment before commander reads them. Throws a `UsageError`. */
+export function checkEnvironment(environment: Environment, root: Command): void {
   const options = optionsOf(root)
+  refuseUnknownVariables(environment, options)
+  for (const option of options) detachUnusedVariable(option, environment)
+}
+
+/** A cluster that silently starts with a default is worse than one that does not start. */
+function refuseUnknownVariables(environment: Environment, options: readonly Option[]): void {
   const known = new Set(options.flatMap(({ envVar }) => envVar ?? [])).add(defaultDataDirVariable)
   for (const [name, value = ''] of Object.entries(environment)) {
     if (!name.startsWith(prefix) || known.has(name) || isServiceLink(name, value)) continue
+
     // Compare without the common prefix, which would make all short names look similar.
-    const words = new Map([...known].map((one) => [one.slice(prefix.length), one]))
-    const meant = words.get(closest(name.slice(prefix.length), words.keys()) ?? '')
-    const hint = meant === undefined ? 'see `synod <command> --help` for the known ones' : `did you mean ${meant}?`
+    const byShortName = new Map([...known].map((variable) => [variable.slice(prefix.length), variable]))
+    const suggestion = byShortName.get(closest(name.slice(prefix.length), byShortName.keys()) ?? '')
+    const hint =
+      suggestion === undefined ? 'see `synod <command> --help` for the known ones' : `did you mean ${suggestion}?`
     throw new UsageError(`the environment variable ${name} is unknown: ${hint}`)
-  }
-  for (const option of options) {
-    const { envVar, negate } = option
-    const value = envVar === undefined ? undefined : environment[envVar]
-    if (envVar === undefined || value === undefined) continue
-    // As in etcd, an empty variable sets nothing.
-    if (value === '' || isServiceLink(envVar, value)) delete option.envVar
-    if (value === '' || takesValue(option)) continue
-    const said = yesOrNo(value)
-    if (said === undefined) throw new UsageError(`${envVar} is ${JSON.stringify(value)}: expected true or false`)
-    // commander treats any value as true, so keep the variable on only the flag or its negation.
-    if (said === negate) delete option.envVar
   }
 }
 
+/** Keeps commander from reading a variable that is present, but must not set this option. */
+function detachUnusedVariable(option: Option, environment: Environment): void {
+  const { envVar, negate } = option
+  const value = envVar === undefined ? undefined : environment[envVar]
+  if (envVar === undefined || value === undefined) return
+
+  // As in etcd, an empty variable sets nothing.
+  if (value === '' || isServiceLink(envVar, value)) delete option.envVar
+  if (value === '' || takesValue(option)) return
+
+  const isOn = yesOrNo(value)
+  if (isOn === undefined) throw new UsageError(`${envVar} is ${JSON.stringify(value)}: expected true or false`)
+  // commander treats any value as true, so keep the variable on only the flag or its negation.
+  if (isOn === negate) delete option.envVar
+}
+
 /** Whether each of Synod's variables in the environment belongs to one of the commands under `root`. */
-export function coversEnvironment(environment: Readonly<Record<string, string | undefined>>, root: Command): boolean {
+export function coversEnvironment(environment: Environment, root: Command): boolean {
   const isKnown = (name: string): boolean =>
     name === defaultDataDirVariable || optionsOf(root).some(({ envVar }) => envVar === name)
   return Object.keys(environment).every((name) => !name.startsWith(prefix) || isKnown(name))
@@ -172,6 +195,7 @@ export function isServiceLink(name: string, value: string): boolean {
   return name.endsWith('_PORT') && /^(tcp|udp|sctp):\/\//.test(value)
 }
 
+/** The options of a command and of all its subcommands. */
 function optionsOf(command: Command): Option[] {
   return [...command.options, ...command.commands.flatMap(optionsOf)]
 }

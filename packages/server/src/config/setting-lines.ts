@@ -3,6 +3,7 @@ import { UsageError } from '../base/exit.ts'
 /** An error in one line of a configuration file. */
 export interface SettingFault {
   readonly line: number
+  /** The error message. */
   readonly says: string
   /** The setting that the line was meant to set, or undefined if nothing resembles it. */
   readonly flag: string | undefined
@@ -23,12 +24,11 @@ export function errorInFile(
 ): UsageError {
   const lines = faults.toSorted((a, b) => a.line - b.line).map(({ line, says }) => `line ${line}: ${says}`)
   const all = [...lines, ...others]
-  return new UsageError(
-    all.length === 1 ? `--config-file ${file}, ${all.join('')}` : listed(`--config-file ${file} has`, all),
-  )
+  if (all.length === 1) return new UsageError(`--config-file ${file}, ${all.join('')}`)
+  return new UsageError(listErrors(`--config-file ${file} has`, all))
 }
 
-function listed(where: string, faults: readonly string[]): string {
+function listErrors(where: string, faults: readonly string[]): string {
   return [`${where} ${faults.length} errors:`, ...faults].join('\n  ')
 }
 
@@ -37,11 +37,12 @@ function listed(where: string, faults: readonly string[]): string {
  * between settings.
  */
 export class SettingChecks {
-  private readonly given: SettingLines | undefined
-  private readonly found = new Set<string>()
+  /** Undefined if there is no configuration file. */
+  private readonly settingLines: SettingLines | undefined
+  private readonly messages = new Set<string>()
 
-  constructor(given: SettingLines | undefined) {
-    this.given = given
+  constructor(settingLines: SettingLines | undefined) {
+    this.settingLines = settingLines
   }
 
   /** Returns undefined if the check found an error, so checks that depend on its result must be skipped. */
@@ -56,30 +57,36 @@ export class SettingChecks {
   }
 
   add(fault: string): void {
-    this.found.add(fault)
+    this.messages.add(fault)
   }
 
+  /** One error that lists all that were collected, or undefined if there is none. */
   get error(): UsageError | undefined {
-    const { given } = this
-    const faults = given?.faults ?? []
-    // Errors that are only a consequence of an invalid line are not reported.
+    const { settingLines } = this
+    const faults = settingLines?.faults ?? []
+
+    // A message that names a flag whose line is invalid is probably only a consequence, and is not reported.
     const doubtful = new Set(faults.map(({ flag }) => flag))
-    const others = [...this.found]
+    const others = [...this.messages]
       .filter((message) => !flagsIn(message).some((flag) => doubtful.has(flag)))
-      .map((message) => this.located(message))
-    if (given !== undefined && faults.length > 0) return errorInFile(given.file, faults, others)
+      .map((message) => this.withLines(message))
+
+    if (settingLines !== undefined && faults.length > 0) return errorInFile(settingLines.file, faults, others)
     if (others.length === 0) return undefined
-    return new UsageError(others.length === 1 ? others.join('') : listed('the settings have', others))
+    return new UsageError(others.length === 1 ? others.join('') : listErrors('the settings have', others))
   }
 
   /** Adds the lines of the flags that the message names. */
-  private located(message: string): string {
-    const { given } = this
+  private withLines(message: string): string {
+    const { settingLines } = this
     const lines = flagsIn(message).flatMap((flag) => {
-      const line = given?.lines.get(flag)
+      const line = settingLines?.lines.get(flag)
       return line === undefined ? [] : [`${flag} in line ${line}`]
     })
-    return given === undefined || lines.length === 0 ? message : `${message} (${given.file} sets ${lines.join(', ')})`
+
+    return settingLines === undefined || lines.length === 0
+      ? message
+      : `${message} (${settingLines.file} sets ${lines.join(', ')})`
   }
 }
 

@@ -39,19 +39,22 @@ export function signersIn(file: string): ReadonlyMap<string, string> {
   const signers = new Map<string, string>()
   const setting = `--signers-file ${file}`
   const lines = decodeText(readStartupFile(file, setting), setting).split(/\r\n?|\n/)
+
   for (const [i, line] of lines.entries()) {
     const at = `--signers-file ${file}: line ${i + 1}`
     const [name, key, ...more] = line.replace(/#.*/, '').trim().split(/\s+/)
     if (name === undefined || name === '') continue
+
     if (key === undefined || more.length > 0)
       throw new UsageError(`${at}: expected a member's name and its public key, separated by a space`)
     if (signers.has(name)) throw new UsageError(`${at}: ${name} appears twice`)
-    const same = signerText(publicKey(key, at))
-    const twin = [...signers.keys()].find((other) => signers.get(other) === same)
+
+    const normalizedKey = signerText(publicKey(key, at))
+    const twin = [...signers.keys()].find((other) => signers.get(other) === normalizedKey)
     // Signatures do not name their signer, so each vote of one member would also count for the other.
     if (twin !== undefined)
       throw new UsageError(`${at}: ${name} has the same key as ${twin}: each member needs its own`)
-    signers.set(name, same)
+    signers.set(name, normalizedKey)
   }
   return signers
 }
@@ -61,6 +64,7 @@ export function signerText(key: KeyObject): string {
   return key.export({ type: 'spki', format: 'der' }).toString('base64')
 }
 
+/** The inverse of `signerText`. Throws a `UsageError` that begins with `at`. */
 export function publicKey(text: string, at: string): KeyObject {
   try {
     const key = createPublicKey({ key: Buffer.from(text, 'base64'), format: 'der', type: 'spki' })

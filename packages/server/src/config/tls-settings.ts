@@ -6,6 +6,8 @@ import type { SettingChecks } from './setting-lines.ts'
 import { cipherList } from './cipher-suites.ts'
 import type { TlsVersion } from './cipher-suites.ts'
 
+// The TLS flags of the client and peer ports, and the checks that they fit together. No file is read here: see tls/.
+
 /** A file, and the flag that names it. */
 export interface NamedFile {
   readonly flag: string
@@ -148,22 +150,27 @@ export function clientTls(options: TlsOptions, checks: SettingChecks): TlsSettin
   const { certFile, keyFile, clientCertAuth, trustedCaFile, clientCertAllowedCn, clientCertAllowedHostname } = options
   if (isYes(clientCertAuth) && trustedCaFile === undefined)
     checks.add('--client-cert-auth needs --trusted-ca-file to verify client certificates')
+
   const pair = bothOrNone(['--cert-file', certFile], ['--key-file', keyFile])
-  const limits = {
+  const nameFlags = {
     '--client-cert-allowed-cn': clientCertAllowedCn,
     '--client-cert-allowed-hostname': clientCertAllowedHostname,
   }
   const { clientCrlFile } = options
-  const needAuthority = { ...limits, '--client-crl-file': clientCrlFile }
-  if (pair === undefined)
-    return without('--cert-file and --key-file', { '--trusted-ca-file': trustedCaFile, ...needAuthority })
-  if (trustedCaFile === undefined) without('--trusted-ca-file', needAuthority)
+  const needAuthority = { ...nameFlags, '--client-crl-file': clientCrlFile }
+
+  if (pair === undefined) {
+    refuseWithout('--cert-file and --key-file', { '--trusted-ca-file': trustedCaFile, ...needAuthority })
+    return undefined
+  }
+  if (trustedCaFile === undefined) refuseWithout('--trusted-ca-file', needAuthority)
+
   return {
     ...pair,
-    revocations: clientCrlFile === undefined ? undefined : named('--client-crl-file', clientCrlFile),
-    authority: trustedCaFile === undefined ? undefined : named('--trusted-ca-file', trustedCaFile),
-    ...allowed(limits, clientCertAllowedCn, clientCertAllowedHostname),
-    ...(checks.run(() => protocol(options)) ?? defaultProtocol),
+    revocations: clientCrlFile === undefined ? undefined : namedFile('--client-crl-file', clientCrlFile),
+    authority: trustedCaFile === undefined ? undefined : namedFile('--trusted-ca-file', trustedCaFile),
+    ...allowLists(nameFlags, clientCertAllowedCn, clientCertAllowedHostname),
+    ...(checks.run(() => protocolOf(options)) ?? defaultProtocol),
   }
 }
 
@@ -171,36 +178,41 @@ export function clientTls(options: TlsOptions, checks: SettingChecks): TlsSettin
 export function peerTls(options: TlsOptions, checks: SettingChecks): TlsSettings | undefined {
   const { peerCertFile, peerKeyFile, peerTrustedCaFile, peerCertAllowedCn, peerCertAllowedHostname } = options
   const { peerCrlFile, peerClientCertFile, peerClientKeyFile } = options
+
   const outgoing = bothOrNone(
     ['--peer-client-cert-file', peerClientCertFile],
     ['--peer-client-key-file', peerClientKeyFile],
   )
   const pair = bothOrNone(['--peer-cert-file', peerCertFile], ['--peer-key-file', peerKeyFile])
-  const limits = {
+  const nameFlags = {
     '--peer-cert-allowed-cn': peerCertAllowedCn,
     '--peer-cert-allowed-hostname': peerCertAllowedHostname,
   }
+
   if (pair === undefined) {
-    const auth = isYes(options.peerClientCertAuth) ? 'true' : undefined
-    const others = { '--peer-trusted-ca-file': peerTrustedCaFile, '--peer-client-cert-auth': auth, ...limits }
-    return without('--peer-cert-file and --peer-key-file', {
-      ...others,
+    refuseWithout('--peer-cert-file and --peer-key-file', {
+      '--peer-trusted-ca-file': peerTrustedCaFile,
+      '--peer-client-cert-auth': isYes(options.peerClientCertAuth) ? 'true' : undefined,
+      ...nameFlags,
       '--peer-crl-file': peerCrlFile,
       '--peer-client-cert-file': peerClientCertFile,
     })
+    return undefined
   }
+
   if (peerTrustedCaFile === undefined) {
     throw new UsageError(
       '--peer-cert-file needs --peer-trusted-ca-file: peer TLS is always mutual, so this member must verify the certificates of its peers',
     )
   }
+
   return {
     ...pair,
     outgoing,
-    revocations: peerCrlFile === undefined ? undefined : named('--peer-crl-file', peerCrlFile),
-    authority: named('--peer-trusted-ca-file', peerTrustedCaFile),
-    ...allowed(limits, peerCertAllowedCn, peerCertAllowedHostname),
-    ...(checks.run(() => protocol(options)) ?? defaultProtocol),
+    revocations: peerCrlFile === undefined ? undefined : namedFile('--peer-crl-file', peerCrlFile),
+    authority: namedFile('--peer-trusted-ca-file', peerTrustedCaFile),
+    ...allowLists(nameFlags, peerCertAllowedCn, peerCertAllowedHostname),
+    ...(checks.run(() => protocolOf(options)) ?? defaultProtocol),
   }
 }
 
@@ -217,15 +229,15 @@ export interface AutoTls {
 
 /** As in etcd, a certificate file takes precedence. */
 export function autoTlsOf(options: TlsOptions, checks: SettingChecks, warnings: string[]): AutoTls {
-  const side = (flag: string, isOn: boolean, file: string | undefined): TlsProtocol | undefined => {
+  const protocolFor = (flag: string, isOn: boolean, file: string | undefined): TlsProtocol | undefined => {
     if (!isOn) return undefined
-    if (file === undefined) return checks.run(() => protocol(options)) ?? defaultProtocol
+    if (file === undefined) return checks.run(() => protocolOf(options)) ?? defaultProtocol
     warnings.push(`${flag} has no effect: the certificate ${file} is used`)
     return undefined
   }
   return {
-    clients: side('--auto-tls', isYes(options.autoTls), options.certFile),
-    peers: side('--peer-auto-tls', isYes(options.peerAutoTls), options.peerCertFile),
+    clients: protocolFor('--auto-tls', isYes(options.autoTls), options.certFile),
+    peers: protocolFor('--peer-auto-tls', isYes(options.peerAutoTls), options.peerCertFile),
   }
 }
 
@@ -238,44 +250,47 @@ function bothOrNone(
   if (certificate === undefined && key === undefined) return undefined
   if (certificate === undefined) throw new UsageError(`${keyFlag} is given without ${certificateFlag}: both are needed`)
   if (key === undefined) throw new UsageError(`${certificateFlag} is given without ${keyFlag}: both are needed`)
-  return { certificate: named(certificateFlag, certificate), key: named(keyFlag, key) }
+  return { certificate: namedFile(certificateFlag, certificate), key: namedFile(keyFlag, key) }
 }
 
-function named(flag: string, path: string): NamedFile {
+function namedFile(flag: string, path: string): NamedFile {
   if (path === '') throw new UsageError(`${flag} is empty: expected a file`)
   return { flag, path }
 }
 
-/** Incomplete TLS settings are an error, so that a member never runs unprotected by mistake. */
-function without(missing: string, flags: Flags): undefined {
-  const [given] = Object.entries(flags).find(([, value]) => value !== undefined) ?? []
+/**
+ * Throws if any of `flags` is given although they need `missing`. Incomplete TLS settings are an error, so that a
+ * member never runs unprotected by mistake.
+ */
+function refuseWithout(missing: string, flags: Flags): void {
+  const given = Object.keys(flags).find((flag) => flags[flag] !== undefined)
   if (given !== undefined) throw new UsageError(`${given} is given without ${missing}, and would protect nothing`)
-  return undefined
 }
 
-function allowed(
+function allowLists(
   flags: Flags,
   names: string | undefined,
   hosts: string | undefined,
 ): Pick<TlsSettings, 'allowedNames' | 'allowedHosts'> {
   if (names !== undefined && hosts !== undefined)
     throw new UsageError(`${Object.keys(flags).join(' and ')} are both given: use only one of them`)
-  return { allowedNames: list(names), allowedHosts: list(hosts) }
+  return { allowedNames: splitList(names), allowedHosts: splitList(hosts) }
 }
 
-function list(text: string | undefined): readonly string[] | undefined {
-  return text?.split(',').map((one) => one.trim())
+function splitList(text: string | undefined): readonly string[] | undefined {
+  return text?.split(',').map((name) => name.trim())
 }
 
 const defaultProtocol = { minVersion: 'TLSv1.2', maxVersion: undefined, ciphers: undefined, curves: undefined } as const
 
-function protocol(options: TlsOptions): TlsProtocol {
+function protocolOf(options: TlsOptions): TlsProtocol {
   const minVersion = versions[options.tlsMinVersion ?? ''] ?? 'TLSv1.2'
   const maxVersion = versions[options.tlsMaxVersion ?? '']
   if (maxVersion !== undefined && maxVersion < minVersion)
     throw new UsageError(
       `--tls-max-version ${options.tlsMaxVersion} is older than --tls-min-version ${options.tlsMinVersion}`,
     )
+
   const { cipherSuites, listenCurvePreferences: curves } = options
   return {
     minVersion,
@@ -299,12 +314,13 @@ const groups: Readonly<Record<string, string>> = {
 
 /** Returns the group list for OpenSSL, without groups that this Node.js does not support. Throws a `UsageError`. */
 function curveList(text: string): string {
-  const names = text.split(',').map((one) => one.trim())
+  const names = text.split(',').map((name) => name.trim())
   const unknown = names.find((name) => !Object.hasOwn(groups, name))
   if (unknown !== undefined)
     throw new UsageError(
       `--listen-curve-preferences: ${JSON.stringify(unknown)} is not supported: expected ${Object.keys(groups).join(', ')}`,
     )
+
   const chosen = names.map((name) => groups[name] ?? '').filter(isSupportedGroup)
   if (chosen.length === 0)
     throw new UsageError(

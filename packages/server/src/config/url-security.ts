@@ -6,7 +6,7 @@ import { isYes } from './options.ts'
 import type { StartOptions } from './start-settings.ts'
 import type { TlsSettings } from './tls-settings.ts'
 
-/** Certificates need https:// URLs, and https:// URLs need certificates. */
+/** Checks a port's URLs against its TLS settings: certificates need https:// URLs, and those need certificates. */
 export function mustBeUsed(tls: TlsSettings | undefined, addresses: readonly Address[], flag: string): void {
   const secure = addresses.find((address) => address.secure)
   if (secure !== undefined && tls === undefined) {
@@ -16,6 +16,7 @@ export function mustBeUsed(tls: TlsSettings | undefined, addresses: readonly Add
         : '--peer-cert-file, --peer-key-file and --peer-trusted-ca-file'
     throw new UsageError(`${flag}: ${secure.url} needs ${files}: \`synod certificates create\` creates them`)
   }
+
   const [plain] = addresses
   if (secure === undefined && tls !== undefined && plain !== undefined) {
     throw new UsageError(
@@ -34,43 +35,48 @@ export function checkPeerTls(
   warnings: string[],
 ): void {
   const [peerAddress] = listening
-  const allowed = isYes(options.insecurePeers)
-  const told = parseAddress(self.peerUrl, '--initial-cluster')
-  if (told.secure !== peerAddress.secure) {
+  const allowsInsecure = isYes(options.insecurePeers)
+  const advertised = parseAddress(self.peerUrl, '--initial-cluster')
+
+  if (advertised.secure !== peerAddress.secure) {
     const isDefault = (options.initialAdvertisePeerUrls ?? options.initialCluster) === undefined
     const advice = isDefault ? '. Set --initial-advertise-peer-urls, which TLS needs at every start' : ''
     throw new UsageError(
-      `--listen-peer-urls is ${peerAddress.url}, but the advertised peer URL is ${told.url}: both must use the same scheme${advice}`,
+      `--listen-peer-urls is ${peerAddress.url}, but the advertised peer URL is ${advertised.url}: both must use the same scheme${advice}`,
     )
   }
-  const others = cluster.members.flatMap(peerUrlsOf).map((url) => parseAddress(url, '--initial-cluster'))
-  if (tls === undefined && isYes(options.peerAutoTls)) return checkAutoTls(options, [...listening, ...others], warnings)
+
+  const clusterAddresses = cluster.members.flatMap(peerUrlsOf).map((url) => parseAddress(url, '--initial-cluster'))
+  if (tls === undefined && isYes(options.peerAutoTls)) {
+    checkAutoTls(options, [...listening, ...clusterAddresses], warnings)
+    return
+  }
+
   // With --insecure-peers, a cluster can move to TLS member by member: all have certificates before the first one
   // requires them.
-  if (!allowed || tls === undefined) mustBeUsed(tls, [peerAddress, ...others], '--listen-peer-urls')
-  if (!allowed && tls !== undefined && !peerAddress.secure) {
+  if (!allowsInsecure || tls === undefined) mustBeUsed(tls, [peerAddress, ...clusterAddresses], '--listen-peer-urls')
+  if (!allowsInsecure && tls !== undefined && !peerAddress.secure) {
     throw new UsageError(
       `${tls.certificate.flag} is given, but this member's peer URL ${peerAddress.url} is plaintext: use https://, ` +
         'or add --insecure-peers while the cluster moves to TLS',
     )
   }
+
   // Without certificates of its own, this member does not check the addresses of others.
-  const plain = [
-    ...listening,
-    ...(tls === undefined ? [] : others.filter(({ url }) => !peerUrlsOf(self).includes(url))),
-  ]
-  for (const address of plain) {
+  const remote = tls === undefined ? [] : clusterAddresses.filter(({ url }) => !peerUrlsOf(self).includes(url))
+  for (const address of [...listening, ...remote]) {
     if (address.secure || isLoopback(address)) continue
-    if (!allowed) {
+    if (!allowsInsecure) {
       throw new UsageError(
         `--listen-peer-urls: ${address.url} can be reached from other machines, and is plaintext: any process that reaches it ` +
           'can take control of the cluster. Use https:// with --peer-cert-file, --peer-key-file and --peer-trusted-ca-file; or, on a network ' +
           'that you trust, add --insecure-peers',
       )
     }
-    const way = listening.includes(address) ? 'peers connect to' : 'this member connects to'
+
+    const direction = listening.includes(address) ? 'peers connect to' : 'this member connects to'
     warnings.push(
-      `${way} ${address.url} in plaintext (--insecure-peers): any process that reaches it can take control of the cluster`,
+      `${direction} ${address.url} in plaintext (--insecure-peers): any process that reaches it can take control of the cluster`,
     )
   }
 }
@@ -83,11 +89,14 @@ function checkAutoTls(
 ): void {
   if (faultModels[engine].isByzantine)
     throw new UsageError(`--peer-auto-tls cannot be used with --engine ${engine}, which needs authenticated peers`)
-  const open = addresses.find((address) => !isLoopback(address))
-  if (open === undefined) return
-  const danger = `--peer-auto-tls does not authenticate peers: any process that reaches ${open.url} can take control of the cluster`
-  if (isYes(insecurePeers)) return void warnings.push(danger)
-  throw new UsageError(
-    `${danger}. Use certificates from \`synod certificates create\`; or, on a network that you trust, add --insecure-peers`,
-  )
+
+  const exposed = addresses.find((address) => !isLoopback(address))
+  if (exposed === undefined) return
+  const danger = `--peer-auto-tls does not authenticate peers: any process that reaches ${exposed.url} can take control of the cluster`
+  if (!isYes(insecurePeers)) {
+    throw new UsageError(
+      `${danger}. Use certificates from \`synod certificates create\`; or, on a network that you trust, add --insecure-peers`,
+    )
+  }
+  warnings.push(danger)
 }

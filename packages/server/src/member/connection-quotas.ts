@@ -16,7 +16,10 @@ export interface ConnectionQuotas {
   readonly metrics: ConnectionQuota
 }
 
-/** `fileLimit` is the open file limit of this process, or 0 if it is unknown. */
+/**
+ * Divides the process's open file limit at startup. `wanted` is `--max-client-connections`, and `fileLimit` is 0 if the
+ * limit is unknown.
+ */
 export function connectionQuotas(wanted: number | undefined, fileLimit: number, log: Logger): ConnectionQuotas {
   const reserve = fileLimit === 0 ? reserveMax : Math.min(reserveMax, Math.ceil(fileLimit / 2))
   const left = fileLimit === 0 ? Number.POSITIVE_INFINITY : fileLimit - reserve
@@ -26,6 +29,7 @@ export function connectionQuotas(wanted: number | undefined, fileLimit: number, 
         `so it accepts only ${left} connections. Raise the limit with LimitNOFILE= in the unit or ulimit -n in a shell`,
     )
   }
+
   const usual = fileLimit === 0 ? connectionsIfUnknown : defaultLimits.connectionsMax
   const max = Math.min(wanted ?? usual, left)
   return { clients: { max, open: 0 }, metrics: { max: Math.ceil(reserve / 4), open: 0 } }

@@ -12,41 +12,48 @@ import { initialMemberIdentity } from './member-identity.ts'
 import { readSnapshot } from '../snapshots/read-snapshot.ts'
 import { restoreDirectory } from '../snapshots/restore-directory.ts'
 import { describeSalvaged, memberOnDisk, salvageDirectory } from '../snapshots/salvage-directory.ts'
+import type { SalvagedData } from '../snapshots/salvage-directory.ts'
 import { writeSnapshot } from '../snapshots/write-snapshot.ts'
 
-// The data directory may be a mount point, so everything happens inside it:
+// `--force-new-cluster` turns a surviving member into the only member of a new cluster, after the old one has lost its
+// quorum for good. The data directory may be a mount point, so everything happens inside it:
 //
 // 1. The files of the new cluster are written to `new-cluster.tmp`.
 // 2. That directory is renamed to `new-cluster`. From here on, any start finishes the remaining steps.
 // 3. The old files move to `old-cluster-ID`, and `identity` moves last.
 // 4. The new files move up, and `identity` moves first. So step 3 is complete once `new-cluster` has no `identity`.
 
-const unfinished = 'new-cluster.tmp'
-const ready = 'new-cluster'
-const identity = 'identity'
+const stagingName = 'new-cluster.tmp'
+const stagedName = 'new-cluster'
+const identityName = 'identity'
 /** Exists from a forced start until the next start without the flag. It holds the revision bump. */
-const marker = 'forced'
-const applied = '--force-new-cluster was already applied to this directory'
+const markerName = 'forced'
+const alreadyApplied = '--force-new-cluster was already applied to this directory'
 
 /**
  * Carries out `--force-new-cluster`, or finishes one that was interrupted. The caller holds the lock on the directory,
  * and has not opened any file in it. Returns true if the flag is ignored because it was already applied.
  */
 export async function forceNewClusterIfAsked(config: ServerConfig, log: Logger): Promise<boolean> {
-  const { directory, bumpRevision } = config
+  const { directory } = config
   try {
+    // An earlier start may have been interrupted after step 2.
     await replaceFiles(directory, log)
-    if (!config.forceNewCluster) forgetForcedStart(directory)
-    else if (existsSync(join(directory, marker))) {
-      if (bumpRevision !== undefined && readFileSync(join(directory, marker), 'utf8') !== String(bumpRevision))
-        throw new CommandError(`${applied}, but not with --bump-revision ${bumpRevision}. ${howToRepeat(directory)}`)
-      // Otherwise a flag that was left in a unit file would split the new cluster at each restart.
-      log.warn(`${applied}, and is ignored: remove the flag. ${howToRepeat(directory)}`)
-      return true
-    } else {
-      await writeNewCluster(config, log)
-      await replaceFiles(directory, log)
+
+    if (!config.forceNewCluster) {
+      forgetForcedStart(directory)
+      return false
     }
+
+    // If the flag took effect again, leaving it in a unit file would split the new cluster at each restart.
+    if (existsSync(join(directory, markerName))) {
+      checkSameBump(config)
+      log.warn(`${alreadyApplied}, and is ignored: remove the flag. ${howToRepeat(directory)}`)
+      return true
+    }
+
+    await writeNewCluster(config, log)
+    await replaceFiles(directory, log)
     return false
   } catch (error) {
     if (!isError(error) || !('syscall' in error)) throw error
@@ -56,39 +63,53 @@ export async function forceNewClusterIfAsked(config: ServerConfig, log: Logger):
   }
 }
 
+/** Throws if `--bump-revision` asks for a bump that the earlier forced start did not make. */
+function checkSameBump({ directory, bumpRevision }: ServerConfig): void {
+  if (bumpRevision === undefined) return
+
+  const appliedBump = readFileSync(join(directory, markerName), 'utf8')
+  if (appliedBump !== String(bumpRevision))
+    throw new CommandError(`${alreadyApplied}, but not with --bump-revision ${bumpRevision}. ${howToRepeat(directory)}`)
+}
+
 /**
  * The error for a member that has ignored the flag and finds no quorum. Only the operator knows whether this is a second
  * disaster, or a power failure with the flag left on. In the latter case, forcing would split the cluster.
  */
 export function forcedWithoutQuorum(directory: string): CommandError {
   return new CommandError(
-    `${applied}, and the cluster has no quorum. If the other members will come back, remove the flag. ${howToRepeat(directory)}`,
+    `${alreadyApplied}, and the cluster has no quorum. If the other members will come back, remove the flag. ${howToRepeat(directory)}`,
   )
 }
 
 function howToRepeat(directory: string): string {
   const remove = isForCmd() ? 'del' : 'rm'
-  return `To force another new cluster, run \`${remove} ${quoted(join(directory, marker))}\` and start the member again`
+  return `To force another new cluster, run \`${remove} ${quoted(join(directory, markerName))}\` and start the member again`
 }
 
 /** Lets the next `--force-new-cluster` take effect. */
 export function forgetForcedStart(directory: string): void {
-  if (!existsSync(join(directory, marker))) return
-  rmSync(join(directory, marker))
+  if (!existsSync(join(directory, markerName))) return
+
+  rmSync(join(directory, markerName))
   syncDirectory(directory)
 }
 
-async function writeNewCluster(config: ServerConfig, log: Logger): Promise<void> {
-  const { directory, engine, bumpRevision = 0 } = config
+/** Reads the data that the member has on disk. Throws if it is damaged, or does not match the settings. */
+async function salvageOwnData(config: ServerConfig): Promise<SalvagedData> {
+  const { directory, engine } = config
+
   const old = await memberOnDisk(directory)
   if (old.protocol !== engine)
     throw new CommandError(`--data-dir ${directory} was written by ${old.protocol}: add --engine ${old.protocol}`)
+
   const owner = config.cluster.members.find(({ node }) => node === old.self)
   if (owner !== undefined && owner.name !== config.name) {
     throw new CommandError(
       `--data-dir ${directory} has the data of member ${owner.name}, but --name is ${config.name}: use the settings of ${owner.name}`,
     )
   }
+
   const data = await salvageDirectory(directory, engine)
   if (data.damage.length > 0) {
     throw new CommandError(
@@ -96,10 +117,19 @@ async function writeNewCluster(config: ServerConfig, log: Logger): Promise<void>
         `left with \`synod snapshot save FILE --data-dir ${quoted(directory)} --skip-damaged\` and restore that file`,
     )
   }
+  return data
+}
+
+/** Steps 1 and 2. */
+async function writeNewCluster(config: ServerConfig, log: Logger): Promise<void> {
+  const { directory, engine, bumpRevision = 0 } = config
+  const data = await salvageOwnData(config)
+
   const { self, membership } = initialMemberIdentity(config)
   const alone = simpleMembership([self], { [self]: membership.contacts[self] ?? '' })
   const cluster = restoredCluster(config.cluster, randomUUID())
-  const staging = join(directory, unfinished)
+
+  const staging = join(directory, stagingName)
   rmSync(staging, { recursive: true, force: true })
   const backup = join(directory, 'snapshot-aside')
   try {
@@ -111,14 +141,16 @@ async function writeNewCluster(config: ServerConfig, log: Logger): Promise<void>
       markCompacted: bumpRevision > 0,
     })
     await restoreDirectory({ directory: staging, engine, cluster, self, membership: alone, state: machine })
-    writeFileSync(join(staging, marker), String(bumpRevision), { mode: 0o600, flush: true })
+
+    writeFileSync(join(staging, markerName), String(bumpRevision), { mode: 0o600, flush: true })
     syncDirectory(staging)
-    renameSync(staging, join(directory, ready))
+    renameSync(staging, join(directory, stagedName))
   } finally {
     rmSync(backup, { force: true })
     rmSync(staging, { recursive: true, force: true })
   }
   syncDirectory(directory)
+
   const bumped = bumpRevision === 0 ? [] : [`The revision was raised to ${data.machine.store.revision + bumpRevision}.`]
   log.warn(
     `--force-new-cluster: this member is now the only member of the new cluster ${cluster}. ` +
@@ -128,28 +160,37 @@ async function writeNewCluster(config: ServerConfig, log: Logger): Promise<void>
 
 /** Steps 3 and 4. Each rename is atomic, and they can be resumed after a crash. */
 async function replaceFiles(directory: string, log: Logger): Promise<void> {
-  const staged = join(directory, ready)
+  const staged = join(directory, stagedName)
   if (!existsSync(staged)) return
-  if (existsSync(join(staged, identity))) {
-    if (existsSync(join(directory, identity))) {
-      const kept = join(directory, `old-cluster-${(await memberOnDisk(directory)).cluster}`)
-      mkdirSync(kept, { recursive: true, mode: 0o700 })
-      syncDirectory(directory)
-      move(directory, kept, filesIn(directory))
-      move(directory, kept, [identity])
-      log.info(`the files of the old cluster are kept in ${kept}; delete that directory when you no longer need it`)
-    }
-    move(staged, directory, [identity])
+
+  const isStep3Unfinished = existsSync(join(staged, identityName))
+  if (isStep3Unfinished) {
+    if (existsSync(join(directory, identityName))) await setOldFilesAside(directory, log)
+    move(staged, directory, [identityName])
   }
+
   move(staged, directory, filesIn(staged))
   rmSync(staged, { recursive: true })
   syncDirectory(directory)
 }
 
+/** Step 3. */
+async function setOldFilesAside(directory: string, log: Logger): Promise<void> {
+  const { cluster } = await memberOnDisk(directory)
+  const kept = join(directory, `old-cluster-${cluster}`)
+  mkdirSync(kept, { recursive: true, mode: 0o700 })
+  syncDirectory(directory)
+
+  move(directory, kept, filesIn(directory))
+  move(directory, kept, [identityName])
+  log.info(`the files of the old cluster are kept in ${kept}; delete that directory when you no longer need it`)
+}
+
 /** The files of a member, except for its identity and its lock. Other files are the operator's, and stay. */
 function filesIn(directory: string): string[] {
-  const own = /^(?:peers|openings|watermarks|removed|forced|diverged|journal-\d+|(?:snapshot|increment)(?:-\d+)+)$/
-  return readdirSync(directory).filter((name) => own.test(name))
+  const memberFile =
+    /^(?:peers|openings|watermarks|removed|forced|diverged|journal-\d+|(?:snapshot|increment)(?:-\d+)+)$/
+  return readdirSync(directory).filter((name) => memberFile.test(name))
 }
 
 function move(from: string, to: string, names: readonly string[]): void {

@@ -13,8 +13,9 @@ interface StoppingMember {
 }
 
 /**
- * Hands leadership over, and stays connected while the successor takes over. Closed connections would delay its first
- * commit, and the other members would log them as the cause of the election. `drained` resolves when no client waits.
+ * Transfers leadership when the member stops, and stays connected while the successor takes over. Closed connections
+ * would delay its first commit, and the other members would log them as the cause of the election. `drained` resolves
+ * when no client waits any more.
  */
 export async function handOver(
   running: StoppingMember,
@@ -26,19 +27,24 @@ export async function handOver(
   const { member } = running.assembled
   const deadline = performance.now() + graceMs
   const needsSuccessor = member.status.leading && member.status.membership.voters.length > 1
-  // This allows for the round trips to the other members.
+
+  // Give up on the transfer `resignAfter` after the clients have gone, which allows for round trips to the others.
   const { resignAfter } = member.leadership
   const noSuccessor = drained.then(async () => sleep(resignAfter, undefined, { ref: false }))
+
   // The cluster commits nothing during the election, so the work of closing the clients' connections goes first.
   if (needsSuccessor) await finishesWithin(Math.min(heartbeatInterval, graceMs / 10), drained)
   await running.handOver(Math.max(0, deadline - performance.now()), noSuccessor)
   if (!needsSuccessor) return
+
   if (!member.status.leading) {
     const electedBy = Math.min(deadline, performance.now() + resignAfter - electionTimeout)
     while (member.status.leader === undefined && performance.now() < electedBy) await sleep(stayMs)
     await sleep(stayMs)
   }
-  if (member.status.leader !== undefined && !member.status.leading) log.info('transferred leadership')
+
+  const hasSuccessor = member.status.leader !== undefined && !member.status.leading
+  if (hasSuccessor) log.info('transferred leadership')
   else if (resignAfter > graceMs)
     log.warn('stopping before a successor has taken over: the disks or the network are slow')
   else log.warn('stopping without a successor: the other members may be down or stopping too')

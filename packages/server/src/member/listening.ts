@@ -7,6 +7,8 @@ import { CommandError, messageOf } from '../base/exit.ts'
 import { listenHost } from '../config/listen-host.ts'
 import { peerAddressesOf, type ServerConfig } from '../config/server-config.ts'
 
+// Opens a member's client and metrics ports at startup, and turns a failure into advice that names the flag.
+
 /** Listens, and returns the URL for clients. Throws a `CommandError` that names the flag. */
 async function listen(
   server: Pick<GrpcServer, 'listen'>,
@@ -42,6 +44,7 @@ async function listenOnClientAddress(
 ): Promise<string> {
   const { path, url } = address
   if (path === undefined) return listen(server, address, flag, config)
+
   try {
     await removeStaleSocket(path)
     await server.listenOnSocket(path)
@@ -56,6 +59,8 @@ async function removeStaleSocket(path: string): Promise<void> {
   const found = lstatSync(path, { throwIfNoEntry: false })
   if (found === undefined) return
   if (!found.isSocket()) throw new Error('the file exists, and is not a socket: choose another path')
+
+  // A refused connection shows that no process listens there any more.
   await new Promise<void>((resolve, reject) => {
     const socket = connect({ path }, () => {
       socket.destroy()
@@ -77,14 +82,19 @@ export async function listenForClients(
 ): Promise<string[]> {
   const { clientAddresses, httpAddresses } = config
   const urls: string[] = []
+
   for (const address of clientAddresses) {
-    const server = open({ routes, tls: address.secure ? tls : undefined, ...(httpAddresses.length === 0 ? http : {}) })
+    // Routes are the gRPC methods, and `http` holds the handlers for everything else.
+    const httpHandlers = httpAddresses.length === 0 ? http : {}
+    const server = open({ routes, tls: address.secure ? tls : undefined, ...httpHandlers })
     urls.push(await listenOnClientAddress(server, address, '--listen-client-urls', config))
   }
+
   for (const address of httpAddresses) {
     const server = open({ routes: new Map(), tls: address.secure ? tls : undefined, ...http })
     await listenOnClientAddress(server, address, '--listen-client-http-urls', config)
   }
+
   return urls
 }
 
@@ -100,8 +110,9 @@ export async function listenForMetrics(
 ): Promise<string[]> {
   const urls: string[] = []
   for (const address of config.metricsAddresses) {
-    const port = { listen: async (...at: [string, number]) => web.listen(...at, address.secure ? tls : undefined) }
-    urls.push(await listen(port, address, '--listen-metrics-urls', config))
+    const addressTls = address.secure ? tls : undefined
+    const server = { listen: async (host: string, port: number) => web.listen(host, port, addressTls) }
+    urls.push(await listen(server, address, '--listen-metrics-urls', config))
   }
   return urls
 }
@@ -109,22 +120,25 @@ export async function listenForMetrics(
 /** Checks all listen addresses early, before the directory is formatted or recovered, which can take minutes. */
 export async function checkListenAddresses(config: ServerConfig): Promise<void> {
   for (const address of config.clientAddresses)
-    await listenOnClientAddress(briefly, address, '--listen-client-urls', config)
+    await listenOnClientAddress(trialListener, address, '--listen-client-urls', config)
   for (const address of config.httpAddresses)
-    await listenOnClientAddress(briefly, address, '--listen-client-http-urls', config)
-  for (const address of config.metricsAddresses) await listen(briefly, address, '--listen-metrics-urls', config)
-  for (const address of peerAddressesOf(config)) await listen(briefly, address, '--listen-peer-urls', config)
+    await listenOnClientAddress(trialListener, address, '--listen-client-http-urls', config)
+  for (const address of config.metricsAddresses) await listen(trialListener, address, '--listen-metrics-urls', config)
+  for (const address of peerAddressesOf(config)) await listen(trialListener, address, '--listen-peer-urls', config)
 }
 
 /** The client URLs that a member publishes. Only its own machine can use a socket, so other URLs come first. */
 export function advertisedUrls({ advertisedClientUrls }: ServerConfig, listening: readonly string[]): string[] {
   const urls = advertisedClientUrls ?? listening
-  const [sockets, others] = [urls.filter(isSocketUrl), urls.filter((url) => !isSocketUrl(url))]
-  return advertisedClientUrls === undefined && others.length > 0 ? others : [...others, ...sockets]
+  const sockets = urls.filter(isSocketUrl)
+  const networkUrls = urls.filter((url) => !isSocketUrl(url))
+
+  const omitsSockets = advertisedClientUrls === undefined && networkUrls.length > 0
+  return omitsSockets ? networkUrls : [...networkUrls, ...sockets]
 }
 
 /** Closes the port again at once, because an open port would make the member look as if it were serving. */
-const briefly: Listener = {
+const trialListener: Listener = {
   listen: async (host, port) => listenBriefly({ host, port }).then(() => ({ port })),
   listenOnSocket: async (path) => listenBriefly({ path }),
 }

@@ -10,6 +10,10 @@ import { CommandError } from '../base/exit.ts'
 import { hasSameMembers, memberWithKey, peerUrlsOf } from '../base/identity.ts'
 import { signerText, type SigningSettings } from '../config/signers.ts'
 
+// A member's identity is its own ID and its cluster's. At startup it is read from the data directory. On the first
+// start, an initial member derives it from the flags, and a joining member asks the seed peers, which are the other
+// members in `--initial-cluster`.
+
 type InitialMemberSettings = Pick<ServerConfig, 'cluster' | 'self'> & {
   readonly signing?: Pick<SigningSettings, 'publicKeys'> | undefined
 }
@@ -23,11 +27,10 @@ export function initialMemberIdentity({
   const contacts = cluster.members.map((member) => {
     const key = signing?.publicKeys[member.node]
     const peerUrls = peerUrlsOf(member)
-    return [
-      member.node,
-      key === undefined ? writeContact({ peerUrls }) : writeContactWithKey(peerUrls, signerText(key)),
-    ]
+    const contact = key === undefined ? writeContact({ peerUrls }) : writeContactWithKey(peerUrls, signerText(key))
+    return [member.node, contact]
   })
+
   const membership = simpleMembership(
     cluster.members.map(({ node }) => node),
     Object.fromEntries(contacts) as Record<NodeId, string>,
@@ -35,12 +38,13 @@ export function initialMemberIdentity({
   return { cluster: cluster.text, self: self.node, membership }
 }
 
-/** The members' addresses according to `--initial-cluster`. */
+/** The members' peer URLs according to `--initial-cluster`, by name and also by public key. */
 export function addressBookOf({ cluster, signing }: ServerConfig): AddressBook {
   const entries = cluster.members.flatMap((member) => {
     const { name, node } = member
     const key = signing?.publicKeys[node]
-    return (key === undefined ? [name] : [name, signerText(key)]).map((known) => [known, peerUrlsOf(member)] as const)
+    const aliases = key === undefined ? [name] : [name, signerText(key)]
+    return aliases.map((alias) => [alias, peerUrlsOf(member)] as const)
   })
   return Object.fromEntries(entries)
 }
@@ -56,19 +60,21 @@ export async function identifyMember(
     ...discoveryOf(config, tls),
     initial: config.state === 'new' ? initialMemberIdentity(config) : undefined,
     checkJoin: (self, { learners }) => {
-      if (!learners.includes(self)) throw new CommandError(explain({ code: 'other-disk', self }, config))
+      if (!learners.includes(self)) throw new CommandError(explainJoinFailure({ code: 'other-disk', self }, config))
     },
-    explain: (failure) => new CommandError(explain(failure, config)),
+    explain: (failure) => new CommandError(explainJoinFailure(failure, config)),
   }).catch((error: unknown) => {
     const isUnusable = error instanceof DirectoryUnusable || error instanceof DiskError
     throw isUnusable ? new CommandError(`--data-dir: ${error.message}`) : error
   })
+
   if (faultModels[config.engine].isByzantine && hasOtherSettings(config, identity)) {
     throw new CommandError(
       `--data-dir ${config.directory} belongs to another cluster: with --engine ${config.engine}, --initial-cluster, its token and ` +
         '--signers-file must not change after the first start. If members have moved, add --initial-cluster-state=existing',
     )
   }
+
   if (identity.voters !== undefined) log.info(`joining cluster ${identity.cluster} as member ${identity.self}`)
   return identity
 }
@@ -81,6 +87,7 @@ export function hasOtherSettings(config: ServerConfig, { cluster }: MemberIdenti
   return config.state === 'new' && !config.hasDefaultPeerUrl && !hasSameMembers(cluster, config.cluster.text)
 }
 
+/** Whom this member asks for the membership, and how it recognizes itself in it. */
 export function discoveryOf(
   { engine, cluster, self, signing }: InitialMemberSettings & Pick<ServerConfig, 'engine'>,
   tls: PeerTls | undefined,
@@ -98,7 +105,10 @@ export function discoveryOf(
   }
 }
 
-function explain(failure: JoinFailure, { name, directory, engine, self: { peerUrl } }: ServerConfig): string {
+function explainJoinFailure(
+  failure: JoinFailure,
+  { name, directory, engine, self: { peerUrl } }: ServerConfig,
+): string {
   switch (failure.code) {
     case 'no-seeds':
       return (
@@ -113,8 +123,9 @@ function explain(failure: JoinFailure, { name, directory, engine, self: { peerUr
         `recovery, or leave them out of --initial-cluster:\n${failure.seeds.join('\n')}`
       )
     case 'not-added': {
-      const silent = failure.failures.join('\n')
-      const retry = silent === '' ? '' : `\nif it was just added, start it again when these members respond:\n${silent}`
+      const unreachable = failure.failures.join('\n')
+      const retry =
+        unreachable === '' ? '' : `\nif it was just added, start it again when these members respond:\n${unreachable}`
       return (
         `cluster ${failure.cluster} has no member at ${peerUrl} (--initial-advertise-peer-urls): add it first, with ` +
         `synod member add ${name} --peer-urls ${peerUrl} --endpoints …${retry}`
@@ -144,6 +155,7 @@ export async function explainRemoval(
 ): Promise<Halt> {
   const { self: added } = await askSeeds(discoveryOf(config, tls))
   if (added === undefined || added === removed) return halt
+
   const message =
     `this data directory belongs to member ${removed}, which was removed from the cluster, and member ${added} was added at ` +
     `${config.self.peerUrl} since: move the directory away, and start member ${added} on an empty one, with the command that ` +

@@ -9,6 +9,9 @@ import { hasSameMembers, type FirstMember } from '../base/identity.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 import { publicKey, signerText, type SigningSettings } from '../config/signers.ts'
 
+// With `--engine pbft`, members sign their messages. This file finds the keys that a member starts with. A member has
+// "moved" if the initial members' addresses in its settings have changed since its first start.
+
 /** This member's private key, and the public keys that it needs before it can read the rest from the membership. */
 export function keysOf(
   signing: SigningSettings,
@@ -16,11 +19,12 @@ export function keysOf(
   identity: MemberIdentity,
 ): SigningKeys {
   const { cluster, self, introducers = {} } = identity
+
   // The settings derive IDs from addresses. After a move, such an ID belongs to no member, or to the wrong one.
-  const areIdsTrue = hasSameMembers(cluster, settings.cluster.text)
+  const areIdsValid = hasSameMembers(cluster, settings.cluster.text)
   const privateKey = readSigningKey(signing, hasMoved(settings, identity) ? settings.self.node : self)
   const publicKeys = {
-    ...(areIdsTrue ? signing.publicKeys : {}),
+    ...(areIdsValid ? signing.publicKeys : {}),
     ...keysOfSeedPeers(introducers, settings.cluster.members, signing.publicKeys),
     [self]: createPublicKey(privateKey),
   }
@@ -32,16 +36,21 @@ function hasMoved({ cluster }: Pick<ServerConfig, 'cluster'>, identity: MemberId
   return !hasSameMembers(identity.cluster, cluster.text) && Object.keys(identity.introducers ?? {}).length === 0
 }
 
-/** After a move, only the membership can confirm this member's key. Its peers would ignore any other key. */
+/**
+ * Returns an error if the configured key is not this member's. After a move, only the membership can confirm the key,
+ * and the member's peers would ignore any other.
+ */
 export function wrongKey(
   settings: Pick<ServerConfig, 'cluster' | 'self' | 'signing' | 'directory'>,
   identity: MemberIdentity,
   { contacts }: Membership,
 ): CommandError | undefined {
   const { signing, directory } = settings
-  const [key, contact] = [signing?.publicKeys[settings.self.node], contacts[identity.self]]
+  const key = signing?.publicKeys[settings.self.node]
+  const contact = contacts[identity.self]
   if (key === undefined || contact === undefined || !hasMoved(settings, identity)) return undefined
   if (signerIn(contact) === signerText(key)) return undefined
+
   return new CommandError(
     `--signing-key-file is not the key of the member in --data-dir ${directory}: ` +
       'use the key from its first start. If that is refused too, also use the original --initial-cluster',

@@ -36,7 +36,10 @@ export class MemberHalted extends CommandError {
   }
 }
 
-/** Opens or formats the data directory, and joins the cluster. Calls `halted` if the member stops by itself. */
+/**
+ * Opens or formats the data directory, and joins the cluster. `startServer` calls this before it listens for clients.
+ * Calls `halted` if the member stops by itself.
+ */
 export async function openMember(
   config: ServerConfig,
   tls: PeerTls | undefined,
@@ -48,12 +51,15 @@ export async function openMember(
   const applyMeters = new ApplyMeters()
   const hooks = { ...observingHooks(applyMeters, new SlowLog(config, log)), recovered: () => logRecovery(machine, log) }
   const peers = new PeerWatch(config.heartbeatInterval, () => performance.now())
+  // While this set has an entry, the main thread must not block on the disk.
   const needResponsiveness = new Set<object>()
+
   const self = withResolvers<NodeId>()
   const start = { ignoresForce: false, hasHalted: false }
-  // Other halts may occur before the member knows its identity.
-  const explained = async (halt: Halt): Promise<Halt> =>
+  // Only a removal waits for `self`, because other halts may occur before the member knows its identity.
+  const explainHalt = async (halt: Halt): Promise<Halt> =>
     halt.code === 'removed' ? explainRemoval(config, tls, await self.promise, halt) : halt
+
   const running = await launchMember({
     directory: config.directory,
     listen: { ...config.peerAddress, host: listenHost(config.peerAddress, config) },
@@ -64,7 +70,7 @@ export async function openMember(
     log,
     onHalt: (halt) => {
       start.hasHalted = true
-      void explained(halt).then(halted)
+      void explainHalt(halt).then(halted)
     },
     onHeard: (from) => peers.heard(from),
     mayBlock: () => needResponsiveness.size === 0,
@@ -81,15 +87,19 @@ export async function openMember(
     },
     check: (identity, membership) => checkDirectory(config, identity, membership, log),
   }).catch(async (error: unknown) => {
-    throw await explainFailedStart(error, config, explained)
+    throw await explainFailedStart(error, config, explainHalt)
   })
+
   const { member, restored } = running.assembled
   // Accept clients only after the member has recovered the data that it had before the restart.
   await new Promise<void>((resolve) => member.replay.whenSettled(resolve))
+
+  // A member that has ignored `--force-new-cluster` must not wait forever for peers that may be gone.
   if (start.ignoresForce && !(await awaitQuorum(member, config)) && !start.hasHalted) {
     await running.close()
     throw forcedWithoutQuorum(config.directory)
   }
+
   return {
     identity: running.identity,
     replica: member,
@@ -109,17 +119,19 @@ export async function openMember(
   }
 }
 
+/** Returns why a peer of Synod's first release is refused, or undefined while the cluster level still allows one. */
 function refuseFirstRelease({ store }: ReplicatedStore): string | undefined {
   return store.level === 0
     ? undefined
     : 'the cluster has users or lease checkpoints, which your release does not support; start a newer release'
 }
 
+/** Passes the member's timings to the metrics and to the log of slow requests. */
 function observingHooks(meters: ApplyMeters, slow: SlowLog): MemberHooks<StoreContext> {
   return {
-    applied: (duration, own) => {
-      meters.record(duration, own)
-      if (own !== undefined) slow.wrote(own)
+    applied: (duration, timings) => {
+      meters.record(duration, timings)
+      if (timings !== undefined) slow.wrote(timings)
     },
     served: (timings) => slow.served(timings),
     failed: (error) => slow.failed(error),
@@ -148,6 +160,7 @@ interface Assembled {
   readonly restored: { readonly mayLackUsersChange: boolean }
 }
 
+/** Builds the member from its engine, the store and the configured limits. */
 async function assemble(
   config: ServerConfig,
   parts: ProcessParts,
@@ -196,6 +209,7 @@ async function assemble(
   return { member, restored }
 }
 
+/** The configured engine, or a faulty one if `cluster dev` has asked for an attack. */
 async function engineOf({ engine, attack }: ServerConfig): Promise<Engine> {
   if (attack === undefined) return engines[engine]
   const { LyingPbft } = await import('synod/internal/lab/pbft')
@@ -207,16 +221,18 @@ function checkDirectory(config: ServerConfig, identity: MemberIdentity, membersh
   const { directory, name } = config
   const { cluster, self } = identity
   const { contacts } = membership
-  const { name: own } = readContact(contacts[self])
+  const { name: storedName } = readContact(contacts[self])
   const isTaken = Object.entries(contacts).some(([id, contact]) => id !== self && readContact(contact).name === name)
-  if (own !== '' && own !== name && isTaken) {
+  if (storedName !== '' && storedName !== name && isTaken) {
     throw new CommandError(
-      `--data-dir ${directory} has the data of member ${own}, but --name is ${name}, which is another ` +
+      `--data-dir ${directory} has the data of member ${storedName}, but --name is ${name}, which is another ` +
         'member of the same cluster: start each member on its own directory',
     )
   }
+
   const refused = wrongKey(config, identity, membership)
   if (refused !== undefined) throw refused
+
   if (hasOtherSettings(config, identity)) {
     log.warn(
       `${directory} has data, so this is still member ${self} of cluster ${cluster}. --initial-cluster or its token has changed ` +
@@ -229,14 +245,16 @@ function checkDirectory(config: ServerConfig, identity: MemberIdentity, membersh
 async function explainFailedStart(
   error: unknown,
   { directory }: ServerConfig,
-  explained: (halt: Halt) => Promise<Halt>,
+  explainHalt: (halt: Halt) => Promise<Halt>,
 ): Promise<unknown> {
   if (error instanceof HaltedAtStart) {
-    const halt = await explained(error.halt)
+    const halt = await explainHalt(error.halt)
     return new MemberHalted(`${directory}: ${halt.message}`, halt)
   }
   if (!(error instanceof StartFailed)) return error
-  return new CommandError(`${error.detail.code === 'address' ? '--listen-peer-urls' : '--data-dir'}: ${error.message}`)
+
+  const flag = error.detail.code === 'address' ? '--listen-peer-urls' : '--data-dir'
+  return new CommandError(`${flag}: ${error.message}`)
 }
 
 /** Enough for peers that start at the same time to connect and elect a leader. */
@@ -253,12 +271,14 @@ async function awaitQuorum(
     failed: () => (read.state = 'none'),
     applied: () => undefined,
   }
+
+  // A PBFT replica knows its primary without hearing from it, so only a read shows that there is a quorum.
+  const { isByzantine } = faultModels[engine]
   for (let waited = 0; waited < electionTimeoutsMax * electionTimeout; waited += heartbeatInterval) {
-    // A PBFT replica knows its primary without hearing from it, so only a read shows that there is a quorum.
-    if (!faultModels[engine].isByzantine) {
-      if (replica.status.leader !== undefined) return true
-    } else if (read.state === 'confirmed') return true
-    else if (read.state === 'none') {
+    const hasQuorum = isByzantine ? read.state === 'confirmed' : replica.status.leader !== undefined
+    if (hasQuorum) return true
+
+    if (isByzantine && read.state === 'none') {
       read.state = 'pending'
       replica.read(context)
     }

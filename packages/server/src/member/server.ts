@@ -68,54 +68,71 @@ export async function startServer(
   const log = guardedLogger(logger)
   const isRestart = hasMember(config.directory)
   if (!isRestart) checkRecordPaths(config)
+
   const halted = withResolvers<Halt>()
   const credentials = openCredentials(config, log, isRestart)
   const opened = await openMember(config, credentials.peers, log, halted.resolve).catch((error: unknown) => {
     credentials.close()
     throw error
   })
+
+  // The services of etcd's API, and the background tasks that start once the member listens.
   const etcd = createEtcdParts(opened, config, undefined, observe)
-  const grpcs: GrpcServer[] = []
+  const grpcServers: GrpcServer[] = []
   const records = new RecordKeeping(etcd, opened.traffic, log)
   const readiness = new Readiness(etcd)
   const raise = new AutomaticRaise(etcd.member)
   const tasks = [readiness, etcd.lessor, etcd.leader, etcd.space, etcd.compactor, records, raise]
   const routes = records.observe(etcdRoutes(etcd))
+
   const limits = clientLimits(config)
   const budget = clientMemoryBudget()
   const quotas = connectionQuotas(config.maxClientConnections, openFiles().limit, log)
-  const methods = (): MethodCounters[] => [...grpcs.flatMap((one) => one.counters.methods), ...web.gateway.called]
+
+  // The HTTP side: JSON gateway, console and metrics. These refer to each other, so they are passed as callbacks.
+  const methods = (): MethodCounters[] => [
+    ...grpcServers.flatMap((server) => server.counters.methods),
+    ...web.gateway.called,
+  ]
   const console = openConsole({ etcd, peers: opened.traffic, backups: records.backups, methods, log })
   const options = { etcd, routes, messageBytesMax: limits.messageBytesMax, budget, log, console }
   const web: Web = new Web({ ...options, metricsQuota: quotas.metrics }, async () => scrape(etcd, metrics))
-  const counters: Sources['grpc'] = () => grpcs.map((one) => one.counters)
+
+  const counters: Sources['grpc'] = () => grpcServers.map((server) => server.counters)
   const { meters, traffic } = opened
   const sources = { etcd, quota: quotas.clients, meters, traffic, web, grpc: counters, records, credentials }
   const metrics = new Exposition([...etcdMetrics(sources), ...synodMetrics(sources)])
+
   const stop = async (graceMs: number): Promise<void> => {
     for (const task of [...tasks, etcd.watches, etcd.access, etcd.corruption]) task.stop()
     await etcd.passwords.close()
     credentials.close()
-    const drained = Promise.all([web, ...grpcs].map(async (port) => port.drain(graceMs)))
+    const drained = Promise.all([web, ...grpcServers].map(async (port) => port.drain(graceMs)))
     await opened.close(graceMs, drained)
     etcd.leaderLoss.stop()
     await records.close()
   }
-  const open = (own: ClientPort): GrpcServer => {
-    const grpc = serve({ log, limits, budget, quota: quotas.clients, ...own })
-    grpcs.push(grpc)
+
+  const openPort = (port: ClientPort): GrpcServer => {
+    const grpc = serve({ log, limits, budget, quota: quotas.clients, ...port })
+    grpcServers.push(grpc)
     return grpc
   }
+
   try {
     const halt = await Promise.race([etcd.corruption.start(log, opened.halt), halted.promise])
     if (halt !== undefined) throw new MemberHalted(`${config.directory}: ${halt.message}`, halt)
+
     const served: ClientPort = { routes, tls: credentials.clients, other: web.take.bind(web), pages: web.http2 }
-    const clientUrls = await listenForClients(config, served, open)
+    const clientUrls = await listenForClients(config, served, openPort)
     const metricsUrls = await listenForMetrics(config, web, credentials.clients)
+
     for (const task of tasks) task.start(log)
+    // Tell the cluster how to reach this member. Its peer URLs are known already, unless they have changed.
     const moved = hasOtherSettings(config, opened.identity) ? { peerUrls: peerUrlsOf(config.self) } : {}
-    const told = advertisedUrls(config, clientUrls)
-    opened.replica.publish({ name: config.name, clientUrls: told, features: publishedFeatures(), ...moved })
+    const advertised = advertisedUrls(config, clientUrls)
+    opened.replica.publish({ name: config.name, clientUrls: advertised, features: publishedFeatures(), ...moved })
+
     return {
       clientUrls,
       metricsUrls,
@@ -131,6 +148,7 @@ export async function startServer(
   }
 }
 
+/** Returns the metrics as text, once the store's size in use has been measured. */
 async function scrape(etcd: Needs<'member' | 'responses'>, metrics: Exposition): ReturnType<Exposition['text']> {
   await new Promise<void>((resolve) => afterMeasuring(etcd, resolve))
   return metrics.text()

@@ -21,7 +21,10 @@ const unlogged: ReadonlySet<Condition> = new Set(['unreachable', 'stopping', 'un
 
 type Context = Pick<LocalMember, 'replica' | 'store' | 'identity'>
 
-/** Logs changes of the leader, the membership, the peers' conditions, alarms, compactions and users. */
+/**
+ * Logs changes of the leader, the membership, the peers' conditions, alarms, compactions and users. It polls the
+ * member's state, and compares it with what it saw the last time. A member's "title" is how the log refers to it.
+ */
 export class EventLog {
   private readonly member: Context
   private readonly initialNames: ReadonlyMap<NodeId, string>
@@ -30,6 +33,7 @@ export class EventLog {
   private timer: NodeJS.Timeout | undefined
   private readonly leaders: LeaderLog
   private readonly peers: PeerWatch | undefined
+  // The state at the last check.
   private alarms: readonly Alarm[]
   private compacted: number
   private membership: Membership
@@ -71,16 +75,23 @@ export class EventLog {
   private logChanges(log: Logger, now: number): void {
     const { committedMembership } = this.member.replica.status
     this.leaders.check(log, now)
+
     if (committedMembership !== this.membership) {
       this.logMembership(log, this.membership, committedMembership)
       this.forgetFormerMembers()
     }
     this.membership = committedMembership
+
     this.logConditions(log, now)
     this.logAlarms(log)
     this.logCompaction(log)
+    this.logAuth(log)
+  }
+
+  private logAuth(log: Logger): void {
     const { enabled, revision } = this.member.store.users
     if (enabled === this.auth.enabled && revision === this.auth.revision) return
+
     const before = this.auth
     this.auth = authStateOf(this.member)
     for (const change of authChanges(before, this.auth)) log.info(change, { authRevision: revision })
@@ -98,11 +109,13 @@ export class EventLog {
   private logConditions(log: Logger, now: number): void {
     if (now - this.conditionsChecked < conditionIntervalMs) return
     this.conditionsChecked = now
+
     const { members, tolerance } = this.member.replica.health.view()
     for (const { id, condition } of members) {
       if (id === this.member.identity.self || unlogged.has(condition)) continue
       if (condition === (this.loggedConditions.get(id) ?? 'healthy')) continue
       this.loggedConditions.set(id, condition)
+
       const message = `member ${this.titleOf(id, this.membership)} ${conditions[condition].text}`
       const fields = { member: id, condition, failuresTolerated: tolerance }
       if (condition === 'healthy') log.info(`${message} again`, fields)
@@ -113,14 +126,16 @@ export class EventLog {
   private logAlarms(log: Logger): void {
     const { list } = this.member.store.alarms
     if (list === this.alarms) return
+
     const without = (some: readonly Alarm[], others: readonly Alarm[]): Alarm[] =>
-      some.filter((one) => !others.some(({ alarm, member }) => alarm === one.alarm && member === one.member))
+      some.filter((entry) => !others.some(({ alarm, member }) => alarm === entry.alarm && member === entry.member))
     const title = ({ alarm, member }: Alarm): string => {
       const name = this.titleOf(hexadecimal(member), this.membership)
       return `alarm ${alarm === alarmTypes.noSpace ? 'NOSPACE' : 'CORRUPT'} of member ${name}`
     }
-    for (const one of without(list, this.alarms)) log.warn(`${title(one)} was raised`)
-    for (const one of without(this.alarms, list)) log.info(`${title(one)} was cleared`)
+
+    for (const entry of without(list, this.alarms)) log.warn(`${title(entry)} was raised`)
+    for (const entry of without(this.alarms, list)) log.info(`${title(entry)} was cleared`)
     this.alarms = list
   }
 
@@ -142,20 +157,29 @@ export class EventLog {
   }
 
   private logMembership(log: Logger, before: Membership, after: Membership): void {
-    const [old, present] = [membersOf(before), membersOf(after)]
-    for (const id of new Set([...old, ...present])) {
+    const oldIds = membersOf(before)
+    const newIds = membersOf(after)
+    for (const id of new Set([...oldIds, ...newIds])) {
       const title = this.titleOf(id, after, before)
-      const [was, is] = [readContact(before.contacts[id]), readContact(after.contacts[id])]
-      const fields = { member: id, peerUrls: is.peerUrls.join() || was.peerUrls.join() }
+      const oldContact = readContact(before.contacts[id])
+      const newContact = readContact(after.contacts[id])
+      const oldUrls = oldContact.peerUrls.join()
+      const newUrls = newContact.peerUrls.join()
+      const fields = { member: id, peerUrls: newUrls || oldUrls }
       const isLearner = after.learners.includes(id)
-      if (!present.includes(id)) log.info(`removed member ${title}`, fields)
-      else if (!old.includes(id))
-        log.info(`added member ${title} as a ${isLearner && !after.joining.includes(id) ? 'learner' : 'voter'}`, fields)
-      else {
+
+      if (!newIds.includes(id)) {
+        log.info(`removed member ${title}`, fields)
+      } else if (!oldIds.includes(id)) {
+        // A joining member is a learner only until it has caught up.
+        const role = isLearner && !after.joining.includes(id) ? 'learner' : 'voter'
+        log.info(`added member ${title} as a ${role}`, fields)
+      } else {
         const oldTitle = this.titleOf(id, before)
-        if (was.name !== is.name && oldTitle !== title) log.info(`member ${oldTitle} is now named ${title}`, fields)
+        const isRenamed = oldContact.name !== newContact.name && oldTitle !== title
+        if (isRenamed) log.info(`member ${oldTitle} is now named ${title}`, fields)
         if (before.learners.includes(id) && !isLearner) log.info(`promoted member ${title} to voter`, fields)
-        if (was.peerUrls.join() !== is.peerUrls.join()) log.info(`changed the peer URLs of member ${title}`, fields)
+        if (oldUrls !== newUrls) log.info(`changed the peer URLs of member ${title}`, fields)
       }
     }
   }
@@ -176,30 +200,40 @@ function authStateOf({ store }: Context): AuthState {
 /** Reports only names, never passwords or keys. */
 function authChanges(before: AuthState, after: AuthState): string[] {
   const changes = [
-    ...differences('role', before.roles, after.roles, (was, is) =>
-      was === is || JSON.stringify(was) === JSON.stringify(is) ? [] : ['permissions'],
-    ),
-    ...differences('user', before.users, after.users, (was, is) => [
-      ...(was.since === is.since ? [] : ['password']),
-      ...(was.roles.join() === is.roles.join() ? [] : ['roles']),
-    ]),
-    ...(before.enabled === after.enabled ? [] : [`${after.enabled ? 'enabled' : 'disabled'} authentication`]),
+    ...differences('role', before.roles, after.roles, changedRoleParts),
+    ...differences('user', before.users, after.users, changedUserParts),
   ]
+  if (before.enabled !== after.enabled) changes.push(`${after.enabled ? 'enabled' : 'disabled'} authentication`)
+
   // A change may have been undone within one interval.
   return changes.length > 0 ? changes : ['users or roles were changed, with no net effect']
 }
 
+function changedRoleParts(old: Role, current: Role): string[] {
+  return old === current || JSON.stringify(old) === JSON.stringify(current) ? [] : ['permissions']
+}
+
+function changedUserParts(old: User, current: User): string[] {
+  const parts: string[] = []
+  if (old.since !== current.since) parts.push('password')
+  if (old.roles.join() !== current.roles.join()) parts.push('roles')
+  return parts
+}
+
+/** Describes which users or roles were added, deleted or changed. */
 function differences<Item>(
   kind: string,
   before: ReadonlyMap<string, Item>,
   after: ReadonlyMap<string, Item>,
-  changedParts: (was: Item, is: Item) => string[],
+  changedParts: (old: Item, current: Item) => string[],
 ): string[] {
-  return [...new Set([...before.keys(), ...after.keys()])].flatMap((name) => {
-    const [was, is] = [before.get(name), after.get(name)]
+  const names = new Set([...before.keys(), ...after.keys()])
+  return [...names].flatMap((name) => {
+    const old = before.get(name)
+    const current = after.get(name)
     const title = `${kind} ${JSON.stringify(name)}`
-    if (was === undefined) return `added ${title}`
-    if (is === undefined) return `deleted ${title}`
-    return changedParts(was, is).map((part) => `changed the ${part} of ${title}`)
+    if (old === undefined) return `added ${title}`
+    if (current === undefined) return `deleted ${title}`
+    return changedParts(old, current).map((part) => `changed the ${part} of ${title}`)
   })
 }

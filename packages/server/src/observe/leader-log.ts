@@ -11,7 +11,10 @@ const shortestPauseMs = 300
 
 export type Connections = ReadonlyMap<NodeId, Pick<PeerTraffic, 'connected'>>
 
-/** Logs elections with their probable cause, and the loss and return of the quorum. */
+/**
+ * Logs elections with their probable cause, and the loss and return of the quorum. `EventLog` calls `check` several
+ * times a second. The words for leader and term come from the engine: PBFT has a primary and a view.
+ */
 export class LeaderLog {
   private readonly etcd: Needs<'config' | 'member' | 'leader' | 'peers'>
   private readonly connections: Connections
@@ -24,6 +27,7 @@ export class LeaderLog {
   private checked: number | undefined
   /** The last time that this process did not run for an election timeout. */
   private pause = { ms: 0, ended: -Infinity }
+  /** Set while there is no quorum: since when, and when it was last logged. */
   private outage: { readonly began: number; warned: number | undefined } | undefined
 
   constructor(etcd: LeaderLog['etcd'], connections: Connections, titleOf: (id: NodeId) => string) {
@@ -34,11 +38,14 @@ export class LeaderLog {
 
   /** `now` is monotonic, in milliseconds. */
   check(log: Logger, now: number): void {
+    // A long gap between two checks means that this process did not run.
     const gap = now - (this.checked ?? now)
     this.checked = now
     if (gap >= Math.max(shortestPauseMs, this.etcd.config.electionTimeout)) this.pause = { ms: gap, ended: now }
+
     const { leader, term } = this.etcd.member.replica.status
-    if (leader !== this.leader || (leader !== undefined && term !== this.elected?.term)) this.logChange(log, now)
+    const hasChanged = leader !== this.leader || (leader !== undefined && term !== this.elected?.term)
+    if (hasChanged) this.logChange(log, now)
     this.checkQuorum(log, now)
   }
 
@@ -48,13 +55,17 @@ export class LeaderLog {
     const cause = old === undefined ? this.cause : this.causeOfLoss(old, now)
     const { terms } = this.etcd.member.faultModel
     const fields = { [terms.leader]: leader ?? old, [terms.term]: term }
+
     if (leader !== undefined) {
       const title = `${terms.leader} ${this.titleOf(leader)}`
       const isBack = leader === this.elected?.leader && term === this.elected.term
       if (isBack)
         log.info(`${this.isElected ? 'elected ' : ''}${title} is back, still in ${terms.term} ${term}`, fields)
       else log.info(`${this.isElected ? 'elected' : 'new'} ${title} in ${terms.term} ${term}`, { ...fields, cause })
-    } else if (old !== undefined) log.info(`lost ${terms.leader} ${this.titleOf(old)}`, { ...fields, cause })
+    } else if (old !== undefined) {
+      log.info(`lost ${terms.leader} ${this.titleOf(old)}`, { ...fields, cause })
+    }
+
     this.leader = leader
     if (leader !== undefined) this.elected = { leader, term }
     this.cause = cause
@@ -70,14 +81,19 @@ export class LeaderLog {
     const { member, config, peers } = this.etcd
     const title = this.titleOf(old)
     if (!member.replica.status.membership.voters.includes(old)) return `${title} is no longer a voter`
+
     const wasPaused = now - this.pause.ended < 2 * config.electionTimeout
     const pause = `this process did not run for ${seconds(this.pause.ms)}`
     if (!this.isConnected(old)) return `the connection to ${title} was lost${wasPaused ? `, and ${pause}` : ''}`
     if (wasPaused) return pause
+
     if (old === member.identity.self) {
-      const answers = (id: NodeId): boolean => this.isConnected(id) && !this.isSilent(id)
-      if (!this.isQuorum(answers)) return `${title} did not hear from a quorum`
-    } else if (this.isSilent(old)) return `${title} was silent for ${seconds(peers?.silence(old) ?? 0)}`
+      const responds = (id: NodeId): boolean => this.isConnected(id) && !this.isSilent(id)
+      if (!this.isQuorum(responds)) return `${title} did not hear from a quorum`
+    } else if (this.isSilent(old)) {
+      return `${title} was silent for ${seconds(peers?.silence(old) ?? 0)}`
+    }
+
     if (this.isElected) return `${title} is reachable, but handed over leadership or was replaced`
     // Without a quorum, the view that this member asks for never begins.
     if (member.replica.status.leader === undefined) return `${title} is reachable, but this member asked for a new view`
@@ -95,17 +111,20 @@ export class LeaderLog {
       this.outage = undefined
       return
     }
+
     this.outage ??= { began: now, warned: undefined }
     const { began, warned } = this.outage
     const due = warned === undefined ? began + timeoutsUntilWarning * config.electionTimeout : warned + reminderMs
     if (now < due) return
     this.outage.warned = now
+
     const missing = voters.filter((id) => !this.isConnected(id)).map((id) => this.titleOf(id))
     const noLeader = this.isElected ? 'no leader has been elected' : 'the view change has not finished'
     const why = isCutOff ? `cannot reach ${missing.join(', ')}` : noLeader
     log.warn(`no quorum for ${seconds(now - began)}: ${why}. Writes and linearizable reads fail on this member`)
   }
 
+  /** Whether the voters for which `counts` is true form a quorum. */
   private isQuorum(counts: (id: NodeId) => boolean): boolean {
     return spareVoters(this.etcd.member.replica.status.membership, this.etcd.member.faultModel.quorum, counts) >= 0
   }

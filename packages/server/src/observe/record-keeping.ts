@@ -42,6 +42,7 @@ export class RecordKeeping {
     this.audit = auditLog && new AuditLog(etcd, auditLog, new AuditFile(auditLog.file, log), log)
   }
 
+  /** Wraps the routes, so that load sampling, the audit log, the warnings and the rate limit see each call. */
   observe(routes: ReadonlyMap<string, Route>): Map<string, Route> {
     const { etcd, log } = this
     const { userRateLimit } = etcd.config

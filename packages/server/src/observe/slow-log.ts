@@ -10,7 +10,7 @@ export interface SlowThresholds {
 }
 
 /** The number of recent syncs that are kept, to attribute their time to the writes that waited for them. */
-const remembered = 16
+const rememberedSyncs = 16
 
 /**
  * Logs slow operations with a breakdown of their time, at most once a second for each kind. The member's hooks report
@@ -18,15 +18,15 @@ const remembered = 16
  */
 export class SlowLog {
   private readonly clock: () => Milliseconds
-  private readonly request: Milliseconds
-  private readonly sync: Milliseconds
+  private readonly requestThreshold: Milliseconds
+  private readonly syncThreshold: Milliseconds
   private readonly writes: RateLimitedWarning
   private readonly reads: RateLimitedWarning
   private readonly syncs: RateLimitedWarning
   private readonly failures: RateLimitedWarning
   /** A ring buffer: when each of the last syncs ended, and how long it took. */
-  private readonly ended: Float64Array = new Float64Array(remembered)
-  private readonly took: Float64Array = new Float64Array(remembered)
+  private readonly ended: Float64Array = new Float64Array(rememberedSyncs)
+  private readonly took: Float64Array = new Float64Array(rememberedSyncs)
   private next = 0
 
   constructor(
@@ -35,18 +35,20 @@ export class SlowLog {
     clock: () => Milliseconds = () => performance.now(),
   ) {
     this.clock = clock
-    this.request = slowRequestThreshold === 0 ? Infinity : slowRequestThreshold
-    this.sync = slowSyncThreshold === 0 ? Infinity : slowSyncThreshold
+    this.requestThreshold = slowRequestThreshold === 0 ? Infinity : slowRequestThreshold
+    this.syncThreshold = slowSyncThreshold === 0 ? Infinity : slowSyncThreshold
     this.writes = new RateLimitedWarning(log, 'slow write')
     this.reads = new RateLimitedWarning(log, 'slow read')
     this.syncs = new RateLimitedWarning(log, 'slow sync of the journal')
     this.failures = new RateLimitedWarning(log, 'requests failed without an answer')
   }
 
+  /** Reports a batch of writes that this member proposed, and has just applied. */
   wrote({ opened, proposed, decided, operations, bytes }: CommandTimings): void {
     const now = this.clock()
     const ms = now - opened
-    if (ms < this.request) return
+    if (ms < this.requestThreshold) return
+
     this.writes.warn(now, ms, () => ({
       operations,
       bytes,
@@ -63,7 +65,8 @@ export class SlowLog {
   served({ opened, asked, confirmed, reads }: ReadTimings): void {
     const now = this.clock()
     const ms = now - opened
-    if (ms < this.request) return
+    if (ms < this.requestThreshold) return
+
     this.reads.warn(now, ms, () => ({
       operations: reads,
       waiting: rounded(asked - opened),
@@ -82,13 +85,14 @@ export class SlowLog {
     const now = this.clock()
     this.ended[this.next] = now
     this.took[this.next] = time
-    this.next = (this.next + 1) % remembered
-    if (time >= this.sync) this.syncs.warn(now, time, () => ({}))
+    this.next = (this.next + 1) % rememberedSyncs
+
+    if (time >= this.syncThreshold) this.syncs.warn(now, time, () => ({}))
   }
 
   private longestSyncSince(since: Milliseconds): Milliseconds {
     let longest = 0
-    for (let i = 0; i < remembered; i++) {
+    for (let i = 0; i < rememberedSyncs; i++) {
       if ((this.ended[i] ?? 0) >= since) longest = Math.max(longest, this.took[i] ?? 0)
     }
     return longest

@@ -6,7 +6,8 @@ import type { Row } from './bbolt-format.ts'
 import type { BboltFile } from './bbolt-reader.ts'
 import type { Bucket } from './bbolt-writer.ts'
 
-// The buckets of etcd's users (server/storage/schema of etcd 3.5 and 3.6).
+// Converts users and roles to and from the rows that hold them in an etcd database, for backups and restores. The
+// buckets follow server/storage/schema of etcd 3.5 and 3.6:
 //
 //     auth         authEnabled: 0 or 1 in a byte; authRevision: u64, big-endian
 //     authRoles    name, authpb.Role: name, permissions
@@ -16,12 +17,13 @@ const rowNames = { enabled: 'authEnabled', revision: 'authRevision' } as const
 
 /** The buckets for the current users and roles, sorted by name. */
 export function authBuckets({ enabled, revision, users, roles }: Users): Bucket[] {
-  const told = Buffer.alloc(8)
-  told.writeBigUInt64BE(BigInt(revision))
+  const revisionBytes = Buffer.alloc(8)
+  revisionBytes.writeBigUInt64BE(BigInt(revision))
+
   const rows = {
     auth: [
       { key: Buffer.from(rowNames.enabled), value: Uint8Array.of(Number(enabled)) },
-      { key: Buffer.from(rowNames.revision), value: told },
+      { key: Buffer.from(rowNames.revision), value: revisionBytes },
     ],
     authRoles: sorted([...roles.values()].map(roleRow)),
     authUsers: sorted([...users.values()].map(userRow)),
@@ -43,26 +45,28 @@ function userRow({ name, password, noPassword, roles }: User): Row {
 
 /** Reads the users and roles. Returns undefined if a row is malformed. */
 export function readAuthBuckets(file: BboltFile): Users | undefined {
-  const found = new Users()
+  const auth = new Users()
   for (const { key, value } of file.rows('auth')) {
     const name = Buffer.from(key).toString()
-    if (name === rowNames.enabled) found.enabled = value[0] === 1
-    if (name === rowNames.revision && value.length === 8) found.revision = Number(Buffer.from(value).readBigUInt64BE())
+    if (name === rowNames.enabled) auth.enabled = value[0] === 1
+    if (name === rowNames.revision && value.length === 8) auth.revision = Number(Buffer.from(value).readBigUInt64BE())
   }
+
   // etcd keeps no revision per user. Using the current one invalidates credentials from before the import.
-  const since = found.revision
+  const since = auth.revision
   if (!Number.isSafeInteger(since)) return undefined
+
   try {
     for (const { value } of file.rows('authRoles')) {
       const role = decode('authpb.Role', value)
       if (role.permissions.some(({ type }) => type < 0 || type > 0xff)) return undefined
-      found.roles.set(role.name, role)
+      auth.roles.set(role.name, role)
     }
     for (const { value } of file.rows('authUsers')) {
       const { options, ...user } = decode('authpb.User', value)
-      found.users.set(user.name, { ...user, noPassword: options?.noPassword ?? false, since })
+      auth.users.set(user.name, { ...user, noPassword: options?.noPassword ?? false, since })
     }
-    return found
+    return auth
   } catch (error) {
     if (error instanceof WireError) return undefined
     throw error

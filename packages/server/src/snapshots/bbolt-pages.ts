@@ -15,14 +15,19 @@ export interface Child {
 }
 
 export const pageBytes = 4096
+export const freeListPage = 2
 /** Follows the two meta pages and the free list. */
 export const rootPage = 3
 
+/** The number of pages that so many bytes occupy. All after the first are overflow pages. */
 export function pagesFor(bytes: number): number {
   return Math.ceil(bytes / pageBytes)
 }
 
-/** Encodes consecutive bbolt pages into one buffer. `bytes` is always the used length of a page, with its head. */
+/**
+ * Encodes consecutive bbolt pages into one buffer, for `BboltWriter`. The byte layout is in bbolt-format.ts. The
+ * parameter `bytes` is always the used length of a page, including its head.
+ */
 export class Chunk {
   private readonly buffer: Buffer
   private readonly view: DataView
@@ -48,10 +53,12 @@ export class Chunk {
     view.setUint16(at + 8, kind, true)
     view.setUint16(at + 10, count, true)
     view.setUint32(at + 12, pagesFor(bytes) - 1, true)
+
     this.length += pagesFor(bytes) * pageBytes
     return at + pageHeadBytes
   }
 
+  /** Writes an element of fixed size for each row, followed by all keys and values. `kind` is the kind of the rows. */
   addLeaf(id: number, rows: readonly SizedRow[], bytes: number, kind = 0): void {
     const { buffer, view } = this
     let element = this.addPage(id, pageKinds.leaf, rows.length, bytes)
@@ -61,13 +68,16 @@ export class Chunk {
       view.setUint32(element + 4, at - element, true)
       view.setUint32(element + 8, row.keyLength, true)
       view.setUint32(element + 12, row.valueLength, true)
+
       row.writeKey(buffer, at)
       row.writeValue(buffer, at + row.keyLength)
+
       element += elementBytes
       at += row.keyLength + row.valueLength
     }
   }
 
+  /** Writes an element of fixed size for each child, followed by the first key of each. */
   addBranch(id: number, children: readonly Child[], bytes: number): void {
     const { buffer, view } = this
     let element = this.addPage(id, pageKinds.branch, children.length, bytes)
@@ -76,13 +86,15 @@ export class Chunk {
       view.setUint32(element, at - element, true)
       view.setUint32(element + 4, first.keyLength, true)
       view.setBigUint64(element + 8, BigInt(child), true)
+
       first.writeKey(buffer, at)
+
       element += elementBytes
       at += first.keyLength
     }
   }
 
-  /** `pages` is the number of pages in the file. */
+  /** Writes one of the two meta pages. `pages` is the number of pages in the file. */
   addMeta(id: 0 | 1, pages: number): void {
     const at = this.addPage(id, pageKinds.meta, 0, pageBytes)
     const meta = this.buffer.subarray(at, at + metaBytes)
@@ -90,8 +102,9 @@ export class Chunk {
     meta.writeUInt32LE(version, 4)
     meta.writeUInt32LE(pageBytes, 8)
     meta.writeBigUInt64LE(BigInt(rootPage), 16)
-    meta.writeBigUInt64LE(2n, 32)
+    meta.writeBigUInt64LE(BigInt(freeListPage), 32)
     meta.writeBigUInt64LE(BigInt(pages), 40)
+    // The transaction number only has to differ between the two meta pages.
     meta.writeBigUInt64LE(BigInt(id), 48)
     meta.writeBigUInt64LE(metaChecksum(meta.subarray(0, 56)), 56)
   }

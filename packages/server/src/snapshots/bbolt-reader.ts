@@ -37,7 +37,11 @@ const largestPage = 64 * 1024
 /** bbolt's trees are shallow, so a greater depth means a cycle. */
 const levelsMax = 64
 
-/** A bbolt database, read page by page. Every field of a page is validated before it is used. */
+/**
+ * Reads a bbolt database, such as a backup or etcd's own file, page by page. A database is a set of named buckets, each
+ * a B+ tree of rows; bbolt-format.ts has the byte layout. Every field of a page is validated before it is used, and
+ * damage throws `SnapshotUnusable`.
+ */
 export class BboltFile {
   readonly path: string
   private readonly descriptor: number
@@ -50,6 +54,7 @@ export class BboltFile {
     this.descriptor = openSync(path, 'r')
     try {
       this.meta = this.newestMeta()
+
       const { size } = fstatSync(this.descriptor)
       const needed = this.meta.pages * this.meta.pageBytes
       if (size < needed) {
@@ -57,6 +62,7 @@ export class BboltFile {
           `${path} is truncated: it has ${size} bytes, but its header says ${needed}. Copy or save it again`,
         )
       }
+
       for (const { kind, key, value } of this.elements(this.meta.root, 0))
         if (kind === bucketRow) this.buckets.set(Buffer.from(key).toString(), value)
     } catch (error) {
@@ -91,24 +97,32 @@ export class BboltFile {
     const value = this.buckets.get(bucket)
     if (value === undefined) return
     if (value.length < bucketBytes) throw this.damaged(`the bucket ${bucket} has ${value.length} bytes`)
+
     const header = Buffer.from(value.buffer, value.byteOffset, value.length)
     const root = Number(header.readBigUInt64LE())
-    if (root === 0) yield* this.leaf(this.page(header.subarray(bucketBytes), `the bucket ${bucket}`), bucket)
+    // A small bucket has no tree: its only leaf page follows the header.
+    if (root === 0) yield* this.leaf(this.parsePage(header.subarray(bucketBytes), `the bucket ${bucket}`), bucket)
     else yield* this.elements(root, 0, from)
   }
 
+  /** Walks the tree below the page `id`, which is `level` levels below the root. */
   private *elements(id: number, level: number, from?: Uint8Array): Generator<Element, void> {
-    const page = this.read(id)
+    const page = this.readPage(id)
     const name = `page ${id}`
     if (level > levelsMax) throw this.damaged(`${name} is ${level} levels deep`)
     if (page.kind === pageKinds.leaf) return yield* this.leaf(page, name)
     if (page.kind !== pageKinds.branch) throw this.damaged(`${name} has the unexpected type ${page.kind}`)
+
     for (let i = 0; i < page.count; i++) {
       const element = pageHeadBytes + i * elementBytes
       if (element + elementBytes > page.bytes.length) throw this.damaged(`${name} ends before its element ${i}`)
-      if (from !== undefined && i + 1 < page.count && branchKey(page, element + elementBytes).compare(from) <= 0)
-        continue
-      yield* this.elements(Number(page.bytes.readBigUInt64LE(element + 8)), level + 1, from)
+
+      // Skip a child whose keys are all below `from`.
+      const hasNext = i + 1 < page.count
+      if (from !== undefined && hasNext && branchKey(page, element + elementBytes).compare(from) <= 0) continue
+
+      const child = Number(page.bytes.readBigUInt64LE(element + 8))
+      yield* this.elements(child, level + 1, from)
     }
   }
 
@@ -116,50 +130,67 @@ export class BboltFile {
     for (let i = 0; i < count; i++) {
       const element = pageHeadBytes + i * elementBytes
       if (element + elementBytes > bytes.length) throw this.damaged(`${name} ends before its element ${i}`)
-      const at = element + bytes.readUInt32LE(element + 4)
-      const middle = at + bytes.readUInt32LE(element + 8)
-      const end = middle + bytes.readUInt32LE(element + 12)
+
+      const keyStart = element + bytes.readUInt32LE(element + 4)
+      const valueStart = keyStart + bytes.readUInt32LE(element + 8)
+      const end = valueStart + bytes.readUInt32LE(element + 12)
       if (end > bytes.length) throw this.damaged(`${name} ends before its row ${i}`)
-      yield { kind: bytes.readUInt32LE(element), key: bytes.subarray(at, middle), value: bytes.subarray(middle, end) }
+      yield {
+        kind: bytes.readUInt32LE(element),
+        key: bytes.subarray(keyStart, valueStart),
+        value: bytes.subarray(valueStart, end),
+      }
     }
   }
 
-  private read(id: number): Page {
+  private readPage(id: number): Page {
     const { pages, pageBytes } = this.meta
     if (!(id > 1 && id < pages)) throw this.damaged(`it refers to page ${id} of ${pages}`)
-    const head = this.bytes(id * pageBytes, pageHeadBytes)
-    const own = Number(head.readBigUInt64LE())
-    if (own !== id) throw this.damaged(`page ${id} has the ID ${own}`)
-    const more = head.readUInt32LE(12)
-    if (id + more >= pages) throw this.damaged(`page ${id} has ${more} overflow pages, which extend past the end`)
-    return this.page(this.bytes(id * pageBytes, (1 + more) * pageBytes), `page ${id}`)
+
+    const head = this.readBytes(id * pageBytes, pageHeadBytes)
+    const storedId = Number(head.readBigUInt64LE())
+    if (storedId !== id) throw this.damaged(`page ${id} has the ID ${storedId}`)
+    const overflow = head.readUInt32LE(12)
+    if (id + overflow >= pages)
+      throw this.damaged(`page ${id} has ${overflow} overflow pages, which extend past the end`)
+
+    return this.parsePage(this.readBytes(id * pageBytes, (1 + overflow) * pageBytes), `page ${id}`)
   }
 
-  private page(bytes: Buffer, name: string): Page {
+  private parsePage(bytes: Buffer, name: string): Page {
     if (bytes.length < pageHeadBytes) throw this.damaged(`${name} has ${bytes.length} bytes`)
     return { bytes, kind: bytes.readUInt16LE(8), count: bytes.readUInt16LE(10) }
   }
 
-  private bytes(at: number, length: number): Buffer {
+  /** Returns fewer than `length` bytes if the file ends first. */
+  private readBytes(at: number, length: number): Buffer {
     const bytes = Buffer.alloc(length)
     let filled = 0
-    for (let count = -1; count !== 0 && filled < length; filled += count)
-      count = readSync(this.descriptor, bytes, filled, length - filled, at + filled)
+    while (filled < length) {
+      const count = readSync(this.descriptor, bytes, filled, length - filled, at + filled)
+      if (count === 0) break
+      filled += count
+    }
     return bytes.subarray(0, filled)
   }
 
-  /** The second meta page is at an offset of one page, and only a valid meta page gives the page size. So try all. */
+  /**
+   * The second meta page is one page into the file, but the page size is itself stored in the meta pages, and the first
+   * may be damaged. So this tries offset 0 and every possible page size.
+   */
   private newestMeta(): Meta {
     const found: Meta[] = []
     for (let at = 0; at <= largestPage; at = Math.max(smallestPage, 2 * at)) {
-      const meta = readMeta(this.bytes(at + pageHeadBytes, metaBytes))
+      const meta = readMeta(this.readBytes(at + pageHeadBytes, metaBytes))
       if (meta !== undefined && (at === 0 || at === meta.pageBytes)) found.push(meta)
     }
+
     const [newest] = found.toSorted((a, b) => Number(b.transaction - a.transaction))
     if (newest !== undefined) return newest
-    const isOurs = this.bytes(0, 8).toString('latin1') === 'SYNODSNP'
+
+    const isInternalSnapshot = this.readBytes(0, 8).toString('latin1') === 'SYNODSNP'
     throw new SnapshotUnusable(
-      isOurs
+      isInternalSnapshot
         ? `${this.path} is a member's internal snapshot, not a backup: create a backup with synod snapshot save`
         : `${this.path} is not a snapshot, or its first pages are damaged: expected a file from synod snapshot save or etcdctl snapshot save`,
     )
@@ -177,9 +208,11 @@ function branchKey({ bytes }: Page, element: number): Buffer {
   return bytes.subarray(at, at + bytes.readUInt32LE(element + 4))
 }
 
+/** Returns undefined unless the bytes are a meta page with a valid checksum. */
 function readMeta(bytes: Buffer): Meta | undefined {
   if (bytes.length < metaBytes || bytes.readUInt32LE(0) !== magic || bytes.readUInt32LE(4) !== version) return undefined
   if (bytes.readBigUInt64LE(56) !== metaChecksum(bytes.subarray(0, 56))) return undefined
+
   return {
     pageBytes: bytes.readUInt32LE(8),
     root: Number(bytes.readBigUInt64LE(16)),

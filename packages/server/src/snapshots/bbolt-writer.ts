@@ -1,8 +1,9 @@
-import { Chunk, pageBytes, pagesFor, rootPage } from './bbolt-pages.ts'
+import { Chunk, freeListPage, pageBytes, pagesFor, rootPage } from './bbolt-pages.ts'
 import type { Child, SizedRow } from './bbolt-pages.ts'
 import { bucketBytes, bucketRow, elementBytes, pageHeadBytes, pageKinds } from './bbolt-format.ts'
 import type { Row } from './bbolt-format.ts'
 
+/** A named table of the database. */
 export interface Bucket {
   readonly name: string
   /** In the order of their keys. Called twice, and must yield the same rows both times. */
@@ -23,16 +24,19 @@ interface Branch {
 
 /** Allocating each page separately would cost more than filling it. */
 const chunkBytes = 64 * 1024
+/** Stands for the first row of an empty leaf. */
 const noRow = sized({ key: new Uint8Array(0), value: new Uint8Array(0) })
 
 /**
- * Writes a bbolt database as a stream, without seeking. The first pages depend on the whole layout, so the rows are
- * read twice: `place` computes the layout, and `chunks` yields the bytes.
+ * Writes a bbolt database (see bbolt-format.ts) as a stream, without seeking. The file has two meta pages, an empty
+ * free list, the root page that lists the buckets, and then one B+ tree for each bucket. The first pages depend on the
+ * whole layout, so the rows are read twice: `place` computes the layout, and `chunks` yields the bytes.
  */
 export class BboltWriter {
   private readonly buckets: readonly Bucket[]
   /** For each bucket, its name and the page at the top of its tree. */
   private readonly roots: SizedRow[] = []
+  /** The first free page. */
   private next = rootPage + 1
 
   /** `buckets` must be sorted by name. */
@@ -45,7 +49,7 @@ export class BboltWriter {
     return this.next * pageBytes
   }
 
-  /** Yields after each page, so that other work can go on. */
+  /** Computes where each bucket's tree ends, and its root. Yields after each page, so that other work can go on. */
   *place(): Generator<undefined, void> {
     for (const { name, rows } of this.buckets) {
       const tree = new Tree(this.next)
@@ -60,8 +64,9 @@ export class BboltWriter {
     let chunk = new Chunk(chunkBytes)
     chunk.addMeta(0, this.next)
     chunk.addMeta(1, this.next)
-    chunk.addPage(2, pageKinds.freeList, 0, pageBytes)
+    chunk.addPage(freeListPage, pageKinds.freeList, 0, pageBytes)
     chunk.addLeaf(rootPage, this.roots, leafBytes(this.roots), bucketRow)
+
     let next = rootPage + 1
     for (const { rows } of this.buckets) {
       const tree = new Tree(next)
@@ -75,6 +80,7 @@ export class BboltWriter {
       }
       next = tree.next
     }
+
     yield chunk.written
   }
 }
@@ -92,20 +98,25 @@ class Tree {
     this.next = first
   }
 
+  /** Yields the tree's pages in file order: every child comes before its branch. */
   *pages(all: Iterable<Row | SizedRow>): Generator<Page, void> {
     for (const rows of leavesOf(all)) {
       const bytes = leafBytes(rows)
-      const id = this.take(bytes)
+      const id = this.allocate(bytes)
       yield { id, bytes, rows }
-      yield* this.adopt(0, { id, first: rows[0] ?? noRow })
+      yield* this.addChild(0, { id, first: rows[0] ?? noRow })
     }
-    // Closing a branch may add a level, which this loop then visits too.
-    for (const [level, branch] of this.branches.entries())
-      if (branch !== this.branches.at(-1) || branch.children.length > 1) yield* this.close(level, branch)
+
+    // Close the branches that are not full, except a top branch with one child, which is then the root itself. Closing
+    // a branch may add a level, which this loop visits too.
+    for (const [level, branch] of this.branches.entries()) {
+      const isTop = branch === this.branches.at(-1)
+      if (!isTop || branch.children.length > 1) yield* this.close(level, branch)
+    }
   }
 
   /** A branch gets at least two children even if they overflow a page. Otherwise long keys would never reach a root. */
-  private *adopt(level: number, child: Child): Generator<Page, void> {
+  private *addChild(level: number, child: Child): Generator<Page, void> {
     const branch = (this.branches[level] ??= { children: [], bytes: pageHeadBytes })
     const size = elementBytes + child.first.keyLength
     if (branch.children.length > 1 && branch.bytes + size > pageBytes) yield* this.close(level, branch)
@@ -113,16 +124,19 @@ class Tree {
     branch.bytes += size
   }
 
+  /** Emits the branch as a page, makes that a child of the level above, and empties the branch for reuse. */
   private *close(level: number, branch: Branch): Generator<Page, void> {
     const { bytes } = branch
-    const id = this.take(bytes)
+    const id = this.allocate(bytes)
     const children = branch.children.splice(0)
     branch.bytes = pageHeadBytes
+
     yield { id, bytes, children }
-    yield* this.adopt(level + 1, { id, first: children[0]?.first ?? noRow })
+    yield* this.addChild(level + 1, { id, first: children[0]?.first ?? noRow })
   }
 
-  private take(bytes: number): number {
+  /** Assigns the next free pages, and returns the ID of the first. */
+  private allocate(bytes: number): number {
     this.root = this.next
     this.next += pagesFor(bytes)
     return this.root

@@ -13,6 +13,9 @@ import type { LogPosition } from './etcd-wal.ts'
 import { readSnapshot } from './read-snapshot.ts'
 import { SnapshotUnusable } from './snapshot-unusable.ts'
 
+// Reads the data directory of an etcd member, which `synod snapshot restore` imports. It holds a bbolt database in
+// `member/snap/db`, and a write-ahead log (WAL) in `member/wal`.
+
 /** Where an etcd member keeps its data. */
 export interface EtcdFiles {
   readonly database: string
@@ -34,19 +37,22 @@ export interface EtcdData {
  * undefined for any other file. `wal` is etcd's `--wal-dir`.
  */
 export function findEtcdFiles(path: string, wal?: string): EtcdFiles | undefined {
-  return reading(path, () => {
+  return withReadErrors(path, () => {
     if (!statSync(path).isDirectory()) {
+      // A database that is still in etcd's `snap` directory has its WAL nearby. A copy elsewhere has none.
       const snap = dirname(realpathSync(path))
-      const beside = join(dirname(snap), 'wal')
-      const isInPlace = basename(snap) === 'snap' && existsSync(beside)
-      return wal !== undefined || isInPlace ? { database: path, wal: wal ?? beside } : undefined
+      const walBeside = join(dirname(snap), 'wal')
+      const isInPlace = basename(snap) === 'snap' && existsSync(walBeside)
+      return wal !== undefined || isInPlace ? { database: path, wal: wal ?? walBeside } : undefined
     }
+
     // In a directory that Synod has restored, `member` is a file.
     const places = [join(path, 'member'), path].filter(
-      (one) => statSync(one, { throwIfNoEntry: false })?.isDirectory() === true,
+      (place) => statSync(place, { throwIfNoEntry: false })?.isDirectory() === true,
     )
-    const member = places.find((one) => statSync(join(one, 'snap/db'), { throwIfNoEntry: false }))
+    const member = places.find((place) => statSync(join(place, 'snap/db'), { throwIfNoEntry: false }))
     if (member !== undefined) return { database: join(member, 'snap/db'), wal: wal ?? join(member, 'wal') }
+
     throw new SnapshotUnusable(
       `${path} is a directory without member/snap/db: expected a snapshot file or etcd's data directory. ` +
         "To read a Synod member's directory, use synod snapshot save --data-dir",
@@ -59,23 +65,27 @@ export function findEtcdFiles(path: string, wal?: string): EtcdFiles | undefined
  * commits the database later. Changes no file. Throws `SnapshotUnusable` if a write could be lost.
  */
 export async function readEtcdFiles({ database, wal }: EtcdFiles): Promise<EtcdData> {
-  if (reading(database, () => hasExclusiveFlock(database))) {
+  if (withReadErrors(database, () => hasExclusiveFlock(database))) {
     throw new SnapshotUnusable(
       `${database} is in use by a running etcd. Stop etcd first, or import the file that \`etcdctl snapshot save\` writes`,
     )
   }
-  if (!existsSync(wal) || reading(wal, () => walFiles(wal)).length === 0) {
+  if (!existsSync(wal) || withReadErrors(wal, () => walFiles(wal)).length === 0) {
     throw new SnapshotUnusable(
       `${wal} has no WAL files, which may hold acknowledged writes. If etcd ran with --wal-dir, name it in --etcd-wal-dir`,
     )
   }
+
   const { machine } = await readSnapshot(database, { skipHashCheck: true, bumpRevision: 0, markCompacted: false })
   const { applied, hasAlarm, members } = readBookkeeping(database)
+
   try {
-    const { requests, last } = reading(wal, () => readWal(wal, applied))
-    return { machine, replayed: replay(machine.store, requests, hasAlarm), last, members: members.length }
+    const { requests, last } = withReadErrors(wal, () => readWal(wal, applied))
+    const replayed = replay(machine.store, requests, hasAlarm)
+    return { machine, replayed, last, members: members.length }
   } catch (error) {
     if (!(error instanceof WireError || error instanceof NotReplayable)) throw error
+
     const why = error instanceof WireError ? error.message : `only etcd can apply ${error.message}`
     throw new SnapshotUnusable(
       `${wal} cannot be replayed: ${why}. Nothing was imported, because acknowledged writes could be lost.\n` +
@@ -94,15 +104,18 @@ export interface EtcdMember {
 /** Reads the members from etcd's data directory, where etcd may be running. Throws `SnapshotUnusable` if it cannot. */
 export function readEtcdMembers(directory: string): EtcdMember[] {
   const database = join(directory, 'member/snap/db')
-  const members = reading(database, () => readBookkeeping(database)).members.map(memberIn)
+  const members = withReadErrors(database, () => readBookkeeping(database)).members.map(memberIn)
   if (members.length > 0 && members.every((member) => member !== undefined)) return members
   throw new SnapshotUnusable(`${database} does not have the name and peer URLs of every member`)
 }
 
-/** A member has no name until its first start. */
+/**
+ * Parses a row of the bucket `members`. Returns undefined if it is incomplete: a member has no name until it starts.
+ */
 function memberIn(row: Uint8Array): EtcdMember | undefined {
   try {
     const { name, peerURLs }: Record<string, unknown> = Object(JSON.parse(Buffer.from(row).toString()))
+
     const isComplete = typeof name === 'string' && name !== '' && Array.isArray(peerURLs)
     return isComplete ? { name, peerUrls: peerURLs.map(String) } : undefined
   } catch (error) {
@@ -112,7 +125,7 @@ function memberIn(row: Uint8Array): EtcdMember | undefined {
 }
 
 /** Reports a failure of the file system. etcd's directories have the mode 0700, so other users cannot read them. */
-function reading<Result>(path: string, read: () => Result): Result {
+function withReadErrors<Result>(path: string, read: () => Result): Result {
   try {
     return read()
   } catch (error) {
@@ -121,6 +134,7 @@ function reading<Result>(path: string, read: () => Result): Result {
   }
 }
 
+/** What etcd's database says about etcd itself, besides the clients' data. */
 interface Bookkeeping {
   /** The index of the last log entry that the database records as applied. */
   readonly applied: number
@@ -132,9 +146,10 @@ interface Bookkeeping {
 function readBookkeeping(database: string): Bookkeeping {
   const file = new BboltFile(database)
   try {
-    const row = [...file.rows(bucketNames.meta)].find(({ key }) => Buffer.from(key).toString() === 'consistent_index')
+    const metaRows = [...file.rows(bucketNames.meta)]
+    const index = metaRows.find(({ key }) => Buffer.from(key).toString() === 'consistent_index')?.value
     return {
-      applied: row?.value.length === 8 ? Number(Buffer.from(row.value).readBigUInt64BE()) : 0,
+      applied: index?.length === 8 ? Number(Buffer.from(index).readBigUInt64BE()) : 0,
       hasAlarm: [...file.rows('alarm')].length > 0,
       members: [...file.rows('members')].map(({ value }) => value),
     }

@@ -31,8 +31,14 @@ const fields = {
   authDisable: 1011,
 } as const
 
-/** Ranges, lease checkpoints, logins, reads of users and roles, and the versions and names of etcd's members. */
+/**
+ * Requests that change nothing which is imported: ranges, lease checkpoints, logins, reads of users and roles, and the
+ * versions and names of etcd's members.
+ */
 const unimportedFields: ReadonlySet<number> = new Set([3, 11, 1012, 1013, 1102, 1106, 1107, 1202, 1300, 1301, 1302])
+/** The fields for users and roles run from `fields.authEnable` to just before this one. */
+const firstClusterField = 1300
+/** The only action of an AlarmRequest that changes nothing. */
 const listAlarms = 0
 /** With the default election timeout, etcd raises a shorter TTL to this. */
 const leastTtlSeconds = 2
@@ -60,9 +66,10 @@ export function replay(store: Store, requests: readonly Uint8Array[], hasAlarm: 
     mayHaveAlarm ||= changesAlarm
     if (write === undefined || wasDenied(write, caller, store)) continue
     if (mayHaveAlarm) throw new NotReplayable('a write that an alarm may have blocked')
-    const invalid = invalidity(write, store)
-    const result =
-      invalid ?? store.apply(caller === undefined ? write : { type: 'caller', ...caller, operation: write })
+
+    const invalid = checkWrite(write, store)
+    const operation: Operation = caller === undefined ? write : { type: 'caller', ...caller, operation: write }
+    const result = invalid ?? store.apply(operation)
     if (result.type !== 'error') applied++
     else if (invalid !== undefined || !commonErrors.has(result))
       throw new NotReplayable(`a write that Synod rejects (${result.message})`)
@@ -75,14 +82,16 @@ export function replay(store: Store, requests: readonly Uint8Array[], hasAlarm: 
  * Unlike Synod, it checks neither nested transactions, nor the lease and previous value of a put in a transaction.
  */
 function wasDenied(write: Write, caller: Caller | undefined, store: Store): boolean {
-  const denies = (error: StoreError | undefined): boolean =>
+  const isDenial = (error: StoreError | undefined): boolean =>
     error === errors.permissionDenied || error === errors.noUser
-  if (write.type === 'put' || write.type === 'deleteRange') return denies(refuseRequest(store, caller, write))
+
+  if (write.type === 'put' || write.type === 'deleteRange') return isDenial(refuseRequest(store, caller, write))
   if (write.type !== 'txn') return false
-  if (write.compare.some((compare) => denies(refuseReading(store, caller, compare)))) return true
+
+  if (write.compare.some((compare) => isDenial(refuseReading(store, caller, compare)))) return true
   return [...write.success, ...write.failure].some((op) => {
     if (op === undefined || op.type === 'txn') return false
-    return denies(refuseRequest(store, caller, op.type === 'put' ? { ...op, lease: 0n, prevKv: false } : op))
+    return isDenial(refuseRequest(store, caller, op.type === 'put' ? { ...op, lease: 0n, prevKv: false } : op))
   })
 }
 
@@ -92,18 +101,23 @@ interface Request {
   changesAlarm: boolean
 }
 
+/** Decodes an InternalRaftRequest, which has one field for its type of request, and perhaps a header. */
 function readRequest(bytes: Uint8Array, { users }: Store): Request {
   const request: Request = { changesAlarm: false }
   const input = new ProtoReader(bytes)
   for (let field = input.next(); field !== 0 && field !== fields.v2; field = input.next()) {
     // etcd 3.4 does not record that it has applied AuthEnable, so that can be in the log after a clean stop.
     const isInEffect = field === (users.enabled ? fields.authEnable : fields.authDisable)
-    if (field === fields.id || isInEffect || unimportedFields.has(field)) input.skip()
-    else if (field === fields.alarm) request.changesAlarm = decode('AlarmRequest', input.bytes()).action !== listAlarms
-    else if (field === fields.header) {
+    if (field === fields.id || isInEffect || unimportedFields.has(field)) {
+      input.skip()
+    } else if (field === fields.alarm) {
+      request.changesAlarm = decode('AlarmRequest', input.bytes()).action !== listAlarms
+    } else if (field === fields.header) {
       const { username, authRevision } = decode('RequestHeader', input.bytes())
       if (username !== '') request.caller = { user: username, revision: authRevision }
-    } else request.write = readWrite(field, input.bytes())
+    } else {
+      request.write = readWrite(field, input.bytes())
+    }
   }
   return request
 }
@@ -126,14 +140,14 @@ function readWrite(field: number, message: Uint8Array): Write {
     case fields.leaseRevoke:
       return { type: 'leaseRevoke', id: decode('LeaseRevokeRequest', message).id }
     default: {
-      const isAuth = field >= fields.authEnable && field < 1300
+      const isAuth = field >= fields.authEnable && field < firstClusterField
       throw new NotReplayable(isAuth ? 'a change to users or roles' : `a request of the unknown type ${field}`)
     }
   }
 }
 
-/** The store expects valid requests. */
-function invalidity(write: Write, { compacted }: Store): StoreError | undefined {
+/** Returns the error for an invalid write, which must not reach the store. */
+function checkWrite(write: Write, { compacted }: Store): StoreError | undefined {
   if (write.type === 'put') return checkPut(write)
   if (write.type === 'deleteRange') return checkDeleteRange(write)
   if (write.type === 'leaseGrant') return checkLeaseGrant(write.ttlSeconds)

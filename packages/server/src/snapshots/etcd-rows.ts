@@ -3,7 +3,8 @@ import { readKeyValueFields, ProtoReader, ProtoWriter, WireError } from 'synod/i
 import { decode, write } from '../proto/codec.ts'
 import type { Row } from './bbolt-format.ts'
 
-// The rows of etcd's buckets (server/storage/mvcc and server/lease of etcd 3.5 and 3.6).
+// Encodes and decodes the rows that hold keys and leases in an etcd database, for backups and restores. The buckets
+// follow server/storage/mvcc and server/lease of etcd 3.5 and 3.6:
 //
 //     key     revision as the key, mvccpb.KeyValue as the value; for a deletion it holds only the key
 //     lease   id (u64, big-endian), leasepb.Lease: ID, TTL, RemainingTTL
@@ -42,7 +43,7 @@ export function revisionKey(revision: number, position: number): Uint8Array {
   return key
 }
 
-/** The bytes must be zero. */
+/** Writes a revision at the offset `at`. The bytes there must be zero, because the position's upper half is skipped. */
 export function writeRevision(bytes: Buffer, at: number, revision: number, position: number): void {
   bytes.writeUInt32BE(Math.floor(revision / 2 ** 32), at)
   bytes.writeUInt32BE(revision >>> 0, at + 4)
@@ -57,6 +58,7 @@ export function readRevision(
   const { length } = bytes
   const isDeletion = length === revisionBytes + 1 && bytes[revisionBytes] === letterT
   if ((length !== revisionBytes && !isDeletion) || bytes[8] !== underscore) return undefined
+
   const view = Buffer.from(bytes.buffer, bytes.byteOffset, length)
   const modRevision = Number(view.readBigUInt64BE())
   const position = Number(view.readBigUInt64BE(9))

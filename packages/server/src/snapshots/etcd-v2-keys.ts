@@ -8,11 +8,13 @@ import { BboltFile } from './bbolt-reader.ts'
 import type { EtcdFiles } from './etcd-directory.ts'
 import { readWal } from './etcd-wal.ts'
 
-// Before 3.6, etcd had a second store for its v2 API. It is not in the database, but in the newest TERM-INDEX.snap file
-// beside it, as JSON, and in the WAL after that index.
+// Before 3.6, etcd had a second store for its v2 API. An import leaves it out, so this file finds its keys to warn
+// about them. That store is not in the database, but in the newest TERM-INDEX.snap file beside it, as JSON, and in the
+// WAL after that index.
 
 /** The users' keys are below this path. etcd keeps its members below /0. */
 const keysPath = '/1'
+/** The warning lists at most this many keys. */
 const namedMax = 10
 const nothing = new Uint8Array(0)
 
@@ -21,6 +23,7 @@ export function v2KeysWarning(files: EtcdFiles): string | undefined {
   try {
     const keys = mayHaveV2Store(files.database) ? readV2Keys(files) : []
     if (keys.length === 0) return undefined
+
     const more = keys.length > namedMax ? ` and ${keys.length - namedMax} more` : ''
     return (
       `the import leaves out these keys of etcd's v2 API: ${printable(keys.slice(0, namedMax).join(', '))}${more}. ` +
@@ -28,7 +31,8 @@ export function v2KeysWarning(files: EtcdFiles): string | undefined {
     )
   } catch (error) {
     // The v3 data does not depend on these files.
-    if (!(error instanceof WireError || isInstance(error, SyntaxError) || 'syscall' in Object(error))) throw error
+    const isUnreadable = error instanceof WireError || isInstance(error, SyntaxError) || 'syscall' in Object(error)
+    if (!isUnreadable) throw error
     return `cannot tell whether etcd has keys of the v2 API, which the import leaves out: ${messageOf(error)}`
   }
 }
@@ -50,24 +54,34 @@ function readV2Keys({ database, wal }: EtcdFiles): string[] {
     .filter((name) => /^[\da-f]{16}-[\da-f]{16}\.snap$/.test(name))
     .toSorted()
     .at(-1)
+
   const paths = new Set(newest === undefined ? [] : pathsInSnapshot(join(folder, newest)))
-  const index = newest === undefined ? 0 : Number.parseInt(newest.slice(17), 16)
-  for (const request of readWal(wal, index, (bytes) => (isV2(bytes) ? Uint8Array.from(bytes) : nothing)).requests) {
+  const index = newest === undefined ? 0 : Number.parseInt(newest.slice('0000000000000000-'.length), 16)
+
+  const keepOnlyV2 = (request: Uint8Array): Uint8Array => (isV2(request) ? Uint8Array.from(request) : nothing)
+  for (const request of readWal(wal, index, keepOnlyV2).requests) {
     const { method, path, dir, prevValue, prevIndex, recursive } = decode('V2Request', request)
     if (method === 'PUT' && !dir) paths.add(path)
     // etcd chooses the name of such a key.
     if (method === 'POST') paths.add(`${path}/*`)
-    // etcd refuses to delete the root.
-    if (method !== 'DELETE' || path === keysPath || prevValue.length > 0 || prevIndex > 0) continue
+
+    // etcd refuses to delete the root, and a conditional deletion may have failed.
+    const isConditional = prevValue.length > 0 || prevIndex > 0
+    if (method !== 'DELETE' || path === keysPath || isConditional) continue
     paths.delete(path)
-    if (recursive) for (const one of paths) if (one.startsWith(`${path}/`)) paths.delete(one)
+    if (!recursive) continue
+    for (const other of paths) if (other.startsWith(`${path}/`)) paths.delete(other)
   }
-  return [...paths].flatMap((path) => (path.startsWith(`${keysPath}/`) ? path.slice(keysPath.length) : [])).toSorted()
+
+  const userPaths = [...paths].filter((path) => path.startsWith(`${keysPath}/`))
+  return userPaths.map((path) => path.slice(keysPath.length)).toSorted()
 }
 
 /** A v2 request starts with its ID and its method, as fields 1 and 2. */
 function isV2(request: Uint8Array): boolean {
-  if (request[0] !== 0x08) return false
+  const idTag = 0x08
+  if (request[0] !== idTag) return false
+
   const input = new ProtoReader(request)
   input.next()
   input.skip()
@@ -76,7 +90,9 @@ function isV2(request: Uint8Array): boolean {
 
 function pathsInSnapshot(file: string): string[] {
   const { data } = decode('raftpb.Snapshot', decode('snappb.Snapshot', readFileSync(file)).data)
+
   const paths: string[] = []
+  // The reviver visits every node of the tree. A node without children is a key, and the others are directories.
   JSON.parse(Buffer.from(data).toString(), (_, node: unknown) => {
     const { Path, Children }: Record<string, unknown> = Object(node)
     if (typeof Path === 'string' && Children === null) paths.push(Path)

@@ -4,7 +4,8 @@ import { ProtoReader, WireError } from 'synod/internal/wire'
 import { decode } from '../proto/codec.ts'
 import type { Decoded } from '../proto/message-types.ts'
 
-// etcd's write-ahead log: files named SEQUENCE-FIRSTINDEX.wal, each a series of frames, and then zeros.
+// Reads etcd's write-ahead log (WAL), to import the writes that its database lacks. The log consists of files named
+// SEQUENCE-FIRSTINDEX.wal. Each is a series of frames, and then zeros.
 //
 //     frame    u64, little-endian: the record's length in the low 56 bits, and the padding after it in the next 3
 //     record   walpb.Record: 1 type, 2 CRC-32C of the data of all records so far, 3 data
@@ -12,6 +13,7 @@ import type { Decoded } from '../proto/message-types.ts'
 /** `entry` holds a raftpb.Entry and `state` a raftpb.HardState. `crc` begins a file with the previous file's CRC. */
 const recordTypes = { entry: 2, state: 3, crc: 4 } as const
 const recordDataField = 3
+/** The type of a log entry that holds a request, and not a membership change. */
 const normalEntry = 0
 const frameHeadBytes = 8
 /** An interrupted write ends at a multiple of this. */
@@ -44,33 +46,44 @@ export function readWal(
   applied: number,
   keep = (request: Uint8Array): Uint8Array => request,
 ): WalTail {
+  // Earlier files than this one hold only entries that are applied.
   const names = walFiles(directory)
-  const first = names.findLastIndex((name) => Number.parseInt(name.slice(17), 16) <= applied)
+  const first = names.findLastIndex((name) => firstIndexOf(name) <= applied)
+
   const entries: Decoded<'raftpb.Entry'>[] = []
   let last: LogPosition = { term: 0, index: 0 }
   let committed = 0
   for (const { type, data } of checkedRecords(directory, names.slice(Math.max(0, first)))) {
     if (type === recordTypes.state) committed = decode('raftpb.HardState', data).commit
     if (type !== recordTypes.entry) continue
+
     const entry = decode('raftpb.Entry', data)
     last = { term: entry.term, index: entry.index }
     // A new leader's entry replaces the one with the same index, and all after it.
     while ((entries.at(-1)?.index ?? -1) >= entry.index) entries.pop()
     if (entry.index > applied) entries.push({ ...entry, data: keep(entry.data) })
   }
+
   // A member that crashed while it installed a snapshot has a database from before the log's beginning.
   const gap = entries.findIndex(({ index }, i) => index !== applied + 1 + i)
   if (gap >= 0 || committed > applied + entries.length)
     throw new WireError(`entry ${applied + 1 + (gap >= 0 ? gap : entries.length)} is missing`)
+
   return { requests: entries.flatMap(({ type, data }) => (type === normalEntry ? [data] : [])), last }
 }
 
+function firstIndexOf(fileName: string): number {
+  return Number.parseInt(fileName.slice('0000000000000000-'.length), 16)
+}
+
+/** Yields the records of these files in order, and verifies their CRCs. A torn record at the very end is dropped. */
 function* checkedRecords(directory: string, names: readonly string[]): Generator<Decoded<'walpb.Record'>, void> {
   let crc: number | undefined
   for (const name of names) {
     const file = readFileSync(join(directory, name))
     const written = writtenPart(file)
-    for (let at = 0; written.subarray(at).some((byte) => byte !== 0);) {
+    let at = 0
+    while (written.subarray(at).some((byte) => byte !== 0)) {
       const start = at + frameHeadBytes
       const end = start <= file.length ? start + file.readUIntLE(at, 6) : Infinity
       const record = end > start && end <= file.length ? recordIn(file.subarray(start, end), crc) : undefined
@@ -79,9 +92,11 @@ function* checkedRecords(directory: string, names: readonly string[]): Generator
         if (name === names.at(-1) && end > written.length && isCutOff(written.subarray(start))) return
         throw new WireError(`${name} is damaged at byte ${at}`)
       }
+
       yield record
       crc = record.crc
-      at = end + (file.readUInt8(at + 7) & 7)
+      const padding = file.readUInt8(at + 7) & 0b111
+      at = end + padding
     }
   }
 }
@@ -120,12 +135,14 @@ function isCutOff(rest: Uint8Array): boolean {
   return true
 }
 
+/** The lookup table for CRC-32C, whose polynomial is named after Castagnoli. */
 const castagnoli = Int32Array.from({ length: 256 }, (_, byte) => {
   let value = byte
   for (let bit = 0; bit < 8; bit++) value = (value >>> 1) ^ (value & 1 ? 0x82f6_3b78 : 0)
   return value
 })
 
+/** Continues the CRC `before` over `bytes`. */
 export function crc32c(bytes: Uint8Array, before: number): number {
   let crc = ~before
   for (let i = 0; i < bytes.length; i++) crc = (crc >>> 8) ^ (castagnoli[(crc ^ (bytes[i] ?? 0)) & 0xff] ?? 0)

@@ -11,6 +11,9 @@ import type { StartOptions } from '../config/start-settings.ts'
 import { findUnfinishedRestore } from './directory-markers.ts'
 import { quoted } from '../base/shell.ts'
 
+// A member must not start in a directory that holds other data, such as etcd's. This file words the refusal, with the
+// commands that import the data.
+
 /** The member's settings, which an import must repeat. */
 type Settings = Partial<InitialMemberOptions> & Pick<StartOptions, 'walDir'>
 
@@ -21,6 +24,7 @@ type Settings = Partial<InitialMemberOptions> & Pick<StartOptions, 'walDir'>
 export function refuseForeignData(directory: string, settings: Settings): void {
   const unfinished = findUnfinishedRestore(directory)
   if (unfinished !== undefined) throw new UsageError(`--data-dir ${unfinished.found}; ${unfinished.advice}`)
+
   const found = findForeignData(directory)
   if (found !== undefined) throw foreignDataError(directory, found, settings)
 }
@@ -44,12 +48,12 @@ function adviceFor(directory: string, { kind, path }: ForeignData, settings: Set
   }
 }
 
-/** `source` is etcd's data directory, or a file. */
+/** The commands that import `source`, which is etcd's data directory or a file, into a new directory near `beside`. */
 function importSteps(source: string, beside: string, settings: Settings): string {
   const { name, initialCluster, initialAdvertisePeerUrls, initialClusterToken, engine, signersFile } = settings
   const target = targetBeside(beside)
   const isDirectory = source === beside
-  const flags = Object.entries({
+  const values = {
     '--etcd-wal-dir': isDirectory && typeof settings.walDir === 'string' ? settings.walDir : undefined,
     '--data-dir': target,
     '--name': name === 'default' ? undefined : name,
@@ -58,22 +62,32 @@ function importSteps(source: string, beside: string, settings: Settings): string
     '--initial-cluster-token': initialClusterToken === defaultClusterToken ? undefined : initialClusterToken,
     '--engine': engine === defaultEngine ? undefined : engine,
     '--signers-file': signersFile,
-  }).flatMap(([flag, value]) => (value === undefined ? [] : `${flag}=${quoted(value)}`))
-  const check = isDirectory || hasChecksum(source) ? [] : ['--skip-hash-check']
-  const others = isDirectory
-    ? 'Do the same on every host, after all etcd members have stopped.'
-    : 'All members must import the same file.'
-  return [
-    `  synod snapshot restore ${[quoted(source), ...check, ...flags].join(' ')}`,
-    ...(isDirectory && hasFileModes() && statSync(source).uid !== process.getuid?.()
-      ? [`  chown -R --reference=${quoted(source)} ${quoted(target)}`]
-      : []),
-    ...(initialCluster?.includes(',') === true ? [others] : []),
-    `Then start the member with --data-dir=${quoted(target)} (docs/operate/migrate-from-etcd.md).`,
-  ].join('\n')
+  }
+  const flags = Object.entries(values).flatMap(([flag, value]) =>
+    value === undefined ? [] : `${flag}=${quoted(value)}`,
+  )
+  if (!isDirectory && !hasChecksum(source)) flags.unshift('--skip-hash-check')
+  const steps = [`  synod snapshot restore ${[quoted(source), ...flags].join(' ')}`]
+
+  const hasOtherOwner = isDirectory && hasFileModes() && statSync(source).uid !== process.getuid?.()
+  if (hasOtherOwner) steps.push(`  chown -R --reference=${quoted(source)} ${quoted(target)}`)
+
+  const hasOtherMembers = initialCluster?.includes(',') === true
+  if (hasOtherMembers) {
+    steps.push(
+      isDirectory
+        ? 'Do the same on every host, after all etcd members have stopped.'
+        : 'All members must import the same file.',
+    )
+  }
+
+  steps.push(`Then start the member with --data-dir=${quoted(target)} (docs/operate/migrate-from-etcd.md).`)
+  return steps.join('\n')
 }
 
-/** A saved snapshot ends with a SHA-256 after its last page. etcd's own database does not. */
+/**
+ * A saved snapshot ends with a SHA-256 of 32 bytes, after pages that are multiples of 512. etcd's database does not.
+ */
 function hasChecksum(file: string): boolean {
   return statSync(file).size % 512 === 32
 }

@@ -3,6 +3,10 @@ import { BboltFile } from './bbolt-reader.ts'
 import { bucketNames, readChange } from './etcd-rows.ts'
 import { SnapshotUnusable } from './snapshot-unusable.ts'
 
+/**
+ * A running etcd reuses pages as it commits, so its database is read in short slices. A slice that overlaps a commit is
+ * read again.
+ */
 interface Slice {
   readonly bytes: number
   /** The key of the slice's last row. Undefined at the end of the database. */
@@ -19,15 +23,16 @@ const attemptsMax = 200
  */
 export function importedSize(database: string): number {
   let bytes = 0
-  for (let after: Slice['last'] = new Uint8Array(0); after !== undefined;) {
-    const slice = undisturbedSlice(database, after)
+  let after: Slice['last'] = new Uint8Array(0)
+  while (after !== undefined) {
+    const slice = readSliceWithRetries(database, after)
     bytes += slice.bytes
     after = slice.last
   }
   return bytes
 }
 
-function undisturbedSlice(database: string, after: Uint8Array): Slice {
+function readSliceWithRetries(database: string, after: Uint8Array): Slice {
   for (let attempt = 1; ; attempt++) {
     try {
       return readSlice(database, after)
@@ -38,6 +43,7 @@ function undisturbedSlice(database: string, after: Uint8Array): Slice {
   }
 }
 
+/** Measures the rows after the key `after`. Throws `SnapshotUnusable` if etcd has committed meanwhile. */
 function readSlice(database: string, after: Uint8Array): Slice {
   const file = new BboltFile(database)
   try {
@@ -45,13 +51,16 @@ function readSlice(database: string, after: Uint8Array): Slice {
     let last: Slice['last']
     for (const row of file.rows(bucketNames.keys, after)) {
       if (Buffer.compare(row.key, after) <= 0) continue
+
       const change = readChange(row)
       if (change === undefined) throw new SnapshotUnusable(`${database} has a revision that cannot be read`)
       bytes += changeOverhead + change.kv.key.length + change.kv.value.length
-      if (bytes < sliceBytes) continue
-      last = row.key
-      break
+      if (bytes >= sliceBytes) {
+        last = row.key
+        break
+      }
     }
+
     if (file.hasChanged()) throw new SnapshotUnusable(`${database} changes faster than it can be read`)
     return { bytes, last }
   } finally {

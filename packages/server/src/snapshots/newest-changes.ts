@@ -1,16 +1,17 @@
 import { randomInt } from 'node:crypto'
 
 /**
- * Maps each key to the number of its newest change so far. This is a hash table in typed arrays, because a `Map` holds
- * at most 2²⁴ keys, and would fill V8's heap even earlier.
+ * Maps each key to the number of its newest change so far, while a snapshot is read. This is a hash table with chaining
+ * in typed arrays, because a `Map` holds at most 2²⁴ keys, and would fill V8's heap even earlier.
  */
 export class NewestChanges {
-  /** By hash, the first entry of a chain. Entries count from 1. */
+  /** By hash, the first entry of a chain. Entries count from 1, and 0 ends a chain. */
   private readonly chains: Uint32Array
   /** Indexed by entry: the next entry in its chain, its change, and where its key ends in `keys`. */
   private readonly next: Uint32Array
   private readonly changes: Uint32Array
   private readonly ends: Float64Array
+  /** The bytes of all keys, one after the other. */
   private keys = Buffer.alloc(1024)
   private count = 0
   /** A random seed, so that clients cannot choose keys whose hashes collide. */
@@ -23,21 +24,23 @@ export class NewestChanges {
     this.ends = new Float64Array(keysMax + 1)
   }
 
-  /** Returns the number of the key's previous change, or 0 if it had none. */
+  /** Records the key's newest change. Returns the number of its previous change, or 0 if it had none. */
   replace(key: Uint8Array, change: number): number {
     const chain = this.hashOf(key) % this.chains.length
     let entry = this.chains[chain] ?? 0
-    while (entry !== 0 && !this.has(entry, key)) entry = this.next[entry] ?? 0
+    while (entry !== 0 && !this.hasKey(entry, key)) entry = this.next[entry] ?? 0
     if (entry === 0) entry = this.add(chain, key)
+
     const before = this.changes[entry] ?? 0
     this.changes[entry] = change
     return before
   }
 
-  private has(entry: number, key: Uint8Array): boolean {
+  private hasKey(entry: number, key: Uint8Array): boolean {
     return Buffer.compare(this.keys.subarray(this.ends[entry - 1], this.ends[entry]), key) === 0
   }
 
+  /** Adds an entry for a new key at the front of its chain, and returns it. */
   private add(chain: number, key: Uint8Array): number {
     const from = this.ends[this.count] ?? 0
     const end = from + key.length
@@ -47,6 +50,7 @@ export class NewestChanges {
       this.keys = larger
     }
     this.keys.set(key, from)
+
     const entry = ++this.count
     this.ends[entry] = end
     this.next[entry] = this.chains[chain] ?? 0

@@ -31,7 +31,10 @@ export interface ReadSnapshot {
 const digestBytes = 32
 const smallestPage = 512
 
-/** Reads and verifies a file written by Synod's or etcd's `snapshot save`. Throws `SnapshotUnusable`. */
+/**
+ * Verifies a file written by Synod's or etcd's `snapshot save`, and builds a store from it. The file is an etcd
+ * database (see etcd-rows.ts), followed by its SHA-256. Throws `SnapshotUnusable`.
+ */
 export async function readSnapshot(path: string, options: ReadOptions): Promise<ReadSnapshot> {
   const file = open(path)
   try {
@@ -56,6 +59,7 @@ function open(path: string): BboltFile {
   }
 }
 
+/** Returns the database's SHA-256. Throws if the one at the end of the file differs or is missing, unless skipped. */
 async function checkedDigest({ path, end }: BboltFile, skipHashCheck: boolean): Promise<string> {
   const { size } = statSync(path)
   const hasDigest = size % smallestPage === digestBytes
@@ -65,14 +69,16 @@ async function checkedDigest({ path, end }: BboltFile, skipHashCheck: boolean): 
         "Name etcd's data directory or a saved snapshot instead, or use --skip-hash-check to read the copy",
     )
   }
+
   const hash = createHash('sha256')
   const last = (hasDigest ? size - digestBytes : end) - 1
   for await (const piece of createReadStream(path, { end: last })) hash.update(piece as Buffer)
   const digest = hash.digest('hex')
   if (!hasDigest || skipHashCheck) return digest
-  const told: Buffer[] = []
-  for await (const piece of createReadStream(path, { start: size - digestBytes })) told.push(piece as Buffer)
-  if (Buffer.concat(told).toString('hex') === digest) return digest
+
+  const stored: Buffer[] = []
+  for await (const piece of createReadStream(path, { start: size - digestBytes })) stored.push(piece as Buffer)
+  if (Buffer.concat(stored).toString('hex') === digest) return digest
   throw new SnapshotUnusable(
     `${path} does not match its checksum: it has changed since it was saved. Copy or save it again`,
   )
@@ -91,6 +97,7 @@ class StateReader {
   private readonly leases = new Map<bigint, number>()
   private revision = 1
   private compacted = 0
+  /** Whether the file still has all changes of the compacted revision, including its deletions. */
   private hasCompactedRevision = false
   private changeCount = 0
 
@@ -102,19 +109,24 @@ class StateReader {
   readInto(machine: ReplicatedStore): void {
     this.readLeases()
     this.readRevisions()
-    const fateOf = this.survey()
+    const fateByChange = this.decideFates()
+
     const { revision, compacted, hasCompactedRevision, leases } = this
     const users = readAuthBuckets(this.file)
     if (users === undefined) throw this.damaged('a user or a role cannot be read')
+
     const head = { revision, compacted, hasCompactedRevision, leases: leases.size, users }
     const writer = new StateWriter(machine.install(), nativeChecksum, head)
     for (const [id, ttlSeconds] of leases) writer.lease(id, ttlSeconds)
+
     let number = 0
     for (const { kv, modRevision, position } of this.changes()) {
-      const fate = fateOf[++number]
+      number++
+      const fate = fateByChange[number]
       if (fate === fates.obsolete) continue
       writer.change({ ...kv, modRevision, lease: fate === fates.detached ? 0n : kv.lease }, position)
     }
+
     writer.finish()
   }
 
@@ -126,17 +138,19 @@ class StateReader {
     }
   }
 
+  /** Finds the newest revision, the compacted revision and the number of changes. */
   private readRevisions(): void {
     const { bumpRevision, markCompacted } = this.options
     const compactions: readonly string[] = Object.values(compactionRows)
-    const marks: readonly string[] = Object.values(deletionsKeptRows)
+    const keptDeletionsMarks: readonly string[] = Object.values(deletionsKeptRows)
     let keepsDeletions = false
     for (const { key, value } of this.file.rows(bucketNames.meta)) {
-      keepsDeletions ||= marks.includes(textOf(key))
+      keepsDeletions ||= keptDeletionsMarks.includes(textOf(key))
       if (!compactions.includes(textOf(key))) continue
       // A scheduled compaction counts too, because a restarted etcd would finish it.
       this.compacted = Math.max(this.compacted, readRevision(value)?.modRevision ?? 0)
     }
+
     for (const { key } of this.file.rows(bucketNames.keys)) {
       const revision = readRevision(key)
       if (revision === undefined) throw this.damaged('a revision of a key cannot be read')
@@ -145,35 +159,42 @@ class StateReader {
       if (revision.modRevision === this.compacted) this.hasCompactedRevision = keepsDeletions
       this.changeCount++
     }
+
     this.revision = Math.max(this.revision, this.compacted) + bumpRevision
     if (!Number.isSafeInteger(this.revision)) {
       throw new SnapshotUnusable(
         `the newest revision of ${this.file.path} would exceed 2^53 - 1. Use a smaller --bump-revision`,
       )
     }
+
     if (!markCompacted) return
     this.compacted = this.revision
     this.hasCompactedRevision = false
   }
 
   /** The fate of each change, indexed by its number, starting at 1. */
-  private survey(): Uint8Array {
-    const fateOf = new Uint8Array(this.changeCount + 1)
+  private decideFates(): Uint8Array {
+    const fateByChange = new Uint8Array(this.changeCount + 1)
     const newest = new NewestChanges(this.changeCount)
     // The last revision that is not kept in full, and the number of its last change.
     const partialThrough = this.hasCompactedRevision ? this.compacted - 1 : this.compacted
     let lastPartial = 0
+
     let number = 0
     for (const { kv, modRevision, isDeletion } of this.changes()) {
-      const before = newest.replace(kv.key, ++number)
+      number++
+      const before = newest.replace(kv.key, number)
       const isCompacted = modRevision <= partialThrough
       if (isCompacted) lastPartial = number
-      if (modRevision <= this.compacted && before <= lastPartial) fateOf[before] = fates.obsolete
-      else if (fateOf[before] === fates.detached) fateOf[before] = fates.kept
-      if (isCompacted && isDeletion) fateOf[number] = fates.obsolete
-      else if (kv.lease !== 0n && !this.leases.has(kv.lease)) fateOf[number] = fates.detached
+
+      // The key's previous change is no longer its newest. A first change has 0 there, which is an unused slot.
+      if (modRevision <= this.compacted && before <= lastPartial) fateByChange[before] = fates.obsolete
+      else if (fateByChange[before] === fates.detached) fateByChange[before] = fates.kept
+
+      if (isCompacted && isDeletion) fateByChange[number] = fates.obsolete
+      else if (kv.lease !== 0n && !this.leases.has(kv.lease)) fateByChange[number] = fates.detached
     }
-    return fateOf
+    return fateByChange
   }
 
   private *changes(): Generator<ChangeRow> {

@@ -18,6 +18,7 @@ import type { ReplicatedStore } from 'synod/internal/store'
 import { CommandError, exitCodes } from '../base/exit.ts'
 import { markRestored, markRestoring, restoringFile } from './directory-markers.ts'
 
+/** Describes the data directory to create: whose it is, and the state that it starts with. */
 export interface RestoredDirectory {
   readonly directory: string
   readonly engine: EngineName
@@ -40,11 +41,12 @@ export async function restoreDirectory(
     mustBeEmpty(directory)
     const isNew = !existsSync(directory)
     createDirectory(directory)
+
     const lock = await lockDirectory(directory)
     try {
       // Another process may have written here before the lock was taken, and its files must not be removed.
       mustBeEmpty(directory)
-      await fill(restored, isInterrupted)
+      await fillDirectory(restored, isInterrupted)
     } finally {
       lock.release()
       if (isNew && filesIn(directory).length === 0) rmSync(directory, { recursive: true })
@@ -56,7 +58,8 @@ export async function restoreDirectory(
   }
 }
 
-async function fill(restored: RestoredDirectory, isInterrupted: () => boolean): Promise<void> {
+/** Writes the member's files. A marker file shows meanwhile that the directory is incomplete. */
+async function fillDirectory(restored: RestoredDirectory, isInterrupted: () => boolean): Promise<void> {
   const { directory } = restored
   try {
     markRestoring(directory)
@@ -67,6 +70,7 @@ async function fill(restored: RestoredDirectory, isInterrupted: () => boolean): 
     } finally {
       await disk.close()
     }
+
     if (isInterrupted())
       throw new CommandError(`interrupted: nothing was restored into ${directory}`, exitCodes.interrupted)
     markRestored(directory)
@@ -78,21 +82,23 @@ async function fill(restored: RestoredDirectory, isInterrupted: () => boolean): 
   }
 }
 
+/** Leaves out hidden files and `lost+found`, which an otherwise empty volume may have. */
 function filesIn(directory: string): string[] {
-  return existsSync(directory)
-    ? readdirSync(directory).filter((name) => name !== 'lost+found' && !name.startsWith('.'))
-    : []
+  if (!existsSync(directory)) return []
+  return readdirSync(directory).filter((name) => name !== 'lost+found' && !name.startsWith('.'))
 }
 
 function mustBeEmpty(directory: string): void {
   const names = filesIn(directory)
   if (names.length === 0) return
+
   throw new CommandError(
     `--data-dir ${directory} has data (${names.slice(0, 3).join(', ')}${names.length > 3 ? ' …' : ''}): ` +
       'a restore needs an empty directory. Choose another one, or move this one away',
   )
 }
 
+/** Writes the identity, a snapshot of the state, and a journal that begins after it. */
 export function writeRestoredFiles(
   { engine, cluster, self, membership, state }: RestoredDirectory,
   disk: Disk,
@@ -105,6 +111,7 @@ export function writeRestoredFiles(
   writeRestored({ ...beginning, ...journal, disk, checksum: nativeChecksum, identity, state: state.snapshot() }, done)
 }
 
+/** The digest of the state's snapshot. */
 export function digestOf(state: RestoredDirectory['state']): Digest {
   const digest = new StateDigest({ digest: nativeDigest })
   const source = state.snapshot()

@@ -11,6 +11,9 @@ import { Budget, ReplicatedStore } from 'synod/internal/store'
 import { CommandError } from '../base/exit.ts'
 import { admitsRaise } from '../base/level-support.ts'
 
+// Reads a stopped member's data directory without starting it, for `--force-new-cluster` and `snapshot save
+// --data-dir`.
+
 /** The data of a stopped member, with every entry of its log applied. */
 export interface SalvagedData {
   readonly machine: ReplicatedStore
@@ -29,6 +32,7 @@ export type MemberOnDisk = Identity & { readonly protocol: EngineName }
 /** Reads which member a data directory belongs to. Throws a `CommandError` if it has no member's data. */
 export async function memberOnDisk(directory: string): Promise<MemberOnDisk> {
   if (!existsSync(directory)) throw new CommandError(`--data-dir ${directory} does not exist`)
+
   const files = new Directory(new ReadOnlyDisk(directory), nativeChecksum)
   const identity = await new Promise<Identity | Error | undefined>((done) => files.readIdentity(done))
   if (isError(identity)) throw new CommandError(`--data-dir ${directory}: ${identity.message}`)
@@ -42,6 +46,7 @@ export async function memberOnDisk(directory: string): Promise<MemberOnDisk> {
       : 'Name the directory of the surviving member, which has the files "identity" and "journal-…"'
     throw new CommandError(`--data-dir ${directory} has no Synod data to recover. ${advice}`)
   }
+
   const { protocol } = identity
   if (!isEngineName(protocol))
     throw new CommandError(`--data-dir ${directory} was written by ${protocol}, which is not a server engine`)
@@ -67,16 +72,19 @@ export async function salvageDirectory(directory: string, engine: EngineName): P
     salvageMember({ ...files, codec, engine: readLog }, done),
   )
   if (isError(salvaged)) throw new CommandError(`--data-dir ${directory}: ${salvaged.message}`)
+
   const { snapshotIndex, commands, decided, omitted, damage } = salvaged
   if (snapshotIndex + commands.length === 0) {
     const why = damage.length > 0 ? damage.join('; ') : 'its member never received any'
     throw new CommandError(`--data-dir ${directory} has no data to recover: ${why}. Use another member's directory`)
   }
+
   const committed = commands.slice(0, decided - snapshotIndex)
   const later = commands.slice(committed.length)
-  apply(directory, machine, snapshotIndex, committed)
+  applyCommands(directory, machine, snapshotIndex, committed)
   const committedRevision = machine.store.revision
-  apply(directory, machine, decided, later)
+  applyCommands(directory, machine, decided, later)
+
   return { machine, committedRevision, laterEntries: later.length, omittedEntries: omitted, damage }
 }
 
@@ -93,7 +101,8 @@ export function describeSalvaged({ machine, committedRevision, laterEntries, omi
   ]
 }
 
-function apply(
+/** Applies the commands that follow the log index `after`. An undefined command is an entry without one. */
+function applyCommands(
   directory: string,
   machine: ReplicatedStore,
   after: number,

@@ -6,6 +6,9 @@ import type { KeyValue, Users } from 'synod/internal/store'
 /** The kinds of parts, in their order. */
 const kinds = { users: 0, lease: 2, revision: 3, end: 4 } as const
 
+const partHeadBytes = 5
+const checksumBytes = 4
+
 /** The header fields, which are written before the first part. */
 export interface StateHead {
   readonly revision: number
@@ -16,11 +19,16 @@ export interface StateHead {
   readonly users: Users
 }
 
-/** Writes a state in the store's own format (docs/contribute/formats.md, "A snapshot's file"), whose reader checks all of it. */
+/**
+ * Feeds an imported state to a store as if it were one of the store's own snapshots, so that the store's reader checks
+ * all of it. The format is in docs/contribute/formats.md, "A snapshot's file": a header, then parts that each have a
+ * kind (u8), a length (u32) and a body. Call `lease` for all leases, `change` for all changes, and then `finish`.
+ */
 export class StateWriter {
   private readonly sink: SnapshotSink
   private readonly checksum: Checksum
   private readonly out = new Writer()
+  /** The checksum of all bytes that were sent. */
   private sum = 0
   private leases = 0
   private changes = 0
@@ -28,6 +36,7 @@ export class StateWriter {
   constructor(sink: SnapshotSink, checksum: Checksum, head: StateHead) {
     this.sink = sink
     this.checksum = checksum
+
     const { out } = this
     for (const letter of 'SYNODKV\n') out.u8(letter.charCodeAt(0))
     const { users } = head
@@ -40,9 +49,10 @@ export class StateWriter {
     out.flag(head.hasCompactedRevision)
     // Without checkpoints, every lease starts with its full TTL: it may have been renewed after the backup.
     out.u53(0)
-    this.none()
+    this.absentNumber()
     out.u32(checksum(this.written()))
     this.send()
+
     if (!users.isUntouched) this.part(kinds.users, () => writeUsers(out, users))
   }
 
@@ -50,8 +60,9 @@ export class StateWriter {
     this.part(kinds.lease, () => {
       this.id(id)
       this.out.u53(ttlSeconds)
-      this.out.u53(++this.leases)
-      this.none()
+      this.leases++
+      this.out.u53(this.leases)
+      this.absentNumber()
     })
   }
 
@@ -83,10 +94,13 @@ export class StateWriter {
   private part(kind: number, body: () => void): void {
     const { out } = this
     out.u8(kind)
+    // The length is filled in once the body is written.
     out.u32(0)
     body()
-    const trailer = kind === kinds.end ? 4 : 0
-    out.view.setUint32(1, out.length - 5 + trailer, true)
+
+    // The last part ends with the checksum of the whole snapshot.
+    const trailer = kind === kinds.end ? checksumBytes : 0
+    out.view.setUint32(1, out.length - partHeadBytes + trailer, true)
     if (trailer > 0) out.u32(this.checksum(this.written(), this.sum))
     this.send()
   }
@@ -102,8 +116,8 @@ export class StateWriter {
     return this.out.control.subarray(0, this.out.length)
   }
 
-  /** An optional number that is absent. */
-  private none(): void {
+  /** Writes an optional number that is absent. */
+  private absentNumber(): void {
     this.out.flag(false)
     this.out.u53(0)
   }

@@ -20,8 +20,11 @@ const changesPerStep = 16_384
 const pagesPerStep = 64
 
 /**
- * Streams a point-in-time state as an etcd database while writes continue. Revisions are immutable, so they are read in
- * place. Compaction frees no memory until the source is closed.
+ * Streams a point-in-time state as an etcd database while writes continue, for backups and snapshot downloads. Call
+ * `prepare` until it returns true, then `next` until it returns undefined, and `close` in any case.
+ *
+ * Revisions are immutable, so they are read where they are in the store's revision log, in which a "place" is the
+ * position of one change. Compaction frees no memory until the source is closed.
  */
 export class StoreDatabase implements SnapshotSource {
   readonly revision: number
@@ -45,6 +48,7 @@ export class StoreDatabase implements SnapshotSource {
     this.compacted = store.compacted
     this.hasCompactedRevision = store.hasCompactedRevision
     this.log = store.log.read(store.revision)
+
     this.writer = new BboltWriter([
       ...(store.users.isUntouched ? [] : authBuckets(store.users)),
       { name: bucketNames.keys, rows: () => this.changeRows() },
@@ -60,20 +64,26 @@ export class StoreDatabase implements SnapshotSource {
     return this.steps.next().done === true
   }
 
+  /** Collects the leases, finds the readable changes, and lays out the pages. Yields between steps. */
   private *preparing(leases: LeaseReader): Generator<undefined, void> {
     for (let lease = leases.next(); lease !== undefined; lease = leases.next()) {
       this.ttls.set(lease.id, lease.ttlSeconds)
       if (this.ttls.size % changesPerStep === 0) yield undefined
     }
     this.leaseIds = BigUint64Array.from(this.ttls.keys()).toSorted()
+
     const { log } = this
     for (let changes = 1; log.next(); changes++) {
       const isWatchable = this.hasCompactedRevision && log.page.modRevision(log.place) === this.compacted
       if (isWatchable || !log.page.obsolete(log.place, this.compacted)) this.readable.add(log.place)
       if (changes % changesPerStep === 0) yield undefined
     }
+
     let pages = 0
-    for (const _ of this.writer.place()) if (++pages % pagesPerStep === 0) yield undefined
+    for (const _ of this.writer.place()) {
+      pages++
+      if (pages % pagesPerStep === 0) yield undefined
+    }
   }
 
   get size(): number {
@@ -119,7 +129,8 @@ class PlaceRuns {
   private length = 0
 
   add(place: number): void {
-    if (this.length === 0 || this.bounds[this.length - 1] !== place) this.begin(place)
+    const extendsLastRun = this.length > 0 && this.bounds[this.length - 1] === place
+    if (!extendsLastRun) this.begin(place)
     this.bounds[this.length - 1] = place + 1
   }
 

@@ -8,12 +8,15 @@ export function writeSnapshot(store: Store, file: string): number {
   const descriptor = openSync(file, 'w', 0o600)
   const database = new StoreDatabase(store)
   try {
-    while (!database.prepare());
+    let isPrepared = false
+    while (!isPrepared) isPrepared = database.prepare()
+
     const hash = createHash('sha256')
     for (let pages = database.next(); pages !== undefined; pages = database.next()) {
       hash.update(pages)
       writeFileSync(descriptor, pages)
     }
+
     const digest = hash.digest()
     writeFileSync(descriptor, digest)
     fsyncSync(descriptor)

@@ -13,17 +13,22 @@ export interface ClientTlsOptions {
   readonly flagPrefix?: string
 }
 
-/** Returns undefined if no TLS flag is given. Throws a `CommandError` that names the flag. */
+/**
+ * Reads the TLS flags of a client command, such as `--cacert`. Returns undefined if none is given. Throws a
+ * `CommandError` that names the flag.
+ */
 export function clientTlsOf(options: ClientTlsOptions): ChannelTls | undefined {
   const { cacert, cert, key, insecureSkipTlsVerify, flagPrefix = '--' } = options
   const names = { cacert: `${flagPrefix}cacert`, cert: `${flagPrefix}cert`, key: `${flagPrefix}key` }
   const insecureSkipVerify = isYes(insecureSkipTlsVerify)
+
   if (cacert === undefined && cert === undefined && key === undefined && !insecureSkipVerify) return undefined
   if ((cert === undefined) !== (key === undefined)) {
     const [given, missing] = cert === undefined ? [names.key, names.cert] : [names.cert, names.key]
     throw new UsageError(`${given} is given without ${missing}: both are needed`)
   }
-  const tls = { ca: read(names.cacert, cacert), cert: read(names.cert, cert), key: read(names.key, key) }
+
+  const tls = { ca: readPem(names.cacert, cacert), cert: readPem(names.cert, cert), key: readPem(names.key, key) }
   // Report unusable files before connecting.
   if (tls.ca !== undefined) mustBeUsable(`${names.cacert} ${cacert}`, { ca: tls.ca })
   if (tls.cert !== undefined && tls.key !== undefined)
@@ -31,7 +36,7 @@ export function clientTlsOf(options: ClientTlsOptions): ChannelTls | undefined {
   return { ...tls, insecureSkipVerify }
 }
 
-function read(flag: string, file: string | undefined): string | undefined {
+function readPem(flag: string, file: string | undefined): string | undefined {
   if (file === undefined) return undefined
   const text = pemOf(readTlsFile(file, `${flag} ${file}`))
   if (text.includes('-----BEGIN ')) return text

@@ -47,7 +47,7 @@ export class Credentials {
     const onOutOfDate = ({ message }: Error): void => log.error(`${message}. Until then, TLS connections may fail`)
     this.material = readMaterial(settings, purposes, checkCertificate, isRestart ? { onOutOfDate } : {})
     this.warnOfExposure(this.files.initial)
-    this.warnOfEnd()
+    this.warnOfExpiry()
   }
 
   get certificate(): X509Certificate {
@@ -62,6 +62,7 @@ export class Credentials {
 
   readonly context = (): SecureContext => this.material.context
 
+  /** Returns the reason if the other side's certificate is refused although its CA is trusted. */
   readonly refuses = (certificate: X509Certificate): string | undefined =>
     revocationProblem(certificate, this.material.authorities, this.material.revoked) ??
     refusalOf(certificate, this.settings)
@@ -75,7 +76,7 @@ export class Credentials {
   async check(isForced: boolean = false): Promise<void> {
     const states = await this.files.check(isForced)
     if (states !== undefined) this.load(states, await readFiles(this.settings))
-    this.warnOfEnd()
+    this.warnOfExpiry()
   }
 
   /** Reloads the files before it returns. */
@@ -94,37 +95,42 @@ export class Credentials {
       until: validTo,
       serialNumber,
     })
+
     this.warnOfExposure(states)
     this.warnedOfExpiryAt = Number.NEGATIVE_INFINITY
-    this.warnOfEnd()
+    this.warnOfExpiry()
     for (const listener of this.listeners) listener()
   }
 
   /** When each file in use expires. A file with several certificates expires with the first of them. */
   expiries(): { flag: string; time: number }[] {
     const { certificate, authority } = this.settings
-    const own = { flag: certificate.flag, time: firstExpiry([this.certificate, ...this.material.intermediates]) }
-    return authority === undefined ? [own] : [own, { flag: authority.flag, time: firstExpiry(this.authorities) }]
+    const leaf = { flag: certificate.flag, time: firstExpiry([this.certificate, ...this.material.intermediates]) }
+    return authority === undefined ? [leaf] : [leaf, { flag: authority.flag, time: firstExpiry(this.authorities) }]
   }
 
+  /** Warns if all users can read the key, which is the first of the files. */
   private warnOfExposure({ stats: [key] }: FileStates): void {
     const isKeyOpenToAll = typeof key === 'object' && isOpenToAll(key)
     const { flag, path } = this.settings.key
     if (isKeyOpenToAll) this.log.warn(`${flag} ${path} is accessible to all users of this machine: chmod 600 ${path}`)
   }
 
-  private warnOfEnd(): void {
+  private warnOfExpiry(): void {
     const now = Date.now()
     if (now - this.warnedOfExpiryAt < reminderMs) return
+
     const { certificate, authority } = this.settings
-    const ends = [
+    const inUse = [
       { file: certificate, x509: this.material.certificate },
       ...this.material.intermediates.map((x509) => ({ file: certificate, x509 })),
       ...this.material.authorities.map((x509) => ({ file: authority ?? certificate, x509 })),
     ]
-    for (const { file, x509 } of ends) {
+
+    for (const { file, x509 } of inUse) {
       const days = daysLeft(x509, now)
       if (!expiresSoon(x509, now)) continue
+
       this.warnedOfExpiryAt = now
       const when = `${days < 0 ? 'has expired' : `expires in ${days} days`} (${x509.validTo})`
       const which = this.material.intermediates.includes(x509) ? `the CA ${subjectText(x509.subject)} in ` : ''

@@ -9,7 +9,7 @@ import { pemOf, purposesOf, readTlsFile } from './certificates/reading.ts'
 import type { NamedFile, TlsProtocol, TlsSettings } from '../config/tls-settings.ts'
 import { readRevocations, type Revocations } from './revocations.ts'
 
-/** The checked contents of the files. */
+/** The checked contents of one port's certificate, key, CA and revocation files. */
 export interface Material {
   /** The first certificate in its file. */
   readonly certificate: X509Certificate
@@ -34,7 +34,10 @@ interface ReadOptions {
   readonly onOutOfDate?: (error: CommandError) => void
 }
 
-/** `purposes` lists the required extended key usages. Throws a `CommandError` that names the flag and the file. */
+/**
+ * Reads and checks a port's TLS files, at startup and at each reload. `purposes` lists the required extended key
+ * usages. Throws a `CommandError` that names the flag and the file.
+ */
 export function readMaterial(
   settings: TlsSettings,
   purposes: readonly Purpose[],
@@ -43,7 +46,7 @@ export function readMaterial(
 ): Material {
   const checkDates = (file: NamedFile, certificate: X509Certificate): void => {
     const problem = dateProblem(certificate)
-    if (problem !== undefined) onOutOfDate(wrong(file, problem))
+    if (problem !== undefined) onOutOfDate(fileError(file, problem))
   }
 
   const { certificate: file, key: keyFile, authority: authorityFile } = settings
@@ -55,31 +58,35 @@ export function readMaterial(
     throw new CommandError(
       `${keyFile.flag} ${keyFile.path} is not the key of ${file.flag} ${file.path}: use the key that was created with the certificate`,
     )
+
   checkDates(file, certificate)
   const missing = purposes.find((purpose) => purposesOf(certificate)?.includes(purpose) === false)
   if (missing !== undefined)
-    throw wrong(file, `is not valid for ${missing}s (extended key usage ${missing}Auth): see docs/operate/tls.md`)
+    throw fileError(file, `is not valid for ${missing}s (extended key usage ${missing}Auth): see docs/operate/tls.md`)
   const problem = checkCertificate(certificate)
-  if (problem !== undefined) throw wrong(file, problem)
+  if (problem !== undefined) throw fileError(file, problem)
+
   const ca = authorityFile === undefined ? undefined : pemOf(read(authorityFile))
   const authorities =
     authorityFile === undefined || ca === undefined ? [] : readAuthorities(ca, authorityFile, checkDates)
   // Peers trust the same CAs as this member. Clients may trust others.
   const isForPeers = purposes.includes('client') || settings.outgoing !== undefined
-  if (isForPeers && authorityFile !== undefined && !authorities.some((one) => chain.some((own) => isOf(own, one)))) {
+  const isTrusted = (link: X509Certificate): boolean => authorities.some((authority) => isOf(link, authority))
+  if (isForPeers && authorityFile !== undefined && !chain.some(isTrusted)) {
     const authority = `${authorityFile.flag} ${authorityFile.path}`
-    throw wrong(
+    throw fileError(
       file,
       `is not signed by a CA in ${authority}: the other members, which trust the same CAs, would refuse it`,
     )
   }
+
   const options = { cert, key, ...(ca === undefined ? {} : { ca }), ...protocolOptions(settings) }
   const revoked = readRevoked(settings.revocations, read)
   const intermediates = intermediatesOf(certificate, chain, authorities)
   try {
     return { certificate, intermediates, authorities, revoked, options, context: secureContextOf(options) }
   } catch (error) {
-    throw wrong(file, `cannot be used: ${messageOf(error)}`)
+    throw fileError(file, `cannot be used: ${messageOf(error)}`)
   }
 }
 
@@ -89,11 +96,11 @@ function intermediatesOf(
   chain: readonly X509Certificate[],
   authorities: readonly X509Certificate[],
 ): X509Certificate[] {
-  if (authorities.some((one) => isOf(certificate, one))) return []
-  const others = chain.filter((one) => !one.publicKey.equals(certificate.publicKey))
-  const issuer = others
-    .toSorted((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo))
-    .find((one) => isOf(certificate, one))
+  if (authorities.some((authority) => isOf(certificate, authority))) return []
+
+  const others = chain.filter((link) => !link.publicKey.equals(certificate.publicKey))
+  const latestFirst = others.toSorted((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo))
+  const issuer = latestFirst.find((link) => isOf(certificate, link))
   return issuer === undefined ? [] : [issuer, ...intermediatesOf(issuer, others, authorities)]
 }
 
@@ -114,7 +121,7 @@ function readRevoked(file: NamedFile | undefined, read: ReadFile): Revocations {
   try {
     return readRevocations(bytes)
   } catch (error) {
-    throw wrong(file, `cannot be read as a certificate revocation list in PEM or DER: ${messageOf(error)}`)
+    throw fileError(file, `cannot be read as a certificate revocation list in PEM or DER: ${messageOf(error)}`)
   }
 }
 
@@ -124,12 +131,13 @@ function readAuthorities(
   checkDates: (file: NamedFile, certificate: X509Certificate) => void,
 ): X509Certificate[] {
   const all = certificatesOf(file, text)
-  const valid = all.filter((one) => new Date(one.validTo) > new Date())
+  const valid = all.filter((authority) => new Date(authority.validTo) > new Date())
+
   // During a CA rotation, the old CA may stay in the file even after it has expired.
   if (valid.length === 0) checkDates(file, all[0])
   // A self-signed certificate can be trusted by itself. Any other one alone is most likely the wrong file.
-  if (!all.some((one) => one.ca || one.subject === one.issuer))
-    throw wrong(file, `contains the certificate of ${subjectText(all[0].subject)}, which is not a CA certificate`)
+  if (!all.some((authority) => authority.ca || authority.subject === authority.issuer))
+    throw fileError(file, `contains the certificate of ${subjectText(all[0].subject)}, which is not a CA certificate`)
   return all
 }
 
@@ -166,25 +174,26 @@ function certificatesOf(file: NamedFile, text: string): [X509Certificate, ...X50
   try {
     all = certificatesIn(text)
   } catch (error) {
-    throw wrong(file, `has a certificate that cannot be read: ${messageOf(error)}`)
+    throw fileError(file, `has a certificate that cannot be read: ${messageOf(error)}`)
   }
+
   const [first, ...others] = all
-  if (first === undefined) throw wrong(file, 'has no certificate in PEM or DER')
+  if (first === undefined) throw fileError(file, 'has no certificate in PEM or DER')
   return [first, ...others]
 }
 
 function keyIn(text: string, file: NamedFile): KeyObject {
   if (/ENCRYPTED/.test(text))
-    throw wrong(file, 'is encrypted, but a server cannot ask for a password: store it unencrypted, with mode 0600')
+    throw fileError(file, 'is encrypted, but a server cannot ask for a password: store it unencrypted, with mode 0600')
   try {
     return createPrivateKey(text)
   } catch {
     // OpenSSL's message (DECODER routines::unsupported) does not help, and may quote the key.
-    throw wrong(file, 'has no private key in PEM or DER')
+    throw fileError(file, 'has no private key in PEM or DER')
   }
 }
 
-function wrong({ flag, path }: NamedFile, what: string): CommandError {
+function fileError({ flag, path }: NamedFile, what: string): CommandError {
   return new CommandError(`${flag} ${path} ${what}`)
 }
 
@@ -193,12 +202,15 @@ export function refusalOf(
   certificate: X509Certificate,
   { allowedNames, allowedHosts }: TlsSettings,
 ): string | undefined {
-  const name = allowedNames && lastCommonName(certificate.toLegacyObject())
-  // Of several common names, etcd compares the last, and earlier releases compared the first.
-  if (allowedNames?.some((one) => one === name || one === commonNameOf(certificate.subject)) === false) {
-    if (name === undefined) return 'its certificate has no common name'
-    return `the common name of its certificate is ${JSON.stringify(name)}, not ${allowedNames.join(' or ')}`
+  if (allowedNames !== undefined) {
+    // Of several common names, etcd compares the last, and earlier releases compared the first.
+    const name = lastCommonName(certificate.toLegacyObject())
+    const isAllowed = allowedNames.some((allowed) => allowed === name || allowed === commonNameOf(certificate.subject))
+    if (!isAllowed && name === undefined) return 'its certificate has no common name'
+    if (!isAllowed)
+      return `the common name of its certificate is ${JSON.stringify(name)}, not ${allowedNames.join(' or ')}`
   }
+
   if (allowedHosts !== undefined && !allowedHosts.some((host) => namesHost(certificate, host)))
     return `its certificate does not name ${allowedHosts.join(' or ')}`
   return undefined

@@ -34,54 +34,68 @@ export interface MemberCredentials {
 export function openCredentials(config: ServerConfig, log: Logger, isRestart: boolean = false): MemberCredentials {
   const { tls } = config
   mustBeReadable([tls.clients, tls.peers])
+
   const clients = tls.clients && new Credentials(tls.clients, ['server'], mustName(clientHosts(config)), log, isRestart)
+
   // A member that starts with its name in its certificate requires names from its peers, and from its own renewals.
   let needsName = faultModels[config.engine].isByzantine
   const checkCertificate: CertificateCheck = (certificate) => peerCertificateCheck(config, needsName)(certificate)
-  const separate = tls.peers?.outgoing && { ...tls.peers, ...tls.peers.outgoing }
+  // With --peer-client-cert-file, outgoing connections have their own certificate, and each of the two needs one usage.
+  const outgoingSettings = tls.peers?.outgoing && { ...tls.peers, ...tls.peers.outgoing }
   const peers =
     tls.peers &&
-    new Credentials(tls.peers, separate ? ['server'] : ['server', 'client'], checkCertificate, log, isRestart)
+    new Credentials(tls.peers, outgoingSettings ? ['server'] : ['server', 'client'], checkCertificate, log, isRestart)
   needsName ||= peers !== undefined && memberNamesIn(peers.certificate).length > 0
-  const outgoing = separate && new Credentials(separate, ['client'], checkCertificate, log, isRestart)
+  const outgoing = outgoingSettings && new Credentials(outgoingSettings, ['client'], checkCertificate, log, isRestart)
+
+  // Without member names, a certificate with only one usage could be a client's, unless clients are kept out otherwise.
   const acceptsOneUsage = !needsName && outgoing !== undefined && keepsClientsOut(outgoing, clients)
-  if (!needsName && !acceptsOneUsage) for (const one of [peers, outgoing]) mustHaveBothUsages(one)
-  const all = [clients, peers, outgoing].filter((one) => one !== undefined)
+  if (!needsName && !acceptsOneUsage) {
+    mustHaveBothUsages(peers)
+    mustHaveBothUsages(outgoing)
+  }
+
+  const all = [clients, peers, outgoing].filter((credentials) => credentials !== undefined)
   const job = new SideJob('the check of the certificates', log)
   const poller = new CertificatePoller(all, log, (error) => job.failed(error))
   const automatic = automaticCredentials(config)
+
   return {
     clients:
       automatic.clients ??
-      (clients && { ...shared(clients), requiresCertificate: clients.settings.authority !== undefined }),
+      (clients && { ...callbacksOf(clients), requiresCertificate: clients.settings.authority !== undefined }),
     peers:
       automatic.peers ??
       (peers && {
-        ...shared(peers),
+        ...callbacksOf(peers),
         context: (outgoing ?? peers).context,
         firstNames: firstNames(config),
         identifiesByHost: !needsName,
         acceptsOneUsage,
       }),
     reload: () => {
-      for (const one of all) one.reload()
+      for (const credentials of all) credentials.reload()
     },
     reloadSoon: () => poller.reloadSoon(),
-    // Both peer certificates have the same CA.
-    expiries: () => [...new Map(all.flatMap((one) => one.expiries()).map((one) => [one.flag, one])).values()],
+    expiries: () => {
+      // Both peer certificates have the same CA, which must be listed once.
+      const expiries = all.flatMap((credentials) => credentials.expiries())
+      return [...new Map(expiries.map((expiry) => [expiry.flag, expiry])).values()]
+    },
     close: () => poller.stop(),
   }
 }
 
 /** Whether the peer port refuses the certificates of clients for another reason than their extended key usage. */
 function keepsClientsOut(peers: Credentials, clients: Credentials | undefined): boolean {
-  const theirs = clients?.authorities ?? []
-  const mayOverlap = (own: X509Certificate, other: X509Certificate): boolean => {
-    if (other.publicKey.equals(own.publicKey) || isOf(other, own)) return true
+  const clientCas = clients?.authorities ?? []
+  const mayOverlap = (peerCa: X509Certificate, clientCa: X509Certificate): boolean => {
+    if (clientCa.publicKey.equals(peerCa.publicKey) || isOf(clientCa, peerCa)) return true
     // An intermediate whose issuer is unknown may descend from the peers' CA, unless the two are siblings.
-    return other.issuer !== own.issuer && !theirs.some(({ subject }) => subject === other.issuer)
+    return clientCa.issuer !== peerCa.issuer && !clientCas.some(({ subject }) => subject === clientCa.issuer)
   }
-  const isShared = peers.authorities.some((own) => theirs.some((other) => mayOverlap(own, other)))
+
+  const isShared = peers.authorities.some((peerCa) => clientCas.some((clientCa) => mayOverlap(peerCa, clientCa)))
   return !isShared || peers.settings.allowedNames !== undefined
 }
 
@@ -96,6 +110,7 @@ function mustHaveBothUsages(credentials: Credentials | undefined): void {
   )
 }
 
+/** The self-signed certificates of `--auto-tls` and `--peer-auto-tls`. */
 function automaticCredentials(config: ServerConfig): Pick<MemberCredentials, 'clients' | 'peers'> {
   const { name, autoTls } = config
   const forClients = clientHosts(config).map(({ host }) => host)
@@ -106,7 +121,11 @@ function automaticCredentials(config: ServerConfig): Pick<MemberCredentials, 'cl
   }
 }
 
-function shared({ options, onRenewed, refuses }: Credentials): Pick<Credentials, 'options' | 'onRenewed' | 'refuses'> {
+function callbacksOf({
+  options,
+  onRenewed,
+  refuses,
+}: Credentials): Pick<Credentials, 'options' | 'onRenewed' | 'refuses'> {
   return { options, onRenewed, refuses }
 }
 
@@ -129,10 +148,10 @@ function peerHosts({ self }: ServerConfig): { host: string; flag: string }[] {
 /** Peers check the host to which they connect, and the member's name if the certificate has one. */
 function peerCertificateCheck(config: ServerConfig, needsName: boolean): CertificateCheck {
   const { name } = config
-  const namesPlace = mustName(peerHosts(config))
+  const checkHosts = mustName(peerHosts(config))
   return (certificate) => {
     const named = memberNamesIn(certificate)
-    if (named.includes(name) || (named.length === 0 && !needsName)) return namesPlace(certificate)
+    if (named.includes(name) || (named.length === 0 && !needsName)) return checkHosts(certificate)
     const found = named.length === 0 ? 'names no member' : `belongs to member ${named.join(' and ')}`
     return `${found}, but --name is ${name}: \`synod certificates create\` creates a certificate with the member's name`
   }
@@ -151,12 +170,14 @@ function selfSigned(
   hosts: readonly string[],
   protocol: TlsProtocol,
 ): Pick<PeerTls, 'options' | 'context' | 'onRenewed' | 'refuses'> {
-  const [from, to] = [new Date(Date.now() - dayMs), new Date(Date.now() + 3650 * dayMs)]
+  const from = new Date(Date.now() - dayMs)
+  const to = new Date(Date.now() + 3650 * dayMs)
   const authority = createAuthority('Synod auto-tls', from, to)
   const { certificate: cert, key } = issue(
     { commonName: name, hosts, uris: [], purposes: ['server', 'client'], from, to },
     { certificate: new X509Certificate(authority.certificate), key: createPrivateKey(authority.key) },
   )
+
   const options = { cert, key, ...protocolOptions(protocol) }
   const context = createSecureContext(options)
   return { options: () => options, context: () => context, onRenewed: () => () => undefined, refuses: () => undefined }

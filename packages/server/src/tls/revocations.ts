@@ -3,6 +3,11 @@ import { Malformed } from 'synod/internal/core'
 import { isOf } from 'synod/internal/runtime'
 import { subjectText } from './certificates/certificate.ts'
 
+// Reads certificate revocation lists (CRLs), and checks the other side's certificate against them. Node.js has no
+// parser for CRLs, so this file has a small DER reader. A list and a certificate both have the form
+//
+//     SEQUENCE { SEQUENCE { the signed fields }, signature algorithm, signature }
+
 /** The revoked serial numbers of each issuer. */
 export type Revocations = ReadonlyMap<string, ReadonlySet<bigint>>
 
@@ -13,6 +18,8 @@ interface Item {
 }
 
 const tags = { integer: 0x02, utcTime: 0x17, generalizedTime: 0x18, sequence: 0x30 } as const
+/** DER does not allow this form of a length. */
+const indefiniteLength = 0x80
 
 /** Returns the reason if a verified certificate was revoked, or one that was sent with it, or a CA above them. */
 export function revocationProblem(
@@ -21,18 +28,24 @@ export function revocationProblem(
   revoked: Revocations,
 ): string | undefined {
   if (revoked.size === 0) return undefined
-  const named = ({ subject, serialNumber }: X509Certificate): string =>
+
+  const describe = ({ subject, serialNumber }: X509Certificate): string =>
     `${subjectText(subject)}, serial number ${serialNumber}`
   // As in etcd, any list can revoke a leaf.
   if ([...revoked.values()].some((serials) => serials.has(serialOf(leaf.serialNumber))))
-    return `its certificate was revoked (${named(leaf)})`
+    return `its certificate was revoked (${describe(leaf)})`
+
+  // Walk up to the trusted CAs. The loop also visits the certificates that it adds.
   const chain = new Set([leaf])
-  for (const one of chain) {
-    if (one.issuerCertificate !== undefined) chain.add(one.issuerCertificate)
-    for (const authority of authorities) if (isOf(one, authority)) chain.add(authority)
-    if (isListed(one, revoked)) return `a CA of its certificate was revoked (${named(one)})`
+  for (const certificate of chain) {
+    if (certificate.issuerCertificate !== undefined) chain.add(certificate.issuerCertificate)
+    for (const authority of authorities) if (isOf(certificate, authority)) chain.add(authority)
+    if (isListed(certificate, revoked)) return `a CA of its certificate was revoked (${describe(certificate)})`
   }
-  return authorities.some((one) => chain.has(one)) ? undefined : 'its intermediates cannot be checked for revocation'
+
+  return authorities.some((authority) => chain.has(authority))
+    ? undefined
+    : 'its intermediates cannot be checked for revocation'
 }
 
 /** The issuer must match: many CAs count from the same number, and a revoked leaf must not lock out a whole CA. */
@@ -50,14 +63,15 @@ function isListed(certificate: X509Certificate, revoked: Revocations): boolean {
 }
 
 /**
- * Reads one certificate revocation list in DER, or in several in PEM (RFC 5280 §5.1). Throws
- * `Malformed` for anything else. As in etcd, the file is trusted: its signature and dates are not checked.
+ * Reads one certificate revocation list in DER, or several in PEM (RFC 5280 §5.1). Throws `Malformed` for anything
+ * else. As in etcd, the file is trusted: its signature and dates are not checked.
  */
 export function readRevocations(file: Buffer): Revocations {
   const text = file.toString('latin1')
   const blocks = [...text.matchAll(/-----BEGIN X509 CRL-----([^-]*)-----END X509 CRL-----/g)]
   if (blocks.length !== text.split('-----BEGIN X509 CRL').length - 1) throw new Malformed('a PEM block has no end')
   const lists = blocks.length === 0 ? [file] : blocks.map(([, base64 = '']) => Buffer.from(base64, 'base64'))
+
   const revoked = new Map<string, Set<bigint>>()
   for (const fields of lists.map(signedFields)) {
     const issuer = issuerIn(fields)
@@ -66,7 +80,7 @@ export function readRevocations(file: Buffer): Revocations {
   return revoked
 }
 
-/** The fields of a certificate or a list. */
+/** The signed fields of a certificate or a list. */
 function signedFields(der: Buffer): Item[] {
   const [whole, ...more] = itemsIn(der)
   if (more.length > 0) throw new Malformed('more bytes follow the list')
@@ -89,6 +103,7 @@ function serialsIn(fields: readonly Item[]): bigint[] {
   // The entries follow the times of this update and the next. A certificate has no time at this level.
   const time = fields.findLastIndex(({ tag }) => tag === tags.utcTime || tag === tags.generalizedTime)
   if (time < 0) throw new Malformed('it has no time of issue')
+
   const entries = fields[time + 1]
   if (entries?.tag !== tags.sequence) return []
   return childrenOf(entries).map((entry) => {
@@ -109,14 +124,19 @@ function childrenOf(item: Item | undefined): Item[] {
   return itemsIn(item.content)
 }
 
+/** Splits DER into items. Each has a tag, a length and its content. A length above 127 is preceded by its own size. */
 function itemsIn(bytes: Buffer): Item[] {
   const items: Item[] = []
-  for (let at = 0; at < bytes.length;) {
-    const [tag = 0, first = 0x80] = bytes.subarray(at, at + 2)
-    const extra = first < 0x80 ? 0 : first - 0x80
-    const start = at + 2 + extra
-    if (first === 0x80 || extra > 4 || start > bytes.length) throw new Malformed('an ASN.1 length is invalid')
-    at = start + (extra === 0 ? first : bytes.readUIntBE(at + 2, extra))
+  let at = 0
+  while (at < bytes.length) {
+    const [tag = 0, first = indefiniteLength] = bytes.subarray(at, at + 2)
+    const lengthBytes = first < 0x80 ? 0 : first - 0x80
+    const start = at + 2 + lengthBytes
+    if (first === indefiniteLength || lengthBytes > 4 || start > bytes.length)
+      throw new Malformed('an ASN.1 length is invalid')
+
+    const length = lengthBytes === 0 ? first : bytes.readUIntBE(at + 2, lengthBytes)
+    at = start + length
     if (at > bytes.length) throw new Malformed('it is cut off')
     items.push({ tag, content: bytes.subarray(start, at) })
   }

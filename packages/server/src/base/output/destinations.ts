@@ -3,6 +3,9 @@ import { Output } from './output.ts'
 import { appendFlags, PathSink, standardFileSink, standardStreamSink, statIfExists } from './sinks.ts'
 import type { Sink, Texts } from './sinks.ts'
 
+// Finds out what the path of a log leads to: standard output, standard error, a FIFO, a device or a file. Each is
+// written in its own way (see sinks.ts), so that a stalled destination never blocks the member.
+
 type StandardDescriptor = 1 | 2
 
 const standardPaths: ReadonlyMap<string, StandardDescriptor> = new Map([
@@ -19,11 +22,12 @@ function standardStats(descriptor: StandardDescriptor): Stats {
   return knownStats[descriptor]
 }
 
-function isSameStream(one: Stats, descriptor: StandardDescriptor): boolean {
-  if (one.isFile() || one.ino === 0) return false
+/** Whether `stats` describes the same pipe, socket or terminal as the descriptor. */
+function isSameStream(stats: Stats, descriptor: StandardDescriptor): boolean {
+  if (stats.isFile() || stats.ino === 0) return false
 
-  const other = standardStats(descriptor)
-  return one.dev === other.dev && one.ino === other.ino
+  const standard = standardStats(descriptor)
+  return stats.dev === standard.dev && stats.ino === standard.ino
 }
 
 /** Returns 1 or 2 if this is standard output or standard error, to which a path may lead through a link. */
@@ -35,7 +39,8 @@ function standardDescriptorOf(found: Stats | undefined): StandardDescriptor | un
 export function standardOutput(descriptor: StandardDescriptor): Output {
   const shared = isSameStream(standardStats(descriptor), 2) ? 2 : descriptor
   const createSink = standardStats(shared).isFile() ? standardFileSink : standardStreamSink
-  return (standardOutputs[shared] ??= new Output(createSink(shared)))
+  standardOutputs[shared] ??= new Output(createSink(shared))
+  return standardOutputs[shared]
 }
 
 /**

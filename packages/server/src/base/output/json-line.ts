@@ -15,6 +15,8 @@ export function jsonLine(json: string): string {
 /** Keeps both ends, because a message may continue after the long part. */
 function shortened(_: string, value: unknown): unknown {
   if (typeof value !== 'string' || value.length <= textMax) return value
-  const [start, end] = [value.slice(0, textMax / 2), value.slice(-textMax / 2)]
+
+  const start = value.slice(0, textMax / 2)
+  const end = value.slice(-textMax / 2)
   return `${start}[${value.length - textMax} characters omitted]${end}`.toWellFormed()
 }

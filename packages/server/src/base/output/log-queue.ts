@@ -8,6 +8,7 @@ export class LogQueue {
   static dropped = 0
   readonly output: Output
   private waitingBytes = 0
+  /** The lines dropped since the last one that was queued. They are reported once the queue is empty. */
   private gap = 0
   private readonly reportGap: (lines: number) => void
 
@@ -22,6 +23,7 @@ export class LogQueue {
       LogQueue.dropped++
       return
     }
+
     const bytes = Buffer.from(line)
     this.waitingBytes += bytes.length
     this.output.write(bytes, () => this.written(bytes.length))
@@ -36,6 +38,7 @@ export class LogQueue {
     const { gap } = this
     this.waitingBytes -= bytes
     if (gap === 0 || this.waitingBytes > 0) return
+
     this.gap = 0
     this.reportGap(gap)
   }

@@ -60,10 +60,14 @@ export class Output {
     for (let texts = this.nextBatch(); texts !== undefined; texts = this.nextBatch()) {
       try {
         const written = this.sink.write(texts)
-        if (typeof written !== 'number') return void this.continueAfter(written)
+        if (typeof written !== 'number') {
+          void this.continueAfter(written)
+          return
+        }
         this.advance(written)
       } catch (error) {
-        return this.retryLater(error)
+        this.retryLater(error)
+        return
       }
     }
 
@@ -85,7 +89,8 @@ export class Output {
     try {
       this.advance(await writing)
     } catch (error) {
-      return this.retryLater(error)
+      this.retryLater(error)
+      return
     } finally {
       clearTimeout(watchdog)
     }
@@ -93,6 +98,7 @@ export class Output {
     this.drain()
   }
 
+  /** Removes the bytes that were written from the front of the queue. */
   private advance(written: number): void {
     this.error = undefined
     this.retryMs = 1

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { ClusterHistory, type Sight } from './cluster-history.ts'
+import { ClusterHistory, type ClusterView } from './cluster-history.ts'
 
 // Goal: the console's history is correct. Method: a fake clock and a fake cluster.
 
-const calm: Sight = {
+const calm: ClusterView = {
   leader: 'a',
   term: 1,
   members: ['a', 'b', 'c'],
@@ -14,13 +14,13 @@ const calm: Sight = {
 }
 
 test('the history records each change once, starts after the member has connected, and covers one hour', () => {
-  let [now, sight] = [0, { ...calm, leader: undefined, silent: ['b', 'c'] } as Sight]
+  let [now, view] = [0, { ...calm, leader: undefined, silent: ['b', 'c'] } as ClusterView]
   const history = new ClusterHistory(
-    () => sight,
+    () => view,
     () => now,
   )
-  const at = (time: number, next: Sight): void => {
-    ;[now, sight] = [time, next]
+  const at = (time: number, next: ClusterView): void => {
+    ;[now, view] = [time, next]
     history.record()
   }
   history.record()
@@ -28,11 +28,11 @@ test('the history records each change once, starts after the member has connecte
   at(9000, calm)
   at(60_000, { ...calm, silent: ['c'] })
   at(70_000, { ...calm, leader: 'b', term: 2, silent: ['c'] })
-  expect(history.told().map(({ ago, leader, silent }) => [ago, leader, silent.length])).toEqual([
+  expect(history.list().map(({ ago, leader, silent }) => [ago, leader, silent.length])).toEqual([
     [70_000, 'a', 0],
     [10_000, 'a', 1],
     [0, 'b', 1],
   ])
   at(3_665_000, calm)
-  expect(history.told().map(({ ago }) => ago)).toEqual([3_605_000, 3_595_000, 0])
+  expect(history.list().map(({ ago }) => ago)).toEqual([3_605_000, 3_595_000, 0])
 })

@@ -1,7 +1,7 @@
 import type { NodeId } from 'synod/internal/core'
 
 /** This member's view of its cluster, by member ID. */
-export interface Sight {
+export interface ClusterView {
   /** Undefined if this member knows no leader. */
   readonly leader: NodeId | undefined
   readonly term: number
@@ -20,7 +20,7 @@ interface Moment {
   readonly at: number
   /** The wall-clock time of `at`. */
   readonly time: number
-  readonly sight: Sight
+  readonly view: ClusterView
 }
 
 /** A member that has just started first connects to its peers and finds the leader. These are not cluster events. */
@@ -30,13 +30,13 @@ const keptMoments = 500
 
 /** What happened in the cluster during the last hour, as this member saw it. It is used only for display. */
 export class ClusterHistory {
-  private readonly look: () => Sight
+  private readonly currentView: () => ClusterView
   /** Monotonic, in milliseconds. */
   private readonly clock: () => number
   private readonly moments: Moment[] = []
 
-  constructor(look: () => Sight, clock: () => number = () => performance.now()) {
-    this.look = look
+  constructor(currentView: () => ClusterView, clock: () => number = () => performance.now()) {
+    this.currentView = currentView
     this.clock = clock
   }
 
@@ -44,20 +44,23 @@ export class ClusterHistory {
   record(): void {
     const { moments } = this
     const now = this.clock()
-    const sight = this.look()
+    const view = this.currentView()
+
     const [first] = moments
     const last = moments.at(-1)
-    if (first !== undefined && moments.length === 1 && now - first.at < settlingMs) moments[0] = { ...first, sight }
-    else if (last === undefined || JSON.stringify(last.sight) !== JSON.stringify(sight))
-      moments.push({ at: now, time: Date.now(), sight })
+    const isSettling = first !== undefined && moments.length === 1 && now - first.at < settlingMs
+    if (isSettling) moments[0] = { ...first, view }
+    else if (last === undefined || JSON.stringify(last.view) !== JSON.stringify(view))
+      moments.push({ at: now, time: Date.now(), view })
+
     // The oldest moment that is kept gives the state at the start of the hour.
     while (moments.length > keptMoments || now - (moments[1]?.at ?? now) > keptMs) moments.shift()
   }
 
   /** Oldest first. Each has its age in milliseconds as well as its time, because the browser's clock may differ. */
-  told(): readonly (Sight & { readonly ago: number; readonly time: number })[] {
+  list(): readonly (ClusterView & { readonly ago: number; readonly time: number })[] {
     this.record()
     const now = this.clock()
-    return this.moments.map(({ at, time, sight }) => ({ ago: Math.round(now - at), time, ...sight }))
+    return this.moments.map(({ at, time, view }) => ({ ago: Math.round(now - at), time, ...view }))
   }
 }

@@ -6,7 +6,7 @@ import { hexadecimal } from '../../base/identity.ts'
 import { releaseIn } from '../../etcd/cluster/features.ts'
 import type { Needs } from '../../etcd/parts.ts'
 import { alarmName } from '../../proto/alarm-text.ts'
-import { ClusterHistory, type Sight } from './cluster-history.ts'
+import { ClusterHistory, type ClusterView } from './cluster-history.ts'
 
 export interface ClusterSources {
   readonly etcd: Needs<'config' | 'member' | 'leader'>
@@ -22,9 +22,12 @@ interface SeenMember {
   readonly isLearner: boolean
 }
 
-/** The cluster as this member sees it: `Status`, `MemberList`, its peer connections and the last hour's events. */
+/**
+ * Builds the data of the console's cluster page. It shows the cluster as this member sees it: `Status`, `MemberList`,
+ * its peer connections and the last hour's events.
+ */
 export class ClusterReport {
-  readonly history: ClusterHistory = new ClusterHistory(() => this.look())
+  readonly history: ClusterHistory = new ClusterHistory(() => this.currentView())
   private readonly sources: ClusterSources
   /** Member names, including those of removed members. */
   private readonly names = new Map<NodeId, string>()
@@ -43,12 +46,11 @@ export class ClusterReport {
     const { config, member } = this.sources.etcd
     const { store, identity } = member
     const health = member.replica.health.view()
-    const members = this.members().map((one) =>
-      this.describe(
-        one,
-        health.members.find(({ id }) => id === one.id),
-      ),
-    )
+    const members = this.members().map((seen) => {
+      const memberHealth = health.members.find(({ id }) => id === seen.id)
+      return this.describe(seen, memberHealth)
+    })
+
     return {
       self: this.nameOf(identity.self),
       engine: config.engine,
@@ -65,20 +67,23 @@ export class ClusterReport {
         isManual: quotaBytes === 0,
       })),
       members,
-      history: this.history
-        .told()
-        .map(({ ago, time, leader, term, members: ids, silent: lost, unhealthy, hasQuorum, alarms }) => ({
-          ago,
-          time,
-          leader: leader === undefined ? undefined : this.nameOf(leader),
-          members: ids.map((id) => this.nameOf(id)),
-          silent: lost.map((id) => this.nameOf(id)).toSorted(),
-          unhealthy: Object.fromEntries(Object.entries(unhealthy).map(([id, reason]) => [this.nameOf(id), reason])),
-          term,
-          hasQuorum,
-          alarms,
-        })),
+      history: this.namedHistory(),
     }
+  }
+
+  /** The history, with names in place of member IDs. */
+  private namedHistory(): object[] {
+    return this.history.list().map(({ ago, time, leader, term, members, silent, unhealthy, hasQuorum, alarms }) => ({
+      ago,
+      time,
+      leader: leader === undefined ? undefined : this.nameOf(leader),
+      members: members.map((id) => this.nameOf(id)),
+      silent: silent.map((id) => this.nameOf(id)).toSorted(),
+      unhealthy: Object.fromEntries(Object.entries(unhealthy).map(([id, reason]) => [this.nameOf(id), reason])),
+      term,
+      hasQuorum,
+      alarms,
+    }))
   }
 
   /**
@@ -87,8 +92,8 @@ export class ClusterReport {
   hosts(): ReadonlySet<string> {
     const { config, member } = this.sources.etcd
     const { isByzantine } = faultModels[config.engine]
-    const believed = this.members().filter(({ id }) => !isByzantine || id === member.identity.self)
-    return new Set(believed.flatMap(({ clientUrls }) => clientUrls.flatMap((url) => URL.parse(url)?.hostname ?? [])))
+    const trusted = this.members().filter(({ id }) => !isByzantine || id === member.identity.self)
+    return new Set(trusted.flatMap(({ clientUrls }) => clientUrls.flatMap((url) => URL.parse(url)?.hostname ?? [])))
   }
 
   private describe({ id, name, clientUrls, isLearner }: SeenMember, health: MemberHealth | undefined): object {
@@ -108,7 +113,7 @@ export class ClusterReport {
     }
   }
 
-  /** Sorted by name. */
+  /** The current members, sorted by name. Also remembers their names. */
   private members(): readonly SeenMember[] {
     const { etcd } = this.sources
     return etcd.member
@@ -126,7 +131,7 @@ export class ClusterReport {
     return this.names.get(id) ?? id
   }
 
-  private look(): Sight {
+  private currentView(): ClusterView {
     const { leader, term } = this.sources.etcd.member.replica.status
     const { tolerance, members } = this.sources.etcd.member.replica.health.view()
     const unhealthy = members.filter(({ condition }) => !isHealthy(condition) && condition !== 'unreachable')

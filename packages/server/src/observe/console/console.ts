@@ -38,7 +38,11 @@ export function openConsole(sources: ConsoleSources): Console | undefined {
   return sources.etcd.config.console === 'off' ? undefined : new Console(sources)
 }
 
-/** Serves the web console and its API calls. The console has no permissions of its own. */
+/**
+ * Serves the web console under /console/ on the client port: the page's files, and its calls under /console/api/. A
+ * call is either a report that is built here, or is passed to the JSON gateway. The console has no permissions of its
+ * own.
+ */
 class Console implements ConsolePages {
   private readonly sources: ConsoleSources
   private readonly mayWrite: boolean
@@ -51,12 +55,15 @@ class Console implements ConsolePages {
   constructor(sources: ConsoleSources) {
     this.sources = sources
     this.mayWrite = sources.etcd.config.console === 'write'
+
     const allowed = [...rpcs.values()].filter(
       (rpc) => rpc.console === 'read' || (rpc.console === 'write' && this.mayWrite),
     )
     this.calls = new Set(allowed.flatMap(({ json }) => json.slice(0, 1)))
+
     this.report = new ClusterReport(sources)
     this.rates = new RequestRates(sources.methods)
+
     const job = new SideJob('the console', sources.log)
     const sample = (): void => job.run(() => this.sample())
     sample()
@@ -71,10 +78,12 @@ class Console implements ConsolePages {
   serve(exchange: Exchange, gateway: Gateway): void {
     const path = exchange.path.replace(/^\/console/, '')
     const isCall = path.startsWith('/api/')
-    const refusal = (isCall ? refusalOfCall : refusalOfPage)(exchange, this.report.hosts())
+    const refusalOf = isCall ? refusalOfCall : refusalOfPage
+    const refusal = refusalOf(exchange, this.report.hosts())
     if (refusal !== undefined) return answerText(exchange, 403, `${refusal}\n`)
-    if (isCall) return this.call(exchange, gateway, path.slice('/api/'.length))
-    onlyGet(exchange, () => this.file(exchange, path))
+
+    if (isCall) return this.serveCall(exchange, gateway, path.slice('/api/'.length))
+    onlyGet(exchange, () => this.serveFile(exchange, path))
   }
 
   private sample(): void {
@@ -82,33 +91,38 @@ class Console implements ConsolePages {
     this.rates.record()
   }
 
-  private file(exchange: Exchange, path: string): void {
+  private serveFile(exchange: Exchange, path: string): void {
     // The page loads its assets by relative URLs, which need the trailing slash.
     if (path === '') return answerText(exchange, 308, '', { location: '/console/' })
+
     const site = builtSite('console-page')
     if (site === undefined) return answerText(exchange, 503, 'the console is not built yet: npm run build:pages\n')
     const file = site.get(path === '/' ? '/console.html' : path)
     if (file === undefined) return answerNotFound(exchange)
+
     const headers = { ...siteHeaders, 'cross-origin-resource-policy': 'same-origin', 'content-type': file.type }
     // An asset's name has a hash of its content. The icon for an outage must load from the cache when the member is down.
     const cache = path.startsWith('/assets/') && { 'cache-control': 'max-age=31536000, immutable' }
     exchange.respond(200, { ...headers, ...cache }, Buffer.from(file.bytes).toString())
   }
 
-  private call(exchange: Exchange, gateway: Gateway, name: string): void {
+  private serveCall(exchange: Exchange, gateway: Gateway, name: string): void {
     if (exchange.method !== 'POST') return answerText(exchange, 405, 'Method Not Allowed\n', { allow: 'POST' })
+
     const { etcd, backups } = this.sources
-    if (name === 'cluster') return afterMeasuring(etcd, () => exchange.guard(() => this.cluster(exchange)))
-    if (name === 'leases') return this.forRoot(exchange, () => leaseReport(etcd, exchange.query.get('search') ?? ''))
-    if (name === 'users') return this.forRoot(exchange, () => userReport(etcd.member.store))
-    if (name === 'backups') return this.forRoot(exchange, async () => backupReport(etcd.config.backups, backups))
+    if (name === 'cluster') return afterMeasuring(etcd, () => exchange.guard(() => this.serveCluster(exchange)))
+    if (name === 'leases')
+      return this.serveToRoot(exchange, () => leaseReport(etcd, exchange.query.get('search') ?? ''))
+    if (name === 'users') return this.serveToRoot(exchange, () => userReport(etcd.member.store))
+    if (name === 'backups') return this.serveToRoot(exchange, async () => backupReport(etcd.config.backups, backups))
+
     const route = this.calls.has(name) ? gatewayRoutes.get(`/v3/${name}`) : undefined
     if (route === undefined) return answerText(exchange, 403, "this member's console does not allow this call\n")
     gateway.answer(exchange, route)
   }
 
   /** Like `Status` and `MemberList`, this requires an authenticated user. */
-  private cluster(exchange: Exchange): void {
+  private serveCluster(exchange: Exchange): void {
     const { etcd, backups } = this.sources
     const call = askingOf(exchange)
     const refused = etcd.access.showsRepairToAnybody ? undefined : etcd.access.refusalOf(call, 'user')
@@ -118,6 +132,7 @@ class Console implements ConsolePages {
       const status = etcd.member.knowsPermissions ? 401 : statusOf(refused.code)
       return answerJson(exchange, status, { code: refused.code, message: refused.message, readsLocally })
     }
+
     const caller = etcd.access.callerOf(call)
     answerJson(exchange, 200, {
       ...this.report.current(),
@@ -132,7 +147,7 @@ class Console implements ConsolePages {
    * Responds with a report that requires the root role. As for the API's root-only reads, the member first tries to catch
    * up, in case the role was revoked. Without a quorum it uses its own state.
    */
-  private forRoot(exchange: Exchange, report: () => object | Promise<object>): void {
+  private serveToRoot(exchange: Exchange, report: () => object | Promise<object>): void {
     const { member, access } = this.sources.etcd
     const fail = (code: number, message: string): void => answerJson(exchange, statusOf(code), { code, message })
     const respond = async (): Promise<void> => {
@@ -140,10 +155,12 @@ class Console implements ConsolePages {
       if (refused !== undefined) return fail(refused.code, refused.message)
       answerJson(exchange, 200, await report())
     }
+
     tryToCatchUp(member, () => readSerializable(member, { fail }, 0, () => exchange.guard(respond)))
   }
 }
 
+/** The credentials of an HTTP request, in the form in which a gRPC call presents them. */
 function askingOf(exchange: Exchange): Asking {
   return { metadata: (name) => exchange.header(name), certificateName: exchange.certificateName }
 }
@@ -154,11 +171,13 @@ async function backupReport(
   backups: ScheduledBackups | undefined,
 ): Promise<object> {
   if (settings === undefined || backups === undefined) return {}
+
   const { directory, intervalMs, keep } = settings
   const listed = await backups.files().then(
     (files) => ({ files }),
     (error: unknown) => ({ files: [], listError: messageOf(error) }),
   )
+
   const { lastSuccess, lastError, failures, dueAt } = backups
   return {
     schedule: { directory, intervalMs, keep, now: Date.now(), lastSuccess, lastError, failures, dueAt, ...listed },

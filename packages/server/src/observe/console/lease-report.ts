@@ -23,34 +23,44 @@ function base64(bytes: Uint8Array): string {
 }
 
 /**
- * The leases, oldest first, and the locks that they hold. `search` selects those whose ID or one of whose keys contains
- * it. Locks and elections are recognized by their keys, which all etcd clients name `NAME/LEASE`.
+ * Builds the data of the console's lease page: the leases, oldest first, and the locks that they hold. `search` selects
+ * those whose ID or one of whose keys contains it. Locks and elections are recognized by their keys, which all etcd
+ * clients name `NAME/LEASE`.
  */
 export function leaseReport({ member: { store }, lessor }: Needs<'member' | 'lessor'>, search: string): object {
   // The store's key texts have one character for each byte.
   const wanted = Buffer.from(search).toString('latin1')
   const leases: object[] = []
+  // By the name of a lock, the keys of its holder and of those that wait.
   const queues = new Map<string, string[]>()
   const matchingKeys = new Set<string>()
-  let [budget, matches, scanned] = [scanLimit, 0, 0]
+  let budget = scanLimit
+  let matches = 0
+  let scanned = 0
+
   for (const lease of store.leases.values()) {
-    if (--budget < 0) break
+    budget--
+    if (budget < 0) break
     const { id, ttlSeconds, attached } = lease
     const fits = attached.size <= budget
     const keys = fits ? lease.sortedKeys().map(({ text }) => text) : []
     budget -= keys.length
     if (fits) scanned++
-    const isNamed = hexadecimal(id).includes(wanted)
+
+    const matchesId = hexadecimal(id).includes(wanted)
     const suffix = `/${id.toString(16)}`
-    for (const key of keys.filter((one) => one.endsWith(suffix))) {
+    for (const key of keys.filter((candidate) => candidate.endsWith(suffix))) {
       const name = key.slice(0, -suffix.length)
       const queue = queues.get(name) ?? []
       queues.set(name, queue)
       queue.push(key)
-      if (isNamed || key.includes(wanted)) matchingKeys.add(key)
+      if (matchesId || key.includes(wanted)) matchingKeys.add(key)
     }
-    const found = isNamed ? keys : keys.filter((key) => key.includes(wanted))
-    if ((!isNamed && found.length === 0) || ++matches > shownLeases) continue
+
+    const found = matchesId ? keys : keys.filter((key) => key.includes(wanted))
+    if (!matchesId && found.length === 0) continue
+    matches++
+    if (matches > shownLeases) continue
     leases.push({
       id: hexadecimal(id),
       ttlSeconds,
@@ -59,13 +69,14 @@ export function leaseReport({ member: { store }, lessor }: Needs<'member' | 'les
       keys: found.slice(0, shownKeys).map((key) => base64(keyBytes(key))),
     })
   }
+
   const isComplete = scanned === store.leases.count
-  const named = [...queues].filter(([, keys]) => keys.some((key) => matchingKeys.has(key)))
-  const locks = named
+  const matchingLocks = [...queues].filter(([, keys]) => keys.some((key) => matchingKeys.has(key)))
+  const locks = matchingLocks
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
     .slice(0, shownLocks)
     .map(([name, keys]) => lockOf(store, name, keys))
-  return { leaseCount: store.leases.count, matches, leases, isComplete, lockCount: named.length, locks }
+  return { leaseCount: store.leases.count, matches, leases, isComplete, lockCount: matchingLocks.length, locks }
 }
 
 /** The key that was created first holds the lock. */
@@ -74,6 +85,7 @@ function lockOf(store: Store, name: string, keys: readonly string[]): object {
   return { name: base64(keyBytes(name)), holder, waiting: keys.length - 1 }
 }
 
+/** Returns nothing if the key does not exist. */
 function contender(store: Store, text: string): Contender[] {
   const found = store.range(rangeOf(keyBytes(text)))
   return (found.type === 'range' ? found.kvs : []).map(({ key, lease, value, createRevision }) => ({

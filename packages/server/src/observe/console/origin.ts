@@ -1,10 +1,12 @@
 import { isIP } from 'node:net'
 import type { Exchange } from '../../http/exchange.ts'
 
-type Asked = Pick<Exchange, 'header'>
+// Keeps the pages of other sites from using the console through an operator's browser.
 
-function hostOf(asked: Asked): string {
-  return (asked.header(':authority') ?? asked.header('host') ?? '').toLowerCase()
+type Request = Pick<Exchange, 'header'>
+
+function hostOf(request: Request): string {
+  return (request.header(':authority') ?? request.header('host') ?? '').toLowerCase()
 }
 
 /** The name without the port; an IPv6 address without its brackets. */
@@ -17,20 +19,21 @@ function nameIn(host: string): string {
  * which another site's pages could pass for the console. IP addresses cannot be rebound. `names` lists the cluster's
  * advertised host names.
  */
-export function refusalOfPage(asked: Asked, names: ReadonlySet<string>): string | undefined {
-  const name = nameIn(hostOf(asked))
+export function refusalOfPage(request: Request, names: ReadonlySet<string>): string | undefined {
+  const name = nameIn(hostOf(request))
   if (isIP(name) === 0 && name !== 'localhost' && !names.has(name))
     return "the console is not served under this host name: use the member's IP address, or add the name to --advertise-client-urls"
-  const site = asked.header('sec-fetch-site') ?? 'none'
+
+  const site = request.header('sec-fetch-site') ?? 'none'
   // Other sites may link to the console, but may not make any other request.
-  const isVisit = asked.header('sec-fetch-dest') === 'document'
+  const isVisit = request.header('sec-fetch-dest') === 'document'
   return site === 'same-origin' || site === 'none' || isVisit ? undefined : 'the console refuses cross-site requests'
 }
 
 /** The same check for an API call. Browsers send the origin with every POST, so a call without one is refused. */
-export function refusalOfCall(asked: Asked, names: ReadonlySet<string>): string | undefined {
-  const origin = asked.header('origin')?.toLowerCase()
-  const isOwn = origin === `http://${hostOf(asked)}` || origin === `https://${hostOf(asked)}`
+export function refusalOfCall(request: Request, names: ReadonlySet<string>): string | undefined {
+  const origin = request.header('origin')?.toLowerCase()
+  const isOwn = origin === `http://${hostOf(request)}` || origin === `https://${hostOf(request)}`
   if (!isOwn) return 'only the console may use this path: programs should use /v3/'
-  return refusalOfPage(asked, names)
+  return refusalOfPage(request, names)
 }

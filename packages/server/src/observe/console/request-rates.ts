@@ -38,13 +38,18 @@ export class RequestRates {
     const { totals } = this
     const at = this.clock()
     if (at - (totals.at(-1)?.at ?? 0) < intervalMs) return
-    let [requests, seconds] = [0, 0]
+
+    let requests = 0
+    let seconds = 0
     for (const { kind, path, handling } of this.methods()) {
       const rpc = rpcs.get(path)
-      if (kind !== 'unary' || (rpc?.kind !== 'stream' && rpc?.waitsForClients === true)) continue
+      // The duration of a call that waits for other clients, such as Lock, says nothing about the member.
+      const waitsForClients = rpc?.kind !== 'stream' && rpc?.waitsForClients === true
+      if (kind !== 'unary' || waitsForClients) continue
       for (const count of handling.counts) requests += count
       seconds += handling.sum
     }
+
     totals.push({ at, requests, seconds })
     if (totals.length > keptSamples + 1) totals.shift()
   }

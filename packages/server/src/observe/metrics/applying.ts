@@ -12,6 +12,7 @@ export class ApplyMeters {
   /** How many commands took longer than a tenth of a second. */
   slow = 0
 
+  /** `own` is undefined if another member proposed the command. */
   record(duration: Milliseconds, own: CommandTimings | undefined): void {
     this.applying.record(duration / 1000)
     if (duration > 100) this.slow++

@@ -27,7 +27,7 @@ const codeNames = [
   'Unauthenticated',
 ]
 
-/** These include requests to the JSON gateway, because etcd's gateway turns them into gRPC calls. */
+/** The metrics of calls. They include requests to the JSON gateway, because etcd's turns them into gRPC calls. */
 export const callMetrics: readonly MetricDefinition[] = [
   byMethod(
     'grpc_server_started_total',
@@ -50,8 +50,10 @@ export const callMetrics: readonly MetricDefinition[] = [
     'Calls started. Labels: type (unary or stream), client_api_version (always "unknown").',
     (sources) => {
       const started = { unary: 0, stream: 0 }
-      for (const one of methodsOf(sources))
-        started[one.labels['grpc_type'] === 'unary' ? 'unary' : 'stream'] += one.started
+      for (const { labels, started: count } of methodsOf(sources)) {
+        const type = labels['grpc_type'] === 'unary' ? 'unary' : 'stream'
+        started[type] += count
+      }
       return Object.entries(started).map(([type, count]) => [{ client_api_version: 'unknown', type }, count])
     },
   ),
@@ -69,7 +71,9 @@ function byMethod(
   help: string,
   field: 'started' | 'messagesReceived' | 'messagesSent',
 ): MetricDefinition {
-  return labelled('counter', name, help, (sources) => methodsOf(sources).map((one) => [one.labels, one[field]]))
+  return labelled('counter', name, help, (sources) =>
+    methodsOf(sources).map((totals) => [totals.labels, totals[field]]),
+  )
 }
 
 /** All calls of one method, over gRPC and the gateway. */
@@ -82,33 +86,34 @@ interface Method {
   readonly handling: Histogram
 }
 
+/** Sums each method's counters over all listeners. */
 function methodsOf({ grpc, web }: Sources): Method[] {
   const byPath = new Map<string, Method>()
-  for (const one of [...grpc().flatMap(({ methods }) => methods), ...web.gateway.called]) {
-    const known = byPath.get(one.path) ?? none(one)
-    byPath.set(one.path, known)
-    known.started += one.started
-    known.messagesReceived += one.messagesReceived
-    known.messagesSent += one.messagesSent
-    for (const [code, count] of one.handled.entries()) known.handled[code] = (known.handled[code] ?? 0) + count
-    known.handling.add(one.handling)
+  for (const counters of [...grpc().flatMap(({ methods }) => methods), ...web.gateway.called]) {
+    const totals = byPath.get(counters.path) ?? emptyTotals(counters)
+    byPath.set(counters.path, totals)
+    totals.started += counters.started
+    totals.messagesReceived += counters.messagesReceived
+    totals.messagesSent += counters.messagesSent
+    for (const [code, count] of counters.handled.entries()) totals.handled[code] = (totals.handled[code] ?? 0) + count
+    totals.handling.add(counters.handling)
   }
   return [...byPath.values()]
 }
 
-function none({ path, kind, handling }: MethodCounters): Method {
+function emptyTotals({ path, kind, handling }: MethodCounters): Method {
   const [, grpc_service = 'unknown', grpc_method = 'unknown'] = path.split('/')
   return {
-    labels: {
-      grpc_method,
-      grpc_service,
-      grpc_type:
-        kind === 'unary' ? 'unary' : method(path as MethodPath).isClientStreaming ? 'bidi_stream' : 'server_stream',
-    },
+    labels: { grpc_method, grpc_service, grpc_type: grpcTypeOf(path, kind) },
     started: 0,
     handled: [],
     messagesReceived: 0,
     messagesSent: 0,
     handling: new Histogram(handling.bounds),
   }
+}
+
+function grpcTypeOf(path: string, kind: MethodCounters['kind']): string {
+  if (kind === 'unary') return 'unary'
+  return method(path as MethodPath).isClientStreaming ? 'bidi_stream' : 'server_stream'
 }

@@ -194,11 +194,7 @@ export const etcdMetricGroups: MetricGroups = {
     gauge(
       'etcd_debugging_mvcc_slow_watcher_total',
       'Watches that are catching up on history, or are waiting for their client to read.',
-      ({
-        etcd: {
-          watches: { watches },
-        },
-      }) => watches.count - watches.liveCount,
+      ({ etcd }) => etcd.watches.watches.count - etcd.watches.watches.liveCount,
     ),
     counter(
       'etcd_debugging_mvcc_events_total',

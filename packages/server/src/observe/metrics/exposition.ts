@@ -22,6 +22,7 @@ export class Exposition {
       this.registry = undefined
       throw error
     })
+
     const registry = await this.registry
     const text = await registry.metrics()
     // prom-client writes `Nan`: Prometheus accepts any case, others do not.
@@ -29,10 +30,10 @@ export class Exposition {
   }
 
   private async register(): Promise<Registry> {
-    const { collectDefaultMetrics, Gauge: Base, Registry: Register } = await import('prom-client')
-    const registry = new Register()
-    for (const definition of this.definitions) registry.registerMetric(metricOf(definition, Base))
-    collectDefaultMetrics({ register: registry })
+    const prometheus = await import('prom-client')
+    const registry = new prometheus.Registry()
+    for (const definition of this.definitions) registry.registerMetric(metricOf(definition, prometheus.Gauge))
+    prometheus.collectDefaultMetrics({ register: registry })
     return registry
   }
 }

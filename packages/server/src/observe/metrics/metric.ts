@@ -74,8 +74,8 @@ export function histogram(name: string, help: string, read: Read<Histogram>): Me
 /** Prometheus's buckets are cumulative. */
 function samplesOf(name: string, labels: Labels, { bounds, counts, sum }: Histogram): Sample[] {
   let count = 0
-  const buckets = [...counts].map((more, i) => {
-    count += more
+  const buckets = [...counts].map((inBucket, i) => {
+    count += inBucket
     const le = bounds[i] === undefined ? '+Inf' : String(bounds[i])
     return { metricName: `${name}_bucket`, labels: { ...labels, le }, value: count }
   })

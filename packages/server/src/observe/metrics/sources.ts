@@ -43,5 +43,5 @@ export function sum(
   counted: readonly ServerCounters[],
   field: { [Name in keyof ServerCounters]: ServerCounters[Name] extends number ? Name : never }[keyof ServerCounters],
 ): number {
-  return counted.reduce((total, one) => total + one[field], 0)
+  return counted.reduce((total, counters) => total + counters[field], 0)
 }

@@ -185,8 +185,8 @@ export function synodMetrics(sources: Sources): BoundMetric[] {
 
 function limitHits(counted: readonly { readonly limitHits: Readonly<Record<string, number>> }[]): ByLabels<number> {
   const hits = new Map<string, number>()
-  for (const { limitHits: some } of counted) {
-    for (const [limit, count] of Object.entries(some)) hits.set(limit, (hits.get(limit) ?? 0) + count)
+  for (const { limitHits: byLimit } of counted) {
+    for (const [limit, count] of Object.entries(byLimit)) hits.set(limit, (hits.get(limit) ?? 0) + count)
   }
   return [...hits].map(([limit, count]) => [{ limit }, count])
 }

@@ -38,6 +38,7 @@ export class AuditFile {
   /** Undefined for a regular file, and until the path has been examined. */
   private stream: Output | undefined
   private isExamined = false
+  /** The lines for the next batch, and their total length. */
   private lines: string[] = []
   private length = 0
   /** The rest of the current batch. A write that failed halfway continues in the middle of its line. */
@@ -55,16 +56,18 @@ export class AuditFile {
     this.log = log
     this.waitingMax = waitingMax
 
-    // Examines the path.
+    // The first flush finds out what the path leads to.
     void this.flush()
   }
 
   append(record: object): void {
     if (this.length + this.unwritten.length >= this.waitingMax) {
-      if (this.gap++ === 0) this.log.error(`dropping audit records, because too many are waiting for ${this.path}`)
+      if (this.gap === 0) this.log.error(`dropping audit records, because too many are waiting for ${this.path}`)
+      this.gap++
       this.dropped++
       return
     }
+
     this.noteGap()
     this.add(record)
     this.schedule(batchMs)
@@ -82,6 +85,7 @@ export class AuditFile {
     const isFinished = await finishesWithin(closingMs, this.flush())
     clearInterval(this.watchdog)
     this.stream?.close().catch((error: unknown) => this.failed(messageOf(error)))
+
     const isWaiting = this.lines.length + this.unwritten.length > 0
     if (isWaiting && (!isFinished || this.isFailing))
       this.log.error(`the audit records that were waiting for ${this.path} are lost`)
@@ -93,6 +97,7 @@ export class AuditFile {
     this.length += line.length
   }
 
+  /** Adds a record that says how many were dropped here. */
   private noteGap(): void {
     if (this.gap > 0) this.add({ time: new Date().toISOString(), dropped: this.gap })
     this.gap = 0
@@ -112,16 +117,20 @@ export class AuditFile {
   private async write(): Promise<void> {
     const stalled = (): void => this.failed(this.stream?.error ?? `a write has not finished in ${stalledMs / 1000} s`)
     this.watchdog = startInterval(stalled, stalledMs)
+
     try {
       if (!this.isExamined) this.stream = await openStream(this.path)
       this.isExamined = true
 
+      // First finish what an earlier failure has left of its batch.
       await this.writeBatch()
+
       this.noteGap()
       this.unwritten = Buffer.from(this.lines.join(''))
       this.lines = []
       this.length = 0
       await this.writeBatch()
+
       if (this.isFailing) this.log.info(`the audit log ${this.path} can be written again`)
       this.isFailing = false
     } catch (error) {
@@ -139,6 +148,7 @@ export class AuditFile {
 
   private async writeBatch(): Promise<void> {
     if (this.unwritten.length === 0) return
+
     const { stream } = this
     if (stream === undefined) return this.appendToFile()
     await new Promise<void>((resolve) => stream.write(this.unwritten, resolve))

@@ -38,7 +38,10 @@ const denials: readonly string[] = [
 const abandonedMs = 10_000
 const abandoned: Result = { outcome: 'unknown', error: 'the call was canceled, or its connection was closed' }
 
-/** Records who asked this member for what, and with which outcome. */
+/**
+ * Records who asked this member for what, and with which outcome (`--audit-log-file`). It observes each call, and
+ * appends one record when the call ends. Reads are recorded only if they are denied, or with `--audit-log-reads`.
+ */
 export class AuditLog implements Monitor {
   private readonly etcd: Parts
   readonly file: AuditFile
@@ -79,18 +82,26 @@ export class AuditLog implements Monitor {
     const isLogin = rpc.isLogin === true
     const isRead = rpc.kind === 'read' && !isLogin
     const { member } = this.etcd
+    // The message is valid only until this method returns.
     const request = Buffer.from(message)
     const user = isLogin ? () => loginName(member.store.users.users, request) : this.identify(call)
+
+    // Set once the client has left. Then only the first of the outcome and the timeout is recorded.
     let timer: NodeJS.Timeout | undefined
     const end = (result: Result, succeeded?: boolean): void => {
-      if (timer !== undefined && !this.unfinished.delete(giveUp)) return
+      if (timer !== undefined) {
+        const wasUnfinished = this.unfinished.delete(giveUp)
+        if (!wasUnfinished) return
+      }
       clearTimeout(timer)
+
       if (isRead && !this.wantsRead(result)) return
       const summary = rpc.summarize(this.etcd.config, request, succeeded)
       if (summary.isRead === true && !this.wantsRead(result)) return
       this.record(call, user, summary, result)
     }
     const giveUp = (): void => this.job.run(() => end(abandoned))
+
     return {
       job: this.job,
       responded: (start) => {
@@ -116,6 +127,7 @@ export class AuditLog implements Monitor {
     const end = (summary: Summary | undefined, result: Result): void => {
       if (summary !== undefined && this.wantsRead(result)) this.record(call, user, summary, result)
     }
+
     return {
       job: this.job,
       received: (message, isFirst) => {
@@ -124,11 +136,13 @@ export class AuditLog implements Monitor {
         if (!isWatch || summary.keys !== undefined) waiting.push(summary)
       },
       sent: (message) => {
-        const result = waiting.length === 0 ? undefined : isWatch ? watchResult(message) : ({ outcome: 'ok' } as const)
+        if (waiting.length === 0) return
+        const result: Result | undefined = isWatch ? watchResult(message) : { outcome: 'ok' }
         if (result !== undefined) end(waiting.shift(), result)
       },
       failed: (error, trailers) => {
         const result = failure(error, trailers)
+        // A stream that is denied before its first request still gets a record.
         end(waiting.shift() ?? (result.outcome === 'denied' ? {} : undefined), result)
       },
     }
@@ -149,9 +163,12 @@ export class AuditLog implements Monitor {
 
   private record(call: Client, user: () => string | undefined, summary: Summary, result: Result): void {
     const { keys, operations } = summary
-    const touched = keys === undefined ? operations?.filter((one) => this.wantsRead(result) || isWrite(one)) : [keys]
-    const isSelected = (one: Keys): boolean => this.prefixes.some((prefix) => overlaps(one, prefix))
+    const touched =
+      keys === undefined ? operations?.filter((operation) => this.wantsRead(result) || isWrite(operation)) : [keys]
+    const isSelected = (range: Keys): boolean => this.prefixes.some((prefix) => overlaps(range, prefix))
+    // A request that names no key is always recorded.
     if (this.prefixes.length > 0 && touched?.some(isSelected) === false) return
+
     this.file.append({
       time: new Date().toISOString(),
       member: this.etcd.config.name,
@@ -182,8 +199,12 @@ function watchResult(message: Uint8Array): Result | undefined {
 function responseFields(rpc: UnaryRpc, start: Uint8Array): Fields & { succeeded?: boolean } {
   const input = new ProtoReader(start)
   let field = input.next()
-  const revision = field === 1 ? decode('ResponseHeader', input.bytes()).revision || undefined : undefined
-  if (field === 1) field = input.next()
+  let revision: number | undefined
+  if (field === 1) {
+    revision = decode('ResponseHeader', input.bytes()).revision || undefined
+    field = input.next()
+  }
+
   return { revision, ...rpc.result?.(field === 2 ? input : undefined) }
 }
 

@@ -21,18 +21,23 @@ type Sampling = Parts & { readonly job: SideJob }
 /** Large messages and ranges have their own samplers, so that a few of them are not lost among many small requests. */
 const largeBytes = 16 * 1024
 
-/** Adds a sample of the calls to the member's load. */
+/**
+ * Measures a sample of the calls, and adds it to the member's load tables, which show the busiest clients, users,
+ * methods and key prefixes. A sampled call has a weight: the number of calls that it stands for.
+ */
 export function loadSampling(etcd: Parts, log: Logger): Monitor {
   const sampling = { ...etcd, job: new SideJob('load sampling', log) }
   return { calls: (rpc) => sampleCalls(rpc, sampling), streams: (rpc) => sampleStreams(rpc, sampling) }
 }
 
 function sampleCalls(rpc: UnaryRpc, etcd: Sampling): OnCall {
-  const [light, heavy] = [new Sampler(), new Sampler()]
+  const light = new Sampler()
+  const heavy = new Sampler()
   const { hasRange = false } = rpc
   return (call, message) => {
     const isHeavy = message.length >= largeBytes || (hasRange && !isForOneKey(message))
-    const weight = (isHeavy ? heavy : light).next()
+    const sampler = isHeavy ? heavy : light
+    const weight = sampler.next()
     return weight === 0 ? undefined : measure(rpc, etcd, call, message, weight)
   }
 }
@@ -47,11 +52,13 @@ function measure(
   const began = performance.now()
   const source = etcd.job.run(() => sourceOf(etcd, call, prefixOfRequest(etcd, rpc, message)))
   if (source === undefined) return undefined
+
   const requestBytes = message.length
   let isOver = false
   const end = (responseBytes: number, errors: number): void => {
     if (isOver) return
     isOver = true
+
     const now = performance.now()
     const amounts = {
       requests: weight,
@@ -62,6 +69,7 @@ function measure(
     }
     etcd.load.requests.add(source, amounts, now)
   }
+
   return {
     job: etcd.job,
     responded: (_, bytes) => end(bytes, 0),
@@ -76,29 +84,35 @@ function measure(
  */
 function sampleStreams(rpc: StreamRpc, etcd: Sampling): OnStream {
   const isWatch = rpc.carries === 'watches'
-  const [received, light, heavy, failures] = [new Sampler(), new Sampler(), new Sampler(), new Sampler()]
+  const received = new Sampler()
+  const light = new Sampler()
+  const heavy = new Sampler()
+  const failures = new Sampler()
   /** The prefix of each stream's only request. A stream of watches has many. */
-  const asked = new WeakMap<Streaming, string | undefined>()
+  const prefixByCall = new WeakMap<Streaming, string | undefined>()
+
   const add = (call: Streaming, prefix: string | undefined, amounts: Partial<Amounts>): void =>
     etcd.load.requests.add(sourceOf(etcd, call, prefix), { ...noAmounts, ...amounts }, performance.now())
+
   const observer: StreamObserver = {
     job: etcd.job,
     received: (message, isFirst, call) => {
-      if (isFirst && !isWatch) asked.set(call, prefixOfRequest(etcd, rpc, message))
+      if (isFirst && !isWatch) prefixByCall.set(call, prefixOfRequest(etcd, rpc, message))
       const weight = received.next()
       if (weight === 0) return
-      const prefix = isWatch ? prefixOfRequest(etcd, rpc, message) : asked.get(call)
+      const prefix = isWatch ? prefixOfRequest(etcd, rpc, message) : prefixByCall.get(call)
       add(call, prefix, { requests: weight, bytes: weight * message.length })
     },
     sent: (_, bytes, events, call) => {
-      const weight = (bytes >= largeBytes ? heavy : light).next()
+      const sampler = bytes >= largeBytes ? heavy : light
+      const weight = sampler.next()
       if (weight === 0) return
       const hasEvents = isWatch && events !== undefined
-      add(call, hasEvents ? prefixOfEvents(events) : asked.get(call), { bytes: weight * bytes })
+      add(call, hasEvents ? prefixOfEvents(events) : prefixByCall.get(call), { bytes: weight * bytes })
     },
     failed: (_message, _trailers, call) => {
       const weight = failures.next()
-      if (weight > 0) add(call, asked.get(call), { errors: weight })
+      if (weight > 0) add(call, prefixByCall.get(call), { errors: weight })
     },
   }
   return () => observer
@@ -144,8 +158,10 @@ export class Sampler {
 
   /** Counts an event. Returns its weight, or 0 if it is not sampled. */
   next(): number {
-    const rate = Math.max(++this.events, this.previous)
+    this.events++
+    const rate = Math.max(this.events, this.previous)
     if (rate === 1 && this.previous === 0) this.beginSecond()
+
     if (rate <= samplesPerSecond) return 1
     return Math.random() * rate < samplesPerSecond ? rate / samplesPerSecond : 0
   }

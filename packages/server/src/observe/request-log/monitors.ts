@@ -12,7 +12,7 @@ export type OnStream = (call: Streaming) => StreamObserver | undefined
 
 /**
  * Follows calls for one purpose, such as the audit log. Its methods are called once for each RPC, at startup, and return
- * undefined if the row is of no interest.
+ * undefined if the monitor has no interest in that RPC.
  */
 export interface Monitor {
   calls(rpc: UnaryRpc): OnCall | undefined
@@ -33,6 +33,7 @@ export function withMonitors(routes: ReadonlyMap<string, Route>, monitors: reado
       const listeners = monitors.flatMap((monitor) => monitor.streams?.(rpc) ?? [])
       return { stream: (call) => serveStream(route, listeners, call) }
     }
+
     assert(route.unary !== undefined, 'a unary RPC has a unary route')
     const listeners = monitors.flatMap((monitor) => monitor.calls(rpc) ?? [])
     return { ...route, unary: (call, message) => serveCall(route, listeners, call, message) }
@@ -41,14 +42,20 @@ export function withMonitors(routes: ReadonlyMap<string, Route>, monitors: reado
 }
 
 function serveCall(route: UnaryRoute, listeners: readonly OnCall[], call: Unary, message: Uint8Array): void {
+  // This runs for every request, so the array is allocated only if a monitor is interested.
   let observers: CallObserver[] | undefined
   for (const onCall of listeners) {
     const observer = onCall(call, message)
-    if (observer !== undefined) (observers ??= []).push(observer)
+    if (observer === undefined) continue
+    observers ??= []
+    observers.push(observer)
   }
+
   if (observers === undefined) return route.unary(call, message)
+
   const observed = new ObservedCall(call, observers)
   for (const { refusal } of observers) if (refusal !== undefined) return refuse(observed, refusal)
+
   try {
     route.unary(observed, message)
   } catch (error) {
@@ -63,6 +70,7 @@ function serveStream(route: StreamRoute, listeners: readonly OnStream[], call: S
   const refusal = observers.find((observer) => observer.refusal !== undefined)?.refusal
   if (refusal !== undefined) refuse(observed, refusal)
   const handler = refusal === undefined ? route.stream(observed) : undefined
+
   return {
     message: (message) => {
       observed.reportReceived(message)

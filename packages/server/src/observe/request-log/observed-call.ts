@@ -23,7 +23,10 @@ export interface CallObserver extends Observer {
   abandoned?(): void
 }
 
-/** A unary call that reports its response, even if the client no longer receives it. */
+/**
+ * Wraps a unary call for its handler, and tells the observers, such as the audit log, how it ends. A response is
+ * reported even if the client no longer receives it.
+ */
 export class ObservedCall implements Required<Unary> {
   private readonly call: Unary
   private observers: readonly CallObserver[]
@@ -77,13 +80,15 @@ export class ObservedCall implements Required<Unary> {
   respond(message: Uint8Array, tail?: readonly Uint8Array[]): void {
     const bytes = tail?.reduce((sum, part) => sum + part.length, message.length) ?? message.length
     const start = tail === undefined ? message : Buffer.concat([message, ...tail], Math.min(bytes, startBytes))
-    for (const observer of this.end()) {
+
+    for (const observer of this.takeObservers()) {
       try {
         observer.responded?.(start, bytes)
       } catch (error) {
         observer.job.failed(error)
       }
     }
+
     this.call.respond(message, tail)
   }
 
@@ -93,11 +98,11 @@ export class ObservedCall implements Required<Unary> {
   }
 
   reportFailure(message: string, trailers: Trailers): void {
-    for (const observer of this.end()) observer.job.run(() => observer.failed?.(message, trailers))
+    for (const observer of this.takeObservers()) observer.job.run(() => observer.failed?.(message, trailers))
   }
 
   /** Returns the observers only the first time, because a second response is ignored. */
-  private end(): readonly CallObserver[] {
+  private takeObservers(): readonly CallObserver[] {
     const { observers } = this
     this.observers = []
     return observers

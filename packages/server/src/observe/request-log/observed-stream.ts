@@ -10,7 +10,7 @@ export interface StreamObserver extends Observer {
   failed?(message: string, trailers: Trailers, call: Streaming): void
 }
 
-/** A streaming call that reports its messages. */
+/** Wraps a streaming call for its handler, and reports its messages to the observers, such as the audit log. */
 export class ObservedStream implements Required<Streaming> {
   private readonly call: Streaming
   private readonly observers: readonly StreamObserver[]
@@ -54,6 +54,7 @@ export class ObservedStream implements Required<Streaming> {
 
   send(message: Uint8Array, tail?: Uint8Array | readonly Uint8Array[]): boolean {
     if (this.isOver) return false
+
     if (this.only !== undefined) this.reportSent(this.only, message, tail)
     else for (const observer of this.observers) this.reportSent(observer, message, tail)
     return this.call.send(message, tail)

@@ -1,8 +1,9 @@
 import type { Logger, Milliseconds } from 'synod/internal/core'
 import { SideJob } from '../../base/side-job.ts'
 
-const once = 1000
+const intervalMs = 1000
 
+/** Rounds to a tenth of a millisecond. */
 export function rounded(ms: Milliseconds): number {
   return Math.round(ms * 10) / 10
 }
@@ -23,22 +24,20 @@ export class RateLimitedWarning {
     this.job = new SideJob(`the warning "${message}"`, log)
   }
 
-  /** `fields` is called only if the warning is logged. */
+  /** `ms` is the duration to report, if there is one. `fields` is called only if the warning is logged. */
   warn(now: Milliseconds, ms: Milliseconds | undefined, fields: () => object): void {
     if (now < this.quietUntil) {
       this.suppressed++
       this.longest = Math.max(this.longest, ms ?? 0)
       return
     }
-    const before = this.suppressed === 0 ? {} : { suppressed: this.suppressed }
+
+    const duration = ms === undefined ? {} : { ms: rounded(ms) }
+    const suppressed = this.suppressed === 0 ? {} : { suppressed: this.suppressed }
     const longest = this.longest === 0 ? {} : { longest: rounded(this.longest) }
-    this.log.warn(this.message, {
-      ...(ms === undefined ? {} : { ms: rounded(ms) }),
-      ...this.job.run(fields),
-      ...before,
-      ...longest,
-    })
-    this.quietUntil = now + once
+    this.log.warn(this.message, { ...duration, ...this.job.run(fields), ...suppressed, ...longest })
+
+    this.quietUntil = now + intervalMs
     this.suppressed = 0
     this.longest = 0
   }

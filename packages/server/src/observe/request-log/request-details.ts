@@ -2,10 +2,16 @@ import { WireError } from 'synod/internal/wire'
 import type { Access, Asking } from '../../etcd/auth/access.ts'
 import { decode } from '../../proto/codec.ts'
 
-/** Whether field 1, a short key, is not followed by field 2, the range end. Encoders write fields in this order. */
+// Reads from a call what the monitors need to know about it, without decoding more than necessary.
+
+/** The protobuf tags of the fields `key` and `range_end`, with which requests for a range begin. */
+const keyTag = 0x0a
+const rangeEndTag = 0x12
+
+/** Whether the request has a short key that no range end follows. Encoders write the fields in this order. */
 export function isForOneKey(message: Uint8Array): boolean {
   const length = message[1] ?? 0
-  return message[0] === 0x0a && length < 0x80 && message[2 + length] !== 0x12
+  return message[0] === keyTag && length < 0x80 && message[2 + length] !== rangeEndTag
 }
 
 /** Undefined if authentication is disabled, or the call has no valid credentials. */

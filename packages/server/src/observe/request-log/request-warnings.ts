@@ -60,8 +60,10 @@ function warnOfFailedLogins({ member }: Parts, log: Logger): OnCall {
 function warnOfSlowCalls(rpc: UnaryRpc, etcd: Parts, log: Logger): OnCall | undefined {
   const { timed, hasRange = false } = rpc
   if (timed === undefined || etcd.config.slowRequestThreshold === 0) return undefined
+
   const method: TimedMethod = { rpc, etcd, warning: new RateLimitedWarning(log, 'slow request'), open: 0 }
   return (call, message) => {
+    // With `sample`, only one call of the method is timed at a time.
     const isSkipped = (timed === 'sample' && method.open > 0) || (hasRange && isForOneKey(message))
     return isSkipped ? undefined : new TimedCall(method, call, message)
   }
@@ -75,6 +77,7 @@ interface TimedMethod {
   open: number
 }
 
+/** Logs a call that takes longer than `--slow-request-threshold`. */
 class TimedCall implements CallObserver {
   private readonly method: TimedMethod
   private readonly call: Unary
@@ -108,8 +111,10 @@ class TimedCall implements CallObserver {
   private end(result: Fields): void {
     const { method, call, request } = this
     if (request === undefined) return
+
     this.request = undefined
     method.open--
+
     const now = performance.now()
     if (now - this.began < method.etcd.config.slowRequestThreshold) return
     method.warning.warn(now, now - this.began, () => ({

@@ -25,7 +25,10 @@ interface Bucket {
   at: number
 }
 
-/** Limits the requests of each user without the root role. Bursts of one second's requests are allowed. */
+/**
+ * Enforces `--user-rate-limit` with a token bucket for each user without the root role. A request takes one token, and
+ * a bucket holds one second's worth.
+ */
 export class UserRateLimit implements Monitor {
   private readonly etcd: Parts
   private readonly perSecond: number
@@ -54,6 +57,7 @@ export class UserRateLimit implements Monitor {
   private observe(call: Unary | Streaming): (CallObserver & StreamObserver) | undefined {
     const user = this.limitedUser(call)
     if (user === undefined) return undefined
+
     const charge = (_: Uint8Array, bytes: number): void => this.charge(user, bytes)
     return { job: this.job, refusal: this.takeToken(user, call), responded: charge, sent: charge }
   }
@@ -71,6 +75,7 @@ export class UserRateLimit implements Monitor {
       bucket.tokens--
       return undefined
     }
+
     this.warning.warn(bucket.at, undefined, () => ({ client: call.peer, user, method: methodOf(call) }))
     const waitMs = Math.ceil((1000 * (1 - bucket.tokens)) / this.perSecond)
     const limit = `this user is limited to ${this.perSecond} requests per second (--user-rate-limit)`
@@ -79,6 +84,7 @@ export class UserRateLimit implements Monitor {
 
   private charge(user: string, responseBytes: number): void {
     if (responseBytes < bytesPerRequest) return
+
     const bucket = this.bucketOf(user)
     const left = bucket.tokens - Math.floor(responseBytes / bytesPerRequest)
     bucket.tokens = Math.max(left, -debtSecondsMax * this.perSecond)
@@ -90,14 +96,22 @@ export class UserRateLimit implements Monitor {
     const now = this.clock()
     let bucket = buckets.get(user)
     if (bucket === undefined) {
-      const { users } = this.etcd.member.store.users
-      if (buckets.size >= 2 * users.size) for (const name of buckets.keys()) if (!users.has(name)) buckets.delete(name)
+      this.forgetDeletedUsers()
       bucket = { tokens: perSecond, at: now }
       buckets.set(user, bucket)
     }
+
     bucket.tokens = Math.min(perSecond, bucket.tokens + ((now - bucket.at) * perSecond) / 1000)
     bucket.at = now
     return bucket
+  }
+
+  /** Runs only when at least half of the buckets are stale, so that its cost is spread over many requests. */
+  private forgetDeletedUsers(): void {
+    const { users } = this.etcd.member.store.users
+    if (this.buckets.size < 2 * users.size) return
+
+    for (const name of this.buckets.keys()) if (!users.has(name)) this.buckets.delete(name)
   }
 }
 

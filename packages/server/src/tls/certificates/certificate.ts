@@ -3,6 +3,9 @@ import type { KeyObject, X509Certificate } from 'node:crypto'
 import { isIPv4, isIPv6, SocketAddress } from 'node:net'
 import { bits, boolean, implicit, integer, objectId, octets, sequence, set, tagged, time, utf8 } from './der.ts'
 
+// Creates X.509 certificates (RFC 5280) for `synod certificates create` and `--auto-tls`. Node.js can read certificates
+// but not create them, so they are encoded here with der.ts. `spki` is a public key as a SubjectPublicKeyInfo in DER.
+
 /** The OIDs of the extended key usages. */
 export const purposeIds = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const
 export type Purpose = keyof typeof purposeIds
@@ -44,6 +47,9 @@ const oid = {
   extendedKeyUsage: '2.5.29.37',
 } as const
 
+/** The tags that tell the kinds of subject alternative names apart. */
+const nameTags = { dnsName: 2, uri: 6, ipAddress: 7 } as const
+
 const signatureAlgorithm = sequence(objectId(oid.ecdsaWithSha256))
 
 /** Creates a self-signed CA that may sign certificates, but not intermediate CAs. */
@@ -51,20 +57,24 @@ export function createAuthority(commonName: string, from: Date, to: Date): Issue
   const { publicKey, privateKey } = newKeys()
   const spki = publicKey.export({ type: 'spki', format: 'der' })
   const name = distinguishedName(commonName)
+
   const extensions = [
     extension(oid.basicConstraints, sequence(boolean(true), integer(0n)), 'critical'),
     // keyCertSign and cRLSign: bits 5 and 6
     extension(oid.keyUsage, bits(Uint8Array.of(0b0000_0110), 1), 'critical'),
     extension(oid.subjectKeyId, octets(keyId(spki))),
   ]
-  return issued(privateKey, signed({ issuer: name, subject: name, from, to, spki, extensions }, privateKey))
+
+  return toPem(privateKey, signCertificate({ issuer: name, subject: name, from, to, spki, extensions }, privateKey))
 }
 
 /** Creates a key and its certificate (RFC 5280). Uses ECDSA with P-256, which all common software accepts. */
 export function issue(request: CertificateRequest, authority: Authority): Issued {
   const { publicKey, privateKey } = newKeys()
   const spki = publicKey.export({ type: 'spki', format: 'der' })
-  const names = [...request.hosts.map(hostName), ...request.uris.map((uri) => implicit(6, Buffer.from(uri, 'latin1')))]
+  const uriNames = request.uris.map((uri) => implicit(nameTags.uri, Buffer.from(uri, 'latin1')))
+  const names = [...request.hosts.map(hostName), ...uriNames]
+
   const extensions = [
     extension(oid.basicConstraints, sequence(), 'critical'),
     // digitalSignature: bit 0
@@ -72,12 +82,13 @@ export function issue(request: CertificateRequest, authority: Authority): Issued
     extension(oid.extendedKeyUsage, sequence(...request.purposes.map((purpose) => objectId(purposeIds[purpose])))),
     extension(oid.subjectKeyId, octets(keyId(spki))),
     extension(oid.authorityKeyId, sequence(implicit(0, keyId(spkiOf(authority.certificate))))),
-    ...(names.length === 0 ? [] : [extension(oid.alternativeNames, sequence(...names))]),
   ]
+  if (names.length > 0) extensions.push(extension(oid.alternativeNames, sequence(...names)))
+
   const { from, to, commonName } = request
   const issuer = distinguishedName(subjectText(authority.certificate.subject))
   const subject = distinguishedName(commonName)
-  return issued(privateKey, signed({ issuer, subject, from, to, spki, extensions }, authority.key))
+  return toPem(privateKey, signCertificate({ issuer, subject, from, to, spki, extensions }, authority.key))
 }
 
 /**
@@ -105,7 +116,7 @@ interface ToBeSigned {
   readonly extensions: readonly Uint8Array[]
 }
 
-function signed({ issuer, subject, from, to, spki, extensions }: ToBeSigned, key: KeyObject): Uint8Array {
+function signCertificate({ issuer, subject, from, to, spki, extensions }: ToBeSigned, key: KeyObject): Uint8Array {
   const body = sequence(
     tagged(0, integer(2n)), // version 3
     integer(serialNumber()),
@@ -128,11 +139,9 @@ function newKeys(): { readonly publicKey: KeyObject; readonly privateKey: KeyObj
   return generateKeyPairSync('ec', { namedCurve: 'P-256' })
 }
 
-function issued(key: KeyObject, certificate: Uint8Array): Issued {
-  const lines =
-    Buffer.from(certificate)
-      .toString('base64')
-      .match(/.{1,64}/g) ?? []
+function toPem(key: KeyObject, certificate: Uint8Array): Issued {
+  const base64 = Buffer.from(certificate).toString('base64')
+  const lines = base64.match(/.{1,64}/g) ?? []
   return {
     certificate: `-----BEGIN CERTIFICATE-----\n${lines.join('\n')}\n-----END CERTIFICATE-----\n`,
     key: key.export({ type: 'pkcs8', format: 'pem' }),
@@ -145,13 +154,14 @@ function distinguishedName(commonName: string): Uint8Array {
 }
 
 function extension(id: string, content: Uint8Array, critical?: 'critical'): Uint8Array {
-  return sequence(objectId(id), ...(critical === undefined ? [] : [boolean(true)]), octets(content))
+  const criticality = critical === undefined ? [] : [boolean(true)]
+  return sequence(objectId(id), ...criticality, octets(content))
 }
 
 function hostName(host: string): Uint8Array {
-  if (isIPv4(host)) return implicit(7, Uint8Array.from(host.split('.').map(Number)))
-  if (isIPv6(host)) return implicit(7, ipv6Bytes(host))
-  return implicit(2, Buffer.from(host, 'latin1'))
+  if (isIPv4(host)) return implicit(nameTags.ipAddress, Uint8Array.from(host.split('.').map(Number)))
+  if (isIPv6(host)) return implicit(nameTags.ipAddress, ipv6Bytes(host))
+  return implicit(nameTags.dnsName, Buffer.from(host, 'latin1'))
 }
 
 function ipv6Bytes(text: string): Uint8Array {
@@ -161,6 +171,7 @@ function ipv6Bytes(text: string): Uint8Array {
     const [a = 0, b = 0, c = 0, d = 0] = parts.slice(0, 4).map(Number)
     return `${(a * 256 + b).toString(16)}:${(c * 256 + d).toString(16)}`
   })
+
   const [head = '', tail] = plain.split('::')
   const groups = (part: string): string[] => (part === '' ? [] : part.split(':'))
   const first = groups(head)

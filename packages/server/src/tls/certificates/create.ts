@@ -39,47 +39,57 @@ const toleranceMs = 300_000
 const localHosts = ['localhost', '127.0.0.1', '::1']
 
 /**
- * Creates the missing certificates, with the directory's CA or a new one. Validates the order before it writes
- * anything, and throws a `CommandError` if it is invalid.
+ * Carries out `synod certificates create`: creates the missing certificates, with the directory's CA or a new one.
+ * Validates the order before it writes anything, and throws a `CommandError` if it is invalid.
  */
 export function createCertificates(order: CertificateOrder): CreatedCertificates {
   const folder = new CertificateFolder(order.directory)
-  const known = folder.readAuthority()
-  const { members, clients } = wanted(order, folder, known !== undefined)
+  const existingAuthority = folder.readAuthority()
+  const { members, clients } = resolveOrder(order, folder, existingAuthority !== undefined)
   refuseOverwriting(folder, members, clients, order.renew)
+
   const now = Date.now()
   const from = new Date(now - toleranceMs)
-  const authority = known ?? makeAuthority(folder, from, new Date(now + order.authorityDays * dayMs))
-  const asked = new Date(now + order.days * dayMs)
-  const end = new Date(authority.certificate.validTo)
-  const to = end < asked ? end : asked
+  const authority = existingAuthority ?? createAuthorityIn(folder, from, new Date(now + order.authorityDays * dayMs))
+  const requestedEnd = new Date(now + order.days * dayMs)
+  const authorityEnd = new Date(authority.certificate.validTo)
+  const to = authorityEnd < requestedEnd ? authorityEnd : requestedEnd
+
   for (const [name, hosts] of members) {
-    const reached = { commonName: name, from, to, hosts }
+    const common = { commonName: name, from, to, hosts }
+    const serverHosts = [...new Set([...hosts, ...localHosts])]
     folder.writeFor('members', name, {
-      server: issue(
-        { ...reached, hosts: [...new Set([...hosts, ...localHosts])], purposes: ['server'], uris: [] },
-        authority,
-      ),
+      server: issue({ ...common, hosts: serverHosts, purposes: ['server'], uris: [] }, authority),
       // A member is both client and server in peer connections.
-      peer: issue({ ...reached, purposes: ['server', 'client'], uris: [memberUri(name)] }, authority),
+      peer: issue({ ...common, purposes: ['server', 'client'], uris: [memberUri(name)] }, authority),
     })
   }
+
   for (const name of clients) {
     const client = { commonName: name, from, to, purposes: ['client'], hosts: [], uris: [] } as const
     folder.writeFor('clients', name, { client: issue(client, authority) })
   }
+
   createSigningKeys(folder)
-  return { folder, newAuthority: known === undefined, members, clients, to, shortened: end < asked }
+  return {
+    folder,
+    newAuthority: existingAuthority === undefined,
+    members,
+    clients,
+    to,
+    shortened: authorityEnd < requestedEnd,
+  }
 }
 
 /** A new CA gets a default client named `client`. With `renew` and no names, all existing certificates are replaced. */
-function wanted(
+function resolveOrder(
   order: CertificateOrder,
   folder: CertificateFolder,
   hasAuthority: boolean,
 ): Pick<CreatedCertificates, 'members' | 'clients'> {
   const { members, clients, renew, directory } = order
   if (renew && !hasAuthority) throw new CommandError(`${directory} has no CA (ca.crt): there is nothing to renew`)
+
   if (!renew) {
     if (!hasAuthority && members.size === 0)
       throw new UsageError('--members is missing: list the members and their hosts, as in a=10.0.0.1,b=10.0.0.2')
@@ -89,6 +99,7 @@ function wanted(
       )
     return { members, clients: hasAuthority || clients.length > 0 ? clients : ['client'] }
   }
+
   if (members.size + clients.length > 0) return { members, clients }
   const all = new Map(folder.existing('members').map((name) => [name, hostsOf(folder, name)]))
   return { members: all, clients: folder.existing('clients') }
@@ -112,6 +123,7 @@ function refuseOverwriting(
   renew: boolean,
 ): void {
   if (renew) return
+
   const places = [
     ...Array.from(members.keys(), (name) => folder.place('members', name)),
     ...clients.map((name) => folder.place('clients', name)),
@@ -123,10 +135,11 @@ function refuseOverwriting(
   )
 }
 
-function makeAuthority(folder: CertificateFolder, from: Date, to: Date): Authority {
+function createAuthorityIn(folder: CertificateFolder, from: Date, to: Date): Authority {
   // Two CAs with the same name could be confused while both are trusted during a rotation.
   const mark = `${from.toISOString().slice(0, 10)} ${randomBytes(4).toString('hex')}`
   folder.writeAuthority(createAuthority(`Synod authority ${mark}`, from, to))
+
   const made = folder.readAuthority()
   if (made === undefined) throw new CommandError(`${folder.authorityFile} disappeared after it was created`)
   return made
@@ -137,14 +150,11 @@ export function parseMembers(text: string): ReadonlyMap<string, readonly string[
   const members = new Map<string, string[]>()
   for (const part of text.split(',')) {
     const at = part.indexOf('=')
-    const [name, host] = [
-      part.slice(0, at).trim(),
-      part
-        .slice(at + 1)
-        .trim()
-        .toLowerCase(),
-    ]
     if (at <= 0) throw new UsageError(`--members: ${JSON.stringify(part)}: expected name=host, separated by commas`)
+
+    const name = part.slice(0, at).trim()
+    const hostText = part.slice(at + 1)
+    const host = hostText.trim().toLowerCase()
     checkName(name, '--members')
     checkHost(host)
     members.set(name, [...(members.get(name) ?? []), host])
@@ -157,7 +167,9 @@ function checkHost(host: string): void {
   const isName =
     host.length <= 253 &&
     /^(?:[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?\.)*[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/.test(host)
-  if (isName && !/(?:^|\.)\d+$/.test(host)) return
+  // A name that ends with a number is a mistyped IP address.
+  const endsWithNumber = /(?:^|\.)\d+$/.test(host)
+  if (isName && !endsWithNumber) return
   throw new UsageError(
     `--members: ${JSON.stringify(host)}: expected a host name or IP address, without scheme and port, such as 10.0.0.1`,
   )

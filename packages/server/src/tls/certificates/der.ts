@@ -29,7 +29,8 @@ export function set(...items: readonly Uint8Array[]): Uint8Array {
 /** Encodes a non-negative integer. A leading zero byte keeps a high first bit from being read as the sign. */
 export function integer(number: bigint): Uint8Array {
   const bytes = unsigned(number)
-  return value(0x02, ...((bytes[0] ?? 0) >= 0x80 ? [Uint8Array.of(0)] : []), bytes)
+  const padding = (bytes[0] ?? 0) >= 0x80 ? [Uint8Array.of(0)] : []
+  return value(0x02, ...padding, bytes)
 }
 
 export function boolean(yes: boolean): Uint8Array {

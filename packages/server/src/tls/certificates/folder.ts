@@ -51,7 +51,8 @@ export class CertificateFolder {
 
   /** Returns undefined if there is no CA. Throws a `CommandError` if the CA cannot sign. */
   readAuthority(): Authority | undefined {
-    const [file, keyFile] = [this.authorityFile, join(this.path, 'ca.key')]
+    const file = this.authorityFile
+    const keyFile = join(this.path, 'ca.key')
     if (!existsSync(file)) {
       if (!existsSync(keyFile)) return undefined
       throw new CommandError(`${keyFile} exists, but ${file} does not: restore it, or start with an empty directory`)
@@ -59,21 +60,26 @@ export class CertificateFolder {
     if (!existsSync(keyFile)) {
       throw new CommandError(`${keyFile} does not exist: the key of ${file} is needed there to create certificates`)
     }
-    const certificate = guarded(file, () => new X509Certificate(readFileSync(file)))
-    const key = guarded(keyFile, () => createPrivateKey(readFileSync(keyFile)))
+
+    const certificate = withFileErrors(file, () => new X509Certificate(readFileSync(file)))
+    const key = withFileErrors(keyFile, () => createPrivateKey(readFileSync(keyFile)))
     if (!certificate.ca) throw new CommandError(`${file} is not a CA certificate`)
     if (!certificate.checkPrivateKey(key)) throw new CommandError(`${keyFile} is not the key of ${file}`)
-    if (certificate.subject !== `O=Synod\nCN=${commonNameOf(certificate.subject)}` || key.asymmetricKeyType !== 'ec') {
+    const isFromSynod =
+      certificate.subject === `O=Synod\nCN=${commonNameOf(certificate.subject)}` && key.asymmetricKeyType === 'ec'
+    if (!isFromSynod) {
       throw new CommandError(
         `${file} was not created by this command, which cannot sign with other CAs: use that CA's own tools. ` +
           'docs/operate/tls.md lists what the certificates must contain',
       )
     }
+
     if (new Date(certificate.validTo) <= new Date()) {
       throw new CommandError(
         `${file}: the CA has expired (${certificate.validTo}): create a new one in another directory`,
       )
     }
+
     return { certificate, key }
   }
 
@@ -85,11 +91,9 @@ export class CertificateFolder {
   writeFor(kind: Kind, name: string, made: Readonly<Record<string, Issued>>): void {
     const place = this.place(kind, name)
     for (const [file, issued] of Object.entries(made)) this.write(place, file, issued)
-    replace(
-      join(place, 'ca.crt'),
-      guarded(this.authorityFile, () => readFileSync(this.authorityFile, 'utf8')),
-      0o644,
-    )
+
+    const authority = withFileErrors(this.authorityFile, () => readFileSync(this.authorityFile, 'utf8'))
+    replace(join(place, 'ca.crt'), authority, 0o644)
   }
 
   writeFile(kind: Kind, name: string, file: string, text: string, mode: number): void {
@@ -98,7 +102,7 @@ export class CertificateFolder {
 
   /** Writes the key first, because a member reloads both files when the certificate changes. */
   private write(place: string, file: string, { certificate, key }: Issued): void {
-    guarded(place, () => mkdirSync(place, { recursive: true, mode: 0o700 }))
+    withFileErrors(place, () => mkdirSync(place, { recursive: true, mode: 0o700 }))
     replace(join(place, `${file}.key`), key, 0o600)
     replace(join(place, `${file}.crt`), certificate, 0o644)
   }
@@ -111,7 +115,7 @@ export class CertificateFolder {
 
 /** Replaces a file atomically. */
 function replace(file: string, text: string, mode: number): void {
-  guarded(file, () => {
+  withFileErrors(file, () => {
     const aside = `${file}.new`
     writeFileSync(aside, text, { mode })
     // A umask removes permissions, and an existing file keeps its own.
@@ -120,7 +124,8 @@ function replace(file: string, text: string, mode: number): void {
   })
 }
 
-function guarded<Result>(file: string, use: () => Result): Result {
+/** Turns any error into a `CommandError` that names the file. */
+function withFileErrors<Result>(file: string, use: () => Result): Result {
   try {
     return use()
   } catch (error) {

@@ -28,6 +28,8 @@ export function pemOf(bytes: Uint8Array): string {
   const [first, second = 0] = bytes
   // DER starts with an ASN.1 sequence tag and a length, which text never does.
   if (first === 0x30 && (second >= 0x80 || bytes.length === second + 2)) return pemOfDer(Buffer.from(bytes)) ?? ''
+
+  // Without its zero bytes, ASCII in UTF-16 is plain ASCII.
   const text = Buffer.from(bytes.filter((byte) => byte !== 0)).toString('utf8')
   // Removes what is left of a byte-order mark that is not valid UTF-8.
   return text.replace(/^[\uFEFF\uFFFD]+/, '')

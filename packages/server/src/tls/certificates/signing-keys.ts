@@ -22,18 +22,20 @@ export function createSigningKeys(folder: CertificateFolder): void {
       const { privateKey } = generateKeyPairSync('ed25519')
       folder.writeFile('members', name, signingKeyName, privateKey.export({ type: 'pkcs8', format: 'pem' }), 0o600)
     }
+
     const spki = createPublicKey(readFileSync(file)).export({ type: 'spki', format: 'der' })
     return `${name} ${spki.toString('base64')}\n`
   })
+
   for (const name of names) folder.writeFile('members', name, signersName, lines.join(''), 0o644)
 }
 
 /** Reads this member's private key. Throws a `CommandError` if it does not match the member's public key. */
 export function readSigningKey({ keyFile, signersFile, publicKeys }: SigningSettings, self: NodeId): KeyObject {
   const key = privateKeyIn(keyFile)
-  const own = createPublicKey(key)
+  const publicKey = createPublicKey(key)
   // An initial member's ID comes from the settings. An added member's ID is derived from its key.
-  if (publicKeys[self]?.equals(own) === true || memberWithKey(signerText(own)) === self) return key
+  if (publicKeys[self]?.equals(publicKey) === true || memberWithKey(signerText(publicKey)) === self) return key
   throw new CommandError(
     `--signing-key-file ${keyFile} is not the key that --signers-file ${signersFile} names for this member`,
   )
@@ -47,6 +49,7 @@ function privateKeyIn(file: string): KeyObject {
   } catch (error) {
     throw new CommandError(`--signing-key-file ${file}: no private key in PEM: ${messageOf(error)}`)
   }
+
   if (key.asymmetricKeyType === 'ed25519') return key
   throw new CommandError(`--signing-key-file ${file}: the key is of type ${key.asymmetricKeyType}, not Ed25519`)
 }
