@@ -1,3 +1,5 @@
+// Reads the lessons, the rules and the protocols' sources for the playground's build plugins.
+
 import { readdirSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 
@@ -13,6 +15,7 @@ export function readFolder<Content>(name: string): (readonly [name: string, cont
   ])
 }
 
+/** Reads a source file, given its path relative to the protocols' folder. */
 export function readModule(module: string): string {
   return readFileSync(join(protocols, module), 'utf8')
 }

@@ -16,19 +16,23 @@ export function lessonFiles(): Plugin {
     async generateBundle() {
       const lessons = readFolder<Lesson>('scenarios')
       this.emitFile({ type: 'asset', fileName: 'lessons.json', source: JSON.stringify(lessons.map(indexEntry)) })
-      const links = [
-        ...lessons.map(([, { source }]) => source),
-        ...lessons.flatMap(([, { steps }]) => steps.flatMap(({ source }) => source ?? [])),
-        ...readFolder<Rule>('rules').flatMap(([, { edits }]) => edits[0]?.module ?? []),
-      ].map((link) => link.split('#'))
+
+      // A link is `path` or `path#declaration`.
+      const lessonSources = lessons.map(([, { source }]) => source)
+      const stepSources = lessons.flatMap(([, { steps }]) => steps.flatMap(({ source }) => source ?? []))
+      const ruleSources = readFolder<Rule>('rules').flatMap(([, { edits }]) => edits[0]?.module ?? [])
+      const links = [...lessonSources, ...stepSources, ...ruleSources].map((link) => link.split('#'))
+
       const highlighter = await createHighlighter({ themes: [theme], langs: ['ts'] })
       for (const module of new Set(links.map(([path = '']) => path))) {
         const code = readModule(module).trimEnd()
         const names = links.flatMap(([path, name]) => (path === module ? (name ?? []) : []))
         const anchors = new Map(names.map((name) => [declarationLine(module, code, name), name]))
+
         // A time limit would make the colors depend on the machine's load.
         const { tokens } = highlighter.codeToTokens(code, { lang: 'ts', theme, tokenizeTimeLimit: 0 })
         const lines = tokens.map((line, i) => lineHtml(line, i + 1, anchors.get(i + 1)))
+
         const fileName = sourceLink(module)
         const header = `<h1>${posix.join('packages/synod/src/protocols', module)}</h1>`
         const source = staticPage(fileName, module, header, `<ol class="source">${lines.join('\n')}</ol>`)
@@ -44,18 +48,22 @@ function indexEntry([name, { listing, plan }]: readonly [string, Lesson]): objec
   return { name, chapter: listing.chapter, position: listing.position, protocol: plan?.protocol }
 }
 
+/** The number of the line that declares a function, class, constant or method. */
 function declarationLine(module: string, code: string, name: string): number {
   const declaration = new RegExp(`^(export )?(function\\*?|class|const) ${name}\\b|^ {2}(private )?${name}\\(.*[({]$`)
   const index = code.split('\n').findIndex((line) => declaration.test(line))
   if (index < 0) throw new Error(`A lesson's source is ${module}#${name}, but that file does not declare ${name}`)
+
   return index + 1
 }
 
-/** Uses classes, because the content security policy forbids inline styles. */
+/** One highlighted line of source. It uses classes, because the content security policy forbids inline styles. */
 function lineHtml(tokens: readonly ThemedToken[], number: number, anchor: string | undefined): string {
   const parts = tokens.map(({ content, color = '' }) => {
     const [kind] = /comment|keyword|string|function/.exec(color) ?? []
     return kind === undefined ? escaped(content) : `<span class="${kind}">${escaped(content)}</span>`
   })
-  return `<li id="L${number}"><code${anchor === undefined ? '' : ` id="${anchor}"`}>${parts.join('')}</code></li>`
+
+  const id = anchor === undefined ? '' : ` id="${anchor}"`
+  return `<li id="L${number}"><code${id}>${parts.join('')}</code></li>`
 }

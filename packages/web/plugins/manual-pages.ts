@@ -23,20 +23,23 @@ export function manualPages(): Plugin {
         attrs: false,
         anchor: { slugify: anchorOf, permalink: () => undefined },
       })
+
       const files = readdirSync(join(root, chapter)).filter((file) => file.endsWith('.md'))
       const pages = files.map((file) => {
         const text = readFileSync(join(root, chapter, file), 'utf8')
         return { name: file.replace(/\.md$/, '.html'), title: /^# (.*)/m.exec(text)?.[1] ?? file, text }
       })
       const menu = pages.map(({ name, title }) => `<a href="${name}">${escaped(title)}</a>`).join('')
+
       const images = new Set<string>()
       for (const { name, title, text } of pages) {
-        const html = await markdown.renderAsync(relinked(text, images))
+        const html = await markdown.renderAsync(rewriteLinks(text, images))
         // The content security policy forbids inline styles.
         const main = `<article>${html.replaceAll(/style="text-align:\s*(\w+);?"/g, 'class="$1"')}</article>`
         const fileName = `manual/${name}`
         this.emitFile({ type: 'asset', fileName, source: staticPage(fileName, title, menu, main) })
       }
+
       for (const path of images)
         this.emitFile({
           type: 'asset',
@@ -47,15 +50,21 @@ export function manualPages(): Plugin {
   }
 }
 
-/** Points links at lessons and at the images, which it adds to `images`. Other files of the repository are only named. */
-function relinked(text: string, images: Set<string>): string {
+/**
+ * Rewrites the links that leave the chapter. A link to a lesson's file opens the lesson. An image is added to `images`,
+ * to be copied beside the page. A link to any other file of the repository becomes a tooltip with its path.
+ */
+function rewriteLinks(text: string, images: Set<string>): string {
+  // Code blocks and inline code are matched too, so that links inside them stay as they are.
   const codeOrLink = /^ *(`{3,})[^]*?^ *\1|`[^`\n]*`|\[([^\]\n]*)\]\((\.\.\/[^)\s#]+)[^)\s]*\)/gm
   return text.replaceAll(codeOrLink, (whole, _, label: string, link?: string) => {
     if (link === undefined) return whole
+
     const path = posix.join(chapter, link)
     if (path.startsWith('packages/web/scenarios/'))
       return `[${label}](../index.html#s=${posix.basename(path, '.json')})`
     if (!path.startsWith('docs/images/')) return `<abbr title="In the repository: ${escaped(path)}">${label}</abbr>`
+
     images.add(path)
     return `[${label}](./${posix.basename(path)})`
   })

@@ -1,3 +1,4 @@
+/** Escapes text for HTML content, or for an attribute in double quotes. */
 export function escaped(text: string): string {
   return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('"', '&quot;')
 }

@@ -5,10 +5,15 @@ import { loadLens } from './protocols.ts'
 import { ExploredRecording } from './recording/explored.ts'
 import type { Recorded } from './recording/recording.ts'
 
-/** Follows a path that the model checker has found. Throws `ArtefactUnreadable`. */
+/**
+ * Opens a replay file from `synod explore`, which holds a path that the model checker has found. Throws
+ * `ArtefactUnreadable`.
+ */
 export async function recordExploration(text: string): Promise<Recorded> {
-  const exploration = read(text)
+  const exploration = parseExploration(text)
   const { model: name, bounds } = exploration
+
+  // The page lacks the code of a user's own model, so such a file carries a recording of its steps.
   if ('recording' in (JSON.parse(text) as object)) {
     const [{ stepTapeIn }, { TapedRecording }] = await Promise.all([
       import('./server.ts'),
@@ -17,14 +22,17 @@ export async function recordExploration(text: string): Promise<Recorded> {
     const tape = stepTapeIn('run.json', text)
     if (tape !== undefined) return new TapedRecording(text, name, tape)
   }
+
   const { explored, model, title = name } = await loadLens(name)
-  const space = (model ?? (await import('./registered.ts')).modelNamed(name)).space(bounds)
+  const explorable = model ?? (await import('./registered.ts')).modelNamed(name)
+  const space = explorable.space(bounds)
   if (!isShown(space)) throw new ArtefactUnreadable(`the model ${name} cannot be shown`)
+
   const lens = explored ?? genericModelLens(title)
   return new ExploredRecording(space, lens, exploration)
 }
 
-function read(text: string): Exploration {
+function parseExploration(text: string): Exploration {
   try {
     return readExploration(text)
   } catch (cause) {

@@ -1,9 +1,11 @@
+// The playground's entry point. It opens the page that the URL fragment names, at the start and whenever it changes.
+
 import { render } from 'preact'
 import { Session, type Work } from './session/session.ts'
 import { App } from './view/app.tsx'
 
 /** Fetches the run that `synod play FILE` serves beside the page. */
-async function load(): Promise<string> {
+async function fetchServedRun(): Promise<string> {
   const response = await fetch('run.json')
   if (!response.ok) throw new Error('No run is being served. Start one with `synod play FILE`.')
   return response.text()
@@ -15,11 +17,13 @@ import.meta.glob('./pictures/**/*.css', { eager: true })
 const session = new Session((work) => history.replaceState(work, ''))
 const holder = document.querySelector('#page')
 
-async function show(isStarting: boolean): Promise<void> {
-  const opening = session.open(location.hash, load, (history.state as Work | null) ?? undefined)
+async function openCurrentUrl(isStarting: boolean): Promise<void> {
+  const opening = session.open(location.hash, fetchServedRun, (history.state as Work | null) ?? undefined)
   draw(isStarting)
+
   await opening
   draw(false)
+
   const title = session.reading?.lesson.listing.title
   document.title = title === undefined ? 'Synod playground' : `${title} | Synod playground`
   if (session.reading !== undefined || session.player !== undefined) scrollTo(0, 0)
@@ -29,5 +33,5 @@ function draw(isStarting: boolean): void {
   if (holder !== null) render(<App session={session} isStarting={isStarting} />, holder)
 }
 
-addEventListener('hashchange', () => void show(false))
-void show(true)
+addEventListener('hashchange', () => void openCurrentUrl(false))
+void openCurrentUrl(true)

@@ -1,3 +1,5 @@
+// Finds a protocol's lens by name. A lens translates a protocol's states and messages for the page (recording/lens.ts).
+
 import type { Explorable } from 'synod/internal/explorer'
 import type { Plan } from 'synod/internal/simulator'
 import type { ExploredLens } from './recording/explored-lens.ts'
@@ -22,10 +24,13 @@ export async function loadLens(name: string): Promise<LensModule> {
   return (await lenses[`./lenses/${name}.ts`]?.()) ?? {}
 }
 
-/** Throws `ArtefactUnreadable` if the protocol is not in the registry. */
+/** Returns the function that records runs of a plan's protocol. Throws `ArtefactUnreadable` for an unknown protocol. */
 export async function recordOf(plan: Plan): Promise<Record> {
   const { protocol } = plan
-  const record = (await loadLens(protocol)).record ?? (await import('./registered.ts')).genericRecord(protocol)
-  await (await import('./recording/recorder.ts')).loadClientsOf(plan)
+  const lens = await loadLens(protocol)
+  const record = lens.record ?? (await import('./registered.ts')).genericRecord(protocol)
+
+  const { loadClientsOf } = await import('./recording/recorder.ts')
+  await loadClientsOf(plan)
   return record
 }

@@ -10,6 +10,7 @@ import { recorder, type Record } from './recording/recorder.ts'
 export function genericRecord(name: string): Record {
   const found = ownSubjects.find(({ subject }) => subject.name === name)
   if (found !== undefined) return recorder(found.subject, genericRunLens(name, found.describe))
+
   const names = ownSubjects.map(({ subject }) => subject.name).join(', ')
   throw new ArtefactUnreadable(`the playground does not support the protocol ${name}. It supports ${names}`)
 }

@@ -11,6 +11,7 @@ const columns: readonly Column<Alarm>[] = [
   { title: 'What to do', cell: (alarm) => adviceFor(alarm).advice },
 ]
 
+/** The console's Alarms tab: the active alarms with advice, the use of the quota, and past alarms. */
 export function AlarmsView({ cluster }: ViewProps): JSX.Element {
   const { alarms, sizeBytes, quotaBytes } = cluster
   return (

@@ -1,3 +1,5 @@
+// The web console's client. It talks only to the member that served the page, which reports the cluster as it sees it.
+
 import type { Base64 } from './bytes.ts'
 
 /** A member, as seen by the one that serves this page. */
@@ -18,7 +20,7 @@ export interface SeenMember {
   readonly sizeBytes?: number
 }
 
-/** The state from `ago` milliseconds ago until the next moment. */
+/** An entry of the cluster's history: the state from `ago` milliseconds ago until the next entry. */
 export interface Moment {
   readonly ago: number
   /** When it began, by the member's wall clock, which its log also uses. */
@@ -119,6 +121,7 @@ const clusterTimeoutMs = 5000
 export class Api {
   /** It is stored nowhere else, so a user who reloads the page logs in again. */
   private token: string | undefined
+  /** The member has reported that it cannot serve linearizable reads, so reads ask for its local copy. */
   private readsLocally = false
 
   async cluster(): Promise<Cluster> {
@@ -144,6 +147,7 @@ export class Api {
     await this.cluster().catch((error: unknown) => {
       if (!(error instanceof Failed && error.status === 401)) throw error
     })
+
     const { token } = await this.ask<{ token: string }>('auth/authenticate', { name, password })
     this.token = token
   }
@@ -152,12 +156,15 @@ export class Api {
     this.token = undefined
   }
 
+  /** Posts a request to the route `api/NAME`, and returns the parsed response. Throws `Failed`. */
   async ask<Answer>(name: string, request: object, cancel?: AbortSignal): Promise<Answer> {
-    const headers = {
-      ...(this.token !== undefined && { authorization: this.token }),
-      ...(this.readsLocally && name !== 'kv/txn' && { 'grpc-metadata-synod-serializable': 'true' }),
-    }
-    const signal = AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(cancel === undefined ? [] : [cancel])])
+    const headers: Record<string, string> = {}
+    if (this.token !== undefined) headers['authorization'] = this.token
+    if (this.readsLocally && name !== 'kv/txn') headers['grpc-metadata-synod-serializable'] = 'true'
+
+    const timeout = AbortSignal.timeout(timeoutMs)
+    const signal = AbortSignal.any(cancel === undefined ? [timeout] : [timeout, cancel])
+
     let response: Response
     let text: string
     try {
@@ -166,10 +173,12 @@ export class Api {
     } catch {
       throw new Failed('the member does not respond', 0, true)
     }
+
     const isJson = response.headers.get('content-type')?.includes('json') === true
     const body = (isJson ? JSON.parse(text) : { message: text.trim() }) as { message?: string; readsLocally?: boolean }
     this.readsLocally = body.readsLocally ?? this.readsLocally
     if (response.ok) return body as Answer
+
     const message = (body.message ?? response.statusText).replace(/^(etcdserver|auth): (mvcc: )?/, '')
     // A proxy's error page says nothing about the outcome.
     const isUnknown = response.headers.get('synod-outcome') === 'unknown' || (!isJson && response.status >= 500)

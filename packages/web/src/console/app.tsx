@@ -28,17 +28,21 @@ const components = {
   backups: BackupsView,
 }
 
+/** The web console's root component: the tabs, the health banner, and the view that the URL selects. */
 export function App({ api }: { readonly api: Api }): JSX.Element {
   const [{ cluster, needsLogIn = false, problem }, refresh] = useCluster(api)
   const route = useRoute()
   const drafts = useDrafts(cluster?.user)
+
   const logOut = (): void => {
     if (drafts.hasInput && !confirm('Log out and discard your unsaved changes?')) return
+
     drafts.clear()
     api.logOut()
     void refresh()
   }
-  const health = problem === undefined ? cluster && healthOf(cluster) : disconnected(problem, cluster)
+
+  const health = problem === undefined ? cluster && healthOf(cluster) : disconnectedHealth(problem, cluster)
   const View = components[route.view]
   return (
     <>
@@ -65,7 +69,7 @@ export function App({ api }: { readonly api: Api }): JSX.Element {
   )
 }
 
-function disconnected(problem: string, cluster: Cluster | undefined): Health {
+function disconnectedHealth(problem: string, cluster: Cluster | undefined): Health {
   const stale = cluster === undefined ? '' : ' This page shows its last known state. Try another member.'
   return {
     level: 'outage',
@@ -78,6 +82,7 @@ function Tabs({ cluster, route }: { readonly cluster: Cluster; readonly route: R
   const needsAttention = (view: Route['view']): boolean =>
     (view === 'alarms' && cluster.alarms.length > 0) ||
     (view === 'backups' && (cluster.backups === 'failing' || cluster.backups === 'overdue'))
+
   return (
     <nav>
       {views.map((view) => (
@@ -96,6 +101,7 @@ function Unsaved({ drafts, route }: { readonly drafts: Drafts; readonly route: R
   const keys = drafts.unsaved.filter((key) => route.view !== 'keys' || isNewShown || key !== route.key)
   const hasNewKey = drafts.newKey !== undefined && !isNewShown
   if (keys.length === 0 && !hasNewKey) return null
+
   return (
     <p class="unsaved" role="status">
       Unsaved changes:

@@ -26,6 +26,7 @@ interface Schedule {
   readonly listError?: string
 }
 
+/** The console's Backups tab: this member's backup schedule, its last result, and its files. */
 export function BackupsView({ api, cluster: { self } }: ViewProps): JSX.Element {
   const read = async (): Promise<{ readonly schedule?: Schedule }> => api.ask('backups', {})
   const query = useQuery(read, { name: 'backups', intervalMs: 2000 })
@@ -64,6 +65,7 @@ function Backups({ self, schedule }: { readonly self: string; readonly schedule:
     { title: 'Saved', isNumber: true, cell: ({ time }) => timeAgo(now - time) },
   ]
   const empty = listError === undefined ? 'There are no backups yet.' : `The directory cannot be read: ${listError}`
+
   return (
     <>
       {lastError !== undefined && (

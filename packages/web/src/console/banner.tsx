@@ -8,11 +8,12 @@ import warning from './icons/warning.svg'
 const icons = { ok, warning, outage }
 const titleMarks = { ok: '', warning: 'Warning: ', outage: 'OUTAGE: ' }
 
-/** Shows the health on the page, in the tab's title and in its icon. */
+/** Shows the cluster's health at the top of the console, in the browser tab's title and in its icon. */
 export function Banner({ health, self }: { readonly health: Health; readonly self: string | undefined }): JSX.Element {
   const { level, headline, advice } = health
   const name = self === undefined ? 'Synod' : `${self} · Synod`
   const title = level === 'ok' ? name : `${titleMarks[level]}${headline} · ${name}`
+
   useEffect(() => {
     const icon = document.querySelector('link[rel=icon]')
     document.title = title
@@ -22,6 +23,7 @@ export function Banner({ health, self }: { readonly health: Health; readonly sel
       icon?.setAttribute('href', icons.ok)
     }
   }, [title, level])
+
   return (
     <section class={`banner ${level}`} aria-live="polite">
       {/* All icons are loaded in advance, because a member that is down cannot serve one. */}

@@ -19,12 +19,12 @@ export function base64OfText(text: string): Base64 {
   return base64Of(new TextEncoder().encode(text))
 }
 
-const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
+const strictDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /** Returns undefined if the bytes are not valid UTF-8. */
 export function textOf(bytes: Uint8Array): string | undefined {
   try {
-    return strict.decode(bytes)
+    return strictDecoder.decode(bytes)
   } catch {
     return undefined
   }
@@ -38,9 +38,12 @@ function escaped(character: string): string {
 export function shownKey(key: Uint8Array): string {
   const text = textOf(key)
   if (text !== undefined) return text.replaceAll(/[\p{C}\p{Zl}\p{Zp}]/gu, escaped)
-  return Array.from(key, (byte) =>
-    byte > 0x20 && byte < 0x7f ? String.fromCharCode(byte) : `\\x${byte.toString(16).padStart(2, '0')}`,
-  ).join('')
+
+  // Not UTF-8: keep the printable ASCII characters, and escape the other bytes.
+  return Array.from(key, (byte) => {
+    const isPrintable = byte > 0x20 && byte < 0x7f
+    return isPrintable ? String.fromCharCode(byte) : `\\x${byte.toString(16).padStart(2, '0')}`
+  }).join('')
 }
 
 /** Like `shownKey`, for a user name or role name. */
@@ -52,6 +55,7 @@ export function shownName(name: string): string {
 export function prefixEnd(prefix: Uint8Array): Uint8Array {
   const last = prefix.findLastIndex((byte) => byte < 0xff)
   if (last < 0) return Uint8Array.of(0)
+
   const end = prefix.slice(0, last + 1)
   end[last] = (end[last] ?? 0) + 1
   return end

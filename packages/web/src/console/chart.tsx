@@ -16,12 +16,18 @@ export function Chart({ title, unit, points }: ChartProps): JSX.Element {
   const end = newest?.ago ?? 0
   const span = Math.max(spanMinMs, (points[0]?.ago ?? 0) - end)
   const peak = Math.max(0, ...points.map(({ value }) => value ?? 0))
+
+  // The SVG is 100 by 100 units. The newest point is at the right edge, and the peak at the top.
   const path = points.map(({ ago, value }, i) => {
     if (value === undefined) return ''
-    const place = `${100 * (1 - (ago - end) / span)} ${100 * (1 - value / (peak || 1))}`
+
+    const x = 100 * (1 - (ago - end) / span)
+    const y = 100 * (1 - value / (peak || 1))
+    const place = `${x} ${y}`
     // A line of length zero is drawn as a dot, so that a point between two gaps is visible.
     return points[i - 1]?.value === undefined ? `M${place}h0` : `L${place}`
   })
+
   return (
     <figure class="chart">
       <figcaption>

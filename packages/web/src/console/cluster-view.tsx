@@ -8,16 +8,15 @@ import { presentOf } from './health.ts'
 import { Events, MemberLink, Panel, Table, Unknown, type Column, type ViewProps } from './parts.tsx'
 import { stateIn, Timeline } from './timeline.tsx'
 
-/** The members, this member's request rate and latency, and the last hour. */
+/** The console's Cluster tab: the members, this member's request rate and latency, and the events of the last hour. */
 export function ClusterView({ cluster }: ViewProps): JSX.Element {
   const { rates, self, members, revision, level } = cluster
   const now = presentOf(cluster)
+  const viewpoint = members.length > 1 ? `As seen from ${self}, at revision` : 'At revision'
+
   return (
     <div class="overview">
-      <Panel
-        title="Members"
-        note={`${members.length > 1 ? `As seen from ${self}, at revision` : 'At revision'} ${number(revision)}. Cluster level ${level}.`}
-      >
+      <Panel title="Members" note={`${viewpoint} ${number(revision)}. Cluster level ${level}.`}>
         <Table
           label="Members"
           columns={columnsOf(cluster)}
@@ -51,12 +50,14 @@ function columnsOf(cluster: Cluster): Column<SeenMember>[] {
   const { self, engine } = cluster
   const { leader, silent, unhealthy } = presentOf(cluster)
   const { terms } = reportedFaultModel(engine)
+
   const role = ({ name, isLearner }: SeenMember): string => {
     if (silent.includes(name)) return 'unreachable'
     if (isLearner) return 'learner'
     if (leader === undefined) return `no ${terms.leader}`
     return name === leader ? terms.leader : terms.follower
   }
+
   const address = (member: SeenMember): JSX.Element => {
     const urls = member.clientUrls.join(', ')
     if (urls === '') return <Unknown />
@@ -66,6 +67,7 @@ function columnsOf(cluster: Cluster): Column<SeenMember>[] {
       </MemberLink>
     )
   }
+
   return [
     {
       title: 'Name and ID',

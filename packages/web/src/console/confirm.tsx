@@ -13,30 +13,35 @@ interface ConfirmProps {
 export function Confirm({ label, confirmLabel, action, children }: ConfirmProps): JSX.Element {
   const [state, setState] = useState<'closed' | 'open' | 'busy'>('closed')
   const isOpen = state !== 'closed'
-  const harmless = useRef<HTMLButtonElement>(null)
+
+  // The button that had the focus disappears when the question opens or closes. The first render takes no focus.
+  const harmlessButton = useRef<HTMLButtonElement>(null)
   const wasOpen = useRef(false)
   useLayoutEffect(() => {
-    if (isOpen || wasOpen.current) harmless.current?.focus()
+    if (isOpen || wasOpen.current) harmlessButton.current?.focus()
     wasOpen.current = isOpen
   }, [isOpen])
+
   const confirm = async (): Promise<void> => {
     setState('busy')
     await action()
     setState('closed')
   }
+
   if (!isOpen)
     return (
-      <button type="button" class="plain" ref={harmless} onClick={() => setState('open')}>
+      <button type="button" class="plain" ref={harmlessButton} onClick={() => setState('open')}>
         {label}
       </button>
     )
+
   return (
     <div class="confirm" role="group" aria-label={`${confirmLabel}?`}>
       {children}
       <button type="button" class="plain danger" disabled={state === 'busy'} onClick={() => void confirm()}>
         {confirmLabel}
       </button>
-      <button type="button" class="plain" ref={harmless} onClick={() => setState('closed')}>
+      <button type="button" class="plain" ref={harmlessButton} onClick={() => setState('closed')}>
         Cancel
       </button>
     </div>

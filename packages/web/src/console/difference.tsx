@@ -10,18 +10,21 @@ const signs = { same: '  ', removed: '− ', added: '+ ' } as const
 
 function linesOf(value: Base64): string[] {
   if (value === '') return []
+
   const bytes = bytesOf(value)
   const text = valueText(bytes)
   return (text === undefined ? hexRows(bytes) : readable(text)).split('\n')
 }
 
-/** Shows every changed line. Only unchanged lines are left out. */
+/** A line diff between two values of a key. It shows every changed line, and collapses long unchanged parts. */
 export function Difference({ before, after }: { readonly before: Base64; readonly after: Base64 }): JSX.Element {
   return useMemo(() => {
     if (before === after)
       return <p class="summary">{after === '' ? 'The value is empty.' : 'The value is the same.'}</p>
+
     const runs = diffLines(linesOf(before), linesOf(after))
     if (runs.every(({ kind }) => kind === 'same')) return <p class="summary">Only the formatting differs.</p>
+
     return (
       <pre class="diff" tabindex={0}>
         {runs.map((run, i) => (
@@ -40,16 +43,18 @@ interface LinesProps {
 }
 
 function Lines({ run: { kind, lines }, lead, trail }: LinesProps): JSX.Element {
-  const block = (part: readonly string[]): JSX.Element => (
+  const renderLines = (part: readonly string[]): JSX.Element => (
     <span class={kind}>{part.map((line) => `${signs[kind]}${line}\n`).join('')}</span>
   )
+
   const hidden = lines.length - lead - trail
-  if (kind !== 'same' || hidden < 2) return block(lines)
+  if (kind !== 'same' || hidden < 2) return renderLines(lines)
+
   return (
     <>
-      {block(lines.slice(0, lead))}
+      {renderLines(lines.slice(0, lead))}
       <span class="skipped">{`  ${counted(hidden, 'unchanged line')}\n`}</span>
-      {block(lines.slice(lead + hidden))}
+      {renderLines(lines.slice(lead + hidden))}
     </>
   )
 }

@@ -1,3 +1,5 @@
+// Keeps the console's unsaved edits and its unsaved new key, at the root of the page.
+
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Base64 } from './bytes.ts'
 import type { EditableText } from './value-text.ts'
@@ -34,11 +36,14 @@ export function useDrafts(user: string | undefined): Drafts {
   const [newKey, setNewKey] = useState<NewKeyDraft>()
   const unsaved = [...edits].filter(([, { form, text }]) => text !== form.text).map(([key]) => key)
   const hasInput = unsaved.length > 0 || newKey !== undefined
+
+  // The browser asks before it leaves a page with unsaved input.
   useEffect(() => {
     const warn = (event: Event): void => event.preventDefault()
     if (hasInput) addEventListener('beforeunload', warn)
     return () => removeEventListener('beforeunload', warn)
   }, [hasInput])
+
   const setEdit = (key: Base64, draft: Draft | undefined): void =>
     setEdits((before) => {
       const others = [...before].filter(([other]) => other !== key)
@@ -48,11 +53,13 @@ export function useDrafts(user: string | undefined): Drafts {
     setEdits(new Map())
     setNewKey(undefined)
   }
+
   // The drafts contain values that the next user may not be allowed to read.
   const owner = useRef(user)
   useLayoutEffect(() => {
     if (user !== undefined && owner.current !== undefined && user !== owner.current) clear()
     owner.current = user ?? owner.current
   }, [user])
+
   return { edits, unsaved, newKey, hasInput, setEdit, setNewKey, clear }
 }

@@ -18,28 +18,40 @@ interface EditorProps {
   readonly finish: (outcome: Outcome | undefined) => Promise<void>
 }
 
+/**
+ * The form in which the user edits a key's value. Saving succeeds only if the key is still at the revision that the
+ * draft is based on. If another client changes it meanwhile, the user must choose whose value to keep.
+ */
 export function Editor({ api, name, kv, draft, change, finish }: EditorProps): JSX.Element {
   const { form, text, base } = draft
   const [problem, setProblem] = useState('')
   const [isBusy, setBusy] = useState(false)
   const field = useRef<HTMLTextAreaElement>(null)
   useLayoutEffect(() => field.current?.focus(), [])
+
   const value = base64OfText(form.restore(text))
-  const hasConflict = revisionOf(kv) !== base && (kv === undefined || (kv.value ?? '') !== value)
-  const isBroken = /^\s*[[{]/.test(form.text) && isJson(form.text) && !isJson(text)
+  const isStoredAlready = kv !== undefined && (kv.value ?? '') === value
+  const hasConflict = revisionOf(kv) !== base && !isStoredAlready
+  const wasJson = /^\s*[[{]/.test(form.text) && isJson(form.text)
+  const isBroken = wasJson && !isJson(text)
+
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault()
     setBusy(true)
     setProblem('')
+
     const outcome = await attempt('saved', async () => save(api, name, value, base))
     if (outcome.isDone) return finish(outcome)
+
     setProblem(outcome.message)
     setBusy(false)
   }
+
   const keepMine = (): void => {
     change({ ...draft, base: revisionOf(kv) })
     setProblem('')
   }
+
   return (
     <form class="editor" onSubmit={(event) => void submit(event)}>
       <textarea

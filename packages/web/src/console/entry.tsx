@@ -21,18 +21,23 @@ interface EntryProps {
   readonly name: Base64
 }
 
-/** One key: its value, which the user may be allowed to change, and its history. */
+/**
+ * The detail pane of the Keys tab. It shows one key's value, which the user may be allowed to change, and its history.
+ */
 export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
   const version = storeVersion(cluster)
   const { data, error, refresh } = useQuery(async () => api.range({ key: name }), { name, version })
   const kv = data?.kvs?.[0]
+
   // The newest version seen, from which a deleted key can be restored.
   const [lastSeen, setLastSeen] = useState(kv)
   useLayoutEffect(() => setLastSeen((before) => kv ?? before), [kv])
   const newest = kv ?? lastSeen
+
   const permission = useQuery(async () => mayChange(api, cluster.user, name), { name, version: cluster.user ?? '' })
   // If the permission cannot be read, the user may try. The member checks it in any case.
   const mayWrite = cluster.mayWrite && (permission.data ?? permission.error !== undefined)
+
   const [outcome, setOutcome] = useState<Outcome>()
   const finish = async (result: Outcome | undefined): Promise<void> => {
     // Otherwise the old value would appear under "Saved".
@@ -40,17 +45,20 @@ export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
     drafts.setEdit(name, undefined)
     setOutcome(result)
   }
+
   const draft = drafts.edits.get(name)
   const editButton = useFocusAfter(draft !== undefined)
   const edit = (form: EditableText): void => {
     setOutcome(undefined)
     drafts.setEdit(name, { form, text: form.text, base: revisionOf(kv) })
   }
-  const form = useMemo(() => formOf(kv?.value ?? ''), [kv?.value])
+  const editableValue = useMemo(() => formOf(kv?.value ?? ''), [kv?.value])
+
   const restore = async ({ value = '' }: KeyValue): Promise<void> =>
     finish(await attempt('restored', async () => save(api, name, value, revisionOf(kv))))
   const erase = async (): Promise<void> =>
     finish(await attempt('deleted', async () => remove(api, name, revisionOf(kv))))
+
   return (
     <>
       <h2 class="key-name">{shownKey(bytesOf(name))}</h2>
@@ -76,8 +84,8 @@ export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
             <p class="summary">You may read this key, but not change it.</p>
           )}
           <div class="actions">
-            {mayWrite && form !== undefined && (
-              <button type="button" class="plain" ref={editButton} onClick={() => edit(form)}>
+            {mayWrite && editableValue !== undefined && (
+              <button type="button" class="plain" ref={editButton} onClick={() => edit(editableValue)}>
                 Edit
               </button>
             )}
@@ -111,16 +119,21 @@ function useFocusAfter(isEditing: boolean): { current: HTMLButtonElement | null 
   return button
 }
 
+/** A key's version, revision and size, and its lease with the time that is left. */
 function Facts({ api, kv }: { readonly api: Api; readonly kv: KeyValue }): JSX.Element {
   const { lease } = kv
   const read = async (): Promise<number | undefined> => (lease === undefined ? undefined : api.timeLeft(lease))
-  const { data: left, error } = useQuery(read, { name: lease ?? '', intervalMs: 5000 })
+  const { data: secondsLeft, error } = useQuery(read, { name: lease ?? '', intervalMs: 5000 })
   const id = BigInt.asUintN(64, BigInt(lease ?? 0)).toString(16)
+
   return (
     <>
       Version {number(kv.version)}, revision {number(kv.mod_revision)}, {size(atob(kv.value ?? '').length)}
       {lease !== undefined && `, lease ${id.padStart(16, '0')}`}
-      {left !== undefined && left >= 0 && error === undefined && ` with ${duration(1000 * left)} left`}
+      {secondsLeft !== undefined &&
+        secondsLeft >= 0 &&
+        error === undefined &&
+        ` with ${duration(1000 * secondsLeft)} left`}
     </>
   )
 }
@@ -135,6 +148,7 @@ interface FindDeletedProps {
 function FindDeleted({ api, name, found }: FindDeletedProps): JSX.Element {
   const [revision, setRevision] = useState('')
   const [problem, setProblem] = useState('')
+
   const submit = (event: Event): void => {
     event.preventDefault()
     api.range({ key: name, revision }).then(
@@ -142,6 +156,7 @@ function FindDeleted({ api, name, found }: FindDeletedProps): JSX.Element {
       (error: Error) => setProblem(`That revision cannot be read: ${error.message}.`),
     )
   }
+
   return (
     <form class="editor" onSubmit={submit}>
       <label>

@@ -12,22 +12,20 @@ type Change = Omit<ClusterEvent, 'ago' | 'time'>
 /** A member keeps an hour of history. */
 const keptMs = 3_600_000
 
-/** The changes between the moments of the history, newest first. */
+/**
+ * Derives the console's list of events, newest first. The member's history is a series of moments, each a state of the
+ * cluster, and the events are the differences between consecutive ones.
+ */
 export function eventsOf({ history, self, engine }: Pick<Cluster, 'history' | 'self' | 'engine'>): ClusterEvent[] {
-  return history
-    .flatMap((moment, i) => {
-      const before = history[i - 1]
-      const started = moment.ago > keptMs ? [] : [change(`${self} started`)]
-      const found = before === undefined ? started : changes(before, moment, engine)
-      return found.map(({ text, isProblem, isAlarm }) => ({
-        ago: moment.ago,
-        time: moment.time,
-        text,
-        isProblem,
-        isAlarm,
-      }))
-    })
-    .toReversed()
+  const events = history.flatMap((moment, i) => {
+    const { ago, time } = moment
+    const before = history[i - 1]
+    // The first moment is the member's start, unless the history has been trimmed.
+    const started = ago > keptMs ? [] : [change(`${self} started`)]
+    const found = before === undefined ? started : changesBetween(before, moment, engine)
+    return found.map(({ text, isProblem, isAlarm }) => ({ ago, time, text, isProblem, isAlarm }))
+  })
+  return events.toReversed()
 }
 
 function change(text: string, isProblem = false, isAlarm = false): Change {
@@ -35,13 +33,14 @@ function change(text: string, isProblem = false, isAlarm = false): Change {
 }
 
 function without(all: readonly string[], others: readonly string[]): string[] {
-  return all.filter((one) => !others.includes(one))
+  return all.filter((name) => !others.includes(name))
 }
 
-function changes(before: Moment, now: Moment, engine: string): Change[] {
+function changesBetween(before: Moment, now: Moment, engine: string): Change[] {
   const { terms } = reportedFaultModel(engine)
   const joined = without(now.members, before.members)
   const removed = without(before.members, now.members)
+
   const leadership =
     now.leader === undefined
       ? change(`No ${terms.leader}`, true)
@@ -49,6 +48,7 @@ function changes(before: Moment, now: Moment, engine: string): Change[] {
   const quorum = now.hasQuorum ? change('The quorum was restored') : change('The quorum was lost', true)
   const unhealthy = Object.entries(now.unhealthy).filter(([name, reason]) => before.unhealthy[name] !== reason)
   const recovered = without(Object.keys(before.unhealthy), [...Object.keys(now.unhealthy), ...now.silent, ...removed])
+
   return [
     ...joined.map((name) => change(`${name} was added`)),
     ...removed.map((name) => change(`${name} was removed`)),

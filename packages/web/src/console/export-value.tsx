@@ -9,18 +9,22 @@ export function ExportValue({ kv: { key, value = '' } }: { readonly kv: KeyValue
   const text = useMemo(() => valueText(bytesOf(value)), [value])
   const [outcome, setOutcome] = useState('')
   useLayoutEffect(() => setOutcome(''), [value])
-  const copyAndReport = (copied: string): void =>
-    void copy(copied).then(
+
+  const copyAndReport = (content: string): void =>
+    void copy(content).then(
       () => setOutcome('Copied.'),
       () => setOutcome('The browser refused to copy. Download the value instead.'),
     )
+
   const download = (): void => {
     const link = document.createElement('a')
     link.href = URL.createObjectURL(new Blob([bytesOf(value).slice()], { type: 'application/octet-stream' }))
-    link.download = shownKey(bytesOf(key)).split('/').findLast(Boolean)?.slice(-100) ?? 'value'
+    const lastSegment = shownKey(bytesOf(key)).split('/').findLast(Boolean)
+    link.download = lastSegment?.slice(-100) ?? 'value'
     link.click()
     URL.revokeObjectURL(link.href)
   }
+
   return (
     <>
       {text !== undefined && (
@@ -43,9 +47,11 @@ async function copy(text: string): Promise<void> {
     event.clipboardData?.setData('text/plain', text)
     event.preventDefault()
   }
+
   document.addEventListener('copy', fill)
   // oxlint-disable-next-line typescript/no-deprecated -- a page that is served over plain HTTP has no `navigator.clipboard`
   const isCopied = document.execCommand('copy')
   document.removeEventListener('copy', fill)
+
   if (!isCopied) await navigator.clipboard.writeText(text)
 }

@@ -1,10 +1,12 @@
+// Formats numbers, times and sizes for the console.
+
 export function number(value: number | string): string {
   return Number(value).toLocaleString('en')
 }
 
 /** `1 key`, `1,200 keys`. */
-export function counted(count: number, one: string, many = `${one}s`): string {
-  return `${number(count)} ${count === 1 ? one : many}`
+export function counted(count: number, singular: string, plural = `${singular}s`): string {
+  return `${number(count)} ${count === 1 ? singular : plural}`
 }
 
 /** A measurement, with two significant digits below 100. */
@@ -29,10 +31,13 @@ export function timeOfDay(time: number): string {
   return new Date(time).toLocaleTimeString('en', { hourCycle: 'h23', timeZoneName: 'short' })
 }
 
+/** `512 bytes`, `1.5 KiB`, `2 GiB`. */
 export function size(bytes: number): string {
   const step = Math.min(3, Math.floor(Math.log2(Math.max(1, bytes)) / 10))
   if (step === 0) return counted(Math.round(bytes), 'byte')
-  return `${(bytes / 1024 ** step).toLocaleString('en', { maximumFractionDigits: 1 })} ${['KiB', 'MiB', 'GiB'][step - 1]}`
+
+  const amount = (bytes / 1024 ** step).toLocaleString('en', { maximumFractionDigits: 1 })
+  return `${amount} ${['KiB', 'MiB', 'GiB'][step - 1]}`
 }
 
 export function capitalized(text: string): string {

@@ -1,3 +1,5 @@
+// Turns a member's report of the cluster into the headline and the advice of the console's banner.
+
 import { reportedFaultModel } from 'synod/internal/assembly/names'
 import type { Alarm, Cluster, Moment } from './api.ts'
 import { counted, size } from './format.ts'
@@ -12,21 +14,21 @@ export interface Health {
 
 const list = new Intl.ListFormat('en')
 
-/** The present is the last moment, and a member always reports one. */
+/** The cluster's current state: the last moment of its history. A member always reports one. */
 export function presentOf({ history }: Pick<Cluster, 'history'>): Moment {
   return (
     history.at(-1) ?? { ago: 0, time: 0, term: 0, members: [], silent: [], unhealthy: {}, hasQuorum: false, alarms: [] }
   )
 }
 
-function unreachable(names: readonly string[]): string {
+function unreachableText(names: readonly string[]): string {
   return `${list.format(names)} ${names.length === 1 ? 'is' : 'are'} unreachable`
 }
 
 /** One sentence for the unreachable members, and one for each other member that is not healthy. */
 function reasonsIn({ silent, unhealthy }: Moment): string[] {
   const others = Object.entries(unhealthy).map(([name, reason]) => `${name} ${reason}`)
-  return silent.length === 0 ? others : [unreachable(silent), ...others]
+  return silent.length === 0 ? others : [unreachableText(silent), ...others]
 }
 
 export function adviceFor({ name, isManual }: Alarm): Omit<Health, 'level'> {
@@ -42,37 +44,36 @@ export function adviceFor({ name, isManual }: Alarm): Omit<Health, 'level'> {
   }
 }
 
-/** The most serious problem decides. */
+/** Describes the most serious problem, or says that all is well. */
 export function healthOf(cluster: Cluster): Health {
   const outage = outageOf(cluster)
   if (outage !== undefined) return { level: 'outage', ...outage }
+
   const warning = warningOf(cluster)
   if (warning !== undefined) return { level: 'warning', ...warning }
+
   const { members, engine, self } = cluster
   if (members.length === 1)
     return { level: 'ok', headline: `${self} is healthy`, advice: 'A single member tolerates no failures.' }
+
   const leader = `${presentOf(cluster).leader} is the ${reportedFaultModel(engine).terms.leader}.`
-  return { level: 'ok', headline: `All ${members.length} members are up`, advice: `${leader} ${tolerance(cluster)}` }
+  return {
+    level: 'ok',
+    headline: `All ${members.length} members are up`,
+    advice: `${leader} ${toleranceText(cluster)}`,
+  }
 }
 
 function outageOf(cluster: Cluster): Omit<Health, 'level'> | undefined {
   const { self, spare, problem, engine, alarms, readsLocally } = cluster
   const { leader, silent } = presentOf(cluster)
   const { terms, isByzantine } = reportedFaultModel(engine)
-  if (spare < 0) {
-    const headline = 'No quorum: writes fail'
-    const others = reasonsIn({ ...presentOf(cluster), silent: [] }).map((reason) => `${reason}.`)
-    if (silent.length < -spare)
-      return {
-        headline,
-        advice: `${reasonsIn(presentOf(cluster)).join('. ')}. Fix these members, and keep the others running.`,
-      }
-    const which = silent.length === -spare ? (silent.length === 1 ? 'it' : 'them') : `${-spare} of them`
-    const advice = `${unreachable(silent)} from ${self}. Restart ${which}, or check ${self}'s network.`
-    return { headline, advice: [advice, ...others].join(' ') }
-  }
+
+  if (spare < 0) return missingQuorum(cluster)
+
   // A PBFT replica may be served by the others while it waits alone for a new view.
-  if (leader === undefined ? readsLocally : silent.includes(leader)) {
+  const isLeaderMissing = leader === undefined ? readsLocally : silent.includes(leader)
+  if (isLeaderMissing) {
     const change = isByzantine ? 'A view change' : 'An election'
     return {
       headline:
@@ -80,9 +81,28 @@ function outageOf(cluster: Cluster): Omit<Health, 'level'> | undefined {
       advice: `Enough members are up. ${change} usually takes a few seconds.`,
     }
   }
+
   if (problem !== undefined) return { headline: `${self} cannot serve requests`, advice: `The reason: ${problem}.` }
   const alarm = alarms.find(({ name }) => name === 'CORRUPT') ?? alarms[0]
   return alarm && adviceFor(alarm)
+}
+
+function missingQuorum(cluster: Cluster): Omit<Health, 'level'> {
+  const headline = 'No quorum: writes fail'
+  const present = presentOf(cluster)
+  const { silent } = present
+  const missing = -cluster.spare
+
+  // Restarting the unreachable members would not be enough.
+  if (silent.length < missing)
+    return { headline, advice: `${reasonsIn(present).join('. ')}. Fix these members, and keep the others running.` }
+
+  const { self } = cluster
+  const pronoun = silent.length === 1 ? 'it' : 'them'
+  const which = silent.length === missing ? pronoun : `${missing} of them`
+  const advice = `${unreachableText(silent)} from ${self}. Restart ${which}, or check ${self}'s network.`
+  const others = reasonsIn({ ...present, silent: [] }).map((reason) => `${reason}.`)
+  return { headline, advice: [advice, ...others].join(' ') }
 }
 
 /** The share of the quota from which the console warns. */
@@ -92,12 +112,14 @@ function warningOf(cluster: Cluster): Omit<Health, 'level'> | undefined {
   const { self, backups, sizeBytes, quotaBytes, engine } = cluster
   const { leader } = presentOf(cluster)
   const [headline, ...others] = reasonsIn(presentOf(cluster))
+
   if (headline !== undefined) {
     return {
       headline,
-      advice: [...others.map((reason) => `${reason}.`), tolerance(cluster), remedy(cluster)].join(' '),
+      advice: [...others.map((reason) => `${reason}.`), toleranceText(cluster), remedyText(cluster)].join(' '),
     }
   }
+
   if (leader === undefined) {
     const { terms } = reportedFaultModel(engine)
     return {
@@ -105,16 +127,19 @@ function warningOf(cluster: Cluster): Omit<Health, 'level'> | undefined {
       advice: 'The other members still order its requests.',
     }
   }
+
   if (backups === 'failing' || backups === 'overdue')
     return { headline: `${self}'s backups are ${backups}`, advice: 'See Backups for details.' }
+
   if (sizeBytes < nearlyFull * quotaBytes) return undefined
   const advice = `${size(sizeBytes)} of ${size(quotaBytes)} are in use. Compact the history, or raise the quota.`
   return { headline: 'The store is nearly full', advice }
 }
 
-function remedy(cluster: Cluster): string {
+function remedyText(cluster: Cluster): string {
   const { silent } = presentOf(cluster)
   if (silent.length === 0) return 'Keep the other members running.'
+
   // A member publishes its client URLs when it first joins.
   const areNew = cluster.members.every(
     ({ name, isLearner, clientUrls }) => !silent.includes(name) || (isLearner && clientUrls.length === 0),
@@ -124,14 +149,17 @@ function remedy(cluster: Cluster): string {
     : `Restart or replace ${list.format(silent)}.`
 }
 
-function tolerance(cluster: Cluster): string {
+/** Says how many more failures the cluster survives. */
+function toleranceText(cluster: Cluster): string {
   const { spare, engine, members } = cluster
   const { silent, unhealthy } = presentOf(cluster)
   const voters = members.filter(({ isLearner }) => !isLearner)
   const isDegraded = voters.some(({ name }) => silent.includes(name) || Object.hasOwn(unhealthy, name))
   if (spare === 0) return `Writes stop if ${isDegraded ? 'another' : 'a'} voter fails.`
+
   const fault = reportedFaultModel(engine).isByzantine ? 'faulty member' : 'failure'
   const faults = counted(spare, `${isDegraded ? 'more ' : ''}${fault}`)
+
   const unknown = voters.filter(({ condition }) => condition === 'unknown').map(({ name }) => name)
   if (unknown.length === 0) return `The cluster tolerates ${faults}.`
   return `The cluster tolerates at most ${faults}: the health of ${list.format(unknown)} is unknown until the upgrade is complete.`

@@ -27,9 +27,11 @@ export function History({ api, newest, current, restore }: HistoryProps): JSX.El
     version: `${newest.mod_revision} ${count}`,
   })
   if (current?.version === '1') return null
+
   const { versions = [], isCompacted = false } = data ?? {}
-  // The last one only serves as the base of a difference, unless there is none before it.
+  // One more version is read than is shown, as the base of the last diff. It is shown too if there is no older one.
   const hasMore = versions.length > 1 && !isCompacted && versions.at(-1)?.version !== '1'
+
   return (
     <section class="versions">
       <h3>History</h3>

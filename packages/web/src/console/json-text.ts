@@ -1,3 +1,5 @@
+// Reformats JSON values for the console by changing only their white space.
+
 /** Matches strings, punctuation and literals. Nothing is parsed, because a number could lose precision. */
 const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s{}[\],:"]+/g
 
@@ -18,16 +20,20 @@ const lengthMax = 8_000_000
 export function prettyJson(json: string): string {
   let depth = 0
   let lines = ''
-  let before = ''
+  let previous = ''
   for (const [token] of json.matchAll(tokens)) {
-    const ends = token === '}' || token === ']'
-    if (ends) depth--
-    const isEmpty = ends && (before === '{' || before === '[')
-    if ((ends && !isEmpty) || (!ends && ['{', '[', ','].includes(before))) lines += `\n${'  '.repeat(depth)}`
+    const isClosing = token === '}' || token === ']'
+    if (isClosing) depth--
+
+    // An empty object or array stays on one line.
+    const followsOpening = previous === '{' || previous === '['
+    const startsLine = isClosing ? !followsOpening : followsOpening || previous === ','
+    if (startsLine) lines += `\n${'  '.repeat(depth)}`
     lines += token === ':' ? ': ' : token
+
     if (token === '{' || token === '[') depth++
     if (depth > depthMax || lines.length > lengthMax) return json
-    before = token
+    previous = token
   }
   return lines
 }

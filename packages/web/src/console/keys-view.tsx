@@ -26,6 +26,7 @@ function useKeys({ api, cluster, route }: ViewProps): readonly [Query<Found>, sh
   const name = `${prefix} ${search}`
   const [paging, setPaging] = useState({ name, pages: 1 })
   const pages = paging.name === name ? paging.pages : 1
+
   const read = async (signal: AbortSignal): Promise<Found> => {
     const source = { range: async (request: object) => api.range(request, signal) }
     try {
@@ -35,31 +36,35 @@ function useKeys({ api, cluster, route }: ViewProps): readonly [Query<Found>, sh
       return { rows: await readableRows(api, cluster.user), next: undefined, count: 0, isForbidden: true }
     }
   }
+
   const query = useQuery(read, { name, version: storeVersion(cluster), delayMs: search === '' ? 0 : 200 })
   // oxlint-disable-next-line react-hooks/exhaustive-deps -- only a request for more must not wait
   useEffect(() => void (paging.pages > 1 && query.refresh()), [paging])
   return [query, () => setPaging({ name, pages: pages + 1 })]
 }
 
-/** The keys under a prefix, and the selected one. */
+/** The console's Keys tab: the list of keys under a prefix, beside the selected key or the form for a new one. */
 export function KeysView(props: ViewProps & { readonly drafts: Drafts }): JSX.Element {
   const { api, cluster, route, drafts } = props
   const { prefix = '', key, isNew = false } = route
   const [query, showMore] = useKeys(props)
-  const keys = useRef<HTMLElement>(null)
-  const entry = useRef<HTMLElement>(null)
+  const listPane = useRef<HTMLElement>(null)
+  const entryPane = useRef<HTMLElement>(null)
   const isOpen = key !== undefined || isNew
+
   useEffect(() => {
     // On a small screen the key takes the place of the list, which had the focus.
-    if (!isOpen || keys.current?.offsetParent !== null) return
-    if (entry.current?.contains(document.activeElement) === false) entry.current.focus({ preventScroll: true })
+    if (!isOpen || listPane.current?.offsetParent !== null) return
+    if (entryPane.current?.contains(document.activeElement) === false) entryPane.current.focus({ preventScroll: true })
     scrollTo(0, 0)
   }, [key, isOpen])
+
   const closeNew = (created: Base64 | undefined): void =>
     navigate({ ...route, key: created ?? key, isNew: false }, 'replace')
+
   return (
     <div class={isOpen ? 'store is-open' : 'store'}>
-      <section class="key-list" aria-label="Keys" ref={keys} onKeyDown={moveByArrows}>
+      <section class="key-list" aria-label="Keys" ref={listPane} onKeyDown={moveByArrows}>
         <Finder route={route} mayWrite={cluster.mayWrite} />
         <Summary query={query} cluster={cluster} />
         {query.data !== undefined && <Rows found={query.data} route={route} />}
@@ -69,7 +74,7 @@ export function KeysView(props: ViewProps & { readonly drafts: Drafts }): JSX.El
           </button>
         )}
       </section>
-      <section class="entry" aria-label="Selected key" ref={entry} tabindex={-1}>
+      <section class="entry" aria-label="Selected key" ref={entryPane} tabindex={-1}>
         {isOpen && (
           <a class="back" href={hrefOf({ ...route, key: undefined, isNew: false })}>
             Back to the list
@@ -87,6 +92,7 @@ export function KeysView(props: ViewProps & { readonly drafts: Drafts }): JSX.El
   )
 }
 
+/** The controls above the list: the prefix, the search, and the button for a new key. */
 function Finder({ route, mayWrite }: { readonly route: Route; readonly mayWrite: boolean }): JSX.Element {
   const { prefix = '', search = '' } = route
   return (
@@ -120,11 +126,13 @@ function Finder({ route, mayWrite }: { readonly route: Route; readonly mayWrite:
 
 /** The arrow keys move between the fields and the rows, because Tab reaches only one row. */
 function moveByArrows(event: KeyboardEvent & { readonly currentTarget: HTMLElement }): void {
-  const step = event.key === 'ArrowDown' ? 1 : event.key === 'ArrowUp' ? -1 : 0
-  if (step === 0) return
+  if (event.key !== 'ArrowDown' && event.key !== 'ArrowUp') return
+
+  const step = event.key === 'ArrowDown' ? 1 : -1
   const stops = [...event.currentTarget.querySelectorAll<HTMLElement>('input, .rows a')]
   const next = stops[stops.findIndex((stop) => stop === document.activeElement) + step]
   if (next === undefined) return
+
   event.preventDefault()
   next.focus()
 }
@@ -135,6 +143,7 @@ function Summary({ query, cluster }: { readonly query: Query<Found>; readonly cl
   if (data === undefined) return <p class="summary">Loading …</p>
   const { rows, count, searched, isForbidden = false } = data
   if (isForbidden) return <p class="summary">You may not read this prefix.{rows.length > 0 && ' You may read:'}</p>
+
   const scope = searched === undefined || searched >= count ? '' : `the first ${number(searched)} of `
   return (
     <p class="summary">
@@ -147,11 +156,11 @@ function Summary({ query, cluster }: { readonly query: Query<Found>; readonly cl
 
 function Rows({ found: { rows, isForbidden }, route }: { readonly found: Found; readonly route: Route }): JSX.Element {
   const tabStop = rows.find(({ key }) => key === route.key) ?? rows[0]
+  // A row shows its name without the listed folder.
   const folderLength = isForbidden === true ? 0 : atob(route.prefix ?? '').lastIndexOf('/') + 1
-  const target = ({ key, isFolder }: Row): Route => ({
-    ...route,
-    ...(isFolder ? { prefix: key } : { key, isNew: false }),
-  })
+  const target = ({ key, isFolder }: Row): Route =>
+    isFolder ? { ...route, prefix: key } : { ...route, key, isNew: false }
+
   return (
     <ol class="rows">
       {rows.map((row) => {

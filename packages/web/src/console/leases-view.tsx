@@ -74,11 +74,13 @@ const leaseColumns: readonly Column<Lease>[] = [
   },
 ]
 
+/** The console's Leases tab: the leases with their keys, and the locks and elections that they hold. */
 export function LeasesView({ api, cluster, route: { search = '' } }: ViewProps): JSX.Element {
   const read = async (): Promise<Leases> => api.ask(`leases?${new URLSearchParams({ search })}`, {})
   const query = useQuery(read, { name: search, intervalMs: 2000, delayMs: search === '' ? 0 : 200 })
+
   const leader = cluster.members.find(({ name }) => name === presentOf(cluster).leader)
-  const partial = (shown: number, all: number): string | false =>
+  const truncationNote = (shown: number, all: number): string | false =>
     shown < all && `Showing ${number(shown)} of ${number(all)}. Search to find others. `
   const leaderNote = (leases: readonly Lease[]): JSX.Element | false =>
     leader !== undefined &&
@@ -91,6 +93,7 @@ export function LeasesView({ api, cluster, route: { search = '' } }: ViewProps):
         shows the remaining time.
       </>
     )
+
   return (
     <div class="stack">
       {query.error?.status !== 403 && (
@@ -109,10 +112,10 @@ export function LeasesView({ api, cluster, route: { search = '' } }: ViewProps):
                 many. Locks and waiters may be missing, and a lock's holder may be wrong.
               </p>
             )}
-            <Panel title="Locks and elections" note={partial(locks.length, lockCount)}>
+            <Panel title="Locks and elections" note={truncationNote(locks.length, lockCount)}>
               <Table label="Locks" columns={lockColumns} rows={locks} empty="No locks found." />
             </Panel>
-            <Panel title="Leases" note={[partial(leases.length, matches), leaderNote(leases)]}>
+            <Panel title="Leases" note={[truncationNote(leases.length, matches), leaderNote(leases)]}>
               <Table label="Leases" columns={leaseColumns} rows={leases} empty="No leases found." />
             </Panel>
           </>

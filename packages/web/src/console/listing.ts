@@ -1,3 +1,5 @@
+// Lists and searches keys for the console. The store's keys are flat, and the console treats `/` as a folder separator.
+
 import type { Api } from './api.ts'
 import { base64Of, bytesOf, prefixEnd, shownKey, type Base64 } from './bytes.ts'
 
@@ -32,21 +34,24 @@ export async function list(api: Pick<Api, 'range'>, prefix: Base64, from: Base64
   const rows: Row[] = []
   let next: Base64 | undefined = from || firstKey
   let count = 0
-  for (let asked = 0; next !== undefined && asked < requestsMax && rows.length < rowsWanted; asked++) {
+
+  for (let requests = 0; next !== undefined && requests < requestsMax && rows.length < rowsWanted; requests++) {
     const page = await api.range({ key: next, range_end: end, limit: pageKeys, keys_only: true })
-    if (asked === 0) count = Number(page.count ?? 0)
+    if (requests === 0) count = Number(page.count ?? 0)
     for (const { key } of page.kvs ?? []) {
       const row = rowOf(bytesOf(key), start.length)
       if (row.key !== rows.at(-1)?.key) rows.push(row)
     }
-    next = page.more === true ? behind(rows.at(-1)) : undefined
+    next = page.more === true ? keyAfter(rows.at(-1)) : undefined
   }
+
   const [only] = rows
   if (only?.isFolder === true && rows.length === 1 && next === undefined) {
     // Collapse a chain of folders that each contain only one folder.
     const inner = await list(api, only.key)
     if (inner.rows.length === 1 && inner.rows[0]?.isFolder === true) return inner
   }
+
   return { rows, next, count }
 }
 
@@ -78,21 +83,27 @@ export async function searchKeys(
   const rows: Row[] = []
   const isFull = (): boolean => rows.length >= pages * searchPage.matches
   let next: Base64 | undefined = prefix || firstKey
-  let [count, searched] = [0, 0]
+  let count = 0
+  let searched = 0
+
   while (next !== undefined && !isFull() && searched < pages * searchPage.keys) {
     const page = await api.range({ key: next, range_end: end, limit: searchRequestKeys, keys_only: true })
     if (searched === 0) count = Number(page.count ?? 0)
     const { kvs = [], more = false } = page
+
     for (const [i, { key }] of kvs.entries()) {
       const row = { key, isFolder: false }
       searched++
       if (shownKey(bytesOf(key)).toLowerCase().includes(wanted)) rows.push(row)
+
+      // The search resumes after the last key that it has examined.
       const isLast = i === kvs.length - 1
-      if (isLast || isFull()) next = isLast && !more ? undefined : behind(row)
+      if (isLast || isFull()) next = isLast && !more ? undefined : keyAfter(row)
       if (isFull()) break
     }
     if (kvs.length === 0) next = undefined
   }
+
   return { rows, next, count, searched }
 }
 
@@ -101,7 +112,8 @@ function rowOf(key: Uint8Array, prefixLength: number): Row {
   return at < 0 ? { key: base64Of(key), isFolder: false } : { key: base64Of(key.subarray(0, at + 1)), isFolder: true }
 }
 
-function behind(row: Row | undefined): Base64 | undefined {
+/** The first possible key after a row. For a folder, that is after all keys in it. */
+function keyAfter(row: Row | undefined): Base64 | undefined {
   if (row === undefined) return undefined
   return row.isFolder ? base64Of(prefixEnd(bytesOf(row.key))) : btoa(`${atob(row.key)}\0`)
 }

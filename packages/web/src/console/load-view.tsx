@@ -5,7 +5,10 @@ import { duration, number, rounded, size } from './format.ts'
 import { KeyLink, Panel, Report, Table, type Column, type ViewProps } from './parts.tsx'
 import { useQuery } from './use-query.ts'
 
-/** Totals for the period, except `watches`, which are open now. Numbers are strings, and zeros are left out. */
+/**
+ * One row of the member's load report: totals for the period, except `watches`, which are open now. Numbers are
+ * strings, and zeros are left out.
+ */
 interface Row {
   readonly client?: string
   readonly user?: string
@@ -57,8 +60,10 @@ const labelColumns: Readonly<Record<'client' | 'user' | 'method' | 'prefix', Col
   method: { title: 'Method', cell: ({ method }) => method ?? none },
   prefix: {
     title: 'Prefix',
-    cell: ({ prefix }) =>
-      prefix === undefined ? none : prefix === '' ? '(all keys)' : <KeyLink name={prefix} isPrefix />,
+    cell: ({ prefix }) => {
+      if (prefix === undefined) return none
+      return prefix === '' ? '(all keys)' : <KeyLink name={prefix} isPrefix />
+    },
   },
 }
 
@@ -68,20 +73,21 @@ const storedColumns: readonly Column<Stored>[] = [
   { title: 'Size', isNumber: true, cell: ({ bytes = '0' }) => size(Number(bytes)) },
 ]
 
-function heaviest<Field extends string, One extends { readonly [Name in Field]?: string }>(
-  rows: readonly One[] | undefined,
+function heaviest<Field extends string, Item extends { readonly [Name in Field]?: string }>(
+  rows: readonly Item[] | undefined,
   field: Field,
-): One[] {
+): Item[] {
   return (rows ?? []).toSorted((a, b) => Number(b[field] ?? 0) - Number(a[field] ?? 0)).slice(0, shownRows)
 }
 
-/** The same report as `synod top`. */
+/** The console's Load tab: the heaviest requests and the largest prefixes, as in `synod top`. */
 export function LoadView({ api, cluster: { self } }: ViewProps): JSX.Element {
   const [group, setGroup] = useState<keyof typeof groups>('sources')
   const [order, setOrder] = useState<keyof typeof orders>('microseconds')
   const read = async (): Promise<Load> => api.ask('maintenance/load', { seconds: 10, stored: true })
   const query = useQuery(read, { name: 'load', intervalMs: 2000 })
-  const show = (load: Load): JSX.Element => {
+
+  const renderLoad = (load: Load): JSX.Element => {
     const ms = Math.max(1, Number(load.milliseconds ?? 0))
     const rate = (total = '0'): number => (1000 * Number(total)) / ms
     const columns: readonly Column<Row>[] = [
@@ -92,13 +98,15 @@ export function LoadView({ api, cluster: { self } }: ViewProps): JSX.Element {
       { title: 'Errors', isNumber: true, cell: ({ errors }) => `${rounded(rate(errors))}/s` },
       { title: 'Watches', isNumber: true, cell: ({ watches = '0' }) => number(watches) },
     ]
+
     const note = (
       <>
         {self} served {rounded(rate(load.total?.requests))} requests per second in the last {duration(ms)}. Time is the
         sum of their response times. <code>synod top --cluster</code> covers all members.
       </>
     )
-    const counting = load.stored_revision === undefined ? 'The keys are being counted …' : 'There are no keys.'
+    const emptyText = load.stored_revision === undefined ? 'The keys are being counted …' : 'There are no keys.'
+
     return (
       <>
         <Panel title={`Heaviest requests to ${self}`} note={note}>
@@ -118,15 +126,16 @@ export function LoadView({ api, cluster: { self } }: ViewProps): JSX.Element {
             label="Largest prefixes"
             columns={storedColumns}
             rows={heaviest(load.stored, 'bytes')}
-            empty={counting}
+            empty={emptyText}
           />
         </Panel>
       </>
     )
   }
+
   return (
     <div class="stack">
-      <Report query={query}>{show}</Report>
+      <Report query={query}>{renderLoad}</Report>
     </div>
   )
 }

@@ -9,6 +9,7 @@ export function LogIn({ api, done }: { readonly api: Api; readonly done: () => P
   const [name, setName] = useState('')
   const [password, setPassword] = useState('')
   const [isBusy, setBusy] = useState(false)
+
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
     setBusy(true)
@@ -17,11 +18,13 @@ export function LogIn({ api, done }: { readonly api: Api; readonly done: () => P
       await done()
     } catch (error) {
       if (!(error instanceof Failed)) throw error
+
       const isWrong = /authentication failed|user name is empty/.test(error.message)
       setProblem(isWrong ? 'The user name or password is wrong.' : `${capitalized(error.message)}.`)
     }
     setBusy(false)
   }
+
   return (
     <main class="log-in">
       <form onSubmit={(event) => void submit(event)}>

@@ -1,3 +1,5 @@
+// The entry point of the web console, which each member serves at /console/.
+
 import { render } from 'preact'
 import { Api } from './api.ts'
 import { App } from './app.tsx'

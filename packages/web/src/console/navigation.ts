@@ -15,6 +15,9 @@ export function useRoute(): Route {
 
 /** Use `replace` for typing, so that the Back button does not undo each keystroke. */
 export function navigate(route: Route, how: 'push' | 'replace' = 'push'): void {
-  history[how === 'push' ? 'pushState' : 'replaceState'](null, '', hrefOf(route))
+  if (how === 'push') history.pushState(null, '', hrefOf(route))
+  else history.replaceState(null, '', hrefOf(route))
+
+  // The history API fires no event, and `useRoute` needs one.
   dispatchEvent(new HashChangeEvent('hashchange'))
 }

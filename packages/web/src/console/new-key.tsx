@@ -14,28 +14,34 @@ interface NewKeyProps {
   readonly close: (created: Base64 | undefined) => void
 }
 
-/** Writes a key that does not exist yet. */
+/** The form that creates a key. It never overwrites an existing one. */
 export function NewKey({ api, drafts, prefix, close }: NewKeyProps): JSX.Element {
   const { name, value } = drafts.newKey ?? { name: prefix, value: '' }
   const [problem, setProblem] = useState('')
   const [isBusy, setBusy] = useState(false)
   const field = useRef<HTMLInputElement>(null)
   useLayoutEffect(() => field.current?.focus(), [])
-  const end = (created: Base64 | undefined): void => {
+
+  const finish = (created: Base64 | undefined): void => {
     drafts.setNewKey(undefined)
     close(created)
   }
+
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault()
     setBusy(true)
     setProblem('')
+
     const key = base64OfText(name)
+    // A key that does not exist has revision 0.
     const write = async (): Promise<boolean> => save(api, key, base64OfText(value), '0')
     const { isDone, message } = await attempt('saved', write, 'a key with this name already exists')
-    if (isDone) return end(key)
+    if (isDone) return finish(key)
+
     setProblem(message)
     setBusy(false)
   }
+
   return (
     <form class="editor" onSubmit={(event) => void submit(event)}>
       <label>
@@ -63,7 +69,7 @@ export function NewKey({ api, drafts, prefix, close }: NewKeyProps): JSX.Element
         <button type="submit" class="plain main" disabled={isBusy || name === ''}>
           Create
         </button>
-        <button type="button" class="plain" onClick={() => end(undefined)}>
+        <button type="button" class="plain" onClick={() => finish(undefined)}>
           Cancel
         </button>
       </div>

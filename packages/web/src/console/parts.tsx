@@ -6,7 +6,7 @@ import { capitalized, timeAgo, timeOfDay } from './format.ts'
 import { hrefOf, type Route } from './route.ts'
 import type { Query } from './use-query.ts'
 
-// Small components that several views use.
+// Small components that several views of the console use.
 
 export interface ViewProps {
   readonly api: Api
@@ -112,7 +112,7 @@ interface MemberLinkProps {
 
 /** Links to another member's console, if the member has published an HTTP URL. */
 export function MemberLink({ member, view, children }: MemberLinkProps): JSX.Element {
-  const url = member?.clientUrls.find((one) => /^https?:\/\//.test(one))
+  const url = member?.clientUrls.find((candidate) => /^https?:\/\//.test(candidate))
   return url === undefined ? <>{children}</> : <a href={`${url}/console/${hrefOf({ view })}`}>{children}</a>
 }
 

@@ -1,7 +1,13 @@
+// Works out from a user's roles which keys the console should offer to read or change. The member enforces the
+// permissions in any case.
+
 import type { Api } from './api.ts'
 import { base64Of, bytesOf, prefixEnd, type Base64 } from './bytes.ts'
 import type { Row } from './listing.ts'
 
+/**
+ * A role's permission for one key, or for the keys from `key` up to `range_end`. An end of `\0` means no upper bound.
+ */
 export interface Permission {
   /** Default: READ. */
   readonly permType?: string
@@ -25,6 +31,7 @@ async function grantsOf(api: Api, user: string): Promise<Grants> {
 /** Returns the keys and prefixes that the user may read, or an empty list if there is no user. */
 export async function readableRows(api: Api, user: string | undefined): Promise<readonly Row[]> {
   if (user === undefined) return []
+
   const { permissions } = await grantsOf(api, user)
   return permissions
     .filter(({ permType }) => permType !== 'WRITE')
@@ -41,6 +48,7 @@ export function scopeOf({ key = '', range_end: end = '' }: Permission): 'key' | 
 /** Whether the user may change this key. With authentication disabled, every caller may. */
 export async function mayChange(api: Api, user: string | undefined, key: Base64): Promise<boolean> {
   if (user === undefined) return true
+
   const { roles, permissions } = await grantsOf(api, user)
   return roles.includes('root') || permissions.some((permission) => allowsWrite(permission, key))
 }
@@ -48,7 +56,10 @@ export async function mayChange(api: Api, user: string | undefined, key: Base64)
 export function allowsWrite({ permType, key: first = '', range_end: end = '' }: Permission, key: Base64): boolean {
   if (permType !== 'WRITE' && permType !== 'READWRITE') return false
   if (end === '') return key === first
+
   // Binary strings compare in the same order as the keys' bytes.
-  const [wanted, from, to] = [atob(key), atob(first), atob(end)]
+  const wanted = atob(key)
+  const from = atob(first)
+  const to = atob(end)
   return wanted >= from && (to === '\0' || wanted < to)
 }

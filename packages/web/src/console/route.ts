@@ -2,7 +2,7 @@ import { base64Of, bytesOf, type Base64 } from './bytes.ts'
 
 export const views = ['cluster', 'keys', 'leases', 'users', 'alarms', 'load', 'backups'] as const
 
-/** What the page shows. It is kept in the URL's fragment, so that it can be bookmarked and shared. */
+/** What the console shows. It is kept in the URL's fragment, so that it can be bookmarked and shared. */
 export interface Route {
   readonly view: (typeof views)[number]
   /** The listed keys. The default is the folder of `key`, or all keys. */
@@ -15,13 +15,13 @@ export interface Route {
 
 /** For example `#/keys?key=/config/app.yaml`. */
 export function hrefOf({ view, prefix, key, search = '', isNew = false }: Route): string {
-  const fields = [
-    ...(prefix === undefined || prefix === folderOf(key ?? '') ? [] : [`prefix=${escaped(atob(prefix))}`]),
-    ...(search === '' ? [] : [`search=${escaped(binaryOf(search))}`]),
-    ...(key === undefined ? [] : [`key=${escaped(atob(key))}`]),
-    ...(isNew ? ['new'] : []),
-  ]
-  return `#/${view}${fields.length === 0 ? '' : '?'}${fields.join('&')}`
+  const fields: string[] = []
+  if (prefix !== undefined && prefix !== folderOf(key ?? '')) fields.push(`prefix=${escaped(atob(prefix))}`)
+  if (search !== '') fields.push(`search=${escaped(binaryOf(search))}`)
+  if (key !== undefined) fields.push(`key=${escaped(atob(key))}`)
+  if (isNew) fields.push('new')
+
+  return fields.length === 0 ? `#/${view}` : `#/${view}?${fields.join('&')}`
 }
 
 /** An unknown fragment leads to the cluster view. */
@@ -33,6 +33,7 @@ export function routeOf(hash: string): Route {
       return [label, btoa(unescaped(value))]
     }),
   )
+
   const key = fields.get('key') === '' ? undefined : fields.get('key')
   return {
     view: views.find((view) => view === name) ?? 'cluster',

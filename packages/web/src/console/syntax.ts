@@ -1,3 +1,5 @@
+// Syntax highlighting for the JSON and YAML values that the console shows.
+
 import { CST, Lexer } from 'yaml'
 import { isJson } from './json-text.ts'
 
@@ -25,24 +27,31 @@ const tokensMax = 10_000
 export function tokensOf(whole: string, length = whole.length): Token[] {
   const text = whole.slice(0, length)
   if (!isJson(whole) && !looksLikeYaml(text)) return [{ text, kind: undefined }]
+
   const tokens: Token[] = []
-  let scalar: Token | undefined
+  let lastScalar: Token | undefined
   let isUnquoted = false
   let offset = 0
+
   for (const source of new Lexer().lex(text)) {
     // The lexer inserts control characters as markers. A value that contains any is shown as binary.
     if (source === CST.DOCUMENT || source === CST.FLOW_END) continue
+    // This marker announces that the next token is an unquoted scalar.
     if (source === CST.SCALAR) {
       isUnquoted = true
       continue
     }
+
     const type = isUnquoted ? 'scalar' : CST.tokenType(source)
     const token: Token = { text: source, kind: type === 'comment' ? type : undefined }
-    if (type === 'map-value-ind' && scalar !== undefined) scalar.kind = 'key'
+
+    // A scalar turns out to be a key when a colon follows it.
+    if (type === 'map-value-ind' && lastScalar !== undefined) lastScalar.kind = 'key'
     if (type?.endsWith('scalar') === true) {
       token.kind = literal.test(source) ? 'literal' : 'string'
-      scalar = token
-    } else if (type !== 'space') scalar = undefined
+      lastScalar = token
+    } else if (type !== 'space') lastScalar = undefined
+
     isUnquoted = false
     tokens.push(token)
     offset += source.length

@@ -8,6 +8,7 @@ const spanMaxMs = 3_600_000
 
 type State = 'leader' | 'follower' | 'leaderless' | 'unhealthy' | 'unreachable' | 'absent'
 
+/** A member's state in one moment of the cluster's history. It is used as a CSS class. */
 export function stateIn(moment: Moment, name: string): State {
   if (!moment.members.includes(name)) return 'absent'
   if (moment.silent.includes(name)) return 'unreachable'
@@ -16,7 +17,7 @@ export function stateIn(moment: Moment, name: string): State {
   return moment.leader === name ? 'leader' : 'follower'
 }
 
-/** Each member's state during the last hour. */
+/** A colored bar for each member, which shows its state during the last hour. */
 export function Timeline({ cluster: { history, members, engine } }: { readonly cluster: Cluster }): JSX.Element {
   const { terms } = reportedFaultModel(engine)
   const span = Math.min(spanMaxMs, Math.max(spanMinMs, history[0]?.ago ?? 0))

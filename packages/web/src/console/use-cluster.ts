@@ -12,10 +12,11 @@ interface Connection {
   readonly problem?: string
 }
 
-/** Polls the member for the state of the cluster. */
+/** Polls the member that serves the console for the state of the cluster. `refresh` asks at once. */
 export function useCluster(api: Api): readonly [Connection, refresh: () => Promise<void>] {
   const [connection, setConnection] = useState<Connection>({})
   const { needsLogIn = false } = connection
+
   const refresh = useCallback(async () => {
     try {
       setConnection({ cluster: await api.cluster() })
@@ -24,23 +25,29 @@ export function useCluster(api: Api): readonly [Connection, refresh: () => Promi
       setConnection((before) => (status === 401 ? { needsLogIn: true } : { ...before, problem: message }))
     }
   }, [api])
+
   useEffect(() => {
     let timer = 0
-    let isOver = false
+    let isStopped = false
     const poll = async (): Promise<void> => {
       await refresh()
       clearTimeout(timer)
       const ms = document.hidden || needsLogIn ? intervalMs.hidden : intervalMs.visible
-      if (!isOver) timer = setTimeout(() => void poll(), ms)
+      if (!isStopped) timer = setTimeout(() => void poll(), ms)
     }
-    const onVisible = (): void => void (document.hidden || poll())
+    const onVisible = (): void => {
+      if (!document.hidden) void poll()
+    }
+
     document.addEventListener('visibilitychange', onVisible)
     void poll()
+
     return () => {
-      isOver = true
+      isStopped = true
       clearTimeout(timer)
       document.removeEventListener('visibilitychange', onVisible)
     }
   }, [refresh, needsLogIn])
+
   return [connection, refresh]
 }

@@ -22,49 +22,74 @@ interface QueryOptions {
 /** A read is followed by a pause this many times as long, so that an open page cannot overload its member. */
 const restFactor = 5
 const restMaxMs = 30_000
+/** The pause after a failed read. */
+const retryMs = 2000
+/** How often to check whether another read is due. */
 const checkMs = 250
 
-/** Keeps the result of `read` up to date while the page is visible. */
+/**
+ * The hook with which the console's views load their data. It keeps the result of `read` up to date while the page is
+ * visible: a timer checks whether the result may be stale, and reads again once the pause after the last read is over.
+ */
 export function useQuery<Data>(read: (signal: AbortSignal) => Promise<Data>, options: QueryOptions): Query<Data> {
   const { name, intervalMs = 0, delayMs = 0 } = options
   const [state, setState] = useState<{ name: string; data?: Data | undefined; error?: Failed }>({ name })
+
+  // The effect below outlives a render, so it takes the newest `read` and version from here.
   const latest = useRef({ read, version: options.version })
-  useLayoutEffect(() => void (latest.current = { read, version: options.version }))
+  useLayoutEffect(() => {
+    latest.current = { read, version: options.version }
+  })
   const refresh = useRef(async (): Promise<void> => {})
+
   useEffect(() => {
     const closed = new AbortController()
-    let [started, shown, inFlight, notBefore] = [0, 0, 0, performance.now() + delayMs]
+    // Reads are numbered from 1, in the order in which they start.
+    let started = 0
+    let shown = 0
+    let inFlight = 0
+    let notBefore = performance.now() + delayMs
     let readVersion: string | undefined
+
     const run = async (): Promise<void> => {
-      const [number, began, { version }] = [++started, performance.now(), latest.current]
+      const number = ++started
+      const began = performance.now()
+      const { version } = latest.current
+
       inFlight++
       const outcome = await latest.current.read(closed.signal).then(
         (data) => ({ data }),
         (error: unknown) => ({ error: error instanceof Failed ? error : new Failed(String(error), 0, false) }),
       )
       inFlight--
+
       // A response that was overtaken is older than the one shown.
       if (closed.signal.aborted || number < shown) return
       shown = number
+
       const now = performance.now()
-      const restMs = 'error' in outcome ? 2000 : Math.min(restMaxMs, restFactor * (now - began))
+      const restMs = 'error' in outcome ? retryMs : Math.min(restMaxMs, restFactor * (now - began))
       notBefore = now + Math.max(intervalMs, restMs)
       readVersion = 'error' in outcome ? undefined : version
       setState((before) => ({ name, data: before.name === name ? before.data : undefined, ...outcome }))
     }
+
     const check = (): void => {
       const isCurrent = readVersion !== undefined && readVersion === latest.current.version
       const isWanted = started === 0 || (!isCurrent && !document.hidden)
       if (isWanted && inFlight === 0 && performance.now() >= notBefore) void run()
     }
+
     refresh.current = run
     const timer = setInterval(check, checkMs)
     check()
+
     return () => {
       closed.abort()
       clearInterval(timer)
     }
   }, [name, intervalMs, delayMs])
+
   const { data, error } = state.name === name ? state : { data: undefined, error: undefined }
   return { data, error, refresh: async () => refresh.current() }
 }

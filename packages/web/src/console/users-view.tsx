@@ -23,13 +23,13 @@ interface Users {
 
 const none = <span class="soft">none</span>
 
-function names(all: readonly string[]): JSX.Element | string {
+function nameList(all: readonly string[]): JSX.Element | string {
   return all.length === 0 ? none : all.map(shownName).join(', ')
 }
 
 const userColumns: readonly Column<User>[] = [
   { title: 'User', cell: ({ name }) => <b>{shownName(name)}</b> },
-  { title: 'Roles', cell: ({ roles }) => names(roles) },
+  { title: 'Roles', cell: ({ roles }) => nameList(roles) },
   { title: 'Login', cell: ({ noPassword }) => (noPassword ? 'certificate only' : 'password') },
 ]
 
@@ -38,12 +38,13 @@ function roleColumns(users: readonly User[]): Column<Role>[] {
     if (name === 'root') return <>everything</>
     return permissions.length === 0 ? none : permissions.map((permission) => <Grant permission={permission} />)
   }
+
   return [
     { title: 'Role', cell: ({ name }) => <b>{shownName(name)}</b> },
     { title: 'Permissions', cell: granted },
     {
       title: 'Users',
-      cell: (role) => names(users.filter(({ roles }) => roles.includes(role.name)).map(({ name }) => name)),
+      cell: (role) => nameList(users.filter(({ roles }) => roles.includes(role.name)).map(({ name }) => name)),
     },
   ]
 }
@@ -51,7 +52,8 @@ function roleColumns(users: readonly User[]): Column<Role>[] {
 function Grant({ permission }: { readonly permission: Permission }): JSX.Element {
   const { permType = 'READ', key = '', range_end: end = '' } = permission
   const scope = scopeOf(permission)
-  const [first, last] = [shownKey(bytesOf(key)), shownKey(bytesOf(end))]
+  const first = shownKey(bytesOf(key))
+  const last = shownKey(bytesOf(end))
   const keys = {
     all: 'all keys',
     key: ['key ', <KeyLink name={key} />],
@@ -59,6 +61,7 @@ function Grant({ permission }: { readonly permission: Permission }): JSX.Element
     from: `keys from ${first}`,
     range: `keys from ${first} to ${last} (exclusive)`,
   }
+
   return (
     <p class="grant">
       {permType === 'READWRITE' ? 'read and write' : permType.toLowerCase()} {keys[scope]}
@@ -66,6 +69,7 @@ function Grant({ permission }: { readonly permission: Permission }): JSX.Element
   )
 }
 
+/** The console's Users tab: a read-only list of the users, the roles and their permissions. */
 export function UsersView({ api }: ViewProps): JSX.Element {
   const query = useQuery(async () => api.ask<Users>('users', {}), { name: 'users', intervalMs: 3000 })
   return (

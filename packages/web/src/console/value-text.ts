@@ -1,3 +1,5 @@
+// Converts stored values to the text that the console shows and edits.
+
 import { textOf } from './bytes.ts'
 import { prettyJson, compactJson, isJson } from './json-text.ts'
 
@@ -10,10 +12,13 @@ export interface EditableText {
 /** Returns the value as text, or undefined if it is binary. */
 export function valueText(value: Uint8Array): string | undefined {
   const text = textOf(value)
-  return text === undefined || /[^\P{Cc}\t\n\r]/u.test(text) ? undefined : text
+  if (text === undefined) return undefined
+
+  // Tabs and line breaks are the only control characters that text may contain.
+  return /[^\P{Cc}\t\n\r]/u.test(text) ? undefined : text
 }
 
-/** Many encoders end their output with a line break. */
+/** Trailing white space is allowed, because many encoders end their output with a line break. */
 function isCompactJson(text: string): boolean {
   return /^[[{]/.test(text) && isJson(text) && compactJson(text) === text.trimEnd()
 }
@@ -27,7 +32,10 @@ export function editable(text: string): EditableText | undefined {
     const ending = text.slice(text.trimEnd().length)
     return { text: prettyJson(text), restore: (edited) => (isJson(edited) ? compactJson(edited) + ending : edited) }
   }
+
   if (!text.includes('\r')) return { text, restore: (edited) => edited }
+
+  // The original can be restored only if every line ends in CRLF.
   const shown = text.replaceAll('\r\n', '\n')
   const restore = (edited: string): string => edited.replaceAll('\n', '\r\n')
   return !shown.includes('\r') && restore(shown) === text ? { text: shown, restore } : undefined

@@ -15,11 +15,13 @@ function colored(shown: string): (JSX.Element | string)[] {
   )
 }
 
+/** Shows a stored value: as highlighted text, or as a hex dump if it is binary. A long value is cut off. */
 export function Value({ value }: { readonly value: Base64 }): JSX.Element {
   return useMemo(() => {
     const bytes = bytesOf(value)
     const text = valueText(bytes)
     const shown = text === undefined ? hexRows(bytes.subarray(0, hexMax)) : readable(text)
+
     return (
       <>
         <pre class={value === '' ? 'value soft' : 'value'}>{value === '' ? 'empty' : colored(shown)}</pre>

@@ -6,13 +6,17 @@ interface Versions {
   readonly isCompacted: boolean
 }
 
-/** Up to `count` versions of a key, from `newest` back to the key's creation. */
+/**
+ * Up to `count` versions of a key, from `newest` back to the key's creation. Each is found by reading the key at the
+ * revision before the next one was written.
+ */
 export async function versionsOf(api: Pick<Api, 'range'>, newest: KeyValue, count: number): Promise<Versions> {
   const versions = [newest]
   for (let last = newest; last.version !== '1' && versions.length < count;) {
     try {
       const { kvs: [older] = [] } = await api.range({ key: last.key, revision: Number(last.mod_revision) - 1 })
       if (older === undefined) break
+
       versions.push(older)
       last = older
     } catch (error) {
@@ -20,5 +24,6 @@ export async function versionsOf(api: Pick<Api, 'range'>, newest: KeyValue, coun
       throw error
     }
   }
+
   return { versions, isCompacted: false }
 }

@@ -1,3 +1,5 @@
+// The console's writes. Each is a transaction that succeeds only if the key is still at the revision that the user saw.
+
 import { Failed, type Api, type KeyValue } from './api.ts'
 import type { Base64 } from './bytes.ts'
 import { capitalized } from './format.ts'
@@ -22,6 +24,7 @@ export async function save(
   revision: string,
 ): Promise<boolean> {
   if (await saveOnce(api, key, value, revision)) return true
+
   const { kvs: [kv] = [] } = await api.range({ key })
   // An earlier attempt may have succeeded although its response was lost.
   return kv !== undefined && (kv.value ?? '') === value
@@ -43,6 +46,7 @@ export async function attempt(
     return { isDone, message: isDone ? `${capitalized(done)}.` : `Not ${done}: ${conflict}.` }
   } catch (error) {
     if (!(error instanceof Failed)) throw error
+
     const unknown = `The key may or may not have been ${done}: ${error.message}. It is safe to try again.`
     return { isDone: false, message: error.isUnknown ? unknown : `Not ${done}: ${error.message}.` }
   }

@@ -1,3 +1,6 @@
+// Shows Ben-Or's randomized consensus in the playground. Its lens (recording/lens.ts) turns a member's state into what
+// the picture draws, labels the messages, and describes each new round and each decision.
+
 import { crc32, openFrame, type NodeId } from 'synod/internal/core'
 import { benOrCodec, type BenOrState, type Message } from 'synod/internal/protocols/ben-or'
 import type { ParticipantNode } from 'synod/internal/simulator'
@@ -39,10 +42,14 @@ const benOrLens: Lens<ParticipantNode<BenOrState>, BenOrLook> = {
   },
   look: ({ state: { round, said, decided } }) => {
     const last = said[round - 1]
+    const isVoting = round > 0 && decided === undefined
+    const activeRole = isVoting ? 'asks' : 'follows'
+    const activity = isVoting ? 'votes' : 'waits'
+
     return {
-      role: decided !== undefined ? 'leads' : round > 0 ? 'asks' : 'follows',
-      words: decided !== undefined ? `decided ${decided.value}` : round > 0 ? 'votes' : 'waits',
-      number: round > 0 && decided === undefined ? `round ${round}` : '',
+      role: decided === undefined ? activeRole : 'leads',
+      words: decided === undefined ? activity : `decided ${decided.value}`,
+      number: isVoting ? `round ${round}` : '',
       cells: said.map(({ report, proposal }) => ({
         text: proposal === undefined ? String(report) : `${report} → ${proposal}`,
         note: '',
@@ -91,8 +98,10 @@ function meaningOf(message: Message): BenOrMeaning {
 
 function roundEvents(id: NodeId, now: BenOrLook, before: BenOrLook | undefined, past: Past): readonly Event[] {
   if (now.round === 0 || now.round === before?.round) return []
+
   const value = String(now.said.at(-1)?.report)
   if (now.round === 1) return [{ phrase: phrase`${[id]} starts with ${value}`, tone: 'asks' }]
+
   return [
     {
       phrase: phrase`${[id]} starts round ${now.round} with ${value}`,

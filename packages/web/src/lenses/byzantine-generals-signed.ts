@@ -1,3 +1,6 @@
+// Shows the Byzantine generals with signed messages, SM(m), in the playground. parts/lock-step.ts does the general
+// work.
+
 import { orders, signedMessagesCodec } from 'synod/internal/protocols/byzantine-generals'
 import { signedMessagesSubject } from 'synod/internal/lab/byzantine-generals'
 import type { Record } from '../recording/recorder.ts'

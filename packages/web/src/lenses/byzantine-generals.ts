@@ -1,3 +1,5 @@
+// Shows the Byzantine generals with oral messages, OM(m), in the playground. parts/lock-step.ts does the general work.
+
 import { oralMessagesCodec, orders } from 'synod/internal/protocols/byzantine-generals'
 import { oralMessagesSubject } from 'synod/internal/lab/byzantine-generals'
 import type { Record } from '../recording/recorder.ts'

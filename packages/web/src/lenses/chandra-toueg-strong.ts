@@ -1,3 +1,6 @@
+// Shows Chandra and Toueg's consensus with a strong failure detector (S) in the playground. Its lens
+// (recording/lens.ts) turns a member's state into what the picture draws, and labels the messages.
+
 import { crc32, openFrame } from 'synod/internal/core'
 import { strongCodec, type StrongMessage, type StrongState, type Values } from 'synod/internal/protocols/chandra-toueg'
 import type { ParticipantNode } from 'synod/internal/simulator'
@@ -33,9 +36,11 @@ const strongLens: Lens<ParticipantNode<StrongState>, StrongLook> = {
   },
   look: ({ state: { round, known, decided, detection } }, members) => {
     const isActive = round > 0 && decided === undefined
+    const activity = isActive ? 'collects' : 'undecided'
+
     return {
       role: isActive ? 'asks' : 'follows',
-      words: decided !== undefined ? `decided ${valueText(decided)}` : isActive ? 'collects' : 'undecided',
+      words: decided === undefined ? activity : `decided ${valueText(decided)}`,
       number: isActive ? `round ${round}` : '',
       cells: members.map((id) => cell(valueText(known[id]), true)),
       firstCell: 0,

@@ -1,9 +1,12 @@
+// Shows Chandra and Toueg's rotating coordinator protocol in the playground. Its lens (recording/lens.ts) turns a
+// member's state into what the picture draws, labels the messages, and describes suspicions, rounds and decisions.
+
 import { crc32, majority, openFrame, type Command, type NodeId } from 'synod/internal/core'
 import { chandraTouegCodec, type ChandraTouegState, type Message } from 'synod/internal/protocols/chandra-toueg'
 import type { ParticipantNode } from 'synod/internal/simulator'
 import { chandraTouegSubject } from 'synod/internal/lab/chandra-toueg'
 import { exploredBy, type ExploredLens } from '../recording/explored-lens.ts'
-import type { Event, Lens, Past, Tally } from '../recording/lens.ts'
+import type { Event, Lens, Look, Past, Tally } from '../recording/lens.ts'
 import type { Meaning } from '../recording/message.ts'
 import { phrase } from '../recording/phrase.ts'
 import { recorder, type Record } from '../recording/recorder.ts'
@@ -39,23 +42,13 @@ const chandraTouegLens: Lens<ParticipantNode<ChandraTouegState>, ChandraTouegLoo
     const proposal = valueText(state.proposal)
     const { suspected } = detection.output
     const isActive = round > 0 && decided === undefined
+    const isEstimateStored = durable.estimate?.checksum === estimate?.checksum
+
     return {
-      role: !isActive ? 'follows' : proposal === '' ? 'asks' : 'leads',
-      words:
-        decided !== undefined
-          ? `decided ${valueText(decided)}`
-          : !isActive
-            ? 'undecided'
-            : proposal === ''
-              ? 'waits'
-              : `proposes ${proposal}`,
+      ...statusOf(state, proposal),
       number: isActive && proposal === '' ? `round ${round}` : '',
       cells: [
-        cell(
-          valueText(estimate),
-          durable.estimate?.checksum === estimate?.checksum,
-          timestamp === 0 ? '' : String(timestamp),
-        ),
+        cell(valueText(estimate), isEstimateStored, timestamp === 0 ? '' : String(timestamp)),
         cell(suspected.join(', '), false),
         cell(valueText(decided), durable.decided !== undefined),
       ],
@@ -90,15 +83,24 @@ const chandraTouegLens: Lens<ParticipantNode<ChandraTouegState>, ChandraTouegLoo
 export const record: Record = recorder(chandraTouegSubject, chandraTouegLens)
 export const explored: ExploredLens = exploredBy(chandraTouegLens, meaningOf)
 
+/** `proposal` is empty unless the member coordinates this round and has proposed a value. */
+function statusOf({ round, decided }: ChandraTouegState, proposal: string): Pick<Look, 'role' | 'words'> {
+  if (decided !== undefined) return { role: 'follows', words: `decided ${valueText(decided)}` }
+  if (round === 0) return { role: 'follows', words: 'undecided' }
+  if (proposal === '') return { role: 'asks', words: 'waits' }
+  return { role: 'leads', words: `proposes ${proposal}` }
+}
+
 /** A coordinator collects estimates, and then acknowledgments. */
 function tallyOf({ estimates, proposal, answers }: ChandraTouegState, members: readonly NodeId[]): Tally | undefined {
   const needed = majority(members.length)
   if (proposal !== undefined) return { of: 'acks', from: members.filter((id) => answers[id] === true), needed }
+
   const from = members.filter((id) => id in estimates)
   return from.length === 0 ? undefined : { of: 'estimates', from, needed }
 }
 
-function carrying(name: string, command: Command | undefined): Pick<Meaning, 'text' | 'value'> {
+function valueLabel(name: string, command: Command | undefined): Pick<Meaning, 'text' | 'value'> {
   const value = valueText(command)
   return { text: value === '' ? `no ${name}` : `${name} ${value}`, value }
 }
@@ -106,16 +108,16 @@ function carrying(name: string, command: Command | undefined): Pick<Meaning, 'te
 function meaningOf(message: Message): Meaning {
   switch (message.type) {
     case 'estimate':
-      return { kind: 'asks', ...carrying('estimate', message.estimate), isOnce: true }
+      return { kind: 'asks', ...valueLabel('estimate', message.estimate), isOnce: true }
     case 'proposal':
-      return { kind: 'gives', ...carrying('propose', message.value), isOnce: true }
+      return { kind: 'gives', ...valueLabel('propose', message.value), isOnce: true }
     case 'ack':
     case 'nack':
       return { kind: 'asks', text: message.type, isResponse: true, isRefusal: message.type === 'nack' }
     case 'broadcast':
-      return { kind: 'gives', ...carrying('decide', message.message.value), isOnce: true }
+      return { kind: 'gives', ...valueLabel('decide', message.message.value), isOnce: true }
     case 'decision':
-      return { kind: 'gives', ...carrying('decide', message.value) }
+      return { kind: 'gives', ...valueLabel('decide', message.value) }
     case 'detector':
       return meaningOfDetector(message.message)
     case 'round':
@@ -137,6 +139,7 @@ function roundEvents(
       tone: 'asks',
       isKeyEvent: true,
     })
+
   if (now.proposal !== '' && (now.proposal !== before?.proposal || now.round !== before.round))
     events.push({
       phrase: phrase`${[id]} proposes ${now.proposal} for round ${now.round}`,
@@ -144,5 +147,6 @@ function roundEvents(
       tone: 'leads',
       isKeyEvent: true,
     })
+
   return events
 }

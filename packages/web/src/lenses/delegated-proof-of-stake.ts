@@ -1,3 +1,6 @@
+// Shows delegated proof of stake in the playground. Its lens (recording/lens.ts) turns a member's chain into what the
+// picture draws, labels the messages, and describes new blocks, irreversible blocks and changes of the producers.
+
 import { crc32, openFrame, present, type NodeId } from 'synod/internal/core'
 import {
   delegatedProofOfStakeCodec,
@@ -27,6 +30,7 @@ import {
 } from './parts/blockchain.ts'
 
 interface ProducerLook extends ChainLook {
+  /** The elected producers, in the order of their turns. */
   readonly schedule: readonly NodeId[]
   /** The producers that can no longer be elected. */
   readonly barred: readonly NodeId[]
@@ -49,14 +53,14 @@ const producerLens: Lens<ParticipantNode<DelegatedProofOfStakeState>, ProducerLo
     const branch = present(state.tree.entries[state.applied.at(-1)?.id ?? state.ledger.chain], 'the tip is in the tree')
     const { schedule, barred, proposed } = branch
     const look = lookAtChain(state, schedule.includes(id) ? 'producer' : 'standby')
+    const reversible = look.blocks.filter(({ height }) => height > look.decided)
+
     return {
       ...look,
       schedule,
       barred,
       rivals: rivalsOf(state, state.open),
-      marks: Object.fromEntries(
-        look.blocks.filter(({ height }) => height > look.decided).map((block) => [block.key, markOf(block, branch)]),
-      ),
+      marks: Object.fromEntries(reversible.map((block) => [block.key, markOf(block, branch)])),
       perMember: { title: 'Is a producer', values: members.map((member) => seatOf(member, branch)) },
       fields: { height: look.height, proposed, irreversible: look.decided, schedule: schedule.join(', ') },
     }
@@ -75,7 +79,7 @@ function markOf({ height }: ShownBlock, { proposed, confirmations, confirmedHeig
   if (height <= proposed) return 'proposed'
 
   // A block has no tally of its own if a later one has all of its confirmations.
-  const confirmed = confirmations[confirmedHeights.findIndex((one) => one >= height)] ?? []
+  const confirmed = confirmations[confirmedHeights.findIndex((confirmedHeight) => confirmedHeight >= height)] ?? []
   return `${confirmed.length} of ${schedule.length}`
 }
 
@@ -88,6 +92,7 @@ function meaningOf(frame: Uint8Array): Meaning {
   const message = delegatedProofOfStakeCodec.readMessage(openFrame(frame, crc32))
   if (message.type === 'rules') return { kind: 'asks', text: 'the election rules' }
   if (message.type !== 'choice') return meaningOfExchange(message)
+
   const { holder, producers } = message.choice
   return { kind: 'asks', text: `${holder} votes for ${producers.join(', ')}`, isOnce: true }
 }
@@ -96,14 +101,17 @@ const whyLost = phrase`None of them was irreversible. Payments that are still va
 
 function producerEvents(id: NodeId, now: ProducerLook, before: ProducerLook, past: Past): readonly Event[] {
   const events = [...switched(id, lostBlocks(now, before), 'a better branch', whyLost)]
+
   const tip = newTip(id, now, before, past)
   if (tip !== undefined) events.push({ phrase: phrase`${[id]} produces ${tip}`, tone: 'leads' })
+
   if (now.decided > before.decided && past.isNew(`irreversible ${now.decided}`))
     events.push({
       phrase: phrase`Block ${now.decided} is irreversible`,
       why: phrase`More than two thirds of the producers have confirmed it, and as many have shown that they know this.`,
       tone: 'calm',
     })
+
   const schedule = now.schedule.join(' ')
   if (schedule !== before.schedule.join(' ') && past.isNew(`schedule ${now.height} ${schedule}`))
     events.push({
@@ -112,6 +120,7 @@ function producerEvents(id: NodeId, now: ProducerLook, before: ProducerLook, pas
       tone: 'calm',
       isKeyEvent: true,
     })
+
   for (const guilty of now.barred)
     if (past.isNew(`barred ${guilty}`))
       events.push({
@@ -120,5 +129,6 @@ function producerEvents(id: NodeId, now: ProducerLook, before: ProducerLook, pas
         tone: 'broken',
         isKeyEvent: true,
       })
+
   return events
 }

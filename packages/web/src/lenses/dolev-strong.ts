@@ -1,3 +1,6 @@
+// Shows Dolev-Strong broadcast in the playground: `record` for a simulated run, and `explored` for a model checker
+// path. Both are drawn by the picture `rounds`.
+
 import type { NodeId } from 'synod/internal/core'
 import type { SceneNode } from 'synod/internal/explorer'
 import { dolevStrongCodec, type DolevStrongState, type Message } from 'synod/internal/protocols/dolev-strong'
@@ -9,7 +12,7 @@ import { lockStepRecorder, meaningOf, signedChain, type LockStepLook, type Round
 
 export const title = 'Dolev-Strong'
 
-const own: RoundsLens<DolevStrongState, Message> = {
+const roundsLens: RoundsLens<DolevStrongState, Message> = {
   title,
   codec: dolevStrongCodec,
   values: ['red', 'green', 'blue'],
@@ -18,7 +21,7 @@ const own: RoundsLens<DolevStrongState, Message> = {
   rule: 'A member decides the only value that it has accepted. With none or two, the sender is faulty, and it decides the default.',
 }
 
-export const record: Record = lockStepRecorder(dolevStrongSubject, own)
+export const record: Record = lockStepRecorder(dolevStrongSubject, roundsLens)
 
 export { explorableDolevStrong as model }
 
@@ -30,12 +33,16 @@ const generic = genericModelLens(title)
 export const explored: ExploredLens = {
   ...generic,
   lens: { ...generic.lens, picture: 'rounds', look: modelLook },
+  // The model's states have neither rounds nor messages. Both are read from the text of each step, such as
+  // `round 2: c hears 1 (signed a b)`.
   interpreter: ({ bounds }) => {
     const rounds = Number(bounds['rounds']) || Number(bounds['faults']) + 1
     const reached = new Map<NodeId, number>()
+
     return (text, nodes) => {
       const [, round, to, heard = ''] = /^round (\d+): (\S+) hears ([^;]*)/.exec(text) ?? []
       if (to !== undefined) reached.set(to, Number(round))
+
       return {
         nodes: nodes.map((node) => ({ ...node, round: reached.get(node.id), isDone: reached.get(node.id) === rounds })),
         arrived: to === undefined ? [] : messagesIn(heard, to, Number(round)),
@@ -54,10 +61,13 @@ function messagesIn(heard: string, to: NodeId, round: number): Interpreted['arri
 
 function modelLook({ state, round = 0, isDone = false }: ModelNode): LockStepLook {
   const knows = (state as DolevStrongState | null)?.extracted ?? []
-  const decision = isDone ? (knows.length === 1 ? knows[0] : 'the default') : undefined
+  const value = knows.length === 1 ? knows[0] : 'the default'
+  const decision = isDone ? value : undefined
+  const activity = isDone ? 'decided' : 'listens'
+
   return {
     role: 'follows',
-    words: state === null ? 'traitor' : isDone ? 'decided' : 'listens',
+    words: state === null ? 'traitor' : activity,
     number: decision?.replace('the ', '') ?? '',
     cells: [],
     firstCell: 0,

@@ -12,6 +12,7 @@ import { phrase } from '../recording/phrase.ts'
 import { recorder, type Record } from '../recording/recorder.ts'
 import { meaningOfDetector, suspicions, type SuspectingLook } from './parts/suspicions.ts'
 
+/** Tells the playground how to show a failure detector that runs alone: whom each member suspects, and its messages. */
 export const detectorLens: Lens<ParticipantNode<DetectorProcessState>, SuspectingLook> = {
   title: 'Failure detectors',
   picture: 'detectors',
@@ -34,10 +35,9 @@ export const detectorLens: Lens<ParticipantNode<DetectorProcessState>, Suspectin
       words: suspected.length > 0 ? `suspects ${suspected.join(', ')}` : 'trusts all',
       number: '',
       cells: members.map((other) => {
-        if (other === id || !(suspected.includes(other) || other in heard)) return undefined
-        return suspected.includes(other)
-          ? { text: 'suspected', note: '', isFirm: false }
-          : { text: 'alive', note: '', isFirm: true }
+        if (other === id) return undefined
+        if (suspected.includes(other)) return { text: 'suspected', note: '', isFirm: false }
+        return other in heard ? { text: 'alive', note: '', isFirm: true } : undefined
       }),
       firstCell: 0,
       fields: { suspected: suspected.join(', ') },

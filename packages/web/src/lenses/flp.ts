@@ -1,3 +1,7 @@
+// Shows the FLP impossibility result in the playground, as a path of Paxos under an adversarial scheduler. The
+// scheduler delivers the oldest message, unless that would leave only one value that can be decided. A configuration (a
+// state of the whole system) is bivalent while both 0 and 1 can still be decided.
+
 import type { Exploration, Shows, Space } from 'synod/internal/explorer'
 import {
   explorableFlp,
@@ -36,13 +40,13 @@ export const explored: ExploredLens = {
     const scheduler = new FlpScheduler(space as FlpSpace, path)
     return {
       junction: cached((step) => {
-        const choice = completed(scheduler.consider(step))
+        const choice = runToCompletion(scheduler.consider(step))
         return choice && junctionOf(space as FlpSpace, choice)
       }),
       outcome: cached((inputs) => onlyValue(initialValence(inputs))),
       *explain(step) {
         const choice = yield* scheduler.consider(step)
-        return choice === undefined ? [] : explained(space as FlpSpace, choice)
+        return choice === undefined ? [] : explainChoice(space as FlpSpace, choice)
       },
     }
   },
@@ -58,13 +62,14 @@ function cached<Key, Result>(compute: (key: Key) => Result): (key: Key) => Resul
   }
 }
 
-function completed<Result>(work: Generator<void, Result>): Result {
+function runToCompletion<Result>(work: Generator<void, Result>): Result {
   for (;;) {
     const { done, value } = work.next()
     if (done === true) return value
   }
 }
 
+/** `valence` is `bivalent`, `0-valent` or `1-valent`. */
 function onlyValue(valence: string): string | undefined {
   return valence === 'bivalent' ? undefined : valence.charAt(0)
 }
@@ -75,6 +80,7 @@ function junctionOf(space: FlpSpace, { next, oldest, valence, futures }: Schedul
     const actor = [space.actor(event) ?? '']
     return delivery ? phrase`${actor} gets “${paxos.say(delivery.envelope.message).text}”` : phrase`${actor} times out`
   }
+
   const value = onlyValue(valence)
   return {
     futures,
@@ -83,14 +89,16 @@ function junctionOf(space: FlpSpace, { next, oldest, valence, futures }: Schedul
   }
 }
 
-function explained(space: FlpSpace, { next, oldest, waited, valence }: SchedulerChoice): readonly Phrase[] {
+function explainChoice(space: FlpSpace, { next, oldest, waited, valence }: SchedulerChoice): readonly Phrase[] {
   const wait = phrase`for ${waited} ${waited === 1 ? 'step' : 'steps'}`
   if (next === undefined) return [phrase`The path ends here. The scheduler could go on like this forever.`]
+
   if (next === oldest)
     return [
       ['Next: ', ...eventPhrase(space, next)],
       [...phrase`It has waited longest, `, ...wait, '. Both 0 and 1 can still be decided after it.'],
     ]
+
   return [
     ['Held back: ', ...eventPhrase(space, oldest)],
     [

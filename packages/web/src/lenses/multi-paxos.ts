@@ -1,3 +1,6 @@
+// Shows Multi-Paxos in the playground. Its lens (recording/lens.ts) turns a member's state into what the picture of
+// logs draws, labels the messages, and describes elections and chosen values.
+
 import { isJoint, majority, type NodeId } from 'synod/internal/core'
 import { multiPaxosCodec, type Ballot, type Message, type MultiPaxosNode } from 'synod/internal/protocols/multi-paxos'
 import { multiPaxosJudgedBy } from 'synod/internal/lab/multi-paxos'
@@ -18,7 +21,8 @@ type Proposal = Extract<Message, { readonly type: 'accept' }>['proposals'][numbe
 
 const words = { leader: 'leader', candidate: 'phase 1', canvasser: 'pre-vote', follower: 'follower' } as const
 const roles = { leader: 'leads', candidate: 'asks', canvasser: 'asks', follower: 'follows' } as const
-const nothing = 'no-op'
+const noOp = 'no-op'
+/** Only the end of a long log is shown. */
 const cellsMax = 12
 
 const multiPaxosLens: Lens<MultiPaxosNode, MultiPaxosLook> = {
@@ -39,6 +43,7 @@ const multiPaxosLens: Lens<MultiPaxosNode, MultiPaxosLook> = {
   },
   look: ({ state }) => {
     const { role, promised, log, compacted, decided } = state
+
     const firstCell = compacted + Math.max(0, log.length - cellsMax)
     const cells = log.slice(-cellsMax).map((accepted, i) => {
       if (accepted === undefined) return undefined
@@ -49,12 +54,14 @@ const multiPaxosLens: Lens<MultiPaxosNode, MultiPaxosLook> = {
         isFirm: firstCell + i < decided,
       }
     })
-    const number = promised.round === 0 ? '' : `ballot ${ballotText(promised)}`
+
     const ballot = promised.round === 0 ? '' : ballotText(promised)
+    const number = ballot === '' ? '' : `ballot ${ballot}`
     const marks = { commitIndex: decided, compacted, nextIndex: {}, detail: ballot && `promised ${ballot}` }
     const fields = { 'promised ballot': ballot, 'chosen up to slot': decided }
     const stored = cells.flatMap((cell, i) => (cell === undefined ? [] : `stores ${firstCell + i + 1} ${cell.note}`))
     const quorums = { facts: [`promised ${ballot}`, ...stored], tally: tallyOf(state) }
+
     return {
       role: roles[role],
       words: words[role],
@@ -100,7 +107,7 @@ function ballotText({ round, id }: Ballot): string {
 
 /** The no-op in slot 1 also carries the initial membership, which changes nothing. */
 function valueText({ slot, value }: Proposal): string {
-  return slot === 1 && value.command === undefined ? nothing : contentText(value, nothing)
+  return slot === 1 && value.command === undefined ? noOp : contentText(value, noOp)
 }
 
 function meaningOf(message: Message): Meaning {
@@ -143,7 +150,7 @@ function meaningOf(message: Message): Meaning {
     case 'chosen':
       return {
         kind: 'gives',
-        text: `chosen: ${message.values.map(({ value }) => contentText(value, nothing)).join(', ')}`,
+        text: `chosen: ${message.values.map(({ value }) => contentText(value, noOp)).join(', ')}`,
       }
     case 'handOver':
     case 'learn':
@@ -156,7 +163,9 @@ function meaningOf(message: Message): Meaning {
 
 function roleEvents(id: NodeId, now: MultiPaxosLook, before: MultiPaxosLook, { wasDown }: Past): readonly Event[] {
   const { state, number } = now
-  if (state === before.state && (state !== 'candidate' || number === before.number)) return []
+  const isNewBallot = state === 'candidate' && number !== before.number
+  if (state === before.state && !isNewBallot) return []
+
   switch (state) {
     case 'canvasser':
       return [
@@ -197,11 +206,13 @@ function roleEvents(id: NodeId, now: MultiPaxosLook, before: MultiPaxosLook, { w
   }
 }
 
+/** Reports each client value once, when the first member learns that it is chosen. */
 function slotEvents(now: MultiPaxosLook, before: MultiPaxosLook, past: Past): readonly Event[] {
   return now.cells.flatMap((cell, i): Event[] => {
     const slot = now.firstCell + i + 1
     if (cell?.isFirm !== true || slot <= before.commitIndex || !past.isNew(`slot ${slot}`)) return []
-    if (cell.text === nothing || isMembershipText(cell.text)) return []
+    if (cell.text === noOp || isMembershipText(cell.text)) return []
+
     return [
       {
         phrase: phrase`${cell.text} is chosen for slot ${slot}`,

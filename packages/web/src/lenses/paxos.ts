@@ -1,3 +1,6 @@
+// Shows single-decree Paxos in the playground. A lens (recording/lens.ts) turns a member's state into what the picture
+// draws, labels the messages, and describes each ballot and decision.
+
 import { crc32, majority, openFrame, type NodeId } from 'synod/internal/core'
 import { paxosCodec, type Ballot, type Message, type PaxosState } from 'synod/internal/protocols/paxos'
 import type { ParticipantNode } from 'synod/internal/simulator'
@@ -87,19 +90,27 @@ export const explored: ExploredLens = exploredBy(paxosLens, meaningOf)
 
 function lookOf({ state, durable }: ParticipantNode<PaxosState>, members: readonly NodeId[]): PaxosLook {
   const attempt = state.chosen === undefined ? state.attempt : undefined
-  const [input, proposes, decided] = [valueText(state.wish), valueText(attempt?.value), valueText(state.chosen?.value)]
-  const [ballot, promised] = [ballotText(attempt?.ballot), ballotText(durable.promised)]
-  const [acceptedIn, accepted] = [ballotText(durable.accepted?.ballot), valueText(durable.accepted?.value)]
+  const input = valueText(state.wish)
+  const proposes = valueText(attempt?.value)
+  const decided = valueText(state.chosen?.value)
+  const ballot = ballotText(attempt?.ballot)
+  const promised = ballotText(durable.promised)
+  const acceptedIn = ballotText(durable.accepted?.ballot)
+  const accepted = valueText(durable.accepted?.value)
   const reports = Object.fromEntries(
     Object.entries(attempt?.promises ?? {}).map(([id, report]) => [id, valueText(report?.value)]),
   )
-  const active = proposes === '' ? `prepares ${ballot}` : `proposes ${proposes}`
-  const passive = decided === '' ? 'undecided' : `decided ${decided}`
+
+  const isProposer = ballot !== ''
+  const proposerRole = proposes === '' ? 'asks' : 'leads'
+  const proposerWords = proposes === '' ? `prepares ${ballot}` : `proposes ${proposes}`
+  const idleWords = decided === '' ? 'undecided' : `decided ${decided}`
+
   const fields = { input, ballot, proposes, promised, acceptedIn, accepted, decided }
   return {
     ...fields,
-    role: ballot === '' ? 'follows' : proposes === '' ? 'asks' : 'leads',
-    words: ballot === '' ? passive : active,
+    role: isProposer ? proposerRole : 'follows',
+    words: isProposer ? proposerWords : idleWords,
     number: '',
     cells: [cell(promised, true), cell(accepted, true, acceptedIn), cell(decided, durable.chosen !== undefined)],
     firstCell: 0,
@@ -113,7 +124,7 @@ function lookOf({ state, durable }: ParticipantNode<PaxosState>, members: readon
   }
 }
 
-/** The proposer's promises, until it has counted the first acceptance. */
+/** The promises that a proposer has counted, or its acceptances once the first has arrived. */
 function tallyOf(
   { votes }: PaxosState,
   { ballot, promises }: NonNullable<PaxosState['attempt']>,
@@ -131,6 +142,7 @@ function ballotText(ballot: Ballot | undefined): string {
 function meaningOf(message: Message): Meaning {
   if (message.type === 'wish')
     return { kind: 'client', text: valueText(message.value), value: valueText(message.value) }
+
   const ballot = ballotText(message.ballot)
   switch (message.type) {
     case 'prepare':
@@ -191,6 +203,7 @@ function proposerEvents(id: NodeId, now: PaxosLook, before: PaxosLook | undefine
       tone: 'broken',
       isKeyEvent: true,
     })
+
   if (now.ballot !== '' && now.ballot !== before?.ballot)
     events.push({
       phrase: phrase`${[id]} prepares ballot ${now.ballot}`,
@@ -198,13 +211,18 @@ function proposerEvents(id: NodeId, now: PaxosLook, before: PaxosLook | undefine
       tone: 'asks',
       isKeyEvent: true,
     })
+
   if (now.proposes !== '' && (now.proposes !== before?.proposes || now.ballot !== before.ballot)) {
-    events.push(proposal(id, now))
+    events.push(proposalEvent(id, now))
   }
+
   return events
 }
 
-function proposal(id: NodeId, { reports, proposes }: PaxosLook): Event {
+/**
+ * Says where a proposer's value comes from. It ignores a reported value only if the student has switched a rule off.
+ */
+function proposalEvent(id: NodeId, { reports, proposes }: PaxosLook): Event {
   const reporters = Object.keys(reports).filter((acceptor) => reports[acceptor] !== '')
   const sources = reporters.filter((acceptor) => reports[acceptor] === proposes).toSorted()
   if (sources.length > 0)
@@ -214,6 +232,7 @@ function proposal(id: NodeId, { reports, proposes }: PaxosLook): Event {
       tone: 'leads',
       isKeyEvent: true,
     }
+
   const why =
     reporters.length === 0
       ? phrase`Phase 2: no promise reported an accepted value, so the proposer is free to use its own.`

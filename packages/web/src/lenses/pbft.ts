@@ -1,3 +1,7 @@
+// Shows PBFT in the playground. Its lens (recording/lens.ts) turns a replica's state into what the picture draws,
+// labels the messages, and describes view changes, equivocation and the progress of each request. Section numbers refer
+// to Castro and Liskov's paper.
+
 import { crc32, openFrame, type NodeId } from 'synod/internal/core'
 import { readPeerMessage } from 'synod/internal/member'
 import {
@@ -50,7 +54,11 @@ export interface PbftMeaning extends Meaning {
   readonly statements?: readonly Statement[]
 }
 
-const [membersText, nullText, junkText] = ['address', 'no-op', 'junk']
+// The labels of requests that hold no client operation.
+const membersText = 'address'
+const nullText = 'no-op'
+const junkText = 'junk'
+/** Only the latest sequence numbers are shown. */
 const cellsMax = 12
 
 export const title = 'PBFT'
@@ -70,12 +78,16 @@ const pbftLens: Lens<PbftNode, PbftLook> = {
     const executed = decidedOf(state)
     const primary = primaryOf(state, view)
     const isChanging = changing !== undefined
+
     const last = Math.max(executed, ...Object.keys(state.slots).map(Number))
     const firstCell = Math.max(0, last - cellsMax)
     const slots = Array.from({ length: last - firstCell }, (_, i) => slotLook(state, firstCell + i + 1))
+    const steadyRole = primary === id ? 'leads' : 'follows'
+    const steadyWords = primary === id ? 'primary' : 'backup'
+
     return {
-      role: isChanging ? 'asks' : primary === id ? 'leads' : 'follows',
-      words: isChanging ? 'view change' : primary === id ? 'primary' : 'backup',
+      role: isChanging ? 'asks' : steadyRole,
+      words: isChanging ? 'view change' : steadyWords,
       number: `view ${view}`,
       cells: slots.map(cellOf),
       firstCell,
@@ -96,7 +108,7 @@ const pbftLens: Lens<PbftNode, PbftLook> = {
   narrate: (id, now, before, past) =>
     before === undefined
       ? []
-      : [...viewEvents(id, now, before, past), ...lies(past), ...requestEvents(id, now, before, past)],
+      : [...viewEvents(id, now, before, past), ...equivocationEvents(past), ...requestEvents(id, now, before, past)],
   describe: operationText,
   quorum: (members) => quorumOf({ replicas: Array.from({ length: members }, String) }),
   damage: splitOrder,
@@ -115,17 +127,21 @@ function requestText(request: Request | undefined): string {
 function slotLook(state: PbftState, sequence: number): SlotLook {
   const entry = state.log[sequence - state.compacted - 1]
   const { accepted, prepared, committed, requests = {}, prepares = {}, commits = {} } = state.slots[sequence] ?? {}
+
+  // A certificate names its signers. Until there is one, the matching votes are counted.
   const prepareSigners =
     prepared !== undefined && prepared.view === accepted?.view
       ? prepared.prepares.map(({ signer }) => signer)
       : votersFor(accepted, prepares)
+  const commitCertificate = entry?.certificate ?? committed
+  const commitSigners =
+    commitCertificate?.commits.map(({ signer }) => signer) ?? votersFor(accepted ?? Object.values(commits)[0], commits)
+
   return {
     sequence,
     accepted: accepted && { digest: accepted.digest, text: requestText(requests[accepted.digest]) },
     prepares: accepted === undefined ? [] : [primaryOf(state, accepted.view), ...prepareSigners],
-    commits:
-      (entry?.certificate ?? committed)?.commits.map(({ signer }) => signer) ??
-      votersFor(accepted ?? Object.values(commits)[0], commits),
+    commits: commitSigners,
     executed: entry && requestText(entry.request),
   }
 }
@@ -139,10 +155,10 @@ function votersFor(proposal: Vote | undefined, votes: { readonly [id: NodeId]: V
 }
 
 function factsOf(state: PbftState, { sequence, accepted }: SlotLook): readonly string[] {
-  return [
-    ...(accepted === undefined ? [] : [`accepted ${sequence} ${accepted.text}`]),
-    ...(state.slots[sequence]?.prepared === undefined ? [] : [`prepared ${sequence}`]),
-  ]
+  const facts: string[] = []
+  if (accepted !== undefined) facts.push(`accepted ${sequence} ${accepted.text}`)
+  if (state.slots[sequence]?.prepared !== undefined) facts.push(`prepared ${sequence}`)
+  return facts
 }
 
 function cellOf({ accepted, executed }: SlotLook): Cell | undefined {
@@ -208,15 +224,18 @@ function meaningOf(message: Message): PbftMeaning {
 }
 
 /** Detects equivocation: a primary that assigns one sequence number to two requests. */
-function lies(past: Past): readonly Event[] {
-  const known = new Map<string, string>()
+function equivocationEvents(past: Past): readonly Event[] {
+  const digests = new Map<string, string>()
   for (const { from, about, arrives = Infinity } of past.messages.slice(-200)) {
+    // Only a pre-prepare has `about`: its view, sequence number and digest.
     const [view, sequence = '', digest = ''] = about?.split(' ') ?? []
     if (view === undefined || arrives > past.now) continue
+
     const place = `${from} ${view} ${sequence}`
-    const other = known.get(place) ?? digest
-    known.set(place, digest)
+    const other = digests.get(place) ?? digest
+    digests.set(place, digest)
     if (other === digest || !past.isNew(`lie ${place}`)) continue
+
     return [
       {
         phrase: phrase`${[from]} lies: it gives number ${sequence} to two requests`,
@@ -239,13 +258,10 @@ function viewEvents(id: NodeId, now: PbftLook, before: PbftLook, past: Past): re
         isKeyEvent: past.isNew(`change to ${now.view}`),
       },
     ]
-  if (
-    now.isChanging ||
-    now.view === 0 ||
-    !(before.isChanging || now.view > before.view) ||
-    !past.isNew(`view ${now.view}`)
-  )
-    return []
+
+  const hasEnteredView = !now.isChanging && now.view !== 0 && (before.isChanging || now.view > before.view)
+  if (!hasEnteredView || !past.isNew(`view ${now.view}`)) return []
+
   const primary = past.nodes.toSorted()[now.view % past.nodes.length] ?? ''
   return [
     {
@@ -257,11 +273,13 @@ function viewEvents(id: NodeId, now: PbftLook, before: PbftLook, past: Past): re
   ]
 }
 
+/** Reports, once each, that a request has been numbered, prepared by this replica, and executed by it. */
 function requestEvents(id: NodeId, now: PbftLook, before: PbftLook, past: Past): readonly Event[] {
   const quorum = quorumOf({ replicas: past.nodes })
   return now.slots.flatMap(({ sequence, accepted, prepares, executed }) => {
     const events: Event[] = []
     const isNew = (name: string): boolean => past.isNew(`${name} ${sequence} ${prepares[0]} ${accepted?.digest}`)
+
     if (accepted !== undefined && isNew('number'))
       events.push({
         phrase: phrase`“${accepted.text}” gets number ${sequence}`,
@@ -269,14 +287,17 @@ function requestEvents(id: NodeId, now: PbftLook, before: PbftLook, past: Past):
         tone: 'asks',
         isKeyEvent: past.isNew('number'),
       })
+
     if (accepted !== undefined && prepares.length >= quorum && isNew(`prepared ${id}`))
       events.push({ phrase: phrase`${[id]} has prepared “${accepted.text}” as number ${sequence}`, tone: 'calm' })
+
     if (executed !== undefined && sequence > before.executed && past.isNew(`executed ${id} ${sequence}`))
       events.push({
         phrase: phrase`${[id]} executes “${executed}” as number ${sequence}`,
         tone: 'leads',
         isKeyEvent: past.isNew(`executed ${sequence}`),
       })
+
     return events
   })
 }

@@ -1,3 +1,6 @@
+// Shows proof of stake in the playground. Its lens (recording/lens.ts) turns a validator's chain into what the picture
+// draws, labels the messages, and describes new blocks, slashing and finality.
+
 import { crc32, openFrame, present, type NodeId } from 'synod/internal/core'
 import { proofOfStakeCodec, type ProofOfStakeState } from 'synod/internal/protocols/proof-of-stake'
 import type { ParticipantNode } from 'synod/internal/simulator'
@@ -29,7 +32,7 @@ interface StakeLook extends ChainLook {
 type Branch = ProofOfStakeState['tree']['entries'][string]
 
 /** The number of blocks that are searched for evidence. Several blocks may arrive at once. */
-const newest = 20
+const searchedBlocks = 20
 /** A stake of billions must fit in a table cell on a phone. */
 const coins = new Intl.NumberFormat('en', { notation: 'compact' })
 
@@ -43,12 +46,16 @@ const stakeLens: Lens<ParticipantNode<ProofOfStakeState>, StakeLook> = {
     tone: 'calm',
   },
   look: ({ state }, members) => {
-    const blocks = state.applied.slice(-newest).flatMap((one) => state.tree.entries[one.id]?.block ?? [])
+    const blocks = state.applied
+      .slice(-searchedBlocks)
+      .flatMap((appliedBlock) => state.tree.entries[appliedBlock.id]?.block ?? [])
     const slashed = blocks.flatMap(({ proofs, equivocations }) =>
       proofs.map(([{ validator }]) => validator).concat(equivocations.map(({ producer }) => producer)),
     )
+
     const branch = present(state.tree.entries[blocks.at(-1)?.id ?? state.ledger.chain], 'the tip is in the tree')
     const look = lookAtChain(state, 'validator')
+
     return {
       ...look,
       slashed,
@@ -75,6 +82,7 @@ const stakeLens: Lens<ParticipantNode<ProofOfStakeState>, StakeLook> = {
 
 export const record: Record = recorder(proofOfStakeSubject, stakeLens)
 
+/** The validators' share of all stake, as a percentage. */
 function shareOf(validators: readonly NodeId[], { stakes }: Branch): string {
   const sum = (ids: readonly NodeId[]): number => ids.reduce((total, id) => total + (stakes[id] ?? 0), 0)
   return `${Math.round((100 * sum(validators)) / Math.max(1, sum(Object.keys(stakes))))}%`
@@ -87,6 +95,7 @@ function checkpointMarks(branch: Branch, finalEpoch: number): { [key: string]: s
     const voters = branch.votes.filter(({ target }) => target.epoch === epoch).map(({ validator }) => validator)
     if (epoch > finalEpoch) marks[keyOf(root)] = `votes ${shareOf(voters, branch)}`
   }
+
   for (const { epoch, root } of branch.justified) if (epoch > finalEpoch) marks[keyOf(root)] = 'justified'
   return marks
 }
@@ -94,6 +103,7 @@ function checkpointMarks(branch: Branch, finalEpoch: number): { [key: string]: s
 function meaningOf(frame: Uint8Array): Meaning {
   const message = proofOfStakeCodec.readMessage(openFrame(frame, crc32))
   if (message.type !== 'vote') return meaningOfExchange(message)
+
   const { validator, source, target, head } = message.vote
   return {
     kind: 'asks',
@@ -107,8 +117,10 @@ const whyLost = phrase`Only blocks that are not final can be discarded. Payments
 
 function stakeEvents(id: NodeId, now: StakeLook, before: StakeLook, past: Past): readonly Event[] {
   const events = [...switched(id, lostBlocks(now, before), 'a branch with more votes', whyLost)]
+
   const tip = newTip(id, now, before, past)
   if (tip !== undefined) events.push({ phrase: phrase`${[id]} proposes ${tip}`, tone: 'leads' })
+
   for (const guilty of now.slashed)
     if (past.isNew(`slashed ${guilty}`))
       events.push({
@@ -117,15 +129,18 @@ function stakeEvents(id: NodeId, now: StakeLook, before: StakeLook, past: Past):
         tone: 'broken',
         isKeyEvent: true,
       })
-  return [...events, ...finalized(id, now, before.decided, past)]
+
+  return [...events, ...finalityEvents(id, now, before.decided, past)]
 }
 
 /** Reported by the first member to know, and once more if a member finalizes a different block at the same height. */
-function finalized(id: NodeId, { decided, blocks }: StakeLook, from: number, past: Past): readonly Event[] {
-  const news = blocks
+function finalityEvents(id: NodeId, { decided, blocks }: StakeLook, from: number, past: Past): readonly Event[] {
+  // `isFirst`: no member has finalized this height before. `isNew`: no member has finalized this block before.
+  const newlyFinal = blocks
     .filter(({ height }) => height > from && height <= decided)
     .map(({ key, height }) => ({ height, isFirst: past.isNew(`final ${height}`), isNew: past.isNew(`final ${key}`) }))
-  const conflict = news.find(({ isFirst, isNew }) => isNew && !isFirst)
+
+  const conflict = newlyFinal.find(({ isFirst, isNew }) => isNew && !isFirst)
   if (conflict !== undefined && past.isNew('conflict'))
     return [
       {
@@ -135,7 +150,8 @@ function finalized(id: NodeId, { decided, blocks }: StakeLook, from: number, pas
         isKeyEvent: true,
       },
     ]
-  if (!news.some(({ isFirst }) => isFirst)) return []
+
+  if (!newlyFinal.some(({ isFirst }) => isFirst)) return []
   return [
     {
       phrase: phrase`${[id]} finalizes block ${decided}`,

@@ -1,3 +1,6 @@
+// Shows proof of work in the playground. Its lens (recording/lens.ts) turns a miner's chain into what the picture
+// draws, and describes new blocks, switches of branch and confirmed payments. A selfish miner withholds blocks.
+
 import { crc32, openFrame, type NodeId } from 'synod/internal/core'
 import { proofOfWorkCodec } from 'synod/internal/protocols/proof-of-work'
 import type { ParticipantNode } from 'synod/internal/simulator'
@@ -36,6 +39,7 @@ const chainLens: Lens<ParticipantNode<SelfishState>, MinerLook> = {
     const look = lookAtChain(state, withheld > 0 ? `hides ${withheld}` : 'mining')
     const { accounts } = state.ledger
     const work = Number(state.tree.entries[state.applied.at(-1)?.id ?? '']?.work ?? 0)
+
     return {
       ...look,
       role: withheld > 0 ? 'asks' : 'follows',
@@ -58,17 +62,17 @@ function chainEvents(id: NodeId, now: MinerLook, before: MinerLook, past: Past):
   const why = lost.some(({ height }) => height <= before.decided)
     ? phrase`It had already confirmed some of them. Each confirmation makes this less likely, but never impossible.`
     : phrase`Every miner follows the chain with the most work. Discarded payments that are still valid wait for another block.`
+
   const tip = newTip(id, now, before, past)
   const published = lost.length === 0 ? before.withheld - now.withheld : 0
-  return [
-    ...switched(id, lost, 'a chain with more work', why),
-    ...(tip === undefined ? [] : [found(id, tip, now.withheld > 0)]),
-    ...(published > 0 ? [publication(id, published)] : []),
-    ...confirmations(id, now, past),
-  ]
+
+  const events = [...switched(id, lost, 'a chain with more work', why)]
+  if (tip !== undefined) events.push(foundEvent(id, tip, now.withheld > 0))
+  if (published > 0) events.push(publication(id, published))
+  return [...events, ...confirmations(id, now, past)]
 }
 
-function found(id: NodeId, tip: string, isSecret: boolean): Event {
+function foundEvent(id: NodeId, tip: string, isSecret: boolean): Event {
   return {
     phrase: phrase`${[id]} finds ${tip}${isSecret ? ', and keeps it secret' : ''}`,
     why: isSecret

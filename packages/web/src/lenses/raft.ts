@@ -1,3 +1,7 @@
+// Shows Raft in the playground. Its lens (recording/lens.ts) has three jobs: `look` turns a member's state into what
+// the picture of logs draws, `read` labels a message, and `narrate` describes the change from one look to the next.
+// Section numbers refer to the Raft paper, or to Ongaro's dissertation where it is named.
+
 import { isJoint, majority, type Membership, type NodeId } from 'synod/internal/core'
 import { raftCodec, type Entry, type Message, type RaftNode, type RaftState } from 'synod/internal/protocols/raft'
 import { raftJudgedBy } from 'synod/internal/lab/raft'
@@ -36,7 +40,8 @@ const words = {
   follower: 'follower',
 } as const
 const roles = { leader: 'leads', candidate: 'asks', preCandidate: 'asks', follower: 'follows' } as const
-const newTerm = 'no-op'
+/** The label of the empty entry with which a leader begins its term. */
+const noOp = 'no-op'
 /** Only the end of a long log is shown. */
 const cellsMax = 12
 
@@ -58,6 +63,7 @@ const raftLens: Lens<RaftNode, RaftLook> = {
   },
   look: ({ id, state, durable }, _, host) => {
     const { role, currentTerm: term, votedFor = '', log, compacted, commitIndex, memberships } = state
+
     const firstCell = compacted.index + Math.max(0, log.length - cellsMax)
     const membershipAt = (at: number): Membership | undefined =>
       memberships.findLast(({ index }) => index <= at)?.membership
@@ -66,18 +72,22 @@ const raftLens: Lens<RaftNode, RaftLook> = {
       note: String(entry.term),
       isFirm: firstCell + i < commitIndex,
     }))
+
     const newest = membershipAt(Infinity)
     const standing = role === 'follower' ? followerWords(id, newest) : words[role]
     const look = { role: roles[role], words: standing, number: `term ${term}`, cells, firstCell }
-    const voters =
-      memberships.findLast(({ index, membership }) => index <= commitIndex && !isJoint(membership))?.membership
-        .voters ?? []
+    const committed = memberships.findLast(({ index, membership }) => index <= commitIndex && !isJoint(membership))
+    const voters = committed?.membership.voters ?? []
+
     // The invariants' view of the state leaves out the replication progress.
     const followers = Object.entries((state as RaftState).progress).filter(([other]) => other !== id)
     const nextIndex = Object.fromEntries(followers.map(([other, progress]) => [other, progress.nextIndex]))
     const perFollower = (name: 'nextIndex' | 'matchIndex'): string =>
       followers.map(([other, progress]) => `${other}: ${progress[name]}`).join(', ')
+
     const machine = machineOf(host)
+
+    // The inspector shows these under the paper's names.
     const fields = {
       currentTerm: term,
       votedFor,
@@ -85,6 +95,7 @@ const raftLens: Lens<RaftNode, RaftLook> = {
       ...(machine && { lastApplied: machine.lastApplied, store: storeText(machine) }),
       ...(role === 'leader' && { nextIndex: perFollower('nextIndex'), matchIndex: perFollower('matchIndex') }),
     }
+
     const marks = {
       commitIndex,
       compacted: compacted.index,
@@ -97,6 +108,7 @@ const raftLens: Lens<RaftNode, RaftLook> = {
       tally: tallyOf(id, state as RaftState, newest),
       facts: [`voted ${votedFor} ${term}`, ...cells.map(({ note }, i) => `stores ${firstCell + i + 1} ${note}`)],
     }
+
     return {
       ...look,
       ...marks,
@@ -127,7 +139,7 @@ export const explored: ExploredLens = exploredBy(raftLens, meaningOf)
 
 /** The first leader's no-op also carries the initial membership, which changes nothing. */
 function entryText(entry: Entry, index: number, previous?: Membership): string {
-  return index === 1 && entry.command === undefined ? newTerm : contentText(entry, newTerm, previous)
+  return index === 1 && entry.command === undefined ? noOp : contentText(entry, noOp, previous)
 }
 
 function diskFields({ currentTerm, votedFor = '', log }: RaftNode['durable']): Fields {
@@ -138,6 +150,7 @@ function diskFields({ currentTerm, votedFor = '', log }: RaftNode['durable']): F
 function tallyOf(id: NodeId, { role, votes, reads, progress }: RaftState, membership?: Membership): Tally | undefined {
   // A joint membership needs two majorities, which one number cannot express.
   if (membership === undefined || isJoint(membership) || role === 'follower') return undefined
+
   const { voters } = membership
   const needed = majority(voters.length)
   if (role !== 'leader')
@@ -146,6 +159,7 @@ function tallyOf(id: NodeId, { role, votes, reads, progress }: RaftState, member
       from: voters.filter((voter) => votes[voter] === true),
       needed,
     }
+
   const round = reads[0]?.round ?? 0
   if (round === 0) return undefined
   return {
@@ -220,7 +234,9 @@ function meaningOf(message: Message): Meaning {
 }
 
 function roleEvents(id: NodeId, now: RaftLook, before: RaftLook, past: Past): readonly Event[] {
-  if (now.state === before.state && (now.state !== 'candidate' || now.term === before.term)) return []
+  const isNewElection = now.state === 'candidate' && now.term !== before.term
+  if (now.state === before.state && !isNewElection) return []
+
   const { number, term } = now
   switch (now.state) {
     case 'preCandidate':
@@ -285,6 +301,7 @@ const availabilityRules = new Set(['pre-vote', 'recent-heartbeat'])
 function disruption(id: NodeId, now: RaftLook, { term }: RaftLook, past: Past): readonly Event[] {
   if (now.term === term || !rulesOff(past.plan).some((rule) => availabilityRules.has(rule))) return []
   if (hadLeaderSince(term + 1, past)) return []
+
   return [
     {
       phrase: phrase`${[id]} was deposed by term ${now.term}, which had no leader`,
@@ -296,7 +313,7 @@ function disruption(id: NodeId, now: RaftLook, { term }: RaftLook, past: Past): 
   ]
 }
 
-/** The leader's own state no longer has its votes. */
+/** The members that elected a leader. They are read from the messages, because its state no longer has the votes. */
 function votersOf(id: NodeId, term: number, { messages, now }: Past): readonly NodeId[] {
   const votes = messages.filter(
     ({ to, about, arrives = Infinity }) => to === id && about === `vote ${term}` && arrives <= now,
@@ -306,21 +323,24 @@ function votersOf(id: NodeId, term: number, { messages, now }: Past): readonly N
 
 function snapshotEvents(id: NodeId, { compacted }: RaftLook, before: RaftLook, past: Past): readonly Event[] {
   if (compacted <= before.compacted || past.wasDown) return []
-  const event =
-    compacted > before.firstCell + before.cells.length
-      ? {
-          phrase: phrase`${[id]} installs a snapshot up to index ${compacted}`,
-          why: phrase`The leader had already discarded entries that it was missing (§7).`,
-        }
-      : {
-          phrase: phrase`${[id]} discards its log up to index ${compacted}`,
-          why: phrase`A snapshot holds the result of these entries (§7).`,
-        }
+
+  const isBeyondOwnLog = compacted > before.firstCell + before.cells.length
+  const event = isBeyondOwnLog
+    ? {
+        phrase: phrase`${[id]} installs a snapshot up to index ${compacted}`,
+        why: phrase`The leader had already discarded entries that it was missing (§7).`,
+      }
+    : {
+        phrase: phrase`${[id]} discards its log up to index ${compacted}`,
+        why: phrase`A snapshot holds the result of these entries (§7).`,
+      }
   return [{ ...event, tone: 'calm' }]
 }
 
+/** Reports a change of the voters, entries that a member has dropped, and entries that have been committed. */
 function logEvents(id: NodeId, now: RaftLook, before: RaftLook, past: Past): readonly Event[] {
   const events: Event[] = []
+
   const hasChanged = before.voters.length > 0 && now.voters.join(' ') !== before.voters.join(' ')
   if (hasChanged && past.isNew(`members ${now.voters.join(' ')}`))
     events.push({
@@ -329,11 +349,14 @@ function logEvents(id: NodeId, now: RaftLook, before: RaftLook, past: Past): rea
       tone: 'leads',
       isKeyEvent: true,
     })
+
+  // Entries that the member had before, and no longer has.
   for (const [i, cell] of before.cells.entries()) {
     const index = before.firstCell + i
     const kept = now.cells[index - now.firstCell]
     if (cell === undefined || index < now.firstCell || (kept?.text === cell.text && kept.note === cell.note)) continue
-    if (cell.text === newTerm) continue
+    if (cell.text === noOp) continue
+
     events.push({
       phrase: phrase`${[id]} drops ${cell.text} from its log`,
       why: phrase`It was never committed, and the leader has another entry in its place (§5.3). If a client still waits for it, ${[id]} passes it on to the leader.`,
@@ -341,16 +364,20 @@ function logEvents(id: NodeId, now: RaftLook, before: RaftLook, past: Past): rea
       isKeyEvent: true,
     })
   }
+
+  // Entries that this member is the first to see committed.
   for (const [i, cell] of now.cells.entries()) {
     const index = now.firstCell + i + 1
     if (cell?.isFirm !== true || index <= before.commitIndex || !past.isNew(`entry ${index}`)) continue
     // No-ops are routine, and membership changes have their own event.
-    if (cell.text === newTerm || isMembershipText(cell.text)) continue
+    if (cell.text === noOp || isMembershipText(cell.text)) continue
+
     events.push({
       phrase: phrase`${cell.text} is committed`,
       why: phrase`A majority has it on disk, so every later leader has it too (§5.4).`,
       tone: 'leads',
     })
   }
+
   return events
 }

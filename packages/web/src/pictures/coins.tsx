@@ -11,19 +11,22 @@ const exchanges = ['report', 'proposal'] as const
 type Exchange = (typeof exchanges)[number]
 
 /**
- * Ben-Or: two columns per round, with each member's own vote above the votes that it counted.
+ * The picture for Ben-Or's protocol. Each round has two exchanges of votes: reports, then proposals. Each exchange gets
+ * a column, with each member's own vote above the votes that it counted.
  *
- * Parts: `member ID`, `vote ID EXCHANGE-ROUND`, `counted ID EXCHANGE-ROUND`, `decision ID`.
+ * A lesson can highlight `member ID`, `vote ID EXCHANGE-ROUND`, `counted ID EXCHANGE-ROUND` and `decision ID`.
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at, width, height, part } = props
   const lookOf = (id: NodeId): BenOrLook | undefined => lastLookAt(record, id, at) as BenOrLook | undefined
+
   const count = width > 760 ? 3 : 2
   const last = Math.max(count, ...record.members.map((id) => lookOf(id)?.said.length ?? 0))
   const rounds = Array.from({ length: count }, (_, i) => last - count + i + 1)
-  const row = clamp(50, (height - (props.scene?.quorums ? 240 : 120)) / record.members.length, 100)
+  const rowHeight = clamp(50, (height - (props.scene?.quorums ? 240 : 120)) / record.members.length, 100)
+
   return (
-    <div class="coins" style={{ '--rounds': count, '--row': `${row - 4}px` }}>
+    <div class="coins" style={{ '--rounds': count, '--row': `${rowHeight - 4}px` }}>
       <div class="voter heads">
         <span />
         {rounds.map((round) => (
@@ -75,16 +78,20 @@ interface Place {
 }
 
 function Vote({ record, at, part, id, round, exchange }: PictureProps & Place): JSX.Element {
-  const own = (lastLookAt(record, id, at) as BenOrLook | undefined)?.said[round - 1]?.[exchange]
-  if (own === undefined) return <span />
-  const proposals = exchange === 'report' ? counted(record, at, { id, round: round - 1, exchange: 'proposal' }) : []
+  const ownVote = (lastLookAt(record, id, at) as BenOrLook | undefined)?.said[round - 1]?.[exchange]
+  if (ownVote === undefined) return <span />
+
+  // A report comes from a coin toss if none of the proposals that the member counted in the previous round had a value.
+  const proposals =
+    exchange === 'report' ? countedVotes(record, at, { id, round: round - 1, exchange: 'proposal' }) : []
   const isTossed = proposals.length > 0 && proposals.every((value) => value === '?')
   const name = `${exchange}-${round}`
+
   return (
     <span class="vote">
-      <b class={`bit-${own} ${isTossed ? 'coin' : ''} ${part('vote', id, name)}`}>{own}</b>
+      <b class={`bit-${ownVote} ${isTossed ? 'coin' : ''} ${part('vote', id, name)}`}>{ownVote}</b>
       <span class={part('counted', id, name)}>
-        {counted(record, at, { id, round, exchange }).map((value) => (
+        {countedVotes(record, at, { id, round, exchange }).map((value) => (
           <small class={`bit-${value}`}>{value}</small>
         ))}
       </span>
@@ -93,22 +100,26 @@ function Vote({ record, at, part, id, round, exchange }: PictureProps & Place): 
 }
 
 /** The votes that reached a member before it moved on. Its own vote counts unless enough others arrived first. */
-function counted(record: Recorded, at: number, { id, round, exchange }: Place): readonly (number | '?')[] {
-  const own = (lastLookAt(record, id, at) as BenOrLook | undefined)?.said[round - 1]?.[exchange]
-  if (own === undefined) return []
+function countedVotes(record: Recorded, at: number, { id, round, exchange }: Place): readonly (number | '?')[] {
+  const ownVote = (lastLookAt(record, id, at) as BenOrLook | undefined)?.said[round - 1]?.[exchange]
+  if (ownVote === undefined) return []
+
   const movedOn = record.samples(id).find(({ look }) => {
     const { said = [], decided = '' } = (look ?? {}) as Partial<BenOrLook>
-    return decided !== '' || (exchange === 'report' ? said[round - 1]?.proposal : said[round]) !== undefined
+    const nextVote = exchange === 'report' ? said[round - 1]?.proposal : said[round]
+    return decided !== '' || nextVote !== undefined
   })
   const until = Math.min(at, movedOn?.at ?? at)
+
   const votes = new Map<NodeId, number | '?'>()
   for (const message of record.messages as readonly (Message & BenOrMeaning)[]) {
     const { from, to, vote } = message
     if (to === id && vote?.type === exchange && vote.round === round && hasArrived(message, until))
       votes.set(from, vote.value)
   }
+
   const { plan, lens, members } = record
   const enough = plan && lens.quorum?.(members.length, plan.settings)
-  if (votes.size < (enough ?? members.length)) votes.set(id, own)
+  if (votes.size < (enough ?? members.length)) votes.set(id, ownVote)
   return members.flatMap((member) => votes.get(member) ?? [])
 }

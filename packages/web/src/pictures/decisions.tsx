@@ -9,26 +9,29 @@ import type { PictureProps } from './picture.ts'
 /**
  * Consensus seen from outside, for lessons that come before Paxos: inputs, votes, decisions, and the three properties.
  *
- * Parts, besides those of the ring: `row NAME` and `cell NAME ID`, where NAME is `input`, `vote` or `decided`;
+ * A lesson can highlight the ring's parts; `row NAME` and `cell NAME ID`, where NAME is `input`, `vote` or `decided`;
  * `agreement`, `validity`, `termination`.
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at, part } = props
-  const look = (id: NodeId): PaxosLook | undefined => lastLookAt(record, id, at) as PaxosLook | undefined
-  const decisions = new Set(record.members.map((id) => look(id)?.decided ?? '').filter((value) => value !== ''))
+  const lookOf = (id: NodeId): PaxosLook | undefined => lastLookAt(record, id, at) as PaxosLook | undefined
+
+  const decisions = new Set(record.members.map((id) => lookOf(id)?.decided ?? '').filter((value) => value !== ''))
   const inputs = new Set(record.calls.filter((call) => call.at <= at).map(({ text }) => text))
   const running = record.members.filter((id) => lookAt(record, id, at) !== undefined)
-  const isFinished = running.length > 0 && running.every((id) => look(id)?.decided !== '')
+  const isFinished = running.length > 0 && running.every((id) => lookOf(id)?.decided !== '')
+  const isValid = [...decisions].every((value) => inputs.has(value))
   const properties = [
     ['Agreement', 'No two members decide differently.', decisions.size <= 1 ? 'holds' : 'violated'],
-    ['Validity', 'Only an input is decided.', [...decisions].every((v) => inputs.has(v)) ? 'holds' : 'violated'],
+    ['Validity', 'Only an input is decided.', isValid ? 'holds' : 'violated'],
     ['Termination', 'Every running member decides.', isFinished ? 'reached' : 'not yet'],
   ] as const
+
   return (
     <Board {...props} phoneHeight={310}>
       <Row {...props} name="input" label="input" cell={(id) => <Value value={inputAt(record, id, at)} />} />
-      <Row {...props} name="vote" label="vote on disk" cell={(id) => <Value value={look(id)?.accepted} />} />
-      <Row {...props} name="decided" label="decided" cell={(id) => <Value value={look(id)?.decided} isFinal />} />
+      <Row {...props} name="vote" label="vote on disk" cell={(id) => <Value value={lookOf(id)?.accepted} />} />
+      <Row {...props} name="decided" label="decided" cell={(id) => <Value value={lookOf(id)?.decided} isFinal />} />
       <div class="properties">
         {properties.map(([name, meaning, status]) => (
           <p class={part(name.toLowerCase())}>

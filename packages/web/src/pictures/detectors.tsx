@@ -15,18 +15,20 @@ const delaysShown = 30
  * protocol or, without one, the heartbeats that the first member has received. The view `history` shows all
  * suspicions over time instead.
  *
- * Parts, besides those of the ring: `row NAME` and `cell NAME ID`, where NAME is `truth`, `by-OBSERVER` or a key of
- * `SuspectingLook.consensus`; `heard ID`.
+ * A lesson can highlight the ring's parts; `row NAME` and `cell NAME ID`, where NAME is `truth`, `by-OBSERVER` or a key
+ * of `SuspectingLook.consensus`; and `heard ID`.
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at, scene } = props
   if (scene?.view === 'history') return <History {...props} />
-  const look = (id: NodeId): SuspectingLook | undefined => lastLookAt(record, id, at) as SuspectingLook | undefined
-  const names = Object.keys(record.members.map(look).find((each) => each !== undefined)?.consensus ?? {})
-  const truth = (id: NodeId): JSX.Element =>
+
+  const lookOf = (id: NodeId): SuspectingLook | undefined => lastLookAt(record, id, at) as SuspectingLook | undefined
+  const names = Object.keys(record.members.map(lookOf).find((each) => each !== undefined)?.consensus ?? {})
+
+  const truthCell = (id: NodeId): JSX.Element =>
     lookAt(record, id, at) === undefined ? <b class="chip filled crashed">crashed</b> : <b class="chip">up</b>
-  const state = (name: string, id: NodeId): JSX.Element | undefined => {
-    const cell = look(id)?.consensus[name]
+  const consensusCell = (name: string, id: NodeId): JSX.Element | undefined => {
+    const cell = lookOf(id)?.consensus[name]
     if (cell !== undefined && name === 'round')
       return (
         <span class="chip">
@@ -36,16 +38,17 @@ export function Picture(props: PictureProps): JSX.Element {
       )
     return cell && <Value value={cell.text} note={cell.note} isFinal={cell.isFirm} />
   }
+
   const phoneHeight = names.length > 0 ? 135 + 40 * record.members.length : 115 + 58 * record.members.length
   return (
     <Board {...props} phoneHeight={phoneHeight}>
-      <Row {...props} name="truth" label={<b>In reality</b>} cell={truth} />
+      <Row {...props} name="truth" label={<b>In reality</b>} cell={truthCell} />
       {record.members.map((observer) => (
         <Row
           {...props}
           name={`by-${observer}`}
           label={`${observer}’s view`}
-          cell={(id) => opinion(record, at, observer, id)}
+          cell={(id) => opinionCell(record, at, observer, id)}
         />
       ))}
       <p class="key">
@@ -61,7 +64,7 @@ export function Picture(props: PictureProps): JSX.Element {
       </p>
       <div class="below-suspicions">
         {names.map((name) => (
-          <Row {...props} name={name} label={name} cell={(id) => state(name, id)} />
+          <Row {...props} name={name} label={name} cell={(id) => consensusCell(name, id)} />
         ))}
         {names.length === 0 && <Heard {...props} />}
       </div>
@@ -69,9 +72,11 @@ export function Picture(props: PictureProps): JSX.Element {
   )
 }
 
-function opinion(record: Recorded, at: number, observer: NodeId, id: NodeId): JSX.Element | undefined {
+/** Whether the observer trusts or suspects a member, styled by whether it is right. */
+function opinionCell(record: Recorded, at: number, observer: NodeId, id: NodeId): JSX.Element | undefined {
   const look = lookAt(record, observer, at)
   if (look === undefined || observer === id) return undefined
+
   const isUp = lookAt(record, id, at) !== undefined
   if (suspects(look, id)) return <span class={isUp ? 'chip filled wrongly' : 'chip filled rightly'}>suspect</span>
   return <span class={isUp ? 'chip bare' : 'chip pending wrongly'}>trust</span>
@@ -87,6 +92,7 @@ function Heard({ record, at, part }: PictureProps): JSX.Element {
   const span = delaysShown * record.typicalLatency
   const left = (time: number): string => `${100 * Math.max(0, 1 - (at - time) / span)}%`
   const right = (time: number): string => `${100 * Math.max(0, (at - time) / span)}%`
+
   const arrivals = record.messages.flatMap(({ from, to, arrives = Infinity }) =>
     to === observer && arrives <= at && arrives > at - span && lookAt(record, to, arrives) ? [{ from, arrives }] : [],
   )
@@ -95,6 +101,7 @@ function Heard({ record, at, part }: PictureProps): JSX.Element {
     .map(({ at: start, look }, i, all) => ({ start, end: all[i + 1]?.at ?? at, look }))
     .filter(({ start, end }) => start <= at && end > at - span)
   const timeouts = (lookAt(record, observer, at) as SuspectingLook | undefined)?.timeouts
+
   return (
     <>
       <p class="heard-title">

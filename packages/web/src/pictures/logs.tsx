@@ -12,31 +12,40 @@ import { Disks } from './logs/disks.tsx'
 import { MessageFields } from './logs/message-fields.tsx'
 import type { PictureProps } from './picture.ts'
 
-const [columnsMin, columnsMax, colors] = [4, 12, 8]
-/** With more columns, the logs take space from the ring. With more rows, they are drawn smaller on a phone. */
-const [columnsFew, rowsFew] = [6, 5]
+const columnsMin = 4
+const columnsMax = 12
+/** The style sheet has this many colors, which the terms use in turn. */
+const colors = 8
+/** With more columns, the logs take space from the ring. */
+const columnsFew = 6
+/** With more rows, the logs are drawn smaller on a phone. */
+const rowsFew = 5
 
 const marksByDefault: readonly LogMark[] = ['committed', 'term', 'commit', 'next', 'no-op', 'timer', 'detail']
 
+/** Whether to draw a detail. A lesson lists those that it has introduced so far. */
 function shows({ scene }: PictureProps, detail: LogMark | LogPanel): boolean {
   const shown: readonly (LogMark | LogPanel)[] = scene?.shows ?? marksByDefault
   return shown.includes(detail)
 }
 
 /**
- * Raft and Multi-Paxos: the members with their election timers, and their logs colored by term.
+ * The picture for Raft and Multi-Paxos: the ring of members with their election timers, and their logs colored by term.
+ * A member's look is its visible state, in which `cells` holds the end of its log.
  *
- * Parts, besides those of the ring and the panels: `log ID`, `detail ID`, `entry-INDEX ID term-TERM`, `snapshot ID`,
- * `commit ID`, `next ID`, `machine ID`.
+ * A lesson can highlight the parts of the ring and the panels, and `log ID`, `detail ID`, `entry-INDEX ID term-TERM`,
+ * `snapshot ID`, `commit ID`, `next ID` and `machine ID`.
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at } = props
   const looks = record.members.map((id) => lastLookAt(record, id, at) as LogLook | undefined)
+
   const last = Math.max(0, ...looks.map((look) => (look ? look.firstCell + look.cells.length : 0)))
   // There is a spare column for the nextIndex marks, unless it alone would push index 1 out of view.
   const end = Math.max(columnsMin, last === columnsMax || !shows(props, 'next') ? last : last + 1)
   const count = Math.min(end, columnsMax)
   const indexes = Array.from({ length: count }, (_, i) => end - count + i + 1)
+
   return (
     <div class={`beside-ring${count > columnsFew ? ' long-logs' : ''}`}>
       {shows(props, 'copy-on-write') ? (
@@ -97,6 +106,7 @@ function Legend(props: LogsProps & { readonly hasNext: boolean }): JSX.Element {
     ['no-op', cells.some(({ text }) => text === 'no-op'), 'no-op: empty entry'],
     ['timer', record.plan !== undefined, 'election timer', 'timer-key'],
   ]
+
   return (
     <p class="key">
       {items
@@ -117,18 +127,20 @@ interface LogProps extends PictureProps {
   readonly next: number | undefined
 }
 
+/** One member's row: its name, its snapshot, its entries and, if the lesson shows it, its state machine. */
 function Log(props: LogProps): JSX.Element {
   const { record, at, part, id, look, indexes, next } = props
   const role = lookAt(record, id, at)?.role ?? 'down'
   const { firm, open } = record.lens.table
   const { compacted = 0, commitIndex } = look ?? {}
-  const covered = indexes.filter((index) => index <= compacted)
+  const inSnapshot = indexes.filter((index) => index <= compacted)
   const marks = (index: number): JSX.Element => (
     <>
       {index === commitIndex && shows(props, 'commit') && <i class={`commit ${part('commit', id)}`} />}
       {index === next && <i class={`next ${part('next', id)}`} />}
     </>
   )
+
   return (
     <div class={`log ${role} ${part('log', id)}`}>
       <span class="owner">
@@ -139,15 +151,15 @@ function Log(props: LogProps): JSX.Element {
           </small>
         )}
       </span>
-      {covered.length > 0 && (
-        <span class="slot" style={{ gridColumn: `span ${covered.length}` }}>
+      {inSnapshot.length > 0 && (
+        <span class="slot" style={{ gridColumn: `span ${inSnapshot.length}` }}>
           <span class={`log-entry snapshot ${part('snapshot', id)}`}>
-            <small>{covered.length > 2 ? `snapshot up to ${compacted}` : 'snapshot'}</small>
+            <small>{inSnapshot.length > 2 ? `snapshot up to ${compacted}` : 'snapshot'}</small>
           </span>
           {marks(compacted)}
         </span>
       )}
-      {indexes.slice(covered.length).map((index) => {
+      {indexes.slice(inSnapshot.length).map((index) => {
         const cell = look?.cells[index - 1 - look.firstCell]
         const style = `term-${Number(cell?.note) % colors}${cell?.isFirm === true ? ' firm-entry' : ''}`
         return (
@@ -183,6 +195,7 @@ function Content({ text }: { readonly text: string }): JSX.Element {
   )
 }
 
+/** The line below a member's name. In a run with admin operations, it lists the voters that the member counts. */
 function detailOf({ plan }: Recorded, look: LogLook): string {
   return plan !== undefined && plan.errands.length > 0 ? (look.electorate ?? look.detail) : look.detail
 }

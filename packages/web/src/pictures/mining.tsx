@@ -8,13 +8,16 @@ import type { PictureProps } from './picture.ts'
 
 type Entry = TreeEntry<Block>
 
-const [triesMax, headersMax] = [7, 3]
+const triesMax = 7
+const headersMax = 3
 
 /**
- * Proof of work: the block tree. The view `nonces` repeats the search for the newest block, `headers` shows how the
- * newest blocks are linked, and `forgery` hashes them again with their payments reduced to one coin.
+ * The picture for proof of work: the block tree, and a panel that a lesson's step can choose. `nonces` repeats the
+ * search for the newest block, `headers` shows how the newest blocks are linked, and `forgery` hashes them again with
+ * their payments reduced to one coin.
  *
- * Parts, besides those of the chain: `nonce-N`, `hash-HEIGHT` and `previous-HEIGHT`, each `valid` or `invalid`.
+ * A lesson can highlight the chain's parts, and `nonce-N`, `hash-HEIGHT` and `previous-HEIGHT`, each `valid` or
+ * `invalid`.
  */
 export function Picture(props: PictureProps): JSX.Element {
   return <Chain {...props} panels={{ nonces: Nonces, headers: Headers, forgery: Forgery }} />
@@ -28,19 +31,23 @@ function validity(isValid: boolean): string {
   return isValid ? 'valid' : 'invalid'
 }
 
-/** A simulated miner counts up from nonce 0. */
+/**
+ * The first nonces that the newest block's miner tried, and the one that worked. A simulated miner counts up from 0.
+ */
 function Nonces(props: PictureProps): JSX.Element {
   const entry = chainAt<Block>(props).at(-1)
   if (entry === undefined) return <p>No miner is running.</p>
+
   const { block } = entry
-  const first = Array.from({ length: Math.min(block.nonce, triesMax - 1) }, (_, nonce) => blockOf(block, nonce))
-  const attempt = (tried: Block): JSX.Element => (
+  const firstTries = Array.from({ length: Math.min(block.nonce, triesMax - 1) }, (_, nonce) => blockOf(block, nonce))
+  const renderTry = (tried: Block): JSX.Element => (
     <p class={`${validity(hasWork(tried))} ${props.part(`nonce-${tried.nonce}`, validity(hasWork(tried)))}`}>
       <span>{tried.nonce}</span>
       <span class="hash">{nameOf(tried.id)}…</span>
       <b>{hasWork(tried) ? '✓ valid' : '✗ too big'}</b>
     </p>
   )
+
   return (
     <div class="nonce-search">
       <Header {...props} entry={entry} parent={undefined} />
@@ -49,9 +56,9 @@ function Nonces(props: PictureProps): JSX.Element {
           <b>nonce</b>
           <b>hash</b>
         </p>
-        {first.map(attempt)}
-        {block.nonce > first.length && <small>{block.nonce - first.length} more are too big</small>}
-        {attempt(block)}
+        {firstTries.map(renderTry)}
+        {block.nonce > firstTries.length && <small>{block.nonce - firstTries.length} more are too big</small>}
+        {renderTry(block)}
       </div>
     </div>
   )

@@ -14,23 +14,27 @@ interface Quorums {
 }
 
 /**
- * Paxos: each acceptor's state, and below it the two quorums that each recent ballot collects.
+ * The picture for Paxos: each acceptor's state, and below it the two quorums that each recent ballot collects.
  *
- * Parts, besides those of the ring: `row NAME` and `cell NAME ID`, where NAME is `input`, `promised`, `accepted`,
- * `decided`, `promises-BALLOT` or `accepts-BALLOT`; `ballot BALLOT`.
+ * A lesson can highlight the ring's parts; `row NAME` and `cell NAME ID`, where NAME is `input`, `promised`,
+ * `accepted`, `decided`, `promises-BALLOT` or `accepts-BALLOT`; and `ballot BALLOT`.
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at } = props
-  const look = (id: NodeId): PaxosLook | undefined => lastLookAt(record, id, at) as PaxosLook | undefined
+  const lookOf = (id: NodeId): PaxosLook | undefined => lastLookAt(record, id, at) as PaxosLook | undefined
   const { prepare, accept } = quorumsOf(record)
   const ballots = ballotsAt(record, at)
     .filter(({ promised }) => promised.size > 0)
     .slice(-ballotsMax)
+
   const promise = (id: NodeId): JSX.Element | undefined => {
-    const ballot = look(id)?.promised ?? ''
+    const ballot = lookOf(id)?.promised ?? ''
     return ballot === '' ? undefined : <span class="chip">{ballot}</span>
   }
-  const accepted = (id: NodeId): JSX.Element => <Value value={look(id)?.accepted} note={`in ${look(id)?.acceptedIn}`} />
+  const accepted = (id: NodeId): JSX.Element => (
+    <Value value={lookOf(id)?.accepted} note={`in ${lookOf(id)?.acceptedIn}`} />
+  )
+
   return (
     <Board
       {...props}
@@ -40,7 +44,7 @@ export function Picture(props: PictureProps): JSX.Element {
       <Row {...props} name="input" label="input" cell={(id) => <Value value={inputAt(record, id, at)} />} />
       <Row {...props} name="promised" label="promised" cell={promise} />
       <Row {...props} name="accepted" label="accepted" cell={accepted} />
-      <Row {...props} name="decided" label="decided" cell={(id) => <Value value={look(id)?.decided} isFinal />} />
+      <Row {...props} name="decided" label="decided" cell={(id) => <Value value={lookOf(id)?.decided} isFinal />} />
       {ballots.map((ballot) => (
         <Ballot {...props} ballot={ballot} />
       ))}
@@ -59,26 +63,31 @@ export function Picture(props: PictureProps): JSX.Element {
   )
 }
 
+/** One ballot's promises and acceptances, and whether it has won, has lost or is still open. */
 function Ballot({ ballot, ...props }: PictureProps & { readonly ballot: BallotHistory }): JSX.Element {
   const { record, at, part } = props
   const { name, value, promised, counted, accepted } = ballot
   const quorums = quorumsOf(record)
-  const isPast = (id: NodeId): boolean =>
+
+  const hasPromisedHigher = (id: NodeId): boolean =>
     compareBallots((lastLookAt(record, id, at) as PaxosLook | undefined)?.promised ?? '', name) > 0
-  const refusal = (id: NodeId): JSX.Element | undefined => (isPast(id) ? <span class="chip bare">✗</span> : undefined)
+  const refusal = (id: NodeId): JSX.Element | undefined =>
+    hasPromisedHigher(id) ? <span class="chip bare">✗</span> : undefined
   const promise = (id: NodeId): JSX.Element | undefined => {
     const report = promised.get(id)
     if (report === undefined) return refusal(id)
     return <span class={counted.has(id) ? 'chip' : 'chip pending'}>{report === '' ? '✓' : `had ${report}`}</span>
   }
+
   const isChosen = accepted.size >= quorums.accept
-  const isLost = record.members.filter((id) => accepted.has(id) || !isPast(id)).length < quorums.accept
+  const isLost = record.members.filter((id) => accepted.has(id) || !hasPromisedHigher(id)).length < quorums.accept
   const acceptance = (id: NodeId): JSX.Element | undefined =>
     accepted.has(id) ? <Value value={value} isFinal={isChosen} /> : refusal(id)
   const progress =
     value === ''
       ? `has ${counted.size} of ${quorums.prepare} promises needed`
       : `has ${accepted.size} of ${quorums.accept} accepts needed`
+
   return (
     <div class={`ballot ${part('ballot', name)}`}>
       <p>
@@ -91,6 +100,7 @@ function Ballot({ ballot, ...props }: PictureProps & { readonly ballot: BallotHi
   )
 }
 
+/** The quorum sizes of the two phases. A model's bounds or a plan's settings may replace the majorities. */
 function quorumsOf({ plan, bounds, members }: Recorded): Quorums {
   const accept = bounds?.['acceptQuorum']
   if (typeof accept === 'number') return { prepare: members.length - accept + 1, accept }

@@ -11,29 +11,36 @@ import { ClientArrow, clientAt, ClientLane } from './pbft/client.tsx'
 import type { PictureProps } from './picture.ts'
 
 /** In pixels. The head has the titles and the client's lane. */
-const [headHeight, clientY, quorumsHeight, bandWidthMin] = [84, 67, 90, 96]
+const headHeight = 84
+const clientY = 67
+const quorumsHeight = 90
+const bandWidthMin = 96
 /** The reply band has no labels, and is narrower than the others. */
 const replyShare = 0.75
 
 /**
- * PBFT: the messages for one sequence number in a band per phase, and each replica's certificates.
+ * The picture for PBFT. It follows one sequence number: a diagram shows its messages, with a line for each replica and
+ * a column (a band) for each phase, and a table shows each replica's certificates.
  *
- * Parts: `member ID`, `band PHASE view-VIEW`, `label PHASE ID`, `replica ID`, `accepted ID`, `prepared ID`,
- * `committed ID`, `executed ID`, `client`.
+ * A lesson can highlight `member ID`, `band PHASE view-VIEW`, `label PHASE ID`, `replica ID`, `accepted ID`,
+ * `prepared ID`, `committed ID`, `executed ID` and `client`.
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at, width, height, scene } = props
   const progress = progressAt(record, at)
-  const hasOther = progress.bands.some(({ sent }) =>
+  const hasUnacceptedRequest = progress.bands.some(({ sent }) =>
     sent.some(
       ({ message, digest }) => digest !== undefined && !progress.requests.has(digest) && hasArrived(message, at),
     ),
   )
+
+  // In a wide, low frame, the table stands beside the diagram. Otherwise the two share the height.
   const count = record.members.length
   const isFlat = width > 760 && height < 560
   const free = height - headHeight - (isFlat ? 44 : 94) - (scene?.quorums === undefined ? 0 : quorumsHeight)
   const rowHeight = clamp(26, free / (isFlat ? count : 2 * count), 64)
   const laneHeight = isFlat ? rowHeight : clamp(26, free / count - rowHeight, 84)
+
   return (
     <div class={`pbft ${isFlat ? 'flat' : ''}`} style={{ '--row': `${rowHeight - 4}px` }}>
       <Diagram {...props} width={isFlat ? width - 400 : width} progress={progress} laneHeight={laneHeight} />
@@ -61,7 +68,7 @@ export function Picture(props: PictureProps): JSX.Element {
         {progress.bands.some(({ view }) => view > 0) && (
           <span>none: no certificate for number {progress.sequence}</span>
         )}
-        {hasOther && <span>other: a request that no replica accepted</span>}
+        {hasUnacceptedRequest && <span>other: a request that no replica accepted</span>}
         {record.liars.length > 0 && (
           <span>
             <i class="faulty-key" /> faulty
@@ -81,10 +88,12 @@ interface DiagramProps extends PictureProps {
 function Diagram(props: DiagramProps): JSX.Element {
   const { record, at, width, part, progress, laneHeight } = props
   const space = width - namesWidth - 2
+  // The previous view's bands are shown only if all bands fit.
   const fits = (progress.bands.length + replyShare) * bandWidthMin <= space
   const current = progress.bands.at(-1)?.view ?? 0
   // A phone has space for the last four phases.
   const bands = progress.bands.filter(({ view }) => fits || view === current).slice(props.isPhone === true ? -4 : 0)
+
   const bandWidth = space / (bands.length + replyShare)
   const columns = [...bands, { phase: 'reply', view: current }]
   const spanOf = (phase: string): number => (phase === 'reply' ? replyShare : 1) * bandWidth
@@ -92,6 +101,7 @@ function Diagram(props: DiagramProps): JSX.Element {
   const height = headHeight + record.members.length * laneHeight
   const yOf = (id: NodeId): number => headHeight + (record.members.indexOf(id) + 0.5) * laneHeight
   const label = `Messages for sequence number ${progress.sequence}, by phase`
+
   return (
     <svg class={`lane-diagram ${isRoomy ? 'roomy' : ''}`} width={width} height={height} role="img" aria-label={label}>
       {columns.map(({ phase, view }, i) => (
@@ -141,15 +151,22 @@ interface MessagesProps extends DiagramProps {
   readonly yOf: (id: NodeId) => number
 }
 
+/** One band's arrows, and the labels that name the request at each sender or receiver. */
 function Messages(props: MessagesProps): JSX.Element {
   const { part, band, left, width, yOf } = props
-  const [labelWidth, margin] = width > 130 ? [58, 6] : width > 90 ? [44, 6] : [36, 3]
+  const mediumLabelWidth = width > 90 ? 44 : 36
+  const labelWidth = width > 130 ? 58 : mediumLabelWidth
+  const margin = width > 90 ? 6 : 3
+
   const isAtEnd = band.phase === 'pre-prepare' || band.phase === 'new-view'
   const labels = labelsOf(props, isAtEnd)
-  const [start, end] = [left + margin, left + width - margin]
+  const start = left + margin
+  const end = left + width - margin
   const labelX = isAtEnd ? end - labelWidth : start
   const inset = labels.size > 0 ? labelWidth : 0
-  const [x1, x2] = isAtEnd ? [start, end - inset] : [start + inset, end]
+  const x1 = isAtEnd ? start : start + inset
+  const x2 = isAtEnd ? end - inset : end
+
   return (
     <g class={band.phase}>
       {band.sent.map(({ message }) => (
@@ -182,6 +199,7 @@ function labelsOf({ record, at, band, progress: { requests } }: MessagesProps, i
   const isVote = band.phase === 'prepare' || band.phase === 'commit'
   const labels = new Map<NodeId, string>()
   if (isVote && new Set(band.sent.map(({ digest }) => digest)).size < 2) return labels
+
   for (const { message, digest } of band.sent) {
     const absent = band.phase === 'request' ? message.text : 'none'
     const text = digest === undefined ? absent : (requests.get(digest) ?? 'other')
@@ -192,6 +210,7 @@ function labelsOf({ record, at, band, progress: { requests } }: MessagesProps, i
   return labels
 }
 
+/** One replica's row in the table of certificates. */
 function Replica(props: PictureProps & { readonly id: NodeId; readonly progress: Progress }): JSX.Element {
   const { record, at, part, id, progress } = props
   const look = lastLookAt(record, id, at) as PbftLook | undefined
@@ -201,6 +220,8 @@ function Replica(props: PictureProps & { readonly id: NodeId; readonly progress:
     links.size > 0 &&
     record.members.every((other) => other === id || (links.has(`${id}>${other}`) && links.has(`${other}>${id}`)))
   const role = look?.isChanging === true ? 'waiting' : look?.words
+  const status = isAlone ? 'cut off' : role
+
   const certificate = (name: string, signers: readonly NodeId[] = []): JSX.Element => (
     <span class={`certificate ${name} ${signers.length >= progress.quorum ? 'full' : ''} ${part(name, id)}`}>
       {Array.from({ length: progress.quorum }, (_, i) => (
@@ -208,11 +229,11 @@ function Replica(props: PictureProps & { readonly id: NodeId; readonly progress:
       ))}
     </span>
   )
+
   return (
     <div class={`replica ${part('replica', id)}`}>
       <span>
-        <b>{id}</b>{' '}
-        <small>{lookAt(record, id, at) === undefined ? statusText(record, id, at) : isAlone ? 'cut off' : role}</small>
+        <b>{id}</b> <small>{lookAt(record, id, at) === undefined ? statusText(record, id, at) : status}</small>
       </span>
       {record.liars.includes(id) ? (
         <span class="untrusted">faulty: its state cannot be trusted</span>

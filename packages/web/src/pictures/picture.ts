@@ -4,6 +4,7 @@ import type { Message } from '../recording/message.ts'
 import type { Recorded } from '../recording/recording.ts'
 import type { Scene } from '../session/lesson.ts'
 
+/** What the page passes to the picture of a protocol. */
 export interface PictureProps {
   /** The record may extend beyond `at`. A picture must not show that part. */
   readonly record: Recorded

@@ -21,11 +21,12 @@ type Entry = TreeEntry<Block, Branch>
 const turnsMax = 8
 
 /**
- * Delegated proof of stake: the block tree. The view `election` counts the stakeholders' votes that the chain records,
- * `turns` shows who had each slot, and `stages` follows the first block until it is irreversible.
+ * The picture for delegated proof of stake: the block tree, and a panel that a lesson's step can choose. `election`
+ * counts the stakeholders' votes that the chain records, `turns` shows who had each slot, and `stages` follows the
+ * first block until it is irreversible.
  *
- * Parts, besides those of the chain: `voters`, `candidate ID votes-N` (`elected` or `out`), `turn-SLOT ID` (`filled` or
- * `missed`), `stage-N IDS`, `schedule`.
+ * A lesson can highlight the chain's parts, and `voters`, `candidate ID votes-N` (`elected` or `out`), `turn-SLOT ID`
+ * (`filled` or `missed`), `stage-N IDS` and `schedule`.
  */
 export function Picture(props: PictureProps): JSX.Element {
   return <Chain {...props} panels={{ election: Election, turns: Turns, stages: Stages }} />
@@ -35,15 +36,17 @@ function Election(props: PictureProps): JSX.Element {
   const { record, part } = props
   const tip = chainAt<Block, Branch>(props).at(-1)
   if (tip === undefined) return <p>No member is running.</p>
+
   const options = producerOptions(record.plan?.settings as Json, record.members)
   const { stakes } = options.genesis
   const elected = electedSchedule(tip, options) ?? tip.schedule
   const supporters = supportersOf(tip, stakes)
   const hasVotes = Object.keys(tip.choices).length > 0
+
   const coins = (id: NodeId): string => String(stakeOf(stakes, [id]))
   const votesFor = (id: NodeId): number => stakeOf(stakes, supporters.get(id) ?? [])
   const byVotes = (ids: readonly NodeId[]): NodeId[] => ids.toSorted((a, b) => votesFor(b) - votesFor(a))
-  const candidate = (id: NodeId): JSX.Element => {
+  const renderCandidate = (id: NodeId): JSX.Element => {
     const voters = supporters.get(id) ?? []
     const votes = votesFor(id)
     return (
@@ -56,6 +59,7 @@ function Election(props: PictureProps): JSX.Element {
       </div>
     )
   }
+
   return (
     <>
       <div class={`election-row ${part('voters')}`}>
@@ -66,9 +70,9 @@ function Election(props: PictureProps): JSX.Element {
       {hasVotes && (
         <>
           <b>Votes, weighted by the voter’s stake</b>
-          {byVotes(elected).map(candidate)}
+          {byVotes(elected).map(renderCandidate)}
           <small class="election-line">↑ the top {options.producers} are elected</small>
-          {record.members.filter((id) => !elected.includes(id)).map(candidate)}
+          {record.members.filter((id) => !elected.includes(id)).map(renderCandidate)}
         </>
       )}
       <Schedule {...props} />
@@ -95,12 +99,14 @@ function Schedule(props: PictureProps): JSX.Element {
 function Turns(props: PictureProps): JSX.Element {
   const { record, part } = props
   const chain = chainAt<Block, Branch>(props)
-  const now = chain.at(-1)?.block.slot ?? 0
-  const turn = (slot: number): JSX.Element => {
+  const tipSlot = chain.at(-1)?.block.slot ?? 0
+
+  const renderTurn = (slot: number): JSX.Element => {
     const parent = chain.findLast(({ block }) => block.slot < slot)
     const owner = (parent && producerOf(slot, parent)) ?? ''
     const made = chain.find(({ block }) => block.slot === slot)
-    const status = slot > now ? 'upcoming' : made ? 'filled' : 'missed'
+    const pastStatus = made ? 'filled' : 'missed'
+    const status = slot > tipSlot ? 'upcoming' : pastStatus
     return (
       <p class={`is-${status} ${part(`turn-${slot}`, owner, status)}`} style={colored(record.members.indexOf(owner))}>
         <small>slot {slot}</small>
@@ -109,11 +115,12 @@ function Turns(props: PictureProps): JSX.Element {
       </p>
     )
   }
-  const first = Math.max(1, now - turnsMax + 1)
+
+  const first = Math.max(1, tipSlot - turnsMax + 1)
   return (
     <>
       <Schedule {...props} />
-      <div class="producer-turns">{Array.from({ length: turnsMax }, (_, i) => turn(first + i))}</div>
+      <div class="producer-turns">{Array.from({ length: turnsMax }, (_, i) => renderTurn(first + i))}</div>
     </>
   )
 }
@@ -121,11 +128,19 @@ function Turns(props: PictureProps): JSX.Element {
 function Stages(props: PictureProps): JSX.Element {
   const { record, part } = props
   const chain = chainAt<Block, Branch>(props).filter(({ height }) => height > 0)
-  const [first, tip] = [chain[0], chain.at(-1)]
+  const [first] = chain
+  const tip = chain.at(-1)
   if (first === undefined || tip === undefined) return <p>The chain has no blocks yet.</p>
+
   const { height, schedule } = first
+  // The bar gives each scheduled producer the same weight, whatever its stake.
   const seats = Object.fromEntries(record.members.map((id) => [id, Number(schedule.includes(id))]))
-  const stage = (number: number, title: string, result: string | false, blocks: readonly Entry[]): JSX.Element => {
+  const renderStage = (
+    number: number,
+    title: string,
+    result: string | false,
+    blocks: readonly Entry[],
+  ): JSX.Element => {
     const ids = [...new Set(blocks.map(({ block }) => block.producer))]
     const label = (id: NodeId): string => `in block ${blocks.find(({ block }) => block.producer === id)?.height}`
     return (
@@ -144,16 +159,17 @@ function Stages(props: PictureProps): JSX.Element {
       </div>
     )
   }
+
   return (
     <>
       <b>Block {height}</b>
-      {stage(
+      {renderStage(
         1,
         'Who confirmed it',
         tip.proposed >= height && 'proposed',
         chain.filter(({ block }) => block.confirmsFrom <= height),
       )}
-      {stage(
+      {renderStage(
         2,
         'Who showed they know that',
         tip.irreversible >= height && 'irreversible',

@@ -7,8 +7,10 @@ import { lastLookAt, type Recorded } from '../recording/recording.ts'
 import { Arrow, clamp, fitted, hasArrived, Lane, namesWidth } from './lanes/lanes.tsx'
 import type { PictureProps } from './picture.ts'
 
-const [titlesHeight, roundWidthMin] = [30, 80]
+const titlesHeight = 30
+const roundWidthMin = 80
 
+/** A message that passes a value on. `said` holds the value, its round, and the chain of members that it claims. */
 type Relay = Message & { readonly said: NonNullable<LockStepMeaning['said']> }
 
 interface Layout {
@@ -20,14 +22,16 @@ interface Layout {
 }
 
 /**
- * The Byzantine generals and Dolev-Strong: a column per round, with a card for each message that a member received.
+ * The picture for the Byzantine generals and Dolev-Strong: a line for each member and a column for each round, with a
+ * card for each message that a member received.
  *
- * Parts: `member ID`, `round-ROUND`, `card to-ID from-ID in-ROUND VALUE`, `decision ID`.
+ * A lesson can highlight `member ID`, `round-ROUND`, `card to-ID from-ID in-ROUND VALUE` and `decision ID`.
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at, width, height, part } = props
   const { members } = record
   const relays = record.messages.filter((message): message is Relay => message.sent <= at && 'said' in message)
+
   const isRoomy = width > 760 && height > 130 * members.length
   const cardWidth = isRoomy ? 92 : 58
   const space = width - namesWidth - cardWidth - 14
@@ -38,6 +42,7 @@ export function Picture(props: PictureProps): JSX.Element {
   const bottom = titlesHeight + members.length * laneHeight
   const leftOf = (column: number): number => namesWidth + column * layout.roundWidth
   const isSigned = record.plan?.protocol !== 'byzantine-generals'
+
   return (
     <div class="rounds">
       <svg
@@ -103,6 +108,7 @@ function roundsShown(record: Recorded, at: number, countMax: number): readonly n
   const honest = record.members.filter((id) => !record.liars.includes(id))
   const looks = honest.flatMap((id) => (lastLookAt(record, id, at) as LockStepLook | undefined) ?? [])
   const current = Math.max(1, ...looks.map(({ round, decision }) => (decision === undefined ? round : round - 1)))
+
   const count = Math.min(countMax, Math.max(current, settingsOf(record).faults + 1))
   return Array.from({ length: count }, (_, i) => Math.max(current, count) - count + i + 1)
 }
@@ -123,14 +129,19 @@ function Inbox(props: MemberProps & { readonly left: number; readonly relays: re
   const isOneLine = height < 30
   const width = isOneLine && roundWidth > 200 ? 130 : cardWidth
   const x = left + roundWidth - width - 7
+
   return (
     <>
       {shown.map((relay, i) => {
         const { value, chain, round, isSigned } = relay.said
         const y = yOf(id) + (i - (shown.length - 1) / 2) * (height + 5)
         const isRest = i === cardsMax - 1 && relays.length > cardsMax
-        const path = isSigned ? `✓${chain.join(width > 60 || chain.length < 3 ? ' ✓' : ' ')}` : chain.join(' › ')
-        const lines = isOneLine ? [width > cardWidth ? `${value} ${path}` : value] : [value, path]
+
+        const separator = width > 60 || chain.length < 3 ? ' ✓' : ' '
+        const path = isSigned ? `✓${chain.join(separator)}` : chain.join(' › ')
+        const singleLine = width > cardWidth ? `${value} ${path}` : value
+        const lines = isOneLine ? [singleLine] : [value, path]
+
         return (
           <>
             <Arrow {...props} message={relay} from={[left + 5, yOf(relay.from)]} to={[x, y]} />

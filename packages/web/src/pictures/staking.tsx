@@ -12,42 +12,52 @@ import type { PictureProps } from './picture.ts'
 
 type Entry = TreeEntry<Block, Branch>
 
-/** The validators whose votes for one link the chain contains. */
+/** A link from one checkpoint to a later one, and the validators whose votes for it the chain contains. */
 interface Link {
   readonly source: Checkpoint
   readonly target: Checkpoint
   readonly voters: NodeId[]
 }
 
-const [drawsMax, epochsMax, linksMax] = [7, 4, 2]
+const drawsMax = 7
+const epochsMax = 4
+const linksMax = 2
+/** As a percentage. */
 const twoThirds = 200 / 3
 
 /**
- * Proof of stake: the block tree. The view `lottery` shows each slot's draw, `votes` the epochs and the votes between
- * their checkpoints, `rival` what a conflicting checkpoint would need, `surround` what one in a later epoch would
- * need, and `stakes` the stake on each side of a partition.
+ * The picture for proof of stake: the block tree, and a panel that a lesson's step can choose. `lottery` shows each
+ * slot's draw, `votes` the epochs and the votes between their checkpoints, `rival` what a conflicting checkpoint would
+ * need, `surround` what one in a later epoch would need, and `stakes` the stake on each side of a partition.
  *
- * Parts, besides those of the chain: `tickets`, `draw-SLOT ticket-N ID`, `checkpoint-HEIGHT STATUS`,
- * `link-SOURCE-TARGET PERCENT%`, `overlap PERCENT%`, `side IDS PERCENT%`.
+ * A lesson can highlight the chain's parts, and `tickets`, `draw-SLOT ticket-N ID`, `checkpoint-HEIGHT STATUS`,
+ * `link-SOURCE-TARGET PERCENT%`, `overlap PERCENT%` and `side IDS PERCENT%`.
  */
 export function Picture(props: PictureProps): JSX.Element {
   return <Chain {...props} panels={{ lottery: Lottery, votes: Votes, rival: Rival, surround: Rival, stakes: Sides }} />
 }
 
+/**
+ * Each coin of stake is one ticket. This repeats the draws of the latest slots, with the stakes of the genesis block.
+ */
 function Lottery(props: PictureProps): JSX.Element {
   const { record, part } = props
   const started = record.samples(record.members[0] ?? '').find(({ look }) => look !== undefined)
   const [genesis] = chainAt<Block, Branch>({ record, at: started?.at ?? 0 })
   if (genesis === undefined) return <p>No validator is running.</p>
+
   const { stakes, block } = genesis
-  const [holders, total] = [Object.keys(stakes).toSorted(), stakeOf(stakes)]
+  const holders = Object.keys(stakes).toSorted()
+  const total = stakeOf(stakes)
   const last = chainAt<Block, Branch>(props).at(-1)?.block.slot ?? 0
+
   const tickets = (id: NodeId): string => {
     const first = stakeOf(stakes, holders.slice(0, holders.indexOf(id)))
     return `${first}–${first + stakeOf(stakes, [id]) - 1}`
   }
-  const draw = (slot: number): JSX.Element => {
-    const [ticket, winner = ''] = [ticketOf(block.id, slot, total), leaderOf(block.id, slot, stakes)]
+  const renderDraw = (slot: number): JSX.Element => {
+    const ticket = ticketOf(block.id, slot, total)
+    const winner = leaderOf(block.id, slot, stakes) ?? ''
     return (
       <div class={`lottery-row lottery-draw ${part(`draw-${slot}`, `ticket-${ticket}`, winner)}`}>
         <span>slot {slot}</span>
@@ -59,6 +69,7 @@ function Lottery(props: PictureProps): JSX.Element {
       </div>
     )
   }
+
   return (
     <>
       <div class={`lottery-row ${part('tickets')}`}>
@@ -67,7 +78,7 @@ function Lottery(props: PictureProps): JSX.Element {
       </div>
       {Array.from({ length: last }, (_, i) => i + 1)
         .slice(-drawsMax)
-        .map(draw)}
+        .map(renderDraw)}
     </>
   )
 }
@@ -107,15 +118,18 @@ function heightOf({ root }: Checkpoint, chain: readonly Entry[]): number | undef
 
 function statusOf({ epoch }: Checkpoint, tip: Branch | undefined): string {
   if (epoch <= (tip?.finalized.epoch ?? 0)) return 'final'
-  return tip?.justified.some((one) => one.epoch === epoch) === true ? 'justified' : 'checkpoint'
+  return tip?.justified.some((candidate) => candidate.epoch === epoch) === true ? 'justified' : 'checkpoint'
 }
 
 /** The blocks by epoch, with an arrow for each link that has votes, and one for a vote around `surrounded`. */
 function Epochs({ chain, part, surrounded }: ChainProps & { readonly surrounded?: Link | undefined }): JSX.Element {
-  const checkpoints = [...new Map(chain.map(({ checkpoints: [, own] }) => [own.epoch, own])).values()].slice(-epochsMax)
-  const column = ({ epoch }: Checkpoint): number => checkpoints.findIndex((one) => one.epoch === epoch) + 1
+  // The second of an entry's checkpoints is that of its own epoch.
+  const byEpoch = new Map(chain.map(({ checkpoints: [, epochCheckpoint] }) => [epochCheckpoint.epoch, epochCheckpoint]))
+  const checkpoints = [...byEpoch.values()].slice(-epochsMax)
+  const column = ({ epoch }: Checkpoint): number => checkpoints.findIndex((candidate) => candidate.epoch === epoch) + 1
   const tip = chain.at(-1)
   const final = (tip && heightOf(tip.finalized, chain)) ?? 0
+
   return (
     <div class="epochs">
       {surrounded && (
@@ -140,8 +154,8 @@ function Epochs({ chain, part, surrounded }: ChainProps & { readonly surrounded?
           <div class={`epoch is-${status} ${part(`checkpoint-${heightOf(checkpoint, chain)}`, status)}`}>
             <p>
               {chain.map(
-                ({ checkpoints: [, own], block, height }) =>
-                  own.epoch === checkpoint.epoch && (
+                ({ checkpoints: [, epochCheckpoint], block, height }) =>
+                  epochCheckpoint.epoch === checkpoint.epoch && (
                     <span
                       class={`${block.id === checkpoint.root ? 'checkpoint' : ''} ${height <= final ? 'is-final' : ''}`}
                     >
@@ -161,7 +175,10 @@ function Epochs({ chain, part, surrounded }: ChainProps & { readonly surrounded?
 
 function Tally({ chain, link: { source, target, voters }, part }: ChainProps & { readonly link: Link }): JSX.Element {
   const { stakes = {} } = chain.at(-1) ?? {}
-  const [from, to, percent] = [heightOf(source, chain), heightOf(target, chain), Math.round(percentOf(stakes, voters))]
+  const from = heightOf(source, chain)
+  const to = heightOf(target, chain)
+  const percent = Math.round(percentOf(stakes, voters))
+
   return (
     <div class={`stake-tally ${part(`link-${from}-${to}`, `${percent}%`)}`}>
       <p>
@@ -185,9 +202,11 @@ function Rival(props: PictureProps): JSX.Element {
   const chain = chainAt<Block, Branch>(props)
   const link = linksIn(chain).at(-1)
   if (link === undefined) return <p>The chain has no votes yet.</p>
+
   const unused = 100 - percentOf(chain.at(-1)?.stakes ?? {}, link.voters)
   const twice = Math.max(0, twoThirds - unused)
   const isSurround = props.scene?.view === 'surround'
+
   return (
     <>
       <Epochs {...props} chain={chain} surrounded={isSurround ? link : undefined} />
@@ -208,7 +227,7 @@ function Rival(props: PictureProps): JSX.Element {
 function Sides(props: PictureProps): JSX.Element {
   const { record, at, part } = props
   const groups = sides(record.members, latest(record.cuts, at)?.links ?? new Set())
-  const side = (ids: readonly NodeId[]): JSX.Element => {
+  const renderSide = (ids: readonly NodeId[]): JSX.Element => {
     const { stakes = {} } = chainAt<Block, Branch>(props, ids).at(-1) ?? {}
     const percent = `${Math.round(percentOf(stakes, ids))}%`
     return (
@@ -230,5 +249,6 @@ function Sides(props: PictureProps): JSX.Element {
       </div>
     )
   }
-  return <>{groups.map(side)}</>
+
+  return <>{groups.map(renderSide)}</>
 }

@@ -6,12 +6,15 @@ import { Ring } from '../view/ring.tsx'
 import type { PictureProps } from './picture.ts'
 
 interface TableProps extends PictureProps {
-  /** Each member's latest state, even if it is down. */
+  /** Each member's latest visible state, even if it is down. */
   readonly looks: readonly (StateLook | undefined)[]
 }
 
-/** Log entries are as wide as the longest text, within these limits. All three are in pixels. */
-const [entryWidthMin, entryWidthMax, letterWidth] = [48, 110, 8]
+// Log entries are as wide as the longest text, within these limits. All three are in pixels.
+const entryWidthMin = 48
+const entryWidthMax = 110
+const letterWidth = 8
+/** The style sheet has this many colors, which the terms use in turn. */
 const hues = 6
 
 /** For protocols without a lens, such as a user's own: the members' logs if they have any, and their other fields. */
@@ -31,17 +34,18 @@ export function Picture(props: PictureProps): JSX.Element {
 
 function Logs({ record, at, width, isPhone, looks }: TableProps): JSX.Element {
   const logs = looks.flatMap((look) => look?.log ?? [])
+  const entries = logs.flatMap((log) => [...log.entries.values()])
+  const hasTerms = entries.some(({ term }) => term !== undefined)
+
   const space = (isPhone === true ? width : (width * 2) / 3) - 40
-  const letters = logs
-    .flatMap(({ entries }) => [...entries.values()])
-    .reduce((most, { text }) => Math.max(most, text.length), 0)
-  const entryWidth = Math.min(entryWidthMax, Math.max(entryWidthMin, (letters + 2) * letterWidth))
+  const longestText = entries.reduce((most, { text }) => Math.max(most, text.length), 0)
+  const entryWidth = Math.min(entryWidthMax, Math.max(entryWidthMin, (longestText + 2) * letterWidth))
   const indexes = shownIndexes(logs, Math.max(3, Math.floor(space / entryWidth)))
+
   return (
     <table class="own-logs">
       <caption>
-        {logs.some(({ entries }) => [...entries.values()].some(({ term }) => term !== undefined)) &&
-          'The small number is the term.'}
+        {hasTerms && 'The small number is the term.'}
 
         {logs.some(({ committed }) => committed !== undefined) && ' Filled entries are committed.'}
       </caption>
@@ -70,8 +74,10 @@ function Logs({ record, at, width, isPhone, looks }: TableProps): JSX.Element {
 function Entry({ log, index }: { readonly log: FoundLog | undefined; readonly index: number }): JSX.Element {
   const entry = log?.entries.get(index)
   if (entry === undefined) return <td />
+
   const { term, text, detail } = entry
-  const style = { '--hue': `var(--hue-${(((term ?? 1) + hues - 1) % hues) + 1}, var(--soft))` }
+  const hue = (((term ?? 1) + hues - 1) % hues) + 1
+  const style = { '--hue': `var(--hue-${hue}, var(--soft))` }
   return (
     <td data-committed={index <= (log?.committed ?? 0)} style={style} title={detail}>
       <small>{term}</small> {text}
@@ -80,12 +86,13 @@ function Entry({ log, index }: { readonly log: FoundLog | undefined; readonly in
 }
 
 function Fields({ record, at, looks }: TableProps): JSX.Element {
-  // With a log, the ring shows the roles.
+  // A log has its own table, and then the ring shows the roles, so neither is repeated here.
   const names = looks.flatMap((look) =>
     Object.keys(look?.fields ?? {}).filter(
       (name) => look?.log === undefined || ![look.log.field, 'role'].includes(name),
     ),
   )
+
   return (
     <div class="own-fields" tabIndex={0} role="group" aria-label="State">
       <table>

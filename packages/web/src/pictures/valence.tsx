@@ -24,16 +24,22 @@ const views: Readonly<Record<string, (props: ViewProps) => JSX.Element>> = {
 }
 
 /**
- * FLP: configurations in three zones, by the values that can still be decided. The default view shows the latest steps
- * and the ways out of them, `inputs` shows initial configurations, and `run` shows the whole path so far.
+ * The picture for the FLP lesson. A configuration is a state of the whole system. It is bivalent if both 0 and 1 can
+ * still be decided, and 0-valent or 1-valent otherwise. Each kind has a column (a zone). The scheduler is the adversary
+ * that keeps the run bivalent, and its `junction(step)` says which event it took and which it held back.
+ *
+ * The default view shows the latest steps and the ways out of them, `inputs` shows initial configurations, and `run`
+ * shows the whole path so far.
  * `no-detour`, `two-members` and `one-member` draw the proof of Lemma 3. They show an impossible case, not the run.
  * Free play shows Paxos instead, because on a long path the searches would block the page.
  *
- * Parts: `state-STEP ZONE`, `inputs-BITS ZONE`, `held-STEP ZONE`, `taken-STEP`, `future ZONE by-IDS`, `order ZONE`
+ * Parts that a lesson can highlight:
+ * `state-STEP ZONE`, `inputs-BITS ZONE`, `held-STEP ZONE`, `taken-STEP`, `future ZONE by-IDS`, `order ZONE`
  * and `contradiction`. ZONE is `only-0`, `both` or `only-1`.
  */
 export function Picture(props: PictureProps): JSX.Element {
   if (props.scene === undefined) return <Paxos {...props} />
+
   const View = views[props.scene.view ?? ''] ?? LatestSteps
   return (
     <div class="valence" style={{ '--zero': hueOf('0'), '--one': hueOf('1') }}>
@@ -53,18 +59,22 @@ export function Picture(props: PictureProps): JSX.Element {
   )
 }
 
+/** `value` is the only value that can still be decided, or undefined if both can. */
 function zoneOf(value: string | undefined): string {
   return value === undefined ? 'both' : `only-${value}`
 }
 
+/** Includes both ends. */
 function range(from: number, to: number): number[] {
   return Array.from({ length: to - from + 1 }, (_, i) => from + i)
 }
 
+/** The current configuration, the recent ones in which an event was held back, and the decisions that are possible. */
 function LatestSteps(props: ViewProps): JSX.Element {
   const { scheduler, at, part } = props
   const first = range(Math.max(0, at - earlierMax), at).find((step) => scheduler.junction(step)?.held) ?? at
   const { futures = [] } = scheduler.junction(at) ?? {}
+
   return (
     <>
       {range(first, at).map((step) => (
@@ -96,6 +106,7 @@ function LatestSteps(props: ViewProps): JSX.Element {
   )
 }
 
+/** An arrow from one configuration to the next, labeled with the event. */
 function Edge({
   words = [],
   style = '',
@@ -122,36 +133,39 @@ function Bit({ value = '' }: { readonly value: string | undefined }): JSX.Elemen
   )
 }
 
+/** A table of each member's Paxos state at one step, in the column of its zone. */
 function Configuration({ record, scheduler, at, part }: ViewProps): JSX.Element {
   const { members } = record
   const { futures = [] } = scheduler.junction(at) ?? {}
   const zone = zoneOf(futures.length === 1 ? futures[0]?.value : undefined)
   const looks = members.map((id) => lastLookAt(record, id, at) as PaxosLook | undefined)
-  const row = (label: string, cells: ComponentChildren): JSX.Element => (
+
+  const renderRow = (label: string, cells: ComponentChildren): JSX.Element => (
     <>
       <small>{label}</small>
       {cells}
     </>
   )
+
   return (
     <div
       class={`valence-state ${zone} ${part(`state-${at}`, zone)}`}
       style={{ gridTemplateColumns: `auto repeat(${members.length}, 1fr)` }}
     >
-      {row(
+      {renderRow(
         `step ${at}`,
         members.map((id) => <b>{id}</b>),
       )}
       {at === 0 &&
-        row(
+        renderRow(
           'input',
           looks.map((look) => <Bit value={look?.input} />),
         )}
-      {row(
+      {renderRow(
         'promised',
         looks.map((look) => <span>{look?.promised === '' ? '–' : look?.promised}</span>),
       )}
-      {row(
+      {renderRow(
         'accepted',
         looks.map((look) => <Bit value={look?.accepted} />),
       )}
@@ -163,6 +177,7 @@ function Configuration({ record, scheduler, at, part }: ViewProps): JSX.Element 
 function Held({ scheduler, at, part }: ViewProps): JSX.Element | null {
   const held = scheduler.junction(at)?.held
   if (held === undefined) return null
+
   const zone = zoneOf(held.value)
   return (
     <p class={`valence-exit ${zone} ${part(`held-${at}`, zone)}`}>
@@ -176,9 +191,10 @@ function Held({ scheduler, at, part }: ViewProps): JSX.Element | null {
 
 /** Lemma 2: from all zeros to all ones, one input at a time. */
 function Inputs({ record: { members }, scheduler, part }: ViewProps): JSX.Element {
-  const start = (ones: number): JSX.Element => {
+  const renderStart = (ones: number): JSX.Element => {
     const inputs = '1'.repeat(ones).padStart(members.length, '0')
     const zone = zoneOf(scheduler.outcome(inputs))
+
     return (
       <>
         {ones > 0 && <Edge words={phrase`change ${[members.at(-ones) ?? '']}’s input`} />}
@@ -199,7 +215,8 @@ function Inputs({ record: { members }, scheduler, part }: ViewProps): JSX.Elemen
       </>
     )
   }
-  return <>{range(0, members.length).map(start)}</>
+
+  return <>{range(0, members.length).map(renderStart)}</>
 }
 
 /** The configuration in which the order of the message M and the event E would settle the value. */
@@ -304,7 +321,8 @@ function WholeRun(props: ViewProps): JSX.Element {
   const { scheduler, at } = props
   const isHeld = (step: number): boolean => step >= 0 && scheduler.junction(step)?.held !== undefined
   const starts = range(0, at).filter((step) => isHeld(step) && !isHeld(step - 1))
-  const detour = (step: number, i: number): JSX.Element => {
+
+  const renderDetour = (step: number, i: number): JSX.Element => {
     const released = range(step, at - 1).find((later) => !isHeld(later))
     return (
       <>
@@ -319,9 +337,10 @@ function WholeRun(props: ViewProps): JSX.Element {
       </>
     )
   }
+
   return (
     <>
-      {starts.map(detour)}
+      {starts.map(renderDetour)}
       <Edge words={phrase`and so on`} />
     </>
   )

@@ -1,7 +1,10 @@
 import type { Event, Looks } from './lens.ts'
 import { phrase } from './phrase.ts'
 
-/** Reports rival leaders or conflicting log entries, and explains why they are harmless. */
+/**
+ * Given the visible states (looks) of the members that are up, reports rival leaders or conflicting log entries, and
+ * explains why they are harmless. The lenses of the replicated logs use it as `Lens.disagreement`.
+ */
 export function disagreementOf(looks: Looks): Event | undefined {
   return rivalLeaders(looks) ?? rivalEntries(looks)
 }
@@ -10,6 +13,7 @@ export function rivalLeaders(looks: Looks): Event | undefined {
   const leaders = looks.filter(({ look }) => look.role === 'leads')
   const [one, other] = leaders
   if (one === undefined || other === undefined) return undefined
+
   const ids = leaders.map(({ id }) => id)
   const isPair = ids.length === 2
   return {
@@ -26,19 +30,23 @@ export function rivalLeaders(looks: Looks): Event | undefined {
 export function rivalEntries(looks: Looks): Event | undefined {
   const first = Math.min(...looks.map(({ look }) => look.firstCell))
   const end = Math.max(0, ...looks.map(({ look }) => look.firstCell + look.cells.length))
+
   for (let column = first; column < end; column++) {
     const entries = looks.flatMap(({ id, look }) => {
       const text = look.cells[column - look.firstCell]?.text
       return text === undefined ? [] : [{ id, text }]
     })
-    const [one] = entries
-    const other = entries.find(({ text }) => text !== one?.text)
-    if (one === undefined || other === undefined) continue
+
+    const [reference] = entries
+    const other = entries.find(({ text }) => text !== reference?.text)
+    if (reference === undefined || other === undefined) continue
+
     return {
-      phrase: phrase`The logs of ${[one.id, other.id]} differ`,
-      why: phrase`Entry ${column + 1} is “${one.text}” at ${[one.id]}, and “${other.text}” at ${[other.id]}. At most one of them can be committed.`,
+      phrase: phrase`The logs of ${[reference.id, other.id]} differ`,
+      why: phrase`Entry ${column + 1} is “${reference.text}” at ${[reference.id]}, and “${other.text}” at ${[other.id]}. At most one of them can be committed.`,
       tone: 'broken',
     }
   }
+
   return undefined
 }

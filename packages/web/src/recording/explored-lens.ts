@@ -4,9 +4,10 @@ import type { Lens, Look } from './lens.ts'
 import type { Meaning, Message } from './message.ts'
 import type { Scheduler } from './scheduler.ts'
 
-/** Shows a model, through its protocol's lens or a generic one. */
+/** Tells `ExploredRecording` how to show a model checker path: through the protocol's lens, or a generic one. */
 export interface ExploredLens {
   readonly lens: Lens<SceneNode>
+  /** Labels a message of the model, which is a plain value and not an encoded frame. */
   readonly say: (message: unknown) => Meaning
   /** The lens reports no events of its own, so every step is a key event. */
   readonly isPlain?: boolean

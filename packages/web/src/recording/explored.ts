@@ -19,7 +19,11 @@ import { actorOf, marked, phrase, type Phrase } from './phrase.ts'
 import { isSame, type Recorded, type StateSample, type Timeout } from './recording.ts'
 import type { Scheduler } from './scheduler.ts'
 
-/** A model checker path. Time is counted in steps. */
+/**
+ * A model checker path, in the form in which the page shows any run. The constructor replays the whole path, and
+ * collects the members' visible states (looks), the messages, and a sentence for each step (the story). Time is counted
+ * in steps.
+ */
 export class ExploredRecording implements Recorded, Past {
   readonly plan = undefined
   readonly unit = 'step'
@@ -37,12 +41,14 @@ export class ExploredRecording implements Recorded, Past {
   readonly scheduler: Scheduler | undefined
   now = 0
   wasDown = false
+
   private readonly exploration: Exploration
   private readonly say: ExploredLens['say']
   private readonly isPlain: boolean
-  private readonly seen: ReadonlyMap<NodeId, StateSample[]>
+  private readonly samplesById: ReadonlyMap<NodeId, StateSample[]>
+  /** The drawn message for each envelope that is still in the model's network. */
   private readonly inFlight = new Map<Envelope<unknown>, Message>()
-  private readonly named = new Set<string>()
+  private readonly usedNames = new Set<string>()
 
   constructor(
     space: Space & Shows,
@@ -55,30 +61,39 @@ export class ExploredRecording implements Recorded, Past {
     this.say = say
     this.isPlain = isPlain
     this.scheduler = scheduler?.(space, exploration)
+
     const first = firstScene(space, start)
     this.members = first.nodes.map(({ id }) => id)
     this.liars = first.nodes.filter(isByzantine).map(({ id }) => id)
-    this.seen = new Map(this.members.map((id) => [id, []]))
-    this.show(first)
+    this.samplesById = new Map(this.members.map((id) => [id, []]))
+    this.recordScene(first)
+
     const interpret = interpreter?.(exploration)
     const { state, at } = replay(space, start, path, (next, event) => {
-      const [happening, scene] = [space.happening(event), space.scene(next)]
+      const happening = space.happening(event)
+      const scene = space.scene(next)
       const { nodes = scene.nodes, arrived = [] } = interpret?.(happening.text, scene.nodes) ?? {}
-      const sent = this.now++
+
+      const sent = this.now
+      this.now++
       for (const message of arrived) this.messages.push({ ...message, sent, arrives: this.now, isMissed: false })
-      this.happen(happening, { ...scene, nodes })
+      this.recordStep(happening, { ...scene, nodes })
     })
-    if (at !== undefined)
-      this.narrate(
-        phrase`This step is no longer possible with the current code: ${path[Number(at)]?.event ?? ''}`,
-        'broken',
-      )
-    else this.violation = this.violationIn(space, state, property)
+
+    // `at` is the step at which the replay had to stop.
+    if (at === undefined) {
+      this.violation = this.violationIn(space, state, property)
+    } else {
+      const step = path[Number(at)]?.event ?? ''
+      this.narrate(phrase`This step is no longer possible with the current code: ${step}`, 'broken')
+    }
   }
 
+  /** Checks whether the path's last state still violates the property. If so, adds that to the story. */
   private violationIn(space: Space, state: Int32Array, property: string): Violation | undefined {
     const index = space.properties.findIndex(({ name }) => name === property)
     if (index < 0 || space.judge(state, 1 << index) === 0) return undefined
+
     const message = space.finding(state, index)
     const violation = { at: this.now, event: this.now, invariant: property, message }
     this.story.push({ at: this.now, ...violationEvent(violation, this.members) })
@@ -102,7 +117,7 @@ export class ExploredRecording implements Recorded, Past {
   }
 
   samples(id: NodeId): readonly StateSample[] {
-    return this.seen.get(id) ?? []
+    return this.samplesById.get(id) ?? []
   }
 
   timeouts(): readonly Timeout[] {
@@ -110,24 +125,30 @@ export class ExploredRecording implements Recorded, Past {
   }
 
   isNew(name: string): boolean {
-    return !this.named.has(name) && this.named.add(name).size > 0
+    if (this.usedNames.has(name)) return false
+
+    this.usedNames.add(name)
+    return true
   }
 
   private narrate(words: Phrase, tone: Event['tone'] = 'calm'): void {
     this.story.push({ at: this.now, phrase: words, tone, isKeyEvent: this.isPlain })
   }
 
-  private happen({ text, delivery }: Happening, scene: Scene): void {
+  private recordStep({ text, delivery }: Happening, scene: Scene): void {
     if (delivery === undefined) {
       const { member, rest } = actorOf(text, this.members)
       this.narrate(marked(text, this.members))
-      if (member !== undefined) this.messages.push(this.mark(member, rest.replace(/^:? /, '')))
-    } else this.deliver(delivery)
-    this.show(scene)
+      if (member !== undefined) this.messages.push(this.actionMark(member, rest.replace(/^:? /, '')))
+    } else {
+      this.deliver(delivery)
+    }
+
+    this.recordScene(scene)
   }
 
   /** A member's own action is shown above its lane, as a message to itself that takes no time. */
-  private mark(id: NodeId, text: string): Message {
+  private actionMark(id: NodeId, text: string): Message {
     const { now } = this
     return { from: id, to: id, sent: now, arrives: now, isMissed: false, kind: 'client', text }
   }
@@ -135,25 +156,29 @@ export class ExploredRecording implements Recorded, Past {
   private deliver({ envelope, fate }: NonNullable<Happening['delivery']>): void {
     const { from, to, message } = envelope
     const { text } = this.say(message)
-    const [words, tone] =
-      fate === 'lost'
-        ? ([phrase`“${text}” from ${[from]} to ${[to]} is lost`, 'broken'] as const)
-        : ([phrase`${[to]} receives “${text}” from ${[from]}`, 'calm'] as const)
-    this.narrate(words, tone)
+    if (fate === 'lost') this.narrate(phrase`“${text}” from ${[from]} to ${[to]} is lost`, 'broken')
+    else this.narrate(phrase`${[to]} receives “${text}” from ${[from]}`, 'calm')
+
     const sent = this.inFlight.get(envelope)
     if (sent === undefined) return
+
     const meaning = this.say(message)
     const place = this.messages.indexOf(sent)
     this.messages[place] = { ...sent, ...meaning, arrives: fate === 'lost' ? undefined : this.now }
+
+    // A duplicated message is drawn twice: one copy has arrived, and the other is still in flight.
     if (fate === 'doubled') this.messages.splice(place, 0, sent)
     else this.inFlight.delete(envelope)
   }
 
-  private show({ nodes, messages }: Scene): void {
+  /** Records the messages that have entered the network, and each member's state. */
+  private recordScene({ nodes, messages }: Scene): void {
     for (const envelope of this.inFlight.keys()) if (!messages.includes(envelope)) this.inFlight.delete(envelope)
+
     for (const envelope of messages) {
       const { from, to, message } = envelope
       if (from === to || this.inFlight.has(envelope)) continue
+
       // Until it is delivered, a message is drawn as a hairline.
       const { text, isResponse = false } = this.say(message)
       const sent: Message = {
@@ -169,19 +194,25 @@ export class ExploredRecording implements Recorded, Past {
       this.inFlight.set(envelope, sent)
       this.messages.push(sent)
     }
-    for (const node of nodes) this.changed(node)
+
+    for (const node of nodes) this.recordLook(node)
   }
 
-  private changed(node: SceneNode): void {
-    const samples = this.seen.get(node.id) ?? []
+  /** If a member's visible state has changed, stores it and lets the lens describe the change. */
+  private recordLook(node: SceneNode): void {
+    const samples = this.samplesById.get(node.id) ?? []
     const before = samples.at(-1)
+
     const look = node.up ? this.lens.look(node, this.members) : undefined
     if (before !== undefined && isSame(before.look, look)) return
+
     samples.push({ at: this.now, look })
     if (look === undefined) return
+
     this.wasDown = before !== undefined && before.look === undefined
-    const known = samples.slice(0, -1).findLast((sample) => sample.look !== undefined)?.look
-    for (const event of this.lens.narrate(node.id, look, known, this)) this.story.push({ at: this.now, ...event })
+    const previousLook = samples.slice(0, -1).findLast((sample) => sample.look !== undefined)?.look
+    for (const event of this.lens.narrate(node.id, look, previousLook, this))
+      this.story.push({ at: this.now, ...event })
   }
 }
 
@@ -193,6 +224,7 @@ function isByzantine({ state }: SceneNode): boolean {
 function firstScene(space: Space & Shows, start: number): Scene {
   const scenes: Scene[] = []
   space.starts((state) => void scenes.push(space.scene(state)))
+
   const first = scenes[start]
   if (first === undefined) throw new Error(`This model no longer has initial state ${start}`)
   return first

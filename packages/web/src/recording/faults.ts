@@ -1,9 +1,13 @@
+// Answers questions about the faults in a simulator plan: who is down, frozen or cut off at a given time. It also turns
+// the faults into the sentences that the page lists under "What happened" (the story).
+
 import type { NodeId } from 'synod/internal/core'
 import { faultText, type Fault, type Plan, type Violation } from 'synod/internal/simulator'
 import type { Event } from './lens.ts'
 import { marked, phrase, sentence, type Phrase } from './phrase.ts'
 import { timeOf } from './sorted.ts'
 
+/** An entry of the story. */
 export type TimedEvent = Event & { readonly at: number }
 
 /** The links that are cut from this moment on. */
@@ -24,6 +28,7 @@ function endOf(fault: Fault, plan: Plan): number {
   return 'for' in fault ? Math.min(healingTime(plan), fault.at + fault.for) : fault.at
 }
 
+/** Whether a fault is active at that time. */
 export function holds(fault: Fault, at: number): boolean {
   return 'for' in fault && fault.at <= at && at < fault.at + fault.for
 }
@@ -35,8 +40,8 @@ export function freezes(fault: Fault, id: NodeId, at: number): boolean {
 
 /** Whether a fault keeps this member down at that time. */
 export function keepsDown(fault: Fault, id: NodeId, at: number): boolean {
-  const hits = fault.type === 'blackout' || ('node' in fault && fault.node === id)
-  return hits && ['crash', 'powerCut', 'wipe', 'blackout'].includes(fault.type) && holds(fault, at)
+  const affectsMember = fault.type === 'blackout' || ('node' in fault && fault.node === id)
+  return affectsMember && ['crash', 'powerCut', 'wipe', 'blackout'].includes(fault.type) && holds(fault, at)
 }
 
 export function isFrozen(plan: Plan | undefined, id: NodeId, at: number): boolean {
@@ -53,6 +58,7 @@ export function machinesAt({ nodes, errands }: Plan, at: number): readonly NodeI
 export function cutsOf(plan: Plan): readonly Cuts[] {
   const partitions = plan.faults.filter((fault): fault is Partition => fault.type === 'partition')
   const times = new Set([0, ...partitions.flatMap((fault) => [fault.at, endOf(fault, plan)])])
+
   return [...times]
     .toSorted((a, b) => a - b)
     .map((at) => {
@@ -63,25 +69,39 @@ export function cutsOf(plan: Plan): readonly Cuts[] {
 
 /** The groups of members that can reach each other, directly or indirectly, smallest first. */
 export function sides(nodes: readonly NodeId[], links: ReadonlySet<string>): readonly (readonly NodeId[])[] {
-  const left = new Set(nodes)
+  const unassigned = new Set(nodes)
   const groups: NodeId[][] = []
+
   for (const first of nodes) {
-    if (!left.delete(first)) continue
+    if (!unassigned.delete(first)) continue
+
     const group = [first]
-    for (const one of group)
-      for (const other of left) if (!isCut(links, one, other) && left.delete(other)) group.push(other)
+    // The loop also visits the members that it appends.
+    for (const reached of group) {
+      for (const other of unassigned) {
+        if (isCut(links, reached, other)) continue
+
+        unassigned.delete(other)
+        group.push(other)
+      }
+    }
     groups.push(group.toSorted())
   }
+
   return groups.toSorted((a, b) => a.length - b.length)
 }
 
+/** Whether the link between two members is cut in at least one direction. */
 export function isCut(links: ReadonlySet<string>, one: NodeId, other: NodeId): boolean {
   return links.has(`${one}>${other}`) || links.has(`${other}>${one}`)
 }
 
 /** Whether a member is cut off from a majority. */
 export function isAlone(nodes: readonly NodeId[], links: ReadonlySet<string>, id: NodeId): boolean {
-  return links.size > 0 && 2 * nodes.filter((other) => other === id || !isCut(links, id, other)).length <= nodes.length
+  if (links.size === 0) return false
+
+  const reachable = nodes.filter((other) => other === id || !isCut(links, id, other))
+  return 2 * reachable.length <= nodes.length
 }
 
 /**
@@ -95,83 +115,87 @@ export function faultStory(plan: Plan, needed: number | undefined): readonly Tim
     if (fault.type !== 'partition') return faultEvents(fault, plan)
     return fault === lastCut ? cutStory(plan, needed) : []
   })
+
   return events.toSorted((a, b) => timeOf(a) - timeOf(b))
 }
 
+/** One event for each change of the set of cut links. */
 function cutStory(plan: Plan, needed: number | undefined): readonly TimedEvent[] {
   return cutsOf(plan).flatMap(({ at, links }, i): TimedEvent[] => {
-    if (links.size === 0)
-      return i === 0 || at >= healingTime(plan)
-        ? []
-        : [
-            {
-              at,
-              phrase: phrase`The network is whole again`,
-              why: phrase`All members can reach each other, and catch up on what they missed.`,
-              tone: 'calm',
-              isKeyEvent: true,
-            },
-          ]
-    const [few = [], ...rest] = sides(machinesAt(plan, at), links)
+    if (links.size === 0) {
+      const isRepair = i > 0 && at < healingTime(plan)
+      if (!isRepair) return []
+
+      const whyRepaired = phrase`All members can reach each other, and catch up on what they missed.`
+      return [{ at, phrase: phrase`The network is whole again`, why: whyRepaired, tone: 'calm', isKeyEvent: true }]
+    }
+
+    const [smallestSide = [], ...rest] = sides(machinesAt(plan, at), links)
     if (rest.length === 0)
       return [{ at, phrase: phrase`Some members do not hear each other any more`, tone: 'broken', isKeyEvent: true }]
+
     const words =
       rest.length === 1
-        ? phrase`The network is cut between ${few} and the others`
+        ? phrase`The network is cut between ${smallestSide} and the others`
         : phrase`The network is cut into ${rest.length + 1} parts`
     // `needed` holds only for the initial membership.
     const quorum = plan.errands.some((errand) => errand.at <= at) ? undefined : needed
     const why =
       rest.length === 1
-        ? cutWhy(plan.nodes.length, few, quorum)
+        ? explainCut(plan.nodes.length, smallestSide, quorum)
         : phrase`Each part keeps running, but cannot reach the others.`
     return [{ at, phrase: words, why, tone: 'broken', isKeyEvent: true }]
   })
 }
 
-function cutWhy(members: number, few: readonly NodeId[], needed = 0): Phrase {
-  return few.length >= needed
+function explainCut(members: number, smallestSide: readonly NodeId[], needed = 0): Phrase {
+  return smallestSide.length >= needed
     ? phrase`Both sides keep running, but cannot reach each other.`
-    : phrase`Both sides keep running, but cannot reach each other. ${few} can decide nothing: ${needed} of ${members} must work together.`
+    : phrase`Both sides keep running, but cannot reach each other. ${smallestSide} can decide nothing: ${needed} of ${members} must work together.`
 }
 
+/** The start of a fault. A crash or a freeze gets a second event if it ends during the run. */
 function faultEvents(fault: Fault, plan: Plan): readonly TimedEvent[] {
   if (fault.type !== 'crash' && fault.type !== 'stall')
-    return [{ at: fault.at, phrase: inWords(fault, plan), tone: 'broken', isKeyEvent: true }]
+    return [{ at: fault.at, phrase: faultPhrase(fault, plan), tone: 'broken', isKeyEvent: true }]
+
   const { node, at } = fault
-  const [begins, why, ends, whyThen] =
+  const texts =
     fault.type === 'crash'
-      ? [
-          phrase`${[node]} crashes`,
-          phrase`Its memory is lost, but its disk survives. The others notice only that it is silent.`,
-          phrase`${[node]} starts again, and reads its disk`,
-          phrase`It recovers what it had written, and learns the rest from the others.`,
-        ]
-      : [
-          phrase`${[node]} freezes`,
-          phrase`Its process is paused, as in a long garbage collection. It does not notice that time passes.`,
-          phrase`${[node]} resumes with its old state`,
-          phrase`It now receives the messages that arrived in the meantime.`,
-        ]
+      ? {
+          start: phrase`${[node]} crashes`,
+          startWhy: phrase`Its memory is lost, but its disk survives. The others notice only that it is silent.`,
+          end: phrase`${[node]} starts again, and reads its disk`,
+          endWhy: phrase`It recovers what it had written, and learns the rest from the others.`,
+        }
+      : {
+          start: phrase`${[node]} freezes`,
+          startWhy: phrase`Its process is paused, as in a long garbage collection. It does not notice that time passes.`,
+          end: phrase`${[node]} resumes with its old state`,
+          endWhy: phrase`It now receives the messages that arrived in the meantime.`,
+        }
+
   const end = endOf(fault, plan)
-  const first: TimedEvent = { at, phrase: begins, why, tone: 'broken', isKeyEvent: true }
-  return end < healingTime(plan)
-    ? [first, { at: end, phrase: ends, why: whyThen, tone: 'calm', isKeyEvent: true }]
-    : [first]
+  const first: TimedEvent = { at, phrase: texts.start, why: texts.startWhy, tone: 'broken', isKeyEvent: true }
+  if (end >= healingTime(plan)) return [first]
+
+  return [first, { at: end, phrase: texts.end, why: texts.endWhy, tone: 'calm', isKeyEvent: true }]
 }
 
 /** Describes the faults that lessons use in simpler words than the simulator does. */
-function inWords(fault: Fault, { nodes }: Plan): Phrase {
+function faultPhrase(fault: Fault, { nodes }: Plan): Phrase {
   const links = fault.type === 'latency' ? fault.links.map((link) => link.split('>')) : []
   const senders = [...new Set(links.map(([from = '']) => from))]
   if (senders.length === 1) return phrase`Messages from ${senders} to ${links.map(([, to = '']) => to)} are slow`
+
   if (fault.type === 'jump') return phrase`${[fault.node]}’s clock jumps ahead`
   return phrase`${sentence(faultText(fault, nodes))}`
 }
 
-/** For a violation that the lens does not describe. A message that quotes raw data is no headline. */
+/** For a violation that the lens does not describe. A message that quotes raw data is unsuitable as a headline. */
 export function violationEvent({ invariant, message }: Violation, members: readonly NodeId[]): Event {
-  const words = /checksum|\d{7}|\{"/.test(message)
+  const quotesRawData = /checksum|\d{7}|\{"/.test(message)
+  const words = quotesRawData
     ? { phrase: phrase`The invariant “${invariant}” is violated`, why: marked(message, members) }
     : {
         phrase: marked(message, members),

@@ -1,3 +1,7 @@
+// The contract between a protocol and the playground. Each protocol has a lens (in `lenses/`), which translates a
+// member's state into a look (its visible state), a frame into a labeled message, and a change of state into sentences.
+// A recording calls the lens during the simulation. The pictures draw only what the lens has returned.
+
 import type { NodeId } from 'synod/internal/core'
 import type { Plan } from 'synod/internal/simulator'
 import type { Fields, Meaning, Message } from './message.ts'
@@ -122,10 +126,14 @@ export interface Lens<Node, Shown extends Look = Look> {
   readonly table: Table
   /** The headline before the first key event. */
   readonly beginning: Event
-  /** `members` lists all members of the run. `host` runs the protocol, if the page simulates the run itself. */
+  /**
+   * Returns a member's visible state. `members` lists all members of the run. `host` runs the protocol, if the page
+   * simulates the run itself.
+   */
   look(node: Node, members: readonly NodeId[], host?: unknown): Shown
-  /** Throws `Malformed` for a damaged frame. */
+  /** Decodes and labels a message. Throws `Malformed` for a damaged frame. */
   read(frame: Uint8Array): Meaning
+  /** Describes the change from a member's previous look to its new one. */
   narrate(id: NodeId, now: Shown, before: Shown | undefined, past: Past): readonly Event[]
   /** Describes a client's operation. */
   describe(operation: unknown): string

@@ -6,6 +6,7 @@ export type MessageKind = 'asks' | 'gives' | 'beat' | 'client' | 'other'
 /** Values for the inspector, under the paper's names. */
 export type Fields = Readonly<Record<string, string | number | boolean>>
 
+/** What a lens makes of a message: its label, and how it is drawn. */
 export interface Meaning {
   readonly kind: MessageKind
   readonly text: string

@@ -11,14 +11,17 @@ export function phrase(
   return texts.flatMap((text, i) => {
     const value = values[i]
     if (value === undefined) return [text]
+
     return [text, ...(typeof value === 'object' ? listed(value) : [String(value)])]
   })
 }
 
 function listed(members: readonly NodeId[]): Phrase {
   return members.flatMap((member, i) => {
-    const between = i === 0 ? '' : i === members.length - 1 ? ' and ' : ', '
-    return [between, { member }]
+    if (i === 0) return ['', { member }]
+
+    const isLast = i === members.length - 1
+    return [isLast ? ' and ' : ', ', { member }]
   })
 }
 
@@ -26,10 +29,12 @@ function listed(members: readonly NodeId[]): Phrase {
 export function marked(text: string, members: readonly NodeId[]): Phrase {
   const { round, member, rest } = actorOf(text, members)
   if (member !== undefined) return phrase`${sentence(round)}${[member]}${rest}`
+
   // A leading one-letter value must not be capitalized.
   return phrase`${/^\w\b/.test(text) ? text : sentence(text)}`
 }
 
+/** Splits text into an optional prefix such as `round 1: `, the member that its first word names, and the rest. */
 export function actorOf(
   text: string,
   members: readonly NodeId[],
@@ -38,10 +43,12 @@ export function actorOf(
   return { round, member: members.includes(first) ? first : undefined, rest }
 }
 
+/** Capitalizes the first letter. */
 export function sentence(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1)
 }
 
+/** The phrase as plain text. */
 export function plain(words: Phrase): string {
   return words.map((part) => (typeof part === 'string' ? part : part.member)).join('')
 }

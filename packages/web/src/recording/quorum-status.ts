@@ -17,10 +17,12 @@ export function quorumStatusAt(record: Recorded, at: number): QuorumStatus | und
   const { plan, lens, liars } = record
   if (plan === undefined || lens.quorum === undefined) return undefined
   if (isReconfiguringAt(record, at)) return undefined
+
   const voters = votersAt(record, at) ?? plan.nodes
   const isRunning = (id: NodeId): boolean =>
     (lookAt(record, id, at) !== undefined || isYetToStart(record, id, at)) && !isFrozen(plan, id, at)
   const up = voters.filter((id) => !liars.includes(id) && isRunning(id))
+
   const groups = sides(up, latest(record.cuts, at)?.links ?? new Set())
   const together = Math.max(0, ...groups.map((group) => group.length))
   return { members: voters.length, together, needed: lens.quorum(voters.length, plan.settings) }
@@ -35,14 +37,11 @@ export function votersAt(record: Recorded, at: number): readonly NodeId[] | unde
   return membershipLook(record, at)?.voters
 }
 
-/** Prefers the leader's view of the membership. */
+/** The visible state from which the page takes the membership. Prefers a leader's. */
 function membershipLook(record: Recorded, at: number): Look | undefined {
   const looks = record.members.flatMap((id) => lookAt(record, id, at) ?? [])
-  return looks.filter(({ voters = [] }) => voters.length > 0).toSorted((a, b) => rank(b.role) - rank(a.role))[0]
-}
-
-function rank(role: string): number {
-  return role === 'leads' ? 1 : 0
+  const withVoters = looks.filter(({ voters = [] }) => voters.length > 0)
+  return withVoters.find(({ role }) => role === 'leads') ?? withVoters[0]
 }
 
 /** Whether the members can still decide anything, and how many may fail. */
@@ -51,5 +50,7 @@ export function quorumStatusText({ members, together, needed }: QuorumStatus): s
   if (together < needed)
     return `Stopped: ${rule}, ${together === 0 ? 'but none is running' : `but only ${together} can`}.`
   if (together === needed) return `No other member may fail: ${rule}.`
-  return `${together - needed === 1 ? 'One' : together - needed} of these ${together} may still fail.`
+
+  const spare = together - needed
+  return `${spare === 1 ? 'One' : spare} of these ${together} may still fail.`
 }

@@ -7,13 +7,16 @@ import { Recording, type Recorded } from './recording.ts'
 /** Starts recording a run of one protocol. */
 export type Record = (plan: Plan) => Recorded
 
-/** A lens may read less of a node than the subject's invariants do. */
+/**
+ * Pairs a protocol's simulator subject with its lens. Each file in `lenses/` exports the result as `record`. A lens may
+ * read only a part (`Viewed`) of the node that the subject's invariants see.
+ */
 export function recorder<Simulated extends SimulatedNode, Node extends Viewed, Viewed, Shown extends Look>(
   subject: Subject<Simulated, Node>,
   lens: Lens<Viewed, Shown>,
 ): Record {
-  const own: Lens<Node, Shown> = lens
-  return (plan) => new Recording(subject, own, plan)
+  const nodeLens: Lens<Node, Shown> = lens
+  return (plan) => new Recording(subject, nodeLens, plan)
 }
 
 let ExtraClients: typeof WatchesAndLocks | undefined
@@ -29,14 +32,16 @@ export function storeRecorder<Simulated extends SimulatedNode, Node extends View
   subjectWith: (checker: HistoryJudge, ExtraClients?: typeof WatchesAndLocks) => Subject<Simulated, Node>,
   lens: Lens<Viewed, Shown>,
 ): Record {
-  const own: Lens<Node, Shown> = lens
+  const nodeLens: Lens<Node, Shown> = lens
+
   return (plan) => {
     let checker: HistoryJudge | undefined
     const subject = subjectWith(
       (...seen) => present(checker, 'the checker is loaded before the end')(...seen),
       ExtraClients,
     )
-    return new Recording(subject, own, plan, async () => {
+
+    return new Recording(subject, nodeLens, plan, async () => {
       checker = (await import('./judge-history.ts')).judgeHistory
     })
   }

@@ -1,3 +1,7 @@
+// The playground simulates a run once and records all that it may need to draw, so that it can show any moment later.
+// A lens (lens.ts) translates the protocol for it. A "look" is a member's visible state, and the "story" is the list of
+// sentences that describe the run.
+
 import { Malformed, present, type NodeId } from 'synod/internal/core'
 import type { Member } from 'synod/internal/member'
 import {
@@ -140,6 +144,10 @@ export function inFlight({ messages }: Recorded, at: number): readonly Message[]
 /** The timers of a member or participant. A protocol never learns its deadlines, but pictures show them. */
 type WithTimers = Pick<Member<unknown, unknown, unknown>, 'timers'>
 
+/**
+ * Runs a plan in the simulator, and records it as its observer. The player calls `advance` as time passes. A run in
+ * which the student has switched a rule off continues after a violated invariant, to show the damage that follows.
+ */
 export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look>
   implements Recorded, RunObserver<Node>, Past
 {
@@ -153,6 +161,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   readonly cuts: readonly Cuts[]
   isOver = false
   wasDown = false
+
   private readonly run: Run<Simulated, Node>
   private readonly world: World<Simulated>
   /** The states of the honest members, in the order in which they occurred. */
@@ -163,16 +172,16 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   private readonly loadChecker: (() => Promise<void>) | undefined
   /** The first events are observed before `run` is assigned. */
   private readonly clock: { readonly now: number }
-  private readonly seen: ReadonlyMap<NodeId, { readonly at: number; readonly look: Shown | undefined }[]>
+  private readonly samplesById: ReadonlyMap<NodeId, { readonly at: number; readonly look: Shown | undefined }[]>
   private readonly deadlines = new Map<NodeId, Timeout[]>()
   /** The live state of each member that is up. */
   private readonly up = new Map<NodeId, Node>()
   private readonly hosts = new Map<NodeId, Simulated | undefined>()
   private readonly waiting = new Map<ClientOperation, Call>()
   private readonly staleReads = new StaleReads()
-  private readonly named = new Set<string>()
+  private readonly usedNames = new Set<string>()
   /** The faults and admin operations that are not in the story yet. */
-  private readonly ahead: TimedEvent[]
+  private readonly upcoming: TimedEvent[]
 
   constructor(
     subject: Subject<Simulated, Node>,
@@ -184,28 +193,34 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     this.loadChecker = loadChecker
     this.lens = lens
     this.cuts = cutsOf(plan)
+
     const administrator = administratorStory(plan, (operation) => subject.administration?.describe(operation) ?? '')
     const needed = lens.quorum?.(plan.nodes.length, plan.settings)
-    this.ahead = [...faultStory(plan, needed), ...administrator].toSorted((a, b) => a.at - b.at)
+    this.upcoming = [...faultStory(plan, needed), ...administrator].toSorted((a, b) => a.at - b.at)
+
     this.members = machinesAt(plan, Infinity)
-    this.seen = new Map(this.members.map((id) => [id, []]))
+    this.samplesById = new Map(this.members.map((id) => [id, []]))
     this.clock = { now: 0 }
+
+    // The simulator does not expose its world, but passes it to the subject.
     const worlds: World<Simulated>[] = []
     const play: typeof subject.play = (played, context) => {
       worlds.push(context.world)
       return this.withRefusals(subject.play(played, context))
     }
     const options = { isCheckEnabled: (name: string) => isCheckShown(plan, name) }
+
     this.run = withRulesOff(plan, () => beginRun({ ...subject, play }, plan, options, this))
     this.clock = this.run
     this.world = present(worlds[0], 'a run has a world')
     this.watch(this.world)
   }
 
-  /** The run only counts the admin operations that fail. The student must be told. */
+  /** Adds each failed admin operation to the story. The run itself only counts them. */
   private withRefusals(run: SubjectRun<Simulated, Node>): SubjectRun<Simulated, Node> {
     const administer = run.administer?.bind(run)
     if (administer === undefined) return run
+
     run.administer = (id, operation, respond) =>
       administer(id, operation, (how) => {
         if (how !== 'ok') this.narrate(refusalEvent(id, how))
@@ -214,27 +229,38 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     return run
   }
 
-  /** The run reports only changes that invariants can see. Pictures also need timers, votes and replication progress. */
+  /**
+   * Looks at a member after each of its events. The run reports only changes that invariants can see, but pictures also
+   * need timers, votes and replication progress.
+   */
   private watch(world: World<Simulated>): void {
     const { onEvent: check } = world
     const { timer } = this.lens
+
     world.onEvent = (machine) => {
       const { id, member, clock } = machine
       this.hosts.set(id, member)
       const node = this.up.get(id)
-      const [states, events] = [this.history.length, this.story.length]
+      const statesBefore = this.history.length
+      const eventsBefore = this.story.length
+
+      // If the simulator's check reports a change, `changed` puts the member back into `up`.
       this.up.delete(id)
       check?.(machine)
       const isUnreported = node !== undefined && !this.up.has(id) && world.isUp(id)
-      if (isUnreported && this.seen.get(id)?.at(-1)?.look !== undefined) this.changed(id, node)
-      if (this.violation !== undefined && this.history.length > states) this.narrateDamage(events)
+      if (isUnreported && this.samplesById.get(id)?.at(-1)?.look !== undefined) this.changed(id, node)
+
+      if (this.violation !== undefined && this.history.length > statesBefore) this.narrateDamage(eventsBefore)
       if (timer === undefined) return
+
+      // The deadline is on the member's own clock. It is converted to simulated time, and rounded to 0.01 ms.
       const { timers } = (member ?? {}) as Partial<WithTimers>
       const deadline = timers?.deadline(`engine:${timer}`) ?? timers?.deadline(`protocol:${timer}`)
       const due = deadline === undefined ? undefined : Math.round(100 * (this.now + deadline - clock.now())) / 100
-      const known = this.deadlines.get(id) ?? []
-      if (known.at(-1)?.due !== due) known.push({ at: this.now, due })
-      this.deadlines.set(id, known)
+
+      const timeouts = this.deadlines.get(id) ?? []
+      if (timeouts.at(-1)?.due !== due) timeouts.push({ at: this.now, due })
+      this.deadlines.set(id, timeouts)
     }
   }
 
@@ -271,28 +297,29 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   }
 
   samples(id: NodeId): readonly StateSample[] {
-    return this.seen.get(id) ?? []
+    return this.samplesById.get(id) ?? []
   }
 
   advance(until: number): void {
     if (!this.isOver) withRulesOff(this.plan, () => this.play(until))
   }
 
+  /** Simulates from one planned fault or admin operation to the next, and inserts each into the story. */
   private play(until: number): void {
-    for (let next = this.ahead[0]; next !== undefined && next.at <= until; next = this.ahead[0]) {
+    for (let next = this.upcoming[0]; next !== undefined && next.at <= until; next = this.upcoming[0]) {
       const { at } = next
       this.simulate(at)
       if (this.isOver) return
+
+      const dueCount = this.upcoming.filter((event) => event.at === at).length
+      const due = this.upcoming.splice(0, dueCount)
+      const events = this.violation === undefined ? due : due.map(demoted)
+
       // A fault comes first among the events of its instant, because the others may follow from it.
-      const followers = this.story.findIndex((event) => event.at >= at)
-      const isNext = (event: TimedEvent): boolean => event.at === at
-      const outside = this.ahead.splice(0, this.ahead.filter(isNext).length)
-      this.story.splice(
-        followers < 0 ? this.story.length : followers,
-        0,
-        ...(this.violation === undefined ? outside : outside.map(demoted)),
-      )
+      const firstOfInstant = this.story.findIndex((event) => event.at >= at)
+      this.story.splice(firstOfInstant < 0 ? this.story.length : firstOfInstant, 0, ...events)
     }
+
     this.simulate(until)
     if (this.now >= this.plan.duration) this.isOver = true
   }
@@ -302,10 +329,13 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     this.run.advance(until)
     const { violation } = this
     if (violation === undefined) return
+
     this.narrateViolation()
+
     // An exception leaves its member in the middle of an event.
     this.isOver = rulesOff(this.plan).length === 0 || violation.invariant.startsWith('assertion')
     if (this.isOver) return
+
     try {
       this.world.runUntil(Math.min(until, this.plan.duration))
     } catch (error) {
@@ -317,6 +347,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   async finish(): Promise<void> {
     this.advance(this.plan.duration)
     if (this.run.violation !== undefined) return
+
     await this.loadChecker?.()
     withRulesOff(this.plan, () => this.run.outcome())
     this.narrateViolation()
@@ -325,6 +356,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   private narrateViolation(): void {
     const { violation } = this
     if (violation === undefined || this.finalTrace !== undefined) return
+
     this.finalTrace = this.trace
     this.narrateDamage(this.story.length)
     if (!this.story.some(({ isDamage }) => isDamage === true)) this.narrate(violationEvent(violation, this.members))
@@ -332,7 +364,9 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
 
   /** The events from index `first` on have happened with or after the violation. */
   private narrateDamage(first: number): void {
-    this.story.push(...this.story.splice(first).map(demoted))
+    const laterEvents = this.story.splice(first)
+    this.story.push(...laterEvents.map(demoted))
+
     for (const { name, ...words } of this.lens.damage?.(this.history) ?? [])
       if (this.isNew(`damage: ${name}`)) this.narrate({ ...words, tone: 'broken', isKeyEvent: true, isDamage: true })
   }
@@ -342,7 +376,10 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   }
 
   isNew(name: string): boolean {
-    return !this.named.has(name) && this.named.add(name).size > 0
+    if (this.usedNames.has(name)) return false
+
+    this.usedNames.add(name)
+    return true
   }
 
   // RunObserver
@@ -372,32 +409,44 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     }
   }
 
+  /** Records a member's new visible state, and the sentences about it. `node` is undefined while the member is down. */
   changed(id: NodeId, node: Node | undefined): void {
-    const samples = this.seen.get(id)
+    const samples = this.samplesById.get(id)
     if (samples === undefined) return
+
     if (node !== undefined) this.up.set(id, node)
+
     const before = samples.at(-1)
     const look = node === undefined ? undefined : this.lens.look(node, this.members, this.hosts.get(id))
     if (before !== undefined && isSame(before.look, look)) return
+
     samples.push({ at: this.now, look })
-    if (look === undefined) return this.miss(id)
+    if (look === undefined) {
+      this.markMissed(id)
+      return
+    }
+
     if (!this.liars.includes(id)) this.history.push({ id, look })
+
     this.wasDown = before !== undefined && before.look === undefined
     for (const event of this.lens.narrate(id, look, lastLook(samples), this)) this.narrate(event)
+
     const disagreement = this.lens.disagreement?.(looksAt(this, this.now))
     if (disagreement !== undefined && this.isNew(plain(disagreement.phrase))) this.narrate(disagreement)
   }
 
   /** Messages in flight to a member that goes down are lost. */
-  private miss(id: NodeId): void {
+  private markMissed(id: NodeId): void {
     for (const message of this.messages.slice(-1000))
       if (message.to === id && (message.arrives ?? 0) > this.now) message.isMissed = true
   }
 
   asked(operation: ClientOperation): void {
+    // Take the lowest row that no waiting call occupies.
     const busy = new Set([...this.waiting.values()].map(({ row }) => row))
     let row = 0
     while (busy.has(row)) row++
+
     const text = this.lens.describe(operation.operation)
     const call: Call = { at: this.now, node: operation.node, text, row, ended: undefined }
     this.calls.push(call)
@@ -407,17 +456,23 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   ended(operation: ClientOperation, how: keyof OutcomeCounts, response = ''): void {
     const call = this.waiting.get(operation)
     if (call === undefined) return
+
     this.waiting.delete(operation)
+
     const access = how === 'ok' ? this.lens.access?.(operation.operation, response) : undefined
     const stale = access && this.staleReads.check(call, access, this.now)
-    call.ended = {
-      at: this.now,
-      how,
-      ...(access?.told !== undefined && { told: access.told, isStale: stale !== undefined }),
+    call.ended =
+      access?.told === undefined
+        ? { at: this.now, how }
+        : { at: this.now, how, told: access.told, isStale: stale !== undefined }
+    if (stale !== undefined) {
+      this.narrate(stale)
+      return
     }
-    if (stale !== undefined) return this.narrate(stale)
+
     // An immediate response only acknowledges the request, and says nothing about the protocol.
     if (how === 'ok' && call.at === this.now && access === undefined) return
+
     const phrases = {
       ok: phrase`The client of “${call.text}” gets the response: ${access?.told ?? 'ok'}`,
       rejected: phrase`The client of “${call.text}” gets the response: rejected`,

@@ -1,3 +1,6 @@
+// A student can switch off a protocol's rule, such as "Compare logs before voting", to see what goes wrong without it.
+// The build wraps the rule's expression in `switched`, and a recording runs the protocol inside `withRulesOff`.
+
 import type { Plan } from 'synod/internal/simulator'
 
 /** A plan that may switch rules off. `without` names one or more files in `rules/`. */
@@ -7,15 +10,16 @@ export function rulesOff(plan: Pick<SwitchedPlan, 'without'> | undefined): reado
   return [plan?.without ?? []].flat()
 }
 
-let current: readonly string[] = []
+/** The rules that are off for the protocol code that is running now. */
+let rulesOffNow: readonly string[] = []
 
 /** Runs synchronous protocol code without the rules that the plan switches off. */
 export function withRulesOff<Result>(plan: SwitchedPlan, run: () => Result): Result {
-  current = rulesOff(plan)
+  rulesOffNow = rulesOff(plan)
   try {
     return run()
   } finally {
-    current = []
+    rulesOffNow = []
   }
 }
 
@@ -38,5 +42,5 @@ export function isCheckShown(plan: SwitchedPlan, name: string): boolean {
  * @public
  */
 export function switched<Value>(rule: string, on: () => Value, off: () => Value): Value {
-  return current.includes(rule) ? off() : on()
+  return rulesOffNow.includes(rule) ? off() : on()
 }

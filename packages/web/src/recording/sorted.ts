@@ -1,12 +1,14 @@
 /** Returns the index of the first item that is later than `at`. The items must be sorted by time. */
-export function firstAfter<T>(items: readonly T[], at: number, when: (item: T) => number): number {
-  let [low, high] = [0, items.length]
+export function firstAfter<T>(items: readonly T[], at: number, timeOfItem: (item: T) => number): number {
+  let low = 0
+  let high = items.length
   while (low < high) {
     const middle = (low + high) >> 1
     const item = items[middle]
-    if (item !== undefined && when(item) <= at) low = middle + 1
+    if (item !== undefined && timeOfItem(item) <= at) low = middle + 1
     else high = middle
   }
+
   return low
 }
 

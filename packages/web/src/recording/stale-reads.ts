@@ -14,12 +14,15 @@ export class StaleReads {
 
   /** Call this for each response. Returns an event if a read misses a write that was confirmed before it began. */
   check({ at, node, text }: Request, { key, revision, told }: Access, now: number): Event | undefined {
+    // Only a read has a result to tell.
     if (told === undefined) {
       this.writes.push({ key, revision, text, ended: now })
       return undefined
     }
+
     const missed = this.writes.findLast((write) => write.key === key && write.ended < at && write.revision > revision)
     if (missed === undefined) return undefined
+
     return {
       phrase: phrase`Stale read: ${[node]} returns “${told}” after “${missed.text}” was confirmed`,
       why: phrase`This violates linearizability: a read must reflect every write that was confirmed before it began.`,

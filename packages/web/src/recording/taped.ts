@@ -7,7 +7,10 @@ import type { Message } from './message.ts'
 import { marked, phrase } from './phrase.ts'
 import { typicalLatencyOf, type Recorded, type StateSample, type Timeout } from './recording.ts'
 
-/** A run of a user's own protocol, from the recording in its replay file. It can be viewed but not changed. */
+/**
+ * A run of a user's own protocol. The page does not have that protocol's code, so it shows the recording (the tape) in
+ * the replay file. The run can be viewed but not changed.
+ */
 export class TapedRecording implements Recorded {
   readonly plan = undefined
   readonly unit: Recorded['unit']
@@ -24,13 +27,14 @@ export class TapedRecording implements Recorded {
   readonly story: readonly TimedEvent[]
   readonly cuts: readonly Cuts[]
   private readonly text: string
-  private readonly seen: ReadonlyMap<NodeId, StateSample[]>
+  private readonly samplesById: ReadonlyMap<NodeId, StateSample[]>
 
   /** A run without a plan counts its time in steps. */
   constructor(text: string, title: string, tape: Tape, plan?: Plan) {
     const { changes, messages, violation, end, steps = [] } = tape
     const lens = genericRunLens(title)
     const members = plan?.nodes ?? [...new Set(changes.map(({ id }) => id))]
+
     this.unit = plan === undefined ? 'step' : 'ms'
     this.text = text
     this.lens = lens
@@ -40,10 +44,14 @@ export class TapedRecording implements Recorded {
     this.trace = tape.trace
     this.violation = violation
     this.cuts = plan === undefined ? [] : cutsOf(plan)
+
     this.messages = messages.map(({ from, to, sent, arrives, content }) =>
       Object.assign({ from, to, sent, arrives, isMissed: false }, genericMeaning(content)),
     )
-    this.seen = new Map(members.map((id) => [id, []]))
+
+    this.samplesById = new Map(members.map((id) => [id, []]))
+
+    // Collect the events from all sources. They are sorted by time at the end.
     const story: TimedEvent[] = [
       ...(plan === undefined ? [] : faultStory(plan, undefined)),
       ...steps.map((step, i): TimedEvent => ({
@@ -57,22 +65,28 @@ export class TapedRecording implements Recorded {
         return { at, phrase: phrase`A client asks ${[node]}: ${lens.describe(operation)}`, tone: 'calm' }
       }),
     ]
-    const decisions = new Map<NodeId, number>()
+
+    // Store each member's states, and describe new leaders and new decisions.
+    const decidedCounts = new Map<NodeId, number>()
     for (const { at, id, node } of changes) {
       const look = node && lens.look(node, members)
-      if (look?.role === 'leads' && this.samples(id).at(-1)?.look?.role !== 'leads')
+      const becomesLeader = look?.role === 'leads' && this.samples(id).at(-1)?.look?.role !== 'leads'
+      if (becomesLeader)
         story.push({
           at,
           phrase: phrase`${[id]} becomes the leader${look.number && ` of ${look.number}`}`,
           tone: 'leads',
           isKeyEvent: true,
         })
-      this.seen.get(id)?.push({ at, look })
+
+      this.samplesById.get(id)?.push({ at, look })
       if (node === undefined) continue
-      for (const value of node.decided.slice(decisions.get(id)))
+
+      for (const value of node.decided.slice(decidedCounts.get(id)))
         story.push({ at, phrase: phrase`${[id]} decides ${lens.describe(value)}`, tone: 'leads', isKeyEvent: true })
-      decisions.set(id, node.decided.length)
+      decidedCounts.set(id, node.decided.length)
     }
+
     if (violation !== undefined) story.push({ at: end, ...violationEvent(violation, members) })
     this.story = story.filter(({ at }) => at <= end).toSorted((a, b) => a.at - b.at)
   }
@@ -82,7 +96,7 @@ export class TapedRecording implements Recorded {
   async finish(): Promise<void> {}
 
   samples(id: NodeId): readonly StateSample[] {
-    return this.seen.get(id) ?? []
+    return this.samplesById.get(id) ?? []
   }
 
   timeouts(): readonly Timeout[] {

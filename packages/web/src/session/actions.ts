@@ -1,3 +1,6 @@
+// The student's moves in free play: crash a member, drop a message, switch a rule off, and so on. A move never changes
+// the running simulation. It changes the run's plan, which the player then simulates again from the start.
+
 import type { NodeId } from 'synod/internal/core'
 import type { Fault } from 'synod/internal/simulator'
 import { isFrozen, keepsDown, machinesAt } from '../recording/faults.ts'
@@ -23,7 +26,9 @@ export interface Edit {
 
 /** Something that the student can do to a member. */
 export interface Action {
+  /** The name by which a challenge refers to it. */
   readonly name: string
+  /** The keyboard shortcut. */
   readonly key: string
   readonly isRequest?: boolean
   /** The button's text. Undefined if the action does not apply to the member at this moment. */
@@ -73,8 +78,10 @@ export const actions: readonly Action[] = [
     key: 't',
     label: (_, id, at, record) => (timeoutAt(record, id, at) === undefined ? undefined : 'Time out'),
     // The member's clock jumps to its deadline.
-    apply: (plan, id, at, record) =>
-      withFault(plan, { type: 'jump', node: id, at, by: Math.max(1, (timeoutAt(record, id, at) ?? at) - at) }),
+    apply: (plan, id, at, record) => {
+      const due = timeoutAt(record, id, at) ?? at
+      return withFault(plan, { type: 'jump', node: id, at, by: Math.max(1, due - at) })
+    },
   },
   {
     name: 'write',
@@ -116,12 +123,8 @@ export const actions: readonly Action[] = [
       const reach = (other: NodeId): number =>
         isFrozen(plan, other, at) ? -1 : sidesAround(plan, other, at).peers.length
       const others = (votersAt(record, at) ?? machinesAt(plan, at)).filter((other) => other !== id)
-      return removed(
-        plan,
-        id,
-        at,
-        others.toSorted((a, b) => reach(b) - reach(a)),
-      )
+      const bestConnectedFirst = others.toSorted((a, b) => reach(b) - reach(a))
+      return removed(plan, id, at, bestConnectedFirst)
     },
   },
 ]
@@ -142,15 +145,17 @@ export function memberEdit(
 ): (Edit & { readonly label: string }) | undefined {
   const { record, plan: current, editTime: at } = player
   if (current === undefined || !machinesAt(current, at).includes(id)) return undefined
+
   const label = action.label(current, id, at, record)
   if (label === undefined) return undefined
+
   return {
     action: action.name,
     target: id,
     label,
     text: `${instructions[label] ?? label} ${id}`,
     isRequest: action.isRequest === true,
-    apply: (plan) => action.apply(past(player, plan), id, at, record),
+    apply: (plan) => action.apply(planSoFar(player, plan), id, at, record),
   }
 }
 
@@ -161,7 +166,7 @@ export function drop(player: Player, { from, to, number = 0 }: Message): Edit {
     target: link,
     text: `Drop the message ${from} → ${to}`,
     apply: (plan) => {
-      const kept = past(player, plan)
+      const kept = planSoFar(player, plan)
       return { ...kept, deviations: [...kept.deviations, { link, frame: number, fate: 'lost' }] }
     },
   }
@@ -178,11 +183,13 @@ export function delay(player: Player, { from, to, sent, arrives = sent }: Messag
   const time = arrives - sent + delayFactor * player.record.typicalLatency
   const latency = { kind: 'uniform', min: time, max: time } as const
   const at = Math.max(0, sent - margin)
+
   return {
     action: 'delay',
     target: link,
     text: `Delay the message ${from} → ${to}`,
-    apply: (plan) => withFault(past(player, plan), { type: 'latency', links: [link], at, for: 2 * margin, latency }),
+    apply: (plan) =>
+      withFault(planSoFar(player, plan), { type: 'latency', links: [link], at, for: 2 * margin, latency }),
   }
 }
 
@@ -190,6 +197,7 @@ export function delay(player: Player, { from, to, sent, arrives = sent }: Messag
 export function toggleRule(player: Player, name: string): Edit {
   const off = rulesOff(player.plan)
   const without = off.includes(name) ? off.filter((other) => other !== name) : [...off, name]
+
   return {
     action: 'without',
     target: name,
@@ -199,8 +207,8 @@ export function toggleRule(player: Player, name: string): Edit {
   }
 }
 
-/** The plan up to the current moment. Deviations have no time, so their messages are looked up. */
-function past({ record, editTime }: Player, plan: SwitchedPlan): SwitchedPlan {
+/** The plan up to the current moment. A deviation (a dropped message) has no time, so its message is looked up. */
+function planSoFar({ record, editTime }: Player, plan: SwitchedPlan): SwitchedPlan {
   const deviations = plan.deviations.filter(({ link, frame }) =>
     record.messages.some(
       ({ from, to, number, sent }) => number === frame && `${from}>${to}` === link && sent <= editTime,

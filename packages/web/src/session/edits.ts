@@ -1,3 +1,6 @@
+// Pure functions that return a simulator plan with one change at the time `at`. The student's actions (actions.ts) are
+// built from them. A fault that the student starts lasts until the student ends it.
+
 import { present, type NodeId } from 'synod/internal/core'
 import { bottlenecksAmong, type AdminOperation, type Fault, type Plan } from 'synod/internal/simulator'
 import { cutsOf, freezes, holds, isFrozen, keepsDown, machinesAt, sides } from '../recording/faults.ts'
@@ -13,10 +16,13 @@ export function until(plan: Plan, at: number): Plan {
     .map((fault) => (holds(fault, at) ? lasting(fault, longest) : fault))
   const operations = plan.operations.filter((operation) => operation.at <= at)
   const errands = plan.errands.filter((errand) => errand.at <= at)
+
+  // These two fields are optional, and stay absent if the plan lacks them.
   const strikes = plan.strikes && { strikes: plan.strikes.filter((strike) => strike.at <= at) }
   const nodes = machinesAt(plan, at)
-  const slow = plan.bottlenecks && { bottlenecks: bottlenecksAmong(plan.bottlenecks, nodes) }
-  return { ...plan, ...slow, ...strikes, faults, operations, errands, duration: longest, patience: 0 }
+  const bottlenecks = plan.bottlenecks && { bottlenecks: bottlenecksAmong(plan.bottlenecks, nodes) }
+
+  return { ...plan, ...bottlenecks, ...strikes, faults, operations, errands, duration: longest, patience: 0 }
 }
 
 /** Crashes a member, or restarts it. */
@@ -47,14 +53,16 @@ export function sidesAround(
   at: number,
 ): { readonly peers: Side; readonly others: readonly Side[] } {
   const all = sides(machinesAt(plan, at), latest(cutsOf(plan), at)?.links ?? new Set())
-  const own = all.find((side) => side.includes(id)) ?? []
-  return { peers: own.filter((other) => other !== id), others: all.filter((side) => side !== own) }
+  const ownSide = all.find((side) => side.includes(id)) ?? []
+  return { peers: ownSide.filter((other) => other !== id), others: all.filter((side) => side !== ownSide) }
 }
 
 /** Moves a member to the largest other side of a partition. If there is no partition, isolates the member. */
 export function cut(plan: Plan, id: NodeId, at: number): Plan {
   const { peers, others } = sidesAround(plan, id, at)
-  return partitioned(plan, [peers, ...others.slice(0, -1), [...(others.at(-1) ?? []), id]], at)
+  const smallerSides = others.slice(0, -1)
+  const largestSide = others.at(-1) ?? []
+  return partitioned(plan, [peers, ...smallerSides, [...largestSide, id]], at)
 }
 
 /** Gives a member a side of its own. */
@@ -66,11 +74,13 @@ export function isolated(plan: Plan, id: NodeId, at: number): Plan {
 /** Replaces the current partition. */
 function partitioned(plan: Plan, groups: readonly Side[], at: number): Plan {
   const faults = plan.faults.map((fault) => (fault.type === 'partition' && holds(fault, at) ? ended(fault, at) : fault))
+
   const links = groups.flatMap((side) => {
     const beyond = groups.filter((other) => other !== side).flat()
     return side.flatMap((from) => beyond.map((to) => `${from}>${to}`))
   })
   if (links.length === 0) return { ...plan, faults }
+
   const shape = groups.some((side) => side.length === 1) ? 'isolated' : 'halves'
   return { ...plan, faults: [...faults, { type: 'partition', shape, at, for: longest, links }] }
 }
@@ -102,6 +112,7 @@ export function added(plan: Plan, asked: NodeId, at: number): Plan {
     newcomers,
     operation: { type: 'addVoter', id },
   })
+
   const { peers, others } = sidesAround(plan, asked, at)
   return others.length === 0 ? grown : partitioned(grown, [[...peers, asked, id], ...others], at + cablingTime)
 }

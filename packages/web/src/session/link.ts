@@ -1,3 +1,6 @@
+// Writes and reads the playground's URL fragments, such as `#s=figure-8&step=3`. `s` names a lesson, `r` holds a whole
+// replay file, and `t` is a moment in the run.
+
 /** Some programs truncate longer URLs. */
 export const linkMax = 8000
 
@@ -43,6 +46,7 @@ export async function runLink(artefact: string, at: number): Promise<string> {
   const text = JSON.stringify(JSON.parse(artefact))
   const stream = new Blob([text]).stream().pipeThrough(new CompressionStream('deflate-raw'))
   const bytes = new Uint8Array(await new Response(stream).arrayBuffer())
+
   const base64 = btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''))
   return `#r=${base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')}&t=${linkTime(at)}`
 }
@@ -50,14 +54,18 @@ export async function runLink(artefact: string, at: number): Promise<string> {
 /** Throws an error that says what is wrong with the address. */
 export async function readAddress(hash: string): Promise<Address> {
   if (hash === openedLink) throw new Error('This page showed a replay file. Choose “Open a run” to see it again.')
+
   const fields = new URLSearchParams(hash.replace(/^#/, ''))
   const at = Number(fields.get('t') ?? NaN)
-  const [name, run] = [fields.get('s'), fields.get('r')]
+  const name = fields.get('s')
+  const run = fields.get('r')
+
   if (run !== null) return { type: 'run', run: await inflated(run), at: Number.isFinite(at) ? Math.max(0, at) : 0 }
   if (name === null) return fields.has('file') ? { type: 'file' } : { type: 'course' }
   if (fields.has('challenge')) return { type: 'challenge', name }
   if (Number.isFinite(at))
     return { type: 'scenario', name, variant: fields.get('run') ?? undefined, at: Math.max(0, at) }
+
   const step = Number(fields.get('step'))
   return { type: 'lesson', name, page: Number.isInteger(step) ? step - 1 : 0 }
 }

@@ -10,17 +10,24 @@ import { simulateInSlices, type Seek } from './slices.ts'
 
 /** The simulation stays this many milliseconds ahead of the picture, so that the timeline can show what comes next. */
 const ahead = 120
-/** A typical message's width on the timeline in pixels, and its playing time in real milliseconds. */
-const [messageWidth, messageTime] = [30, 250]
+/** A typical message's width on the timeline, in pixels. */
+const messageWidth = 30
+/** A typical message's playing time, in real milliseconds. */
+const messageTime = 250
 /** The speed-up while nothing visible happens. */
 const quietSpeed = 4
 /** The longest step, in simulated milliseconds. */
 const stepMax = 5000
 const zooms = [0.3, 0.45, 0.7, 1, 1.25, 1.8, 2.7, 4]
+/** Moments that are closer than this count as the same. */
+const epsilon = 1e-6
 
 type FindGoal = (record: Recorded) => number | undefined
 
-/** A run in free play, and the moment that is shown. */
+/**
+ * A run in free play, and the moment that is shown. The page calls it to play, step and rewind. Going back is a lookup
+ * in the recording. Going forward simulates as far as needed, in slices, and a newer request supersedes an older one.
+ */
 export class Player {
   record: Recorded
   at = 0
@@ -34,6 +41,7 @@ export class Player {
   readonly begin: Record | undefined
   /** Set while the latest request is being simulated. Until then, the page shows the previous moment. */
   seek: Seek | undefined
+  /** An index into `zooms`. */
   private zoom = 4
   /** The current speed, which eases toward the wanted one. */
   private rate = 1
@@ -69,26 +77,29 @@ export class Player {
   }
 
   /** Simulates a run up to `to` without blocking the page. Returns false if another request has superseded this one. */
-  private async reach(record: Recorded, to: number, isFound?: () => boolean): Promise<boolean> {
+  private async simulateTo(record: Recorded, to: number, isFound?: () => boolean): Promise<boolean> {
     const seek = { record, to: Math.min(to, record.plan?.duration ?? to), from: record.now }
     this.seek = seek
     await simulateInSlices(seek, () => this.seek === seek, isFound)
     if (this.seek !== seek) return false
+
     this.seek = undefined
     return true
   }
 
   async goTo(time: number): Promise<void> {
-    await this.turnTo(this.seek?.record ?? this.record, time)
+    await this.showRecord(this.seek?.record ?? this.record, time)
   }
 
-  private async turnTo(record: Recorded, time: number): Promise<void> {
-    if (!(await this.reach(record, time + ahead))) return
+  private async showRecord(record: Recorded, time: number): Promise<void> {
+    if (!(await this.simulateTo(record, time + ahead))) return
+
     if (record !== this.record) {
       this.record = record
       this.isComplete = false
       this.scale = this.newScale()
     }
+
     this.show(time)
   }
 
@@ -99,7 +110,8 @@ export class Player {
   /** Simulates the whole run, and shows its end. */
   async goToEnd(): Promise<void> {
     const { record } = this
-    if (!(await this.reach(record, Infinity))) return
+    if (!(await this.simulateTo(record, Infinity))) return
+
     await record.finish()
     this.isComplete = true
     this.scale = this.newScale()
@@ -110,10 +122,11 @@ export class Player {
   async step(direction: 1 | -1, keyEventsOnly = false): Promise<void> {
     const { record, at } = this
     const moments = (): readonly number[] => (keyEventsOnly ? keyEventTimes(record) : momentsOf(record))
-    if (direction < 0) return this.goTo(moments().findLast((moment) => moment < at - 1e-6) ?? 0)
-    const next = (): number | undefined => moments().find((moment) => moment > at + 1e-6)
-    if (await this.reach(record, at + stepMax, () => next() !== undefined))
-      await this.goTo(next() ?? Math.min(record.now, at + stepMax))
+    if (direction < 0) return this.goTo(moments().findLast((moment) => moment < at - epsilon) ?? 0)
+
+    const next = (): number | undefined => moments().find((moment) => moment > at + epsilon)
+    const isStillWanted = await this.simulateTo(record, at + stepMax, () => next() !== undefined)
+    if (isStillWanted) await this.goTo(next() ?? Math.min(record.now, at + stepMax))
   }
 
   /** When the run reaches the goal of its challenge, if it does. */
@@ -131,9 +144,11 @@ export class Player {
   /** Pauses at the end of the run, or if playback has just passed the goal or some damage. */
   private pauseAtResult(from: number): void {
     const { story, isOver, now } = this.record
-    const results = [this.goalTime ?? Infinity, ...story.filter(({ isDamage }) => isDamage === true).map(timeOf)]
+    const damageTimes = story.filter(({ isDamage }) => isDamage === true).map(timeOf)
+    const results = [this.goalTime ?? Infinity, ...damageTimes]
     const next = Math.min(isOver ? now : Infinity, ...results.filter((time) => time > from))
     if (next > this.at) return
+
     this.at = next
     this.isPlaying = false
   }
@@ -141,22 +156,30 @@ export class Player {
   /** Advances the run by `passed` real milliseconds. */
   tick(passed: number): void {
     if (this.seek !== undefined) return
+
     const { at, scale, speed, record } = this
     const { typicalLatency } = record
+
     const wanted = !this.isComplete && this.isQuiet(at, at + 2 * typicalLatency) ? speed * quietSpeed : speed
     this.rate += (wanted - this.rate) * Math.min(1, passed / 200)
-    const time = scale.time(scale.x(at) + ((passed * this.rate * typicalLatency) / messageTime) * scale.density)
+
+    // Playback moves along the timeline in pixels, so that it passes a folded period quickly.
+    const pixels = ((passed * this.rate * typicalLatency) / messageTime) * scale.density
+    const time = scale.time(scale.x(at) + pixels)
     record.advance(time + ahead)
     this.show(time)
     this.pauseAtResult(at)
   }
 
+  /** Whether nothing but heartbeats and housekeeping happens in a period. Only the latest messages and events count. */
   private isQuiet(from: number, to: number): boolean {
     const { messages, story } = this.record
     const isBusy = messages.slice(-500).some(({ kind, sent, arrives = sent }) => {
       return kind !== 'beat' && kind !== 'other' && sent < to && arrives > from
     })
-    return !isBusy && !story.slice(-20).some(({ at }) => at > from - this.record.typicalLatency && at < to)
+    if (isBusy) return false
+
+    return !story.slice(-20).some(({ at }) => at > from - this.record.typicalLatency && at < to)
   }
 
   /** The time that an edit gets in the plan: the current moment, rounded up to keep links short. */
@@ -166,7 +189,7 @@ export class Player {
 
   /** Simulates a changed plan from its start. Runs are deterministic, so the part before the change is the same. */
   async replay(plan: SwitchedPlan, at: number): Promise<void> {
-    if (this.begin !== undefined) await this.turnTo(this.begin(plan), at)
+    if (this.begin !== undefined) await this.showRecord(this.begin(plan), at)
   }
 
   zoomBy(steps: number): void {
@@ -178,6 +201,7 @@ export class Player {
   async artefact(): Promise<string> {
     const { record, isComplete, at } = this
     if (isComplete || record.plan === undefined || this.begin === undefined) return record.artefact()
+
     const ended = this.begin({ ...until(record.plan, at), duration: Math.max(1, at) })
     await simulateInSlices({ record: ended, to: Infinity, from: 0 }, () => true)
     await ended.finish()

@@ -3,14 +3,18 @@ import type { Lesson, Scene, Step } from './lesson.ts'
 import { simulateInSlices, type Seek } from './slices.ts'
 import { beginLessonRun, type StartedRun } from './runs.ts'
 
-/** Bounds for the animation between two steps, and the time that it gives one message, in real milliseconds. */
-const [shortest, longest, messageTime] = [500, 2200, 500]
+/** Bounds for the animation between two steps, in real milliseconds. */
+const shortest = 500
+const longest = 2200
+/** The real time that the animation gives one message, in milliseconds. */
+const messageTime = 500
 
 /** What one picture shows. */
 export interface Shown {
   readonly run: StartedRun
   readonly scene: Scene
   readonly at: number
+  /** The moment of the previous step, or 0. */
   readonly since: number
 }
 
@@ -32,13 +36,19 @@ export class Reading implements Shown {
   constructor(name: string, lesson: Lesson, random = Math.random) {
     this.name = name
     this.lesson = lesson
-    for (const i of lesson.question.answers.keys()) this.answerOrder.splice(Math.floor(random() * (i + 1)), 0, i)
+
+    // Inserting each answer at a random position shuffles them.
+    for (const i of lesson.question.answers.keys()) {
+      const position = Math.floor(random() * (i + 1))
+      this.answerOrder.splice(position, 0, i)
+    }
   }
 
   /** Simulates each run up to its last step, so that turning a page takes no work. */
   async load(isWanted: () => boolean): Promise<void> {
     const { lesson } = this
     const scenes = [...lesson.steps, ...lesson.steps.flatMap(({ beside }) => beside ?? []), lesson.challenge]
+
     for (const variant of new Set(scenes.map(({ run }) => run))) {
       const started = await beginLessonRun(lesson, variant)
       const to = Math.max(...scenes.filter(({ run }) => run === variant).map(({ at }) => at))
@@ -46,6 +56,7 @@ export class Reading implements Shown {
       this.seek = { record: started.record, from: 0, to }
       await simulateInSlices(this.seek, isWanted)
     }
+
     this.seek = undefined
   }
 
@@ -85,10 +96,11 @@ export class Reading implements Shown {
   get beside(): Shown | undefined {
     const scene = this.page === this.lastPage ? undefined : this.step.beside
     if (scene === undefined) return undefined
+
     const since = sinceOf(scene, this.lesson.steps[this.stepIndex - 1]?.beside)
-    const left = this.isMoving ? (this.target - this.at) / (this.target - this.since) : 0
+    const remainingShare = this.isMoving ? (this.target - this.at) / (this.target - this.since) : 0
     const run = present(this.runs.get(scene.run), 'the lesson is loaded')
-    return { run, scene, since, at: scene.at - left * (scene.at - since) }
+    return { run, scene, since, at: scene.at - remainingShare * (scene.at - since) }
   }
 
   get isMoving(): boolean {
@@ -97,8 +109,10 @@ export class Reading implements Shown {
 
   /** Only a move to the following step of the same run is animated. */
   turnTo(page: number, isAnimated = false): void {
-    const [before, from] = [this.scene, this.page]
+    const before = this.scene
+    const from = this.page
     this.page = Math.max(0, Math.min(page, this.lastPage))
+
     const continues = this.page === from + 1 && this.scene.run === before.run
     this.at = isAnimated && continues ? Math.min(before.at, this.target) : this.target
   }
@@ -106,7 +120,8 @@ export class Reading implements Shown {
   /** Advances the animation by `passed` real milliseconds. */
   tick(passed: number): void {
     const distance = this.target - this.since
-    const duration = Math.max(shortest, Math.min(longest, (distance / this.run.record.typicalLatency) * messageTime))
+    const messageCount = distance / this.run.record.typicalLatency
+    const duration = Math.max(shortest, Math.min(longest, messageCount * messageTime))
     this.at = Math.min(this.target, this.at + (distance * passed) / duration)
   }
 }

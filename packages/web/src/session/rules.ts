@@ -3,6 +3,7 @@ import type { ShownRule } from './rule.ts'
 
 const files = import.meta.glob<ShownRule>('../../rules/*.json', { eager: true, import: 'default' })
 
+/** The rules that a student can switch off, by the names of their files in `rules/`. */
 export const rules: ReadonlyMap<string, ShownRule> = new Map(
   Object.entries(files).map(([path, rule]) => [path.replace(/^.*\/(.*)\.json$/, '$1'), rule]),
 )
@@ -10,6 +11,7 @@ export const rules: ReadonlyMap<string, ShownRule> = new Map(
 /** Whether a plan has this rule, so that the student can switch it off. */
 export function hasRule(plan: Plan | undefined, { protocol, option }: ShownRule): boolean {
   if (plan?.protocol !== protocol) return false
+
   const settings = plan.settings as Readonly<Record<string, Readonly<Record<string, unknown>>>>
   return option === undefined || settings[protocol]?.[option] !== false
 }

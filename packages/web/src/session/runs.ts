@@ -1,3 +1,6 @@
+// Starts a run from a lesson or a replay file. The protocol, its lens and its picture are loaded on demand, so that a
+// page downloads only those that it shows.
+
 import { ArtefactUnreadable, readArtefact, type Artefact, type Plan } from 'synod/internal/simulator'
 import type { Picture } from '../pictures/picture.ts'
 import { recordOf } from '../protocols.ts'
@@ -24,6 +27,7 @@ async function withPicture(record: Recorded): Promise<StartedRun> {
   const name = record.lens.picture ?? 'generic'
   const load = pictures[`../pictures/${name}.tsx`]
   if (load === undefined) throw new Error(`There is no picture named “${name}”`)
+
   return { record, picture: await load() }
 }
 
@@ -32,6 +36,7 @@ async function beginPlan(plan: SwitchedPlan): Promise<StartedRun> {
   for (const name of rulesOff(plan))
     if (rules.get(name)?.protocol !== protocol)
       throw new ArtefactUnreadable(`plan.without: ${protocol} has no rule named ${JSON.stringify(name)}`)
+
   const begin = await recordOf(plan)
   return { ...(await withPicture(begin(plan))), begin }
 }
@@ -42,6 +47,7 @@ async function beginTape(text: string, plan: Plan, tape: Tape): Promise<StartedR
     import('../server.ts'),
     import('../recording/taped.ts'),
   ])
+
   checkRun('run.json', text)
   return withPicture(new TapedRecording(text, plan.protocol, tape, plan))
 }
@@ -49,6 +55,7 @@ async function beginTape(text: string, plan: Plan, tape: Tape): Promise<StartedR
 /** Checks a file as the command line does, and starts its run. Throws an error that says what is wrong, and where. */
 export async function beginFile(file: string, text: string): Promise<StartedRun> {
   if (!isExploration(text)) (await import('../server.ts')).checkRun(file, text)
+
   try {
     return await beginArtefact(text)
   } catch (cause) {
@@ -66,8 +73,10 @@ export async function beginArtefact(text: string): Promise<StartedRun> {
   if (!isExploration(text)) {
     const { plan, trace, recording }: Artefact & { readonly recording?: Tape } = readArtefact(text)
     const started = recording === undefined ? beginPlan(plan) : beginTape(text, plan, recording)
-    return { ...(await started), ...(trace !== '' && { trace }) }
+    const run = await started
+    return trace === '' ? run : { ...run, trace }
   }
+
   // The model checker and its models are loaded on demand.
   const { recordExploration } = await import('../explorations.ts')
   return withPicture(await recordExploration(text))

@@ -1,16 +1,19 @@
 import { firstAfter } from '../recording/sorted.ts'
 
-/** A quiet period, which is drawn at a fixed width. */
+/** A quiet period, which is drawn at a fixed width. `from` and `to` are times, and `x` is its left edge in pixels. */
 export interface Fold {
   readonly from: number
   readonly to: number
   readonly x: number
 }
 
-/** In pixels: the longest quiet period that is not folded, the margin on each side of a fold, and a fold's width. */
-const [silence, margin, foldWidth] = [240, 40, 44]
+/** The longest quiet period that is not folded, in pixels. */
+const unfoldedMax = 240
+/** The part of a quiet period that stays unfolded on each side, in pixels. */
+const margin = 40
+const foldWidth = 44
 
-/** Maps times to pixels from the start of the run. */
+/** Maps times to pixels on the timeline, and back. It is linear, except that long quiet periods are folded. */
 export class Scale {
   /** Pixels per millisecond, outside of folds. */
   readonly density: number
@@ -19,13 +22,16 @@ export class Scale {
   /** `moments`: the times of visible events, in order. Without them, nothing is folded. */
   constructor(density: number, moments: readonly number[] = []) {
     this.density = density
+
     const folds: Fold[] = []
-    let [previous, saved] = [0, 0]
+    let previous = 0
+    let savedPixels = 0
     for (const moment of moments) {
-      if ((moment - previous) * density > silence) {
-        const [from, to] = [previous + margin / density, moment - margin / density]
-        folds.push({ from, to, x: from * density - saved })
-        saved += (to - from) * density - foldWidth
+      if ((moment - previous) * density > unfoldedMax) {
+        const from = previous + margin / density
+        const to = moment - margin / density
+        folds.push({ from, to, x: from * density - savedPixels })
+        savedPixels += (to - from) * density - foldWidth
       }
       previous = moment
     }
@@ -42,6 +48,7 @@ export class Scale {
   time(x: number): number {
     const fold = this.folds[firstAfter(this.folds, x, (each) => each.x) - 1]
     if (fold === undefined) return x / this.density
+
     const inside = x - fold.x
     if (inside >= foldWidth) return fold.to + (inside - foldWidth) / this.density
     return fold.from + (inside / foldWidth) * (fold.to - fold.from)

@@ -26,6 +26,7 @@ interface Origin {
   readonly solution?: readonly ShownMove[]
 }
 
+/** The run as it was before one of the student's moves. Undo returns to it. */
 interface Version {
   readonly plan: SwitchedPlan
   readonly at: number
@@ -38,7 +39,13 @@ export interface Work extends Version {
   readonly versions: readonly Version[]
 }
 
-/** The state of the page: a lesson (`reading`), free play (`player`), or, with neither, the front page. */
+/**
+ * The state of the page: a lesson (`reading`), free play (`player`), or, with neither, the front page. The views read
+ * its fields and call its methods, and main.tsx calls `open` whenever the URL changes.
+ *
+ * Opening anything is asynchronous, and the student may navigate again meanwhile. Each request therefore carries an
+ * `isWanted` function, and changes the page only if no later request has begun.
+ */
 export class Session {
   reading: Reading | undefined
   player: Player | undefined
@@ -71,10 +78,12 @@ export class Session {
     const isWanted = this.newRequest()
     const start = work?.hash ?? hash
     this.isLoading = true
+
     try {
       const address = await readAddress(start)
       await this.openAddress(address, load, isWanted)
       if (!isWanted()) return
+
       if (address.type !== 'file') this.hash = start
       if (work !== undefined) {
         this.versions.push(...work.versions)
@@ -85,6 +94,7 @@ export class Session {
       this.clear()
       this.notice = messageOf(error)
     }
+
     if (isWanted()) this.isLoading = false
   }
 
@@ -101,6 +111,7 @@ export class Session {
     await this.showFile(await beginFile(file, text), isWanted)
   }
 
+  /** Supersedes all earlier requests. Returns a function that tells whether this one is still the latest. */
   private newRequest(): () => boolean {
     const request = ++this.requests
     this.isLoading = false
@@ -108,7 +119,11 @@ export class Session {
   }
 
   private clear(): void {
-    this.reading = this.player = this.opening = this.opened = this.hash = undefined
+    this.reading = undefined
+    this.player = undefined
+    this.opening = undefined
+    this.opened = undefined
+    this.hash = undefined
     this.notice = ''
     this.versions.length = 0
   }
@@ -116,7 +131,8 @@ export class Session {
   private async openAddress(address: Address, load: () => Promise<string>, isWanted: () => boolean): Promise<void> {
     switch (address.type) {
       case 'course':
-        return this.clear()
+        this.clear()
+        return
       case 'lesson':
         return this.showLesson(address.name, address.page, isWanted)
       case 'scenario': {
@@ -139,6 +155,7 @@ export class Session {
     this.opening = reading
     await reading.load(isWanted)
     if (!isWanted()) return
+
     this.clear()
     reading.turnTo(page)
     this.reading = reading
@@ -148,6 +165,7 @@ export class Session {
   async restartChallenge(withSolution: boolean): Promise<void> {
     const { lesson } = this.origin
     if (lesson === undefined) return
+
     this.keep?.(undefined)
     const isWanted = this.newRequest()
     await this.showChallenge(lesson, withSolution, isWanted)
@@ -158,20 +176,25 @@ export class Session {
     const lesson = await readLesson(name)
     const { challenge, listing } = lesson
     const started = await beginLessonRun(lesson, challenge.run)
+
+    // The student's moves replace whatever the lesson's plan does after the challenge starts.
     const { plan } = started.record
     const record = (plan && started.begin?.(until(plan, challenge.at))) ?? started.record
     const origin = { title: listing.title, lesson: name, challenge, omitted: rulesOff(lesson.plan) }
     if (!withSolution) return this.showRun({ ...started, record }, challenge.at, origin, isWanted)
+
     const solver = new Player({ ...started, record })
     this.opening = solver
     const solution = await playSolution(challenge, solver)
+
     await this.showRun({ ...started, record: solver.record }, challenge.at, { ...origin, solution }, isWanted)
     if (isWanted() && this.player !== undefined) this.player.isPlaying = true
   }
 
   private async showFile(started: StartedRun, isWanted: () => boolean): Promise<void> {
     await this.showRun(started, 'end', { title: 'Replay file' }, isWanted)
-    if (isWanted() && started.trace !== undefined && started.trace !== started.record.trace)
+    const hasDiverged = started.trace !== undefined && started.trace !== started.record.trace
+    if (isWanted() && hasDiverged)
       this.notice = 'This replay differs from the recorded run. The file was edited, or written by another version.'
   }
 
@@ -182,10 +205,12 @@ export class Session {
     isWanted: () => boolean,
   ): Promise<void> {
     if (!isWanted()) return
+
     const player = new Player(started, (record) => origin.challenge && goalTime(origin.challenge, record))
     this.opening = player
     await (at === 'end' ? player.goToEnd() : player.goTo(at))
     if (!isWanted()) return
+
     this.clear()
     this.player = player
     this.origin = { omitted: rulesOff(started.record.plan), ...origin }
@@ -210,8 +235,10 @@ export class Session {
     const { player } = this
     const plan = player?.plan
     if (player === undefined || plan === undefined) return
+
     this.notice = this.objectionTo(edit) ?? ''
     if (this.notice !== '') return
+
     this.versions.push({ plan, at: player.at })
     // The first messages of a request are then visibly on their way, and can still be dropped.
     const wait = edit.isRequest === true ? player.record.typicalLatency / 3 : 0
@@ -227,7 +254,10 @@ export class Session {
   private async replay(player: Player, plan: SwitchedPlan, at: number): Promise<void> {
     await player.replay(plan, at)
     if (player !== this.player) return
+
     if (!this.isLoading) this.keep?.(this.work)
+
+    // The replay has made a new record, so find the opened message and the selected member in it.
     const { members, messages } = player.record
     const { opened } = this
     this.opened =
@@ -254,9 +284,11 @@ export class Session {
   async link(): Promise<string | undefined> {
     const { player } = this
     if (player === undefined) return undefined
+
     const { lesson, variant, challenge } = this.origin
     if (lesson !== undefined && challenge === undefined && this.moves === 0)
       return scenarioLink(lesson, player.at, variant)
+
     const { plan } = player.record
     const run = plan === undefined ? await player.artefact() : writeArtefact({ plan, violation: undefined, trace: '' })
     const link = await runLink(run, player.at)
@@ -271,6 +303,7 @@ export class Session {
   }
 }
 
+/** Turns an error into a notice for the student. */
 export function messageOf(error: unknown): string {
   const text = error instanceof Error ? error.message : String(error)
   // Only its message identifies a failed import. The browser may not fetch that module again until a reload.

@@ -20,11 +20,13 @@ export async function simulateInSlices(
   isWanted: () => boolean,
   isFound: () => boolean = () => false,
 ): Promise<void> {
-  const isThere = (): boolean => record.isOver || record.now >= to
-  while (!isThere() && !isFound()) {
+  const isDone = (): boolean => record.isOver || record.now >= to
+
+  while (!isDone() && !isFound()) {
     const end = performance.now() + sliceTime
-    while (!isThere() && performance.now() < end) record.advance(Math.min(to, record.now + record.typicalLatency / 4))
-    if (isThere()) return
+    while (!isDone() && performance.now() < end) record.advance(Math.min(to, record.now + record.typicalLatency / 4))
+    if (isDone()) return
+
     await nextTask()
     if (!isWanted()) return
   }
@@ -41,12 +43,13 @@ export async function inSlices<Result>(
       const { done, value } = work.next()
       if (done === true) return value
     }
+
     await nextTask()
     if (!isWanted()) return undefined
   }
 }
 
-/** Uses a message, because browsers throttle timers in background tabs. */
+/** Yields to the browser. It uses a message, because browsers throttle timers in background tabs. */
 async function nextTask(): Promise<void> {
   const { port1, port2 } = new MessageChannel()
   await new Promise((resolve) => {

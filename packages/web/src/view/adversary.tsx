@@ -9,9 +9,10 @@ const lookingAhead = [phrase`The scheduler is looking ahead…`]
 /** The previous step's text may stay for this many milliseconds, so that quick steps do not flicker. */
 const staleMax = 150
 
-/** What the scheduler does at this step, and why. */
+/** In free play on the FLP run: explains which event the adversarial scheduler chooses at this step, and why. */
 export function Adversary({ scheduler, step }: { readonly scheduler: Scheduler; readonly step: number }): JSX.Element {
   const [explanation, setExplanation] = useState<readonly Phrase[]>(lookingAhead)
+
   useEffect(() => {
     let isWanted = true
     const timer = setTimeout(() => setExplanation(lookingAhead), staleMax)
@@ -19,11 +20,13 @@ export function Adversary({ scheduler, step }: { readonly scheduler: Scheduler; 
       clearTimeout(timer)
       return words !== undefined && setExplanation(words)
     })
+
     return () => {
       isWanted = false
       clearTimeout(timer)
     }
   }, [scheduler, step])
+
   return (
     <section class="adversary" aria-label="The scheduler">
       {explanation.map((words) => (

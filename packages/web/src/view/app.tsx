@@ -17,31 +17,46 @@ const frameTimeMax = 50
 
 /** Returns a function that redraws the page. While something moves, the page is also redrawn on every frame. */
 function useFrames(session: Session): () => void {
-  const [, count] = useState(0)
-  const redraw = (): void => count((frames) => frames + 1)
+  const [, setFrameCount] = useState(0)
+  const redraw = (): void => setFrameCount((frames) => frames + 1)
+
   useEffect(() => {
-    const isStill = matchMedia('(prefers-reduced-motion: reduce)')
+    const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)')
     let frame = requestAnimationFrame(tick)
     let last = performance.now()
+
     function tick(now: number): void {
       frame = requestAnimationFrame(tick)
       const { reading, player, seek } = session
       const passed = now - last
-      if (seek !== undefined) return redraw()
-      if (player?.isPlaying === true && isStill.matches && passed < momentTime / player.speed) return
+
+      // While a run is being simulated, only the progress bar moves.
+      if (seek !== undefined) {
+        redraw()
+        return
+      }
+
+      const awaitsNextJump = player?.isPlaying === true && reducedMotion.matches && passed < momentTime / player.speed
+      if (awaitsNextJump) return
+
       last = now
       if (reading?.isMoving === true) reading.tick(Math.min(frameTimeMax, passed))
       else if (player?.isPlaying !== true) return
-      else if (isStill.matches) void player.skip().then(redraw)
+      else if (reducedMotion.matches) void player.skip().then(redraw)
       else player.tick(Math.min(frameTimeMax, passed))
       redraw()
     }
+
     return () => cancelAnimationFrame(frame)
   }, [session])
+
   return redraw
 }
 
-/** `isStarting`: the first URL is still being opened, so the front page must not flash by. */
+/**
+ * The playground's root component. It shows a lesson, free play or the front page, as the session says. `isStarting` is
+ * true while the first URL is being opened, so that the front page does not flash by.
+ */
 export function App({ session, isStarting }: { readonly session: Session; readonly isStarting: boolean }): JSX.Element {
   const redraw = useFrames(session)
   const { reading, player } = session
@@ -50,7 +65,9 @@ export function App({ session, isStarting }: { readonly session: Session; readon
     redraw()
     if (done instanceof Promise) void done.then(redraw)
   }
+
   useLayoutEffect(() => onKey(session, change), [session])
+
   return (
     <>
       <TopBar session={session} redraw={redraw} />
@@ -72,6 +89,7 @@ function LazyFreePlay(props: FreePlayProps): JSX.Element | undefined {
       change(() => void (session.notice = messageOf(error))),
     )
   }, [session])
+
   if (loaded !== undefined) return <loaded.FreePlay {...props} />
   return session.notice === '' ? <Loading /> : undefined
 }

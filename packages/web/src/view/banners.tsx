@@ -13,15 +13,20 @@ interface BannersProps {
   readonly omitted: readonly string[]
 }
 
-/** The rules that are off, and the damage so far. Several rules are collapsed, to leave space for the picture. */
+/**
+ * The banners above a picture: the protocol rules that are switched off, a violated invariant, and the latest damage.
+ * Several rules are collapsed, to leave space for the picture.
+ */
 export function Banners({ record, at, omitted }: BannersProps): JSX.Element {
   const { plan, violation, story } = record
   const off = [...rules].filter(
     ([name, { extension }]) => rulesOff(plan).includes(name) && (extension === undefined || !omitted.includes(name)),
   )
   const ruleBanners = off.map(([, rule]) => <RuleOff {...rule} />)
+
   const damage = story.findLast((event) => event.isDamage === true && event.at <= at)
   const isViolated = violation !== undefined && at >= violation.at
+
   return (
     <div class="banners" role="status">
       {off.length > 1 ? (
@@ -50,6 +55,7 @@ export function Banners({ record, at, omitted }: BannersProps): JSX.Element {
   )
 }
 
+/** Names a rule that is off, and shows the change in its line of source code as a diff. */
 function RuleOff({ text, line: { module, number, before, on, off, after } }: ShownRule): JSX.Element {
   return (
     <p class="rule-off">

@@ -15,15 +15,18 @@ export function ChallengePanel(props: FreePlayProps & { readonly challenge: Chal
   const { lesson = '', solution } = session.origin
   const isExplained = isSolved || solution !== undefined
   const next = lessonAfter(lesson)
+
   useEffect(() => {
     if (isSolved) markFinished(lesson)
   }, [isSolved, lesson])
+
   const panel = useRef<HTMLElement>(null)
   const restart = (withSolution: boolean) => (): void => {
     // The button that has the focus is about to disappear.
     panel.current?.focus({ preventScroll: true })
     change(() => session.restartChallenge(withSolution))
   }
+
   return (
     <section ref={panel} tabIndex={-1} class={isSolved ? 'challenge solved' : 'challenge'} aria-label="Challenge">
       <div role="status">
@@ -66,6 +69,7 @@ function Solution({ session, player, change }: FreePlayProps): JSX.Element {
       player.isPlaying = false
       return player.goTo(at)
     })
+
   return (
     <ol class="solution" aria-label="Solution">
       {lines.map(({ at, text }) => (

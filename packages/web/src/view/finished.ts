@@ -1,3 +1,5 @@
+// Remembers in the browser's local storage which lessons the student has finished.
+
 const key = 'synod-finished-lessons'
 
 /** Holds the progress of this visit if the browser denies storage. */

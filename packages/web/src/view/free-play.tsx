@@ -18,14 +18,15 @@ import { Words } from './words.tsx'
 export function FreePlay(props: FreePlayProps): JSX.Element {
   const { session, player, change } = props
   const { record, at, picture } = player
-  const paused = (move: () => Promise<void>): void =>
+
+  const pauseAndMove = (move: () => Promise<void>): void =>
     change(() => {
       player.isPlaying = false
       return move()
     })
   const actions: TimeActions = {
-    goTo: (time) => paused(() => player.goTo(time)),
-    step: (direction, keyEventsOnly) => paused(() => player.step(direction, keyEventsOnly)),
+    goTo: (time) => pauseAndMove(() => player.goTo(time)),
+    step: (direction, keyEventsOnly) => pauseAndMove(() => player.step(direction, keyEventsOnly)),
     play: (isPlaying) => change(() => void (player.isPlaying = isPlaying)),
     setSpeed: (speed) => change(() => void (player.speed = speed)),
   }
@@ -35,6 +36,7 @@ export function FreePlay(props: FreePlayProps): JSX.Element {
       player.isPlaying = false
       session.opened = message
     })
+
   const { opened, origin } = session
   return (
     <>
@@ -80,13 +82,14 @@ export function FreePlay(props: FreePlayProps): JSX.Element {
   )
 }
 
-/** The latest key event with its explanation. */
+/** The latest key event with its explanation, and below it whether the cluster can still make progress. */
 function Headline({ player: { record, at }, goTo }: FreePlayProps & Pick<TimeActions, 'goTo'>): JSX.Element {
   const event = headlineAt(record, at)
   const { phrase, why } = event ?? record.lens.beginning
   const isBroken = at >= (record.violation?.at ?? Infinity)
   const mistake = record.story.find((each) => each.isMistake === true && each.at < at && each !== event)
   const quorumStatus = isBroken ? undefined : quorumStatusAt(record, at)
+
   return (
     <div>
       <div class="headline" aria-live="polite">
@@ -131,15 +134,17 @@ function Headline({ player: { record, at }, goTo }: FreePlayProps & Pick<TimeAct
   )
 }
 
+/** A checkbox for each rule of the protocol that the student can switch off. */
 function Rules({ session, player, change }: FreePlayProps): JSX.Element | null {
-  const own = [...rules]
+  const planRules = [...rules]
     .filter(([, rule]) => hasRule(player.plan, rule))
     .toSorted(([, a], [, b]) => (a.extension ?? '').localeCompare(b.extension ?? ''))
-  if (own.length === 0) return null
+  if (planRules.length === 0) return null
+
   return (
     <section class="rules">
       <h2>Rules (switch one off to replay without it)</h2>
-      {own.map(([name, { text, extension }]) => {
+      {planRules.map(([name, { text, extension }]) => {
         const edit = toggleRule(player, name)
         const objection = session.objectionTo(edit)
         return (

@@ -3,11 +3,13 @@ import { chapters, lessons } from '../session/course.ts'
 import { lessonLink, scenarioLink } from '../session/link.ts'
 import { finishedLessons } from './finished.ts'
 
+/** The course's table of contents, with the student's progress. */
 export function FrontPage(): JSX.Element {
   const finished = finishedLessons()
   const done = lessons.filter(({ name }) => finished.has(name)).length
   const next = lessons.find(({ name }) => !finished.has(name))
-  const filled = Object.entries(chapters).filter(([id]) => lessons.some(({ chapter }) => chapter === id))
+  const shownChapters = Object.entries(chapters).filter(([id]) => lessons.some(({ chapter }) => chapter === id))
+
   return (
     <main class="course">
       <div class="welcome">
@@ -30,7 +32,7 @@ export function FrontPage(): JSX.Element {
           </span>
         </p>
       </div>
-      {filled.map(([id, { title, about }], i) => (
+      {shownChapters.map(([id, { title, about }], i) => (
         <section>
           <div>
             <h2>

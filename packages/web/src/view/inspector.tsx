@@ -1,3 +1,5 @@
+// The panels of free play that show a member's state and the messages in flight, with the buttons that act on them.
+
 import type { JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import type { Look } from '../recording/lens.ts'
@@ -76,7 +78,8 @@ const listedMax = 8
 export function MessageList({ session, player, change }: FreePlayProps): JSX.Element {
   const { record, at, isPlaying } = player
   const messages = isPlaying ? [] : inFlight(record, at).filter(isWorthShowing)
-  const item = (message: Message, i: number): JSX.Element => (
+
+  const renderMessage = (message: Message, i: number): JSX.Element => (
     <button
       key={`${message.from} ${message.to} ${message.number ?? i}`}
       type="button"
@@ -87,8 +90,9 @@ export function MessageList({ session, player, change }: FreePlayProps): JSX.Ele
       {titleOf(message)}
     </button>
   )
-  const group = (text: string): JSX.Element | JSX.Element[] => {
-    const items = messages.filter((message) => textOf(message) === text).map(item)
+
+  const renderGroup = (text: string): JSX.Element | JSX.Element[] => {
+    const items = messages.filter((message) => textOf(message) === text).map(renderMessage)
     if (items.length === 1) return items
     return (
       <details key={text}>
@@ -99,11 +103,12 @@ export function MessageList({ session, player, change }: FreePlayProps): JSX.Ele
       </details>
     )
   }
+
   return (
     <section class="inspector">
       <h2>Messages in flight</h2>
       {messages.length === 0 && <p>{isPlaying ? 'Pause to inspect them.' : 'None at this moment.'}</p>}
-      {messages.length > listedMax ? [...new Set(messages.map(textOf))].map(group) : messages.map(item)}
+      {messages.length > listedMax ? [...new Set(messages.map(textOf))].map(renderGroup) : messages.map(renderMessage)}
     </section>
   )
 }
@@ -121,6 +126,8 @@ export function MessageInspector(props: FreePlayProps & { readonly message: Mess
   const { session, player, change, message } = props
   const { record, at } = player
   const { from, to, number, sent, arrives, fields = {} } = message
+
+  // The panel takes the focus when it opens, and gives it back when it closes.
   const panel = useRef<HTMLElement>(null)
   useEffect(() => {
     const opener = document.activeElement
@@ -130,10 +137,13 @@ export function MessageInspector(props: FreePlayProps & { readonly message: Mess
     }
     // A replay records the same message anew, which must not move the focus.
   }, [from, to, number, sent])
-  const fate =
-    arrives === undefined
-      ? 'lost'
-      : `${arrives > at || message.isMissed ? 'due' : 'arrived'} at ${momentText(record, arrives)}`
+
+  let fate = 'lost'
+  if (arrives !== undefined) {
+    const isPending = arrives > at || message.isMissed
+    fate = `${isPending ? 'due' : 'arrived'} at ${momentText(record, arrives)}`
+  }
+
   return (
     <section ref={panel} class="opened-message" aria-label="Message" tabIndex={-1}>
       <h2>{titleOf(message)}</h2>

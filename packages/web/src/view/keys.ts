@@ -5,6 +5,7 @@ import type { Session } from '../session/session.ts'
 import type { Change } from './change.ts'
 import { turnTo } from './lesson-page.tsx'
 
+/** What a key does. Undefined if it is not a shortcut. */
 type Command = (() => void | Promise<void>) | undefined
 
 const pressedBySpace = 'button, summary, input:not([type=range])'
@@ -14,15 +15,22 @@ export function onKey(session: Session, change: Change): () => void {
   const listen = (event: KeyboardEvent): void => {
     const { target, key } = event
     if (event.ctrlKey || event.metaKey || event.altKey || !(target instanceof Element)) return
+
     // A focused control keeps its own keys.
-    const isOwn = target.matches('select') || (target.matches('[type=range]') && key.startsWith('Arrow'))
-    if (isOwn || (key === ' ' && target.matches(pressedBySpace)) || session.isHelpOpen) return
+    const isForControl =
+      target.matches('select') ||
+      (target.matches('[type=range]') && key.startsWith('Arrow')) ||
+      (key === ' ' && target.matches(pressedBySpace))
+    if (isForControl || session.isHelpOpen) return
+
     const { reading, player } = session
     const command = reading ? lessonCommand(reading, key) : player && playCommand(session, player, event)
     if (command === undefined) return
+
     event.preventDefault()
     change(command)
   }
+
   addEventListener('keydown', listen)
   return () => removeEventListener('keydown', listen)
 }
@@ -37,11 +45,15 @@ function playCommand(session: Session, player: Player, { key, shiftKey }: Keyboa
     player.isPlaying = false
     return player.step(direction, shiftKey)
   }
+
+  // The digits select a member.
   const member = player.record.members[Number(key) - 1]
   if (member !== undefined) return () => void (session.selected = member)
+
   const action = actions.find((each) => each.key === key)
   const edit = action && memberEdit(player, action, session.selected)
   if (edit !== undefined) return () => session.edit(edit)
+
   switch (key) {
     case ' ':
       return () => void (player.isPlaying = !player.isPlaying)

@@ -3,7 +3,10 @@ import type { PictureProps } from '../pictures/picture.ts'
 import type { Look } from '../recording/lens.ts'
 import { lastLookAt, lookAt, type Recorded } from '../recording/recording.ts'
 
-/** A table of what each member knows. Parts: `row ID`. */
+/**
+ * A table of what each member knows, such as its log or its promises. The protocol's lens supplies the cells and the
+ * labels. A lesson can highlight the part `row ID`.
+ */
 export function Known({ record, at, width, part }: PictureProps): JSX.Element {
   const columnsMax = width < 800 ? 4 : 5
   const { table } = record.lens
@@ -12,10 +15,13 @@ export function Known({ record, at, width, part }: PictureProps): JSX.Element {
     look: lastLookAt(record, id, at),
     isUp: lookAt(record, id, at) !== undefined,
   }))
+
+  // Numbered columns, as in a log, show only the latest few.
   const last = Math.max(0, ...looks.map(({ look }) => (look === undefined ? 0 : look.firstCell + look.cells.length)))
   const first = table.columns === undefined ? Math.max(0, last - columnsMax) : 0
   const named = table.columns === 'members' ? record.members : table.columns
   const columns = named ?? Array.from({ length: columnsMax }, (_, i) => String(first + i + 1))
+
   return (
     <section class="known">
       <h2>{table.title}</h2>
@@ -65,6 +71,7 @@ function KnownCell({
 }): JSX.Element {
   const cell = look?.cells[column - look.firstCell]
   if (cell === undefined) return <td />
+
   const { firm, open } = record.lens.table
   return (
     <td class={cell.isFirm ? 'firm' : 'open'} title={cell.text}>

@@ -9,8 +9,9 @@ export const clientsHeight = 52
 export const axisHeight = 24
 /** The present is drawn here, as a share of the width, once enough has happened. */
 const presentAt = 0.8
-/** A lost message is drawn with the usual slope, and ends after this share of its way. */
-const [messageWidth, lostShare] = [30, 0.36]
+/** A lost message is drawn with the slope of a message this many pixels wide, and ends after this share of its way. */
+const messageWidth = 30
+const lostShare = 0.36
 /** The pointer's maximum distance from a line, in pixels. */
 const reach = 6
 
@@ -25,7 +26,10 @@ export interface LanesView {
   readonly laneHeight: number
 }
 
-/** Pixel positions in the timeline. */
+/**
+ * Pixel positions in the timeline of free play. Time runs to the right. From the top, there is a strip for the clients,
+ * a lane for each member, and the time axis. The painter and the pointer's hit test share these positions.
+ */
 export class LanesGeometry {
   readonly view: LanesView
   /** The visible time. */
@@ -33,6 +37,7 @@ export class LanesGeometry {
   readonly to: number
   /** Below the last lane. */
   readonly bottom: number
+  /** How far the timeline is scrolled, in pixels. */
   private readonly left: number
 
   constructor(view: LanesView) {
@@ -57,6 +62,7 @@ export class LanesGeometry {
     return this.view.scale.time(this.left + x)
   }
 
+  /** The messages to draw. Responses to heartbeats and to housekeeping are left out. */
   messages(): readonly Message[] {
     const { messages } = this.view.record
     const sentAt = ({ sent }: Message): number => sent
@@ -70,22 +76,31 @@ export class LanesGeometry {
   lineOf({ from, to, sent, arrives }: Message): readonly [start: Point, end: Point] {
     const start: Point = [this.x(sent), this.y(from)]
     if (arrives !== undefined) return [start, [this.x(arrives), this.y(to)]]
-    return [start, [start[0] + messageWidth * lostShare, start[1] + (this.y(to) - start[1]) * lostShare]]
+
+    const [x, y] = start
+    return [start, [x + messageWidth * lostShare, y + (this.y(to) - y) * lostShare]]
   }
 
   /** The message whose line is nearest to the pointer. */
   messageAt(pointer: Point): Message | undefined {
-    let [nearest, found]: [number, Message | undefined] = [reach, undefined]
+    let nearest = reach
+    let found: Message | undefined
     for (const message of this.messages()) {
       const distance = distanceOf(pointer, this.lineOf(message))
-      if (distance < nearest) [nearest, found] = [distance, message]
+      if (distance < nearest) {
+        nearest = distance
+        found = message
+      }
     }
     return found
   }
 }
 
+/** The distance from a point to a line segment. */
 function distanceOf([x, y]: Point, [[x1, y1], [x2, y2]]: readonly [Point, Point]): number {
-  const [dx, dy] = [x2 - x1, y2 - y1]
+  const dx = x2 - x1
+  const dy = y2 - y1
+  // The segment's nearest point lies at this share of its length.
   const share = Math.max(0, Math.min(1, ((x - x1) * dx + (y - y1) * dy) / (dx * dx + dy * dy || 1)))
   return Math.hypot(x - x1 - share * dx, y - y1 - share * dy)
 }

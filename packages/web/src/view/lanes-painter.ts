@@ -26,7 +26,10 @@ export type Colors = Readonly<Record<(typeof colorNames)[number], string>>
 const callHeight = 21
 const tickSteps = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10_000, 30_000, 60_000]
 
-/** Draws time to the right, a lane for each member, and a line for each message. */
+/**
+ * Paints the timeline of free play on a canvas: time to the right, a lane for each member, a line for each message, and
+ * a box for each client request. `Lanes` makes a new painter for every frame.
+ */
 export class LanesPainter {
   private readonly pen: CanvasRenderingContext2D
   private readonly lanes: LanesGeometry
@@ -34,7 +37,7 @@ export class LanesPainter {
   /** The texts drawn so far. `y` is the baseline. */
   private readonly written: { readonly left: number; readonly right: number; readonly y: number }[] = []
   /** The texts that a member sends at one moment. A Byzantine member sends different ones. */
-  private readonly said = new Map<string, Set<string>>()
+  private readonly textsByMoment = new Map<string, Set<string>>()
 
   constructor(pen: CanvasRenderingContext2D, lanes: LanesGeometry, colors: Colors) {
     this.pen = pen
@@ -46,28 +49,32 @@ export class LanesPainter {
     const { pen, lanes, colors } = this
     const { bottom, view } = lanes
     const { record, width, at } = view
+
     pen.fillStyle = colors.back
     pen.fillRect(0, 0, width, bottom + axisHeight)
     this.drawAxis()
     for (const id of record.members) {
       this.drawSilence(id)
-      this.drawLife(id)
+      this.drawLane(id)
     }
+
     const messages = lanes.messages()
     for (const message of messages) {
       this.drawMessage(message)
       const moment = momentOf(message)
-      this.said.set(moment, (this.said.get(moment) ?? new Set()).add(message.text))
+      this.textsByMoment.set(moment, (this.textsByMoment.get(moment) ?? new Set()).add(message.text))
     }
     for (const call of record.calls) this.drawCall(call)
+
     const present = Math.round(this.lanes.x(at)) + 0.5
     // The future is faded.
     pen.globalAlpha = 0.75
     pen.fillStyle = colors.back
     pen.fillRect(present, 0, width - present, bottom)
     pen.globalAlpha = 1
-    this.line(colors.text, 1, [present, 0], [present, bottom + 4])
-    for (const message of messages) if (message.sent <= at) this.drawWords(message)
+    this.drawLine(colors.text, 1, [present, 0], [present, bottom + 4])
+
+    for (const message of messages) if (message.sent <= at) this.drawLabel(message)
   }
 
   private drawAxis(): void {
@@ -77,13 +84,15 @@ export class LanesPainter {
     const step = tickSteps.find((each) => each * scale.density >= 84) ?? 60_000
     pen.textAlign = 'center'
     pen.font = font(12, 400)
+
     for (let time = Math.ceil(from / step) * step; time < to; time += step) {
       if (scale.isFolded(time)) continue
       const x = Math.round(this.lanes.x(time)) + 0.5
-      this.line(colors.quiet, 1, [x, 0], [x, bottom])
+      this.drawLine(colors.quiet, 1, [x, 0], [x, bottom])
       pen.fillStyle = colors.soft
       if (x > 12 && x < width - 18) pen.fillText(grouped(time), x, bottom + 18)
     }
+
     for (const fold of scale.folds) {
       if (fold.to < from || fold.from > to) continue
       const [left, right] = [this.lanes.x(fold.from), this.lanes.x(fold.to)]
@@ -109,36 +118,44 @@ export class LanesPainter {
   private drawBand(id: NodeId, from: number, to: number, name: string): void {
     const { pen, lanes, colors } = this
     if (from > lanes.to || to < lanes.from) return
+
     const { laneHeight } = lanes.view
-    const [left, right, top] = [
-      Math.max(0, lanes.x(from)),
-      lanes.x(Math.min(to, lanes.to)),
-      lanes.y(id) - laneHeight / 2,
-    ]
+    const left = Math.max(0, lanes.x(from))
+    const right = lanes.x(Math.min(to, lanes.to))
+    const top = lanes.y(id) - laneHeight / 2
+
     pen.fillStyle = colors.quiet
     pen.fillRect(left, top + 2, right - left, laneHeight - 4)
     this.write(name, left + 8, top + 17, colors.soft, right - left)
   }
 
-  /** Draws a member's lane, with one segment for each role that it has. */
-  private drawLife(id: NodeId): void {
+  /** Draws a member's lane. A new stretch begins whenever its role changes, or its term while it leads or asks. */
+  private drawLane(id: NodeId): void {
     const samples = this.lanes.view.record.samples(id)
-    const nameOf = (look: Look | undefined): string =>
-      look === undefined ? 'down' : look.role + (look.role === 'follows' ? '' : look.number)
+    const stretchKey = (look: Look | undefined): string => {
+      if (look === undefined) return 'down'
+      return look.role === 'follows' ? look.role : look.role + look.number
+    }
+
     let started = samples[Math.max(0, firstAfter(samples, this.lanes.from, timeOf) - 1)]
     if (started === undefined) return
+
     for (const sample of samples.slice(firstAfter(samples, started.at, timeOf))) {
-      if (nameOf(sample.look) === nameOf(started.look)) continue
+      if (stretchKey(sample.look) === stretchKey(started.look)) continue
       this.drawStretch(id, started.look, started.at, sample.at)
       if (sample.at > this.lanes.to) return
       started = sample
     }
+
     this.drawStretch(id, started.look, started.at, this.lanes.to)
   }
 
   private drawStretch(id: NodeId, look: Look | undefined, from: number, to: number): void {
     const { pen, colors } = this
-    const [left, right, y] = [Math.max(0, this.lanes.x(from)), this.lanes.x(to), this.lanes.y(id)]
+    const left = Math.max(0, this.lanes.x(from))
+    const right = this.lanes.x(to)
+    const y = this.lanes.y(id)
+
     const value = look?.value ?? ''
     const styles = {
       leads: { color: colors[value === '' ? 'gives' : hueNameOf(value)], width: 5, dash: [] },
@@ -146,9 +163,10 @@ export class LanesPainter {
       follows: { color: colors.edge, width: 1.25, dash: [] },
       down: { color: colors.edge, width: 1, dash: [1, 5] },
     }
+
     const { color, width, dash } = styles[look?.role ?? 'down']
     pen.setLineDash(dash)
-    this.line(color, width, [left, y], [right, y])
+    this.drawLine(color, width, [left, y], [right, y])
     pen.setLineDash([])
     if (look === undefined)
       this.write(statusText(this.lanes.view.record, id, from), left + 8, y + 18, colors.soft, right - left)
@@ -160,14 +178,16 @@ export class LanesPainter {
     const isHairline = message.kind === 'beat' || message.kind === 'other'
     const [start, end] = this.lanes.lineOf(message)
     if (end[0] < 0) return
+
     const isLost = arrives === undefined || isMissed
     const color = isLost && !isHairline ? colors.broken : this.colorOf(message)
     if (isResponse === true) pen.setLineDash([4, 3])
-    this.line(color, isHairline ? 1 : 1.5, start, end)
+    this.drawLine(color, isHairline ? 1 : 1.5, start, end)
     pen.setLineDash([])
+
     if (isHairline) return
-    if (isLost) this.cross(color, end)
-    else this.arrowhead(color, start, end)
+    if (isLost) this.drawCross(color, end)
+    else this.drawArrowhead(color, start, end)
   }
 
   private colorOf({ kind, value = '' }: Message): string {
@@ -176,12 +196,12 @@ export class LanesPainter {
     return { asks, gives, client: text, beat: line, other: line }[kind]
   }
 
-  private cross(color: string, [x, y]: Point): void {
-    this.line(color, 1.75, [x - 4, y - 4], [x + 4, y + 4])
-    this.line(color, 1.75, [x - 4, y + 4], [x + 4, y - 4])
+  private drawCross(color: string, [x, y]: Point): void {
+    this.drawLine(color, 1.75, [x - 4, y - 4], [x + 4, y + 4])
+    this.drawLine(color, 1.75, [x - 4, y + 4], [x + 4, y - 4])
   }
 
-  private arrowhead(color: string, from: Point, [x, y]: Point): void {
+  private drawArrowhead(color: string, from: Point, [x, y]: Point): void {
     const { pen } = this
     const angle = Math.atan2(y - from[1], x - from[0])
     pen.fillStyle = color
@@ -192,12 +212,13 @@ export class LanesPainter {
   }
 
   /** Labels a broadcast once, above the sender's lane, if there is space. */
-  private drawWords(message: Message): void {
+  private drawLabel(message: Message): void {
     if (message.kind === 'beat' || message.kind === 'other') return
     const left = this.lanes.x(message.sent) + 6
     const base = this.lanes.y(message.from) - 9
     if (left < 0 || !this.isFree(left, left, base)) return
-    const text = [...(this.said.get(momentOf(message)) ?? [])].join(' | ')
+
+    const text = [...(this.textsByMoment.get(momentOf(message)) ?? [])].join(' | ')
     this.write(text, left, base, this.colorOf(message), this.lanes.view.width - left)
   }
 
@@ -210,8 +231,10 @@ export class LanesPainter {
     const left = this.lanes.x(at)
     const right = Math.max(left + 4, ended === undefined ? width + 8 : this.lanes.x(ended.at))
     if (right < 0 || left > width || row > 1) return
+
     const top = 3 + row * (callHeight + 3)
-    const isWell = how === undefined || how === 'ok'
+    const isUnharmed = how === undefined || how === 'ok'
+
     pen.beginPath()
     pen.moveTo(right, top)
     pen.lineTo(left, top)
@@ -219,20 +242,23 @@ export class LanesPainter {
     pen.lineTo(right, top + callHeight)
     if (how === 'ok' || how === 'rejected') pen.closePath()
     else pen.setLineDash([4, 3])
+
     pen.fillStyle = colors.box
     pen.fill()
     pen.lineWidth = 1
-    pen.strokeStyle = isWell ? colors.edge : colors.broken
+    pen.strokeStyle = isUnharmed ? colors.edge : colors.broken
     pen.stroke()
     pen.setLineDash([])
+
     const isInstant = how === 'ok' && ended?.at === at
     const words = how === undefined || isInstant ? text : `${text}: ${how}`
     pen.font = font(12, 500)
     const isInside = pen.measureText(words).width + 12 < right - Math.max(0, left)
     const start = isInside ? Math.max(0, left) + 7 : right + 6
-    this.write(words, start, top + 15, isWell ? colors.text : colors.broken, Infinity, 500, isInside)
+    this.write(words, start, top + 15, isUnharmed ? colors.text : colors.broken, Infinity, 500, isInside)
   }
 
+  /** Whether a text at this place would keep clear of all texts drawn so far. */
   private isFree(left: number, right: number, y: number): boolean {
     return this.written.every((text) => Math.abs(text.y - y) >= 12 || left > text.right + 8 || right < text.left - 8)
   }
@@ -243,15 +269,17 @@ export class LanesPainter {
     x: number,
     y: number,
     color: string,
-    room = Infinity,
+    widthMax = Infinity,
     weight = 500,
     isOnBox = false,
   ): void {
     const { pen, colors } = this
     pen.font = font(12, weight)
     const { width } = pen.measureText(text)
-    if (width + 12 > room || !this.isFree(x, x + width, y)) return
+    if (width + 12 > widthMax || !this.isFree(x, x + width, y)) return
+
     this.written.push({ left: x, right: x + width, y })
+    // An outline in the background color keeps the text readable on top of lines.
     pen.lineJoin = 'round'
     pen.lineWidth = 4
     pen.strokeStyle = colors.back
@@ -260,7 +288,7 @@ export class LanesPainter {
     pen.fillText(text, x, y)
   }
 
-  private line(color: string, width: number, from: Point, to: Point): void {
+  private drawLine(color: string, width: number, from: Point, to: Point): void {
     const { pen } = this
     pen.strokeStyle = color
     pen.lineWidth = width
@@ -271,6 +299,7 @@ export class LanesPainter {
   }
 }
 
+/** A key that the messages of one broadcast share. */
 function momentOf({ from, sent, kind }: Message): string {
   return `${from} ${kind} ${sent}`
 }

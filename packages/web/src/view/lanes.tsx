@@ -35,7 +35,10 @@ interface LanesProps {
   readonly selectMessage?: ((message: Message) => void) | undefined
 }
 
-/** The space-time diagram. Screen readers get the same from the sentences and the table. */
+/**
+ * The timeline of free play: a space-time diagram on a canvas, with the members' names at its left. Screen readers get
+ * the same information from the list of events and the table.
+ */
 export function Lanes({ player, goTo, zoom, selectMessage }: LanesProps): JSX.Element {
   const { record, at, scale } = player
   const { members } = record
@@ -43,6 +46,8 @@ export function Lanes({ player, goTo, zoom, selectMessage }: LanesProps): JSX.El
   const [width, setWidth] = useState(0)
   const colors = useColors()
   const lanes = new LanesGeometry({ record, at, scale, width, laneHeight })
+
+  // Track the available width.
   useLayoutEffect(() => {
     const holder = canvas.current?.parentElement
     if (holder === null || holder === undefined) return undefined
@@ -50,13 +55,17 @@ export function Lanes({ player, goTo, zoom, selectMessage }: LanesProps): JSX.El
     observer.observe(holder)
     return () => observer.disconnect()
   }, [])
+
+  // Paint after every render.
   useLayoutEffect(() => {
     const pen = canvas.current?.getContext('2d', { alpha: false })
     if (pen === null || pen === undefined || colors === undefined || width === 0) return
-    fit(pen.canvas, width, lanes.bottom + axisHeight)
+
+    resizeCanvas(pen.canvas, width, lanes.bottom + axisHeight)
     pen.setTransform(devicePixelRatio, 0, 0, devicePixelRatio, 0, 0)
     new LanesPainter(pen, lanes, colors).draw()
   })
+
   return (
     <div class="lanes">
       <div class="names" aria-hidden="true">
@@ -85,28 +94,30 @@ export function Lanes({ player, goTo, zoom, selectMessage }: LanesProps): JSX.El
           </button>
         </div>
       </div>
-      <Pointed lanes={lanes} goTo={goTo} selectMessage={selectMessage}>
+      <PointerArea lanes={lanes} goTo={goTo} selectMessage={selectMessage}>
         <canvas ref={canvas} aria-hidden="true" />
-      </Pointed>
+      </PointerArea>
     </div>
   )
 }
 
-function fit(canvas: HTMLCanvasElement, width: number, height: number): void {
-  const [wide, high] = [Math.round(width * devicePixelRatio), Math.round(height * devicePixelRatio)]
+function resizeCanvas(canvas: HTMLCanvasElement, width: number, height: number): void {
+  const wide = Math.round(width * devicePixelRatio)
+  const high = Math.round(height * devicePixelRatio)
   if (canvas.width === wide && canvas.height === high) return
+
   canvas.width = wide
   canvas.height = high
   canvas.style.height = `${height}px`
 }
 
-interface PointedProps extends Pick<LanesProps, 'goTo' | 'selectMessage'> {
+interface PointerAreaProps extends Pick<LanesProps, 'goTo' | 'selectMessage'> {
   readonly lanes: LanesGeometry
   readonly children: ComponentChildren
 }
 
 /** A click on the timeline goes to that moment and selects the message there. Hovering describes a message. */
-function Pointed({ lanes, goTo, selectMessage, children }: PointedProps): JSX.Element {
+function PointerArea({ lanes, goTo, selectMessage, children }: PointerAreaProps): JSX.Element {
   const [pointer, setPointer] = useState<Point>()
   const message = pointer === undefined ? undefined : lanes.messageAt(pointer)
   return (

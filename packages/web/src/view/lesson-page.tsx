@@ -20,10 +20,14 @@ export function turnTo(reading: Reading, page: number): void {
   history.replaceState(null, '', lessonLink(reading.name, reading.page))
 }
 
+/**
+ * One page of a lesson: the text with its pager, and the picture. The pages are the steps, then a question, then the
+ * ending with the challenge. A step may show a second run beside the first.
+ */
 export function LessonPage({ reading, change }: LessonProps): JSX.Element {
   const { lesson, page, step, beside, isMoving } = reading
   const isStep = page < lesson.steps.length
-  const stage = ({ run: { picture, record }, scene, at, since }: Shown): JSX.Element => (
+  const renderStage = ({ run: { picture, record }, scene, at, since }: Shown): JSX.Element => (
     <Stage
       omitted={rulesOff(lesson.plan)}
       picture={picture}
@@ -34,8 +38,10 @@ export function LessonPage({ reading, change }: LessonProps): JSX.Element {
       scene={scene}
     />
   )
+
   const main = useRef<HTMLElement>(null)
   useEffect(() => main.current?.scrollTo(0, 0), [page])
+
   return (
     <main
       ref={main}
@@ -65,13 +71,13 @@ export function LessonPage({ reading, change }: LessonProps): JSX.Element {
         <Pager reading={reading} change={change} />
       </div>
       {beside === undefined ? (
-        stage(reading)
+        renderStage(reading)
       ) : (
         <div class="comparison">
           {[reading, beside].map((shown) => (
             <section>
               <h2>{shown.run.record.lens.title}</h2>
-              {stage(shown)}
+              {renderStage(shown)}
             </section>
           ))}
         </div>
@@ -84,6 +90,7 @@ function Pager({ reading, change }: LessonProps): JSX.Element {
   const { name, page, lastPage } = reading
   const next = lessonAfter(name)
   const turn = (by: number) => (): void => change(() => turnTo(reading, page + by))
+
   return (
     <nav class="pager" aria-label="Steps">
       <progress max={lastPage} value={page} aria-label="Progress" />
@@ -113,6 +120,7 @@ function Quiz({ reading, change }: LessonProps): JSX.Element {
     reading.answer = i
     if (i === right) markFinished(name)
   }
+
   return (
     <div class="quiz">
       <h1>

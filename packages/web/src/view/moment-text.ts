@@ -10,9 +10,10 @@ export function momentText({ unit }: Pick<Recorded, 'unit'>, at: number): string
 /** Says when a message was in flight, and whether it arrived. */
 export function transitText({ unit }: Pick<Recorded, 'unit'>, { sent, arrives, isMissed }: Message): string {
   if (unit === 'step') {
-    const end = arrives === undefined ? ', and has not arrived' : arrives === sent ? '' : ` to ${arrives}`
-    return `step ${sent}${end}`
+    if (arrives === undefined) return `step ${sent}, and has not arrived`
+    return arrives === sent ? `step ${sent}` : `step ${sent} to ${arrives}`
   }
+
   const end = arrives === undefined ? ' ms, lost' : ` to ${grouped(arrives, 1)} ms`
   return `${grouped(sent, 1)}${end}${isMissed ? ', but the receiver is down' : ''}`
 }

@@ -1,3 +1,5 @@
+// A lesson's step can outline one or two groups of members, to show that two quorums overlap or that they do not.
+
 import type { NodeId } from 'synod/internal/core'
 import type { JSX } from 'preact'
 import type { PictureProps } from '../pictures/picture.ts'
@@ -13,6 +15,7 @@ export interface Group {
 /** The groups that a step outlines. They appear when the animation has reached the step. */
 export function groupsOf({ record, at, scene }: Pick<PictureProps, 'record' | 'at' | 'scene'>): readonly Group[] {
   if (scene?.quorums === undefined || at < Math.min(scene.at, record.now)) return []
+
   return scene.quorums.map((quorum, i) => ({
     label: quorum.label,
     members: record.members.filter(
@@ -24,6 +27,7 @@ export function groupsOf({ record, at, scene }: Pick<PictureProps, 'record' | 'a
   }))
 }
 
+/** The members that are in both groups. */
 export function commonTo([one, other]: readonly Group[]): readonly NodeId[] {
   return one?.members.filter((id) => other?.members.includes(id) === true) ?? []
 }
@@ -47,9 +51,11 @@ export function QuorumRows(props: PictureProps): JSX.Element | null {
   const { members, liars } = props.record
   const groups = groupsOf(props)
   if (groups.length === 0) return null
+
   const common = commonTo(groups)
   const onlyFirst = groups[0]?.members.filter((id) => !common.includes(id)) ?? []
   const order = [...new Set([...onlyFirst, ...common, ...(groups[1]?.members ?? []), ...members])]
+
   return (
     <div class="quorum-rows" style={{ '--columns': order.length }}>
       {groups.map(({ label, members: inside, hue }, i) => (

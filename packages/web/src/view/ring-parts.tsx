@@ -1,3 +1,5 @@
+// Geometry and SVG elements that all pictures with members in a circle share.
+
 import type { JSX } from 'preact'
 
 export interface Place {
@@ -20,7 +22,8 @@ export function centerOf({ width, axes }: Ellipse): Place {
 /** The first member is on top. Two members stand side by side. */
 export function placeOf(i: number, count: number, ellipse = round): Place {
   const angle = count === 2 ? Math.PI * (1 - i) : (2 * Math.PI * i) / count - Math.PI / 2
-  const [center, { axes }] = [centerOf(ellipse), ellipse]
+  const center = centerOf(ellipse)
+  const { axes } = ellipse
   return { x: center.x + axes.x * Math.cos(angle), y: center.y + axes.y * Math.sin(angle) }
 }
 
@@ -39,7 +42,8 @@ export function along({ from, to, radius }: Line, share: number, margin = 0): Pl
 }
 
 export function Link({ line, isCut }: { readonly line: Line; readonly isCut: boolean }): JSX.Element {
-  const [start, end] = [along(line, 0, 8), along(line, 1, 8)]
+  const start = along(line, 0, 8)
+  const end = along(line, 1, 8)
   return <line class={isCut ? 'link cut' : 'link'} x1={start.x} y1={start.y} x2={end.x} y2={end.y} />
 }
 

@@ -14,7 +14,8 @@ import { between, distance, Space, square, xy, type Box } from './ring/space.ts'
 /** From this many members on, discs are smaller and have no text below them. */
 const crowd = 8
 /** On a phone, the ring has this width in SVG units, and this many pixels per unit. */
-const [phoneWidth, phoneScale] = [496, 0.72]
+const phoneWidth = 496
+const phoneScale = 0.72
 /** The height in pixels of a line of the legend on a phone. */
 const keyHeight = 17
 
@@ -24,28 +25,36 @@ interface RingProps extends CardsProps, Pick<MemberProps, 'timerSpan'> {
 }
 
 /**
- * The members with their tallies and clients, the messages in flight, partitions, and the step's quorums.
+ * Draws the members in a circle, with the messages in flight (dots), the partitions (walls), the step's quorums, and a
+ * card for each client and each count of votes (tally). Most pictures include it. `Seating` places the members, and
+ * `Space` then finds free places for the cards and labels.
  *
- * Parts: `member ID`, `timer ID`, `tally ID`, `client call-INDEX`, `message from-ID to-ID`, `wall`.
+ * A lesson can highlight `member ID`, `timer ID`, `tally ID`, `client call-INDEX`, `message from-ID to-ID` and `wall`.
  */
 export function Ring(props: RingProps): JSX.Element {
   const { record, at, part, selectMessage, isPhone = false } = props
   const { members } = record
   const isCrowded = members.length >= crowd
-  const radius = isCrowded ? 20 : members.length > 5 ? 23 : 27
   const cuts = latest(record.cuts, at)?.links ?? new Set<string>()
-  const seating = new Seating(members, cuts, isPhone ? flattened(props) : round, radius)
-  const [bounds, walls, groups] = [boundsOf(seating, props), seating.walls(), groupsOf(props)]
+  const seating = new Seating(members, cuts, isPhone ? flattened(props) : round, discRadius(members.length))
+  const bounds = boundsOf(seating, props)
+  const walls = seating.walls()
+  const groups = groupsOf(props)
+
   const space = new Space(bounds, isPhone ? 16 : 13)
   for (const id of members) reserveMember({ ...props, id, seating, space })
   for (const wall of walls) reserveWall(wall, space)
+
   // A flat ring has space for the scheduler only in its corner.
   const scheduler =
     record.scheduler && space.take({ ...(isPhone ? { x: 70, y: 16 } : seating.center), width: 112, height: 48 })
+
   // Cards are placed first, so that moving messages do not push them around.
   const cards = isCrowded ? [] : placeCards(props, seating, space)
   const dots = dotsOf(props, seating)
+  const smallDotsFirst = dots.toSorted((a, b) => Number(b.shape === 'small') - Number(a.shape === 'small'))
   const { labels, legend } = nameDots(dots, space)
+
   return (
     <div class="network">
       <svg
@@ -81,11 +90,9 @@ export function Ring(props: RingProps): JSX.Element {
         {cards.map((card) => (
           <CardMark card={card} />
         ))}
-        {dots
-          .toSorted((a, b) => Number(b.shape === 'small') - Number(a.shape === 'small'))
-          .map((dot) => (
-            <DotMark dot={dot} selectMessage={selectMessage} />
-          ))}
+        {smallDotsFirst.map((dot) => (
+          <DotMark dot={dot} selectMessage={selectMessage} />
+        ))}
         {labels.map((label) => (
           <LabelMark label={label} />
         ))}
@@ -101,6 +108,11 @@ export function Ring(props: RingProps): JSX.Element {
   )
 }
 
+function discRadius(memberCount: number): number {
+  if (memberCount >= crowd) return 20
+  return memberCount > 5 ? 23 : 27
+}
+
 /** A phone lacks height. The ring gets flatter instead of smaller, so that its text stays readable. */
 function flattened({ record: { members }, height, scene, below = 290 }: RingProps): Ellipse {
   const count = members.length
@@ -108,10 +120,12 @@ function flattened({ record: { members }, height, scene, below = 290 }: RingProp
   const span = count % 2 === 0 ? 2 : 1 + Math.cos(Math.PI / count)
   const free = height - below - (scene?.quorums === undefined ? 0 : keyHeight)
   const fitting = (free / phoneScale - 120) / Math.max(1, span)
-  return { width: phoneWidth, axes: { x: 164, y: Math.min(round.axes.y, Math.max(count > 3 ? 64 : 48, fitting)) } }
+
+  const flattest = count > 3 ? 64 : 48
+  return { width: phoneWidth, axes: { x: 164, y: Math.min(round.axes.y, Math.max(flattest, fitting)) } }
 }
 
-/** The members and their words. A tall picture adds a margin for cards. */
+/** The box around the members and their status texts. A tall picture adds a margin for cards. */
 function boundsOf(seating: Seating, { isPhone = false, height }: RingProps): Box {
   const margin = isPhone ? 0 : 12
   // On a phone, only a ring of five needs it: the top member's neighbors leave no space for its card.
@@ -120,6 +134,7 @@ function boundsOf(seating: Seating, { isPhone = false, height }: RingProps): Box
   return { x: seating.center.x, y: (top + bottom) / 2, width: seating.ellipse.width + 2 * margin, height: bottom - top }
 }
 
+/** Keeps labels off a wall, by reserving small squares along it. */
 function reserveWall(corners: readonly Place[], space: Space): void {
   for (const [i, to] of corners.entries()) {
     const from = corners[i - 1] ?? to

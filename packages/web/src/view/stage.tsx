@@ -14,6 +14,8 @@ export function Stage({ picture: Drawing, omitted, focus, ...shown }: StageProps
   const { record, at } = shown
   const holder = useRef<HTMLDivElement>(null)
   const [size, setSize] = useState({ width: 0, height: 0, isPhone: false })
+
+  // A picture lays itself out for the size of its frame.
   useLayoutEffect(() => {
     const element = holder.current
     if (element === null) return undefined
@@ -40,6 +42,7 @@ export function Stage({ picture: Drawing, omitted, focus, ...shown }: StageProps
     if (comparison !== null) scrollToHighlights(comparison)
   }, [focus, size])
 
+  // A picture names each of its parts, and gets the CSS class `lit` for those that the lesson highlights.
   const part = (...names: readonly string[]): string => (focus.some((each) => matches(each, names)) ? 'lit' : '')
   return (
     <div class="stage">

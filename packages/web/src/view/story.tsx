@@ -5,7 +5,7 @@ import type { Recorded } from '../recording/recording.ts'
 import { firstAfter, timeOf } from '../recording/sorted.ts'
 import { Words } from './words.tsx'
 
-const shown = 8
+const eventsShown = 8
 
 /** The event that the headline shows: the latest key event. On a model checker path, every step is one. */
 export function headlineAt({ story, unit }: Recorded, at: number): TimedEvent | undefined {
@@ -23,8 +23,9 @@ export function Story({
   readonly goTo: (time: number) => void
 }): JSX.Element {
   const end = firstAfter(record.story, at, timeOf)
-  const recent = record.story.slice(Math.max(0, end - shown), end).toReversed()
+  const recent = record.story.slice(Math.max(0, end - eventsShown), end).toReversed()
   const headline = headlineAt(record, at)
+
   return (
     <section class="story">
       <h2>What happened</h2>

@@ -6,7 +6,7 @@ const speeds = [0.25, 0.5, 1, 2, 4]
 
 export interface TimeActions {
   readonly goTo: (time: number) => void
-  readonly step: (direction: 1 | -1, turns: boolean) => void
+  readonly step: (direction: 1 | -1, keyEventsOnly: boolean) => void
   readonly play: (isPlaying: boolean) => void
   readonly setSpeed: (speed: number) => void
 }
@@ -19,15 +19,15 @@ export function TimeBar({ player, actions }: { readonly player: Player; readonly
     <footer>
       <Track player={player} goTo={goTo} />
       <div class="transport">
-        <Press name="Previous key event (Shift ←)" icon="previous" act={() => step(-1, true)} />
-        <Press name="Step back (←)" icon="back" act={() => step(-1, false)} />
-        <Press
+        <IconButton name="Previous key event (Shift ←)" icon="previous" act={() => step(-1, true)} />
+        <IconButton name="Step back (←)" icon="back" act={() => step(-1, false)} />
+        <IconButton
           name={isPlaying ? 'Pause (Space)' : 'Play (Space)'}
           icon={isPlaying ? 'pause' : 'play'}
           act={() => play(!isPlaying)}
         />
-        <Press name="Step forward (→)" icon="on" act={() => step(1, false)} />
-        <Press name="Next key event (Shift →)" icon="next" act={() => step(1, true)} />
+        <IconButton name="Step forward (→)" icon="on" act={() => step(1, false)} />
+        <IconButton name="Next key event (Shift →)" icon="next" act={() => step(1, true)} />
         <output class="clock">{momentText(player.record, at)}</output>
         <p class="keys" aria-hidden="true">
           <kbd>Space</kbd> plays <kbd>←</kbd> <kbd>→</kbd> step <kbd>?</kbd> all keys
@@ -75,7 +75,7 @@ function Track({ player, goTo }: { readonly player: Player; readonly goTo: (time
   )
 }
 
-function Press({
+function IconButton({
   name,
   icon,
   act,

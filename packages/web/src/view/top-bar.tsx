@@ -11,7 +11,8 @@ interface TopBarProps {
 /** The links to the front page and the manual, the title, and the buttons that open, save and share a run. */
 export function TopBar({ session, redraw }: TopBarProps): JSX.Element {
   const { reading, player, origin, notice } = session
-  const attempt = async (act: () => Promise<void>): Promise<void> => {
+
+  const runAndReport = async (act: () => Promise<void>): Promise<void> => {
     try {
       await act()
     } catch (error) {
@@ -19,15 +20,18 @@ export function TopBar({ session, redraw }: TopBarProps): JSX.Element {
     }
     redraw()
   }
+
   const open = async (input: HTMLInputElement): Promise<void> => {
     const file = input.files?.[0]
     // Otherwise choosing the same file again would do nothing.
     input.value = ''
     if (file === undefined) return
+
     await session.openArtefact(await file.text(), file.name)
     // No URL names this run. A fragment of its own keeps the links to all other pages working.
     history.pushState(null, '', openedLink)
   }
+
   const isFront = reading === undefined && player === undefined
   return (
     <header class="top">
@@ -53,15 +57,19 @@ export function TopBar({ session, redraw }: TopBarProps): JSX.Element {
             <input
               type="file"
               accept=".json"
-              onChange={({ currentTarget }) => void attempt(() => open(currentTarget))}
+              onChange={({ currentTarget }) => void runAndReport(() => open(currentTarget))}
             />
           </label>
           {player !== undefined && (
             <>
-              <button type="button" class="button" onClick={() => void attempt(async () => save(await session.save()))}>
+              <button
+                type="button"
+                class="button"
+                onClick={() => void runAndReport(async () => download(await session.save()))}
+              >
                 Save
               </button>
-              <button type="button" class="button" onClick={() => void attempt(() => copyLink(session))}>
+              <button type="button" class="button" onClick={() => void runAndReport(() => copyLink(session))}>
                 Copy link
               </button>
             </>
@@ -94,6 +102,7 @@ async function copyLink(session: Session): Promise<void> {
   const link = await session.link()
   if (link === undefined) throw new Error('This run is too long for a link. Save it as a file instead.')
   history.replaceState(session.work, '', link)
+
   // The clipboard is missing on plain HTTP, and the browser may deny access to it.
   const isCopied = await (navigator.clipboard as Clipboard | undefined)?.writeText(location.href).then(
     () => true,
@@ -102,7 +111,7 @@ async function copyLink(session: Session): Promise<void> {
   session.notice = isCopied === true ? 'The link is copied.' : 'The link is in the address bar.'
 }
 
-function save(text: string): void {
+function download(text: string): void {
   const link = document.createElement('a')
   link.href = URL.createObjectURL(new Blob([text], { type: 'application/json' }))
   link.download = 'synod-run.json'

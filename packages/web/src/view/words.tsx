@@ -18,6 +18,8 @@ export function Prose({ text }: { readonly text: string }): JSX.Element {
     if (part.startsWith('{')) return <b class="member-name">{inner}</b>
     return part.startsWith('*') ? <dfn>{inner}</dfn> : <code>{inner}</code>
   }
+
+  // Splitting on a group puts the plain text at even indexes, and the marked parts at odd ones.
   return (
     <>
       {unbroken(text)

@@ -1,3 +1,6 @@
+// What the lenses of the three blockchains share: a member's visible state (its look), the labels of blocks and
+// payments, and the sentences about new blocks and switches of branch. A tip is the last block of a member's chain.
+
 import type { ChainBlock, ChainNodeState, ExchangeMessage, Payment, TreeEntry } from 'synod/internal/chain'
 import type { NodeId } from 'synod/internal/core'
 import type { Event, Look, Past, Table } from '../../recording/lens.ts'
@@ -51,7 +54,11 @@ export function lookAtChain<Block extends ChainBlock>(
   words: string,
 ): Omit<ChainLook, 'perMember'> {
   const ids = applied.slice(-blocksMax).map(({ id }) => id)
-  const entries = (applied.length < blocksMax ? [ledger.chain, ...ids] : ids).flatMap((id) => tree.entries[id] ?? [])
+
+  // A short chain is shown with its genesis block, whose ID is `ledger.chain`.
+  const shownIds = applied.length < blocksMax ? [ledger.chain, ...ids] : ids
+  const entries = shownIds.flatMap((id) => tree.entries[id] ?? [])
+
   return {
     role: 'follows',
     words,
@@ -66,7 +73,9 @@ export function lookAtChain<Block extends ChainBlock>(
   }
 }
 
-/** `open` lists the blocks that came after the last final one. */
+/**
+ * The recent blocks that a member knows, but that are not in its chain. `open` lists those after the last final one.
+ */
 export function rivalsOf<Block extends ChainBlock>(
   { applied, tree }: ChainNodeState<Block, unknown>,
   open: readonly string[],
@@ -138,6 +147,7 @@ export function meaningOfExchange(message: ExchangeMessage<ChainBlock>): Meaning
 
 /** The blocks that the member has removed from its chain since the earlier look. */
 export function lostBlocks(now: ChainLook, before: ChainLook): readonly ShownBlock[] {
+  // Walk back along both chains until they meet.
   const lost: ShownBlock[] = []
   let kept = now.entries().at(-1)
   for (let old = before.entries().at(-1); old !== undefined; old = parentOf(old, before)) {
@@ -145,6 +155,7 @@ export function lostBlocks(now: ChainLook, before: ChainLook): readonly ShownBlo
     if (kept?.block.id === old.block.id) break
     lost.push(shownBlock(old))
   }
+
   return lost.toReversed()
 }
 
@@ -155,6 +166,7 @@ function parentOf({ block: { parent } }: TreeEntry<ChainBlock>, look: ChainLook)
 /** Reports that a member has switched to another branch, if it has. */
 export function switched(id: NodeId, lost: readonly ShownBlock[], branch: string, why: Phrase): readonly Event[] {
   if (lost.length === 0) return []
+
   const count = lost.length === 1 ? `block ${lost[0]?.height}` : `blocks ${lost[0]?.height} to ${lost.at(-1)?.height}`
   const payments = lost.flatMap((block) => block.payments.map((payment) => `“${paymentText(payment)}”`)).join(', ')
   const including = payments === '' ? '' : `, including ${payments}`
@@ -167,7 +179,9 @@ export function newTip(id: NodeId, { blocks }: ChainLook, before: ChainLook, pas
   const tip = blocks.at(-1)
   if (tip?.producer !== id || before.rivals?.some(({ key }) => key === tip.key) === true) return undefined
   if (!past.isNew(`produced ${tip.key}`)) return undefined
-  return `block ${tip.height}${tip.payments.length === 0 ? '' : `: ${tip.payments.map(paymentText).join(', ')}`}`
+
+  const payments = tip.payments.length === 0 ? '' : `: ${tip.payments.map(paymentText).join(', ')}`
+  return `block ${tip.height}${payments}`
 }
 
 export function describePayment(operation: unknown): string {

@@ -3,7 +3,9 @@ import type { Cell, Damage, Look, Seen } from '../../recording/lens.ts'
 import { phrase } from '../../recording/phrase.ts'
 import { isMembershipText } from './store-text.ts'
 
-// Describes what a violated invariant means, in the words of the pictures.
+// When a student switches a rule off, the run continues after the violated invariant. These functions find the concrete
+// harm (the damage), such as a lost write, and describe it. Each receives `seen`: all visible states that the honest
+// members have had, oldest first. In a state, `cells` holds the end of the log, and a firm cell is committed.
 
 /** Two members have decided different values. `decided` returns an empty string until a member has decided. */
 export function splitDecision<Shown extends Look>(
@@ -13,6 +15,7 @@ export function splitDecision<Shown extends Look>(
   const [first, ...rest] = seen.filter(({ look }) => decided(look) !== '')
   const other = first && rest.find(({ look }) => decided(look) !== decided(first.look))
   if (first === undefined || other === undefined) return []
+
   return [
     {
       name: 'split decision',
@@ -34,10 +37,10 @@ function entriesOf({ id, look: { cells, firstCell } }: Seen<Look>): readonly Ent
 
 /** Two replicas have committed different requests under one sequence number. */
 export function splitOrder(seen: readonly Seen<Look>[]): readonly Damage[] {
-  const firsts = new Map<number, Entry>()
+  const firstByIndex = new Map<number, Entry>()
   for (const entry of seen.flatMap(entriesOf).filter(({ isFirm }) => isFirm)) {
-    const first = firsts.get(entry.index) ?? entry
-    firsts.set(entry.index, first)
+    const first = firstByIndex.get(entry.index) ?? entry
+    firstByIndex.set(entry.index, first)
     if (first.text !== entry.text)
       return [
         {
@@ -64,10 +67,12 @@ function doubleVotes(seen: readonly Seen<TermLook>[]): readonly Damage[] {
   return seen.flatMap(({ id, look: { term, fields } }) => {
     const vote = String(fields?.['votedFor'] ?? '')
     if (vote === '') return []
+
     const name = `vote ${id} ${term}`
     const first = votes.get(name) ?? vote
     votes.set(name, first)
     if (first === vote) return []
+
     return {
       name,
       phrase: phrase`${[id]} has voted for both ${[first, vote]} in term ${term}`,
@@ -80,9 +85,11 @@ function rivalLeaders(seen: readonly Seen<TermLook>[]): readonly Damage[] {
   const leaders = new Map<number, NodeId>()
   return seen.flatMap(({ id, look: { term, role } }) => {
     if (role !== 'leads') return []
+
     const first = leaders.get(term) ?? id
     leaders.set(term, first)
     if (first === id) return []
+
     return {
       name: `leaders ${term}`,
       phrase: phrase`Term ${term} has two leaders: ${[first, id]}`,
@@ -101,7 +108,10 @@ function lacks({ cells, firstCell }: Look, { index, text, note }: Entry): boolea
   return index > firstCell && (cell?.text !== text || cell.note !== note)
 }
 
-/** A committed entry is missing from a later leader, and is then overwritten. */
+/**
+ * Finds three stages in the loss of a committed entry: a later leader lacks it, a member erases it from its log, and a
+ * member commits another entry at its index.
+ */
 function lostEntries(seen: readonly Seen<TermLook>[]): readonly Damage[] {
   const committed = new Map<number, Entry & { readonly term: number }>()
   const previous = new Map<NodeId, Look>()
@@ -109,30 +119,39 @@ function lostEntries(seen: readonly Seen<TermLook>[]): readonly Damage[] {
   for (const { id, look } of seen) {
     const before = previous.get(id)
     previous.set(id, look)
+
     for (const entry of entriesOf({ id, look }))
       if (entry.isFirm && !committed.has(entry.index)) committed.set(entry.index, { ...entry, term: look.term })
+
     const missing = [...committed.values()].filter((entry) => entry.term <= look.term && lacks(look, entry))
     const entry = missing.find(isWrite) ?? missing[0]
     if (entry === undefined) continue
+
     const { index } = entry
-    const named = isWrite(entry) ? `write ${entry.text}` : `entry “${entry.text}”`
+    const entryName = isWrite(entry) ? `write ${entry.text}` : `entry “${entry.text}”`
+
     if (look.role === 'leads')
       found.push({
         name: `missing ${index}`,
-        phrase: phrase`${[id]} leads term ${look.term} without the committed ${named}`,
+        phrase: phrase`${[id]} leads term ${look.term} without the committed ${entryName}`,
         why: phrase`${[entry.id]} committed it at index ${index}. Followers copy the leader’s log, so this leader will never restore it.`,
       })
-    const rival = entriesOf({ id, look }).find((own) => own.isFirm && missing.some((lost) => lost.index === own.index))
-    if (before !== undefined && !lacks(before, entry) && look.term > entry.term)
+
+    const isErased = before !== undefined && !lacks(before, entry) && look.term > entry.term
+    if (isErased)
       found.push({
         name: `erased ${index}`,
-        phrase: phrase`The committed ${named} is erased from ${[id]}’s log`,
+        phrase: phrase`The committed ${entryName} is erased from ${[id]}’s log`,
         why: phrase`The new leader’s entries replace it, although a committed entry must stay forever.`,
       })
+
+    const rival = entriesOf({ id, look }).find(
+      (held) => held.isFirm && missing.some((lost) => lost.index === held.index),
+    )
     if (rival !== undefined)
       found.push({
         name: `lost ${index}`,
-        phrase: phrase`The committed ${named} is lost`,
+        phrase: phrase`The committed ${entryName} is lost`,
         why: phrase`${[id]} has committed a log without it. Index ${rival.index} was committed twice: first as “${committed.get(rival.index)?.text ?? ''}”, and now as “${rival.text}”.`,
       })
   }

@@ -1,3 +1,6 @@
+// The playground knows nothing about the state of a user's own protocol. These functions guess from common field names
+// whether it holds a log, so that the page can draw the members' logs side by side.
+
 /** An entry of a user's log. */
 export interface LogEntry {
   readonly term: number | undefined
@@ -21,7 +24,8 @@ export function logIn(state: unknown): FoundLog | undefined {
   const [field, log] = fieldsOf(state).find(([name]) => name === 'log' || name === 'entries') ?? []
   const items = fieldsOf(log)
   if (field === undefined || typeof log !== 'object' || items.some(([key]) => !/^\d+$/.test(key))) return undefined
-  // Many implementations begin their array with a placeholder of term 0.
+
+  // Indexes start at 1, so an array's positions are shifted, unless it begins with a placeholder of term 0.
   const first = Array.isArray(log) && numberIn(log[0], termNames) !== 0 ? 1 : 0
   const entries = items.flatMap(([key, item]) => (item === null ? [] : [[Number(key) + first, entryOf(item)] as const]))
   return { field, entries: new Map(entries), committed: numberIn(state, /^commit(ted)?(Index|Length)?$/) }
@@ -40,6 +44,7 @@ export function wordsOf(value: unknown): string[] {
   if (value === null || value === undefined) return []
   if (typeof value !== 'object') return [typeof value === 'string' ? value : JSON.stringify(value)]
   if ('operation' in value) return wordsOf(value.operation)
+
   const { type, ...others } = value as Readonly<Record<string, unknown>>
   return [type, ...Object.values(others)].flatMap(wordsOf)
 }
@@ -55,16 +60,21 @@ export function fieldsOf(value: unknown): [name: string, value: unknown][] {
 
 /** Chooses the `count` indexes that are closest to the first conflict between the logs, or to the end of a log. */
 export function shownIndexes(logs: readonly FoundLog[], count: number): readonly number[] {
-  const all = [...new Set(logs.flatMap(({ entries }) => [...entries.keys()]))].toSorted((a, b) => a - b)
-  const last = all.at(-1) ?? 0
-  if (all.length <= count) return [...all, ...Array.from({ length: count - all.length }, (_, i) => last + i + 1)]
-  const conflict = all.find(
-    (index) => new Set(logs.flatMap(({ entries }) => entries.get(index)?.detail ?? [])).size > 1,
-  )
+  const indexes = [...new Set(logs.flatMap(({ entries }) => [...entries.keys()]))].toSorted((a, b) => a - b)
+  const last = indexes.at(-1) ?? 0
+  if (indexes.length <= count) {
+    const padding = Array.from({ length: count - indexes.length }, (_, i) => last + i + 1)
+    return [...indexes, ...padding]
+  }
+
+  const versionsAt = (index: number): Set<string> =>
+    new Set(logs.flatMap(({ entries }) => entries.get(index)?.detail ?? []))
+  const conflict = indexes.find((index) => versionsAt(index).size > 1)
   const anchors = [conflict ?? last, ...logs.map(({ entries }) => [...entries.keys()].at(-1) ?? last)]
   const distance = (index: number): number =>
     index === conflict ? -1 : Math.min(...anchors.map((anchor) => Math.abs(anchor - index)))
-  return all
+
+  return indexes
     .toSorted((a, b) => distance(a) - distance(b) || b - a)
     .slice(0, count)
     .toSorted((a, b) => a - b)

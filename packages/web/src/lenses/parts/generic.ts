@@ -1,3 +1,6 @@
+// Fallback lenses (recording/lens.ts) for protocols and models that the playground has no description of, such as a
+// user's own. They know nothing about a state or a message, and show it field by field.
+
 import type { SceneNode } from 'synod/internal/explorer'
 import type { ParticipantNode } from 'synod/internal/simulator'
 import type { ExploredLens } from '../../recording/explored-lens.ts'
@@ -70,12 +73,14 @@ function stateLook(state: unknown, words: string): StateLook {
   const look: Look = { role: 'follows', words, number: '', cells: [], firstCell: 0, fields }
   const log = logIn(state)
   if (log === undefined) return look
+
   const role = String(fields['role'] ?? '').toLowerCase()
   const term = numberIn(state, /^(currentTerm|term)$/)
   const entries = [...log.entries].map(([index, { text }]) => `${index}: ${text}`)
+  const activeRole = role === 'candidate' ? 'asks' : 'follows'
   return {
     ...look,
-    role: role === 'leader' ? 'leads' : role === 'candidate' ? 'asks' : 'follows',
+    role: role === 'leader' ? 'leads' : activeRole,
     words: role,
     number: term === undefined ? '' : `term ${term}`,
     fields: { ...fields, [log.field]: entries.join(', ') },
@@ -91,19 +96,22 @@ function fieldTexts(value: unknown): Fields {
 function messageText(message: unknown): string {
   const fields = fieldsOf(message)
   const { type, term, entries } = Object.fromEntries(fields)
+
   // A log's messages have too many numbers to list without their names. The inspector shows them all.
   if (typeof type === 'string' && (typeof term === 'number' || Array.isArray(entries))) {
     const count = Array.isArray(entries) ? entries.length : 0
-    return [
-      type,
-      ...(typeof term === 'number' ? [`term ${term}`] : []),
-      ...(count === 0 ? [] : [count === 1 ? '1 entry' : `${count} entries`]),
-      ...fields.flatMap(([name, value]) => (value === false ? `${name}: no` : [])),
-    ].join(', ')
+    const parts = [type]
+    if (typeof term === 'number') parts.push(`term ${term}`)
+    if (count > 0) parts.push(count === 1 ? '1 entry' : `${count} entries`)
+    for (const [name, value] of fields) if (value === false) parts.push(`${name}: no`)
+    return parts.join(', ')
   }
-  const isNumber = ([name, value]: (typeof fields)[number]): boolean => name === 'request' && typeof value === 'number'
-  const said = fields.filter((field) => !isNumber(field)).map(([, value]) => textOf(value))
-  return [...said, ...fields.filter(isNumber).map(([name, value]) => `(${name} ${String(value)})`)].join(' ')
+
+  const isRequestNumber = ([name, value]: (typeof fields)[number]): boolean =>
+    name === 'request' && typeof value === 'number'
+  const values = fields.filter((field) => !isRequestNumber(field)).map(([, value]) => textOf(value))
+  const requestNumbers = fields.filter(isRequestNumber).map(([name, value]) => `(${name} ${String(value)})`)
+  return [...values, ...requestNumbers].join(' ')
 }
 
 /** Formats a value as briefly as possible, for a narrow cell. */
@@ -113,6 +121,7 @@ function textOf(value: unknown): string {
   if (typeof value === 'string') return value
   if (typeof value !== 'object') return JSON.stringify(value) ?? ''
   if ('id' in value && 'operation' in value) return `${wordsOf(value).join(' ')} (request ${textOf(value.id)})`
+
   return fieldsOf(value)
     .map(([name, field]) => [name, textOf(field)])
     .filter(([, text]) => text !== '')

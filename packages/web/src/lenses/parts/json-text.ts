@@ -1,3 +1,5 @@
+// Labels for the values of the protocols that decide one value. In the simulator, their commands hold JSON.
+
 import type { Command } from 'synod/internal/core'
 import { jsonOf, type Json } from 'synod/internal/simulator'
 

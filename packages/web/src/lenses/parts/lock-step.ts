@@ -1,3 +1,6 @@
+// The lens (recording/lens.ts) that the Byzantine generals and Dolev-Strong share. Both run in synchronous rounds, in
+// which members relay the sender's value. The picture `rounds` draws the result.
+
 import { crc32, openFrame, type Codec, type NodeId } from 'synod/internal/core'
 import type { Joined, LockStepMessage, LockStepState, SignedValue } from 'synod/internal/protocols/lock-step'
 import type { ParticipantNode, SimulatedNode, Subject } from 'synod/internal/simulator'
@@ -11,6 +14,7 @@ import { inputText } from './json-text.ts'
 
 export interface LockStepLook extends Look {
   readonly round: number
+  /** The values that the member has accepted. */
   readonly knows: readonly string[]
   readonly decision: string | undefined
 }
@@ -23,6 +27,7 @@ export interface Relayed {
 }
 
 export interface LockStepMeaning extends Meaning {
+  /** What the message claims, and in which round. */
   readonly said?: Relayed & { readonly round: number }
 }
 
@@ -30,6 +35,7 @@ export interface LockStepMeaning extends Meaning {
 export interface RoundsLens<State, Message> {
   readonly title: string
   readonly codec: Codec<LockStepMessage<Message>, Joined>
+  /** The values that the student's writes propose, in turn. */
   readonly values: readonly string[]
   /** The values that a node has accepted. */
   readonly heard: (state: State) => readonly string[]
@@ -56,20 +62,20 @@ export function meaningOf(said: NonNullable<LockStepMeaning['said']>): LockStepM
 /** The lens is made for each plan, because a node's state does not include the number of rounds. */
 export function lockStepRecorder<Simulated extends SimulatedNode, State, Message>(
   subject: Subject<Simulated, ParticipantNode<LockStepState<State, Message>>>,
-  own: RoundsLens<State, Message>,
+  algorithm: RoundsLens<State, Message>,
 ): Record {
   return (plan) => {
     const { faults = Infinity } = plan.settings as Partial<LockStepSettings>
-    return recorder(subject, lockStepLens(own, faults + 1))(plan)
+    return recorder(subject, lockStepLens(algorithm, faults + 1))(plan)
   }
 }
 
 function lockStepLens<State, Message>(
-  own: RoundsLens<State, Message>,
+  algorithm: RoundsLens<State, Message>,
   rounds: number,
 ): Lens<ParticipantNode<LockStepState<State, Message>>, LockStepLook> {
   return {
-    title: own.title,
+    title: algorithm.title,
     picture: 'rounds',
     table: { title: 'What each has heard', columns: undefined, firm: 'heard', open: '', note: '' },
     beginning: {
@@ -78,15 +84,18 @@ function lockStepLens<State, Message>(
       tone: 'calm',
     },
     look: ({ state: { round, place, decision }, decided }) => {
-      const knows = place === undefined ? [] : own.heard(place)
+      const knows = place === undefined ? [] : algorithm.heard(place)
       const isDone = decided.length > 0
       // A traitor finishes without reporting a decision.
       const isListening = !isDone && round > 0 && round <= rounds
-      const undecided = round === 0 ? 'waits' : isListening ? 'listens' : 'finished'
+      const activity = isListening ? 'listens' : 'finished'
+      const undecided = round === 0 ? 'waits' : activity
+      const roundText = isListening ? `round ${round}` : ''
+
       return {
         role: isListening ? 'asks' : 'follows',
         words: isDone ? 'decided' : undecided,
-        number: isDone ? (decision ?? 'default') : isListening ? `round ${round}` : '',
+        number: isDone ? (decision ?? 'default') : roundText,
         cells: knows.map((text) => ({ text, note: '', isFirm: true })),
         firstCell: 0,
         fields: { 'values accepted': knows.join(', ') || 'none' },
@@ -96,23 +105,23 @@ function lockStepLens<State, Message>(
       }
     },
     read: (frame): LockStepMeaning => {
-      const message = own.codec.readMessage(openFrame(frame, crc32))
+      const message = algorithm.codec.readMessage(openFrame(frame, crc32))
       if (message.type === 'begin') return { kind: 'other', text: 'begin' }
-      return meaningOf({ ...own.relayed(message.message), round: message.round })
+      return meaningOf({ ...algorithm.relayed(message.message), round: message.round })
     },
     narrate: (id, now, before, past) => {
       if (now.round === 0 || before === undefined) return []
-      const first: readonly Event[] = past.isNew('begin') ? [started(id)] : []
-      return [...first, ...events(id, now, before, own.rule)]
+      const first: readonly Event[] = past.isNew('begin') ? [firstRoundEvent(id)] : []
+      return [...first, ...memberEvents(id, now, before, algorithm.rule)]
     },
     damage: (seen) => splitDecision(seen, ({ decision = '' }) => decision),
     describe: inputText,
-    write: (count) => ({ propose: own.values[(count - 1) % own.values.length] }),
+    write: (count) => ({ propose: algorithm.values[(count - 1) % algorithm.values.length] }),
     liars: ({ settings }) => (settings as Partial<LockStepSettings>).liars ?? [],
   }
 }
 
-function started(id: NodeId): Event {
+function firstRoundEvent(id: NodeId): Event {
   return {
     phrase: phrase`${[id]} begins the first round`,
     why: phrase`A round is long enough for every message to arrive. Tolerating f traitors takes f + 1 rounds.`,
@@ -121,19 +130,19 @@ function started(id: NodeId): Event {
   }
 }
 
-function events(id: NodeId, now: LockStepLook, before: LockStepLook, rule: string): readonly Event[] {
-  const news = now.knows.slice(before.knows.length)
-  return [
-    ...(news.length > 0 ? [{ phrase: phrase`${[id]} accepts ${news.join(', ')}`, tone: 'calm' } as const] : []),
-    ...(now.decision !== undefined && before.decision === undefined
-      ? [
-          {
-            phrase: phrase`${[id]} decides ${now.decision}`,
-            why: phrase`${rule}`,
-            tone: 'leads',
-            isKeyEvent: true,
-          } as const,
-        ]
-      : []),
-  ]
+function memberEvents(id: NodeId, now: LockStepLook, before: LockStepLook, rule: string): readonly Event[] {
+  const events: Event[] = []
+
+  const accepted = now.knows.slice(before.knows.length)
+  if (accepted.length > 0) events.push({ phrase: phrase`${[id]} accepts ${accepted.join(', ')}`, tone: 'calm' })
+
+  if (now.decision !== undefined && before.decision === undefined)
+    events.push({
+      phrase: phrase`${[id]} decides ${now.decision}`,
+      why: phrase`${rule}`,
+      tone: 'leads',
+      isKeyEvent: true,
+    })
+
+  return events
 }

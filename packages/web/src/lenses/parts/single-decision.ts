@@ -2,11 +2,11 @@ import type { NodeId } from 'synod/internal/core'
 import type { Cell, Event, Past } from '../../recording/lens.ts'
 import { phrase, type Phrase } from '../../recording/phrase.ts'
 
-// For protocols that decide one value.
+// Helpers for the lenses of protocols that decide one value. The values that a student proposes are colors.
 
 const colors = ['red', 'green', 'blue', 'yellow']
 
-/** The visitor's `count`th proposal. */
+/** The operation for the student's `count`th proposal. */
 export function askColor(count: number): unknown {
   return { ask: colors[(count - 1) % colors.length] }
 }

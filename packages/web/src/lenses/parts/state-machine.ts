@@ -1,3 +1,5 @@
+// Reads a simulated member's key-value store, for the pictures that show its state machine and its snapshots.
+
 import { decodeUtf8 } from 'synod/internal/core'
 import { Member } from 'synod/internal/member'
 import { rangeOf, ReplicatedStore } from 'synod/internal/store'
@@ -31,8 +33,10 @@ const allKeys = rangeOf(Uint8Array.of(0), { rangeEnd: Uint8Array.of(0) })
 /** Reads the store of a simulated member. Returns undefined for any other host. */
 export function machineOf(host: unknown): MachineLook | undefined {
   if (!(host instanceof Member && host.machine instanceof ReplicatedStore)) return undefined
+
   const range = host.machine.store.range(allKeys)
   if (range.type === 'error') throw new Error(`The store cannot be read: ${range.message}`)
+
   const versions = range.kvs.map(({ key, value, modRevision }) => ({
     key: decodeUtf8(key),
     value: decodeUtf8(value),

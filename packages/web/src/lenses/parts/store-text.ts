@@ -1,3 +1,6 @@
+// Short labels for log entries, messages and client operations, for the protocols that replicate the key-value store
+// in the playground: Raft, Multi-Paxos and PBFT.
+
 import { crc32, decodeUtf8, isJoint, openFrame, type Codec, type Command, type Membership } from 'synod/internal/core'
 import { readPeerMessage } from 'synod/internal/member'
 import { Operations } from 'synod/internal/store'
@@ -15,15 +18,21 @@ interface Content {
 function membershipText(membership: Membership, previous: Membership | undefined): string {
   const { voters, learners, contacts } = membership
   if (isJoint(membership)) return 'joint config'
+
   const config = `config ${voters.join(' ')}`
   if (previous === undefined) return learners.length > 0 ? `learner ${learners.join(' ')}` : config
   if (isJoint(previous) || voters.join() !== previous.voters.join()) return config
+
   const added = learners.filter((id) => !previous.learners.includes(id))
   if (added.length > 0) return `learner ${added.join(' ')}`
+
   const updated = Object.keys(contacts).filter((id) => contacts[id] !== previous.contacts[id])
   return updated.length > 0 ? `info ${updated.join(' ')}` : config
 }
 
+/**
+ * Whether a label comes from `membershipText`. A write to a key named `config` reads `config = 1`, and does not match.
+ */
 export function isMembershipText(text: string): boolean {
   return /^(joint config$|(learner|config|info) (?!=))/.test(text)
 }
@@ -31,12 +40,13 @@ export function isMembershipText(text: string): boolean {
 /** An entry's text for a narrow cell: `x=1`, `abc`, `joint`, `+d` or `info`. */
 export function shortText(text: string): string {
   if (!isMembershipText(text)) return text.replaceAll(' ', '')
+
   const [kind = '', ...ids] = text.split(' ')
   if (kind === 'learner') return `+${ids.join('')}`
   return kind === 'config' ? ids.join('') : kind
 }
 
-/** Commands never change, and logs and messages share them. */
+/** Caches the labels. Commands never change, and logs and messages share them. */
 const texts = new WeakMap<Command, string>()
 
 /** A log entry's text. `nothing` names an empty entry, and `previous` is the membership before the entry. */
@@ -46,22 +56,26 @@ export function contentText({ command, membership }: Content, nothing: string, p
 }
 
 export function commandText(command: Command): string {
-  let text = texts.get(command)
-  if (text === undefined) texts.set(command, (text = read(command)))
+  const cached = texts.get(command)
+  if (cached !== undefined) return cached
+
+  const text = describeCommand(command)
+  texts.set(command, text)
   return text
 }
 
-function read(command: Command): string {
+function describeCommand(command: Command): string {
   const { bytes, origin } = command
   if (origin === '') return unnamed(command)
-  const said: string[] = []
+
+  const labels: string[] = []
   for (const operations = new Operations(bytes); !operations.done;) {
     const operation = operations.take()
     if (!('type' in operation)) continue
-    if (operation.type === 'put') said.push(`${decodeUtf8(operation.key)} = ${decodeUtf8(operation.value)}`)
-    else said.push(operation.type)
+    if (operation.type === 'put') labels.push(`${decodeUtf8(operation.key)} = ${decodeUtf8(operation.value)}`)
+    else labels.push(operation.type)
   }
-  return said.join(', ')
+  return labels.join(', ')
 }
 
 /** Reads a frame between members. `meaningOf` reads the messages of the engine itself. */
@@ -77,30 +91,33 @@ export function frameMeaning<Message, Durable>(
 
 /** A client's operation on the store, in a plan. */
 export function operationText(operation: unknown): string {
-  const asked = operation as StoreOperation
-  switch (asked.type) {
+  const request = operation as StoreOperation
+  switch (request.type) {
     case 'put':
-      return `${asked.key} = ${asked.value}`
+      return `${request.key} = ${request.value}`
     case 'get':
-      return `read ${asked.key}`
+      return `read ${request.key}`
     case 'delete':
-      return `${asked.type} ${asked.key}`
+      return `${request.type} ${request.key}`
     case 'txn':
     case 'compact':
     case 'observe':
     case 'within':
-      return asked.type
+      return request.type
   }
 }
 
+/** Implements `Lens.access`: only a put and a read of one key's latest value count. */
 export function accessOf(operation: unknown, response: string): Access | undefined {
-  const asked = operation as StoreOperation
-  const isLatest = asked.type === 'get' && asked.end === undefined && asked.revision === undefined
-  if (asked.type !== 'put' && !isLatest) return undefined
+  const request = operation as StoreOperation
+  const isLatest = request.type === 'get' && request.end === undefined && request.revision === undefined
+  if (request.type !== 'put' && !isLatest) return undefined
+
   const result = JSON.parse(response) as StoreResult
-  const { key } = asked
+  const { key } = request
   if (result.type === 'put') return { key, revision: result.revision }
   if (result.type !== 'get') return undefined
+
   const [found] = result.kvs
   return { key, revision: result.revision, told: found === undefined ? `no ${key}` : `${key} = ${found.value}` }
 }

@@ -4,7 +4,7 @@ import type { Cell, Event, Look } from '../../recording/lens.ts'
 import type { Meaning } from '../../recording/message.ts'
 import { phrase } from '../../recording/phrase.ts'
 
-/** What the `detectors` picture reads. */
+/** The visible state of a member that has a failure detector. The picture `detectors` draws it. */
 export interface SuspectingLook extends Look {
   readonly suspected: readonly NodeId[]
   /** The current timeout for each other member, in milliseconds, if the detector has such timeouts. */
@@ -22,6 +22,7 @@ export function meaningOfDetector(message: DetectorMessage): Meaning {
 export function suspicions(id: NodeId, now: readonly NodeId[], before: readonly NodeId[]): readonly Event[] {
   const added = now.filter((other) => !before.includes(other))
   const removed = before.filter((other) => !now.includes(other))
+
   const events: Event[] = []
   if (added.length > 0)
     events.push({
@@ -30,6 +31,7 @@ export function suspicions(id: NodeId, now: readonly NodeId[], before: readonly 
       tone: 'broken',
       isKeyEvent: true,
     })
+
   if (removed.length > 0)
     events.push({
       phrase: phrase`${[id]} no longer suspects ${removed}`,
@@ -37,5 +39,6 @@ export function suspicions(id: NodeId, now: readonly NodeId[], before: readonly 
       tone: 'calm',
       isKeyEvent: true,
     })
+
   return events
 }

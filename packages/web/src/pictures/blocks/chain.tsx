@@ -11,7 +11,8 @@ import { hasConflict, heightsToShow, layOut, treeAt, type Placed, type Tree } fr
 import type { Picture, PictureProps } from '../picture.ts'
 
 /** On a phone, the pixels taken by the headings and the legend, and by each member's row. */
-const [reserved, memberRow] = [120, 20]
+const reserved = 120
+const memberRow = 20
 /** On a phone, the pixels taken by a panel and the legend. */
 const panelHeight = 330
 const networkHeight = 270
@@ -22,9 +23,11 @@ interface ChainProps extends PictureProps {
 }
 
 /**
- * Blockchains: the tree of all members' blocks, each member's tip, and a table of what each member's chain says.
+ * The picture that the three blockchains share: the tree of all members' blocks, each member's tip (its last block),
+ * and a table of what each member's chain says. A firm block is confirmed or final, and an open one is not yet.
  *
- * Parts: `block-HEIGHT by-ID STATUS` (`firm`, `open`, `secret` or `discarded`; also `payment`, and `to-ID` for each
+ * A lesson can highlight these parts:
+ * `block-HEIGHT by-ID STATUS` (`firm`, `open`, `secret` or `discarded`; also `payment`, and `to-ID` for each
  * recipient), `tip ID`, `member ID`, `decided ID`, `tally ID of-ID`, `network`.
  */
 export function Chain({ panels, ...props }: ChainProps): JSX.Element {
@@ -33,16 +36,18 @@ export function Chain({ panels, ...props }: ChainProps): JSX.Element {
   const isWide = width >= 600
   const isTall = isWide && height >= 640
   const space = height - (Panel ? panelHeight : reserved + memberRow * record.members.length)
+
   const tree = treeAt(record, at)
   const heights = heightsToShow(tree, Math.max(4, Math.floor(isWide ? width / columnMin : space / rowMin)))
   const placed = layOut(tree, heights)
   const lanes = Math.max(0, ...placed.map(({ lane }) => lane + 1))
   const geometry = isWide ? across(width, heights.length, lanes, isTall) : down(width, space, heights.length, lanes)
+
   return (
     <div class={`blocks ${isWide ? 'across' : 'downward'}${isTall ? ' tall' : ''}`}>
       <div class="block-tree" style={{ width: geometry.width, height: geometry.height }}>
         <Links placed={placed} geometry={geometry} />
-        {heights.map((each, step) => {
+        {heights.map((blockHeight, step) => {
           const { x, y } = geometry.corner(step, 0)
           const { block } = geometry
           return (
@@ -50,15 +55,15 @@ export function Chain({ panels, ...props }: ChainProps): JSX.Element {
               class="block-height"
               style={isWide ? { left: x, width: block.width } : { top: y, height: block.height }}
             >
-              <span>block</span> {each}
+              <span>block</span> {blockHeight}
             </span>
           )
         })}
-        {placed.map((one) => (
-          <Block {...props} placed={one} tree={tree} geometry={geometry} />
+        {placed.map((placedBlock) => (
+          <Block {...props} placed={placedBlock} tree={tree} geometry={geometry} />
         ))}
       </div>
-      <Key {...props} placed={placed} tree={tree} />
+      <Legend {...props} placed={placed} tree={tree} />
       {Panel ? (
         <div class="chain-panel">
           <Panel {...props} />
@@ -66,13 +71,14 @@ export function Chain({ panels, ...props }: ChainProps): JSX.Element {
       ) : (
         <div class="views">
           {isTall && <Ring {...props} />}
-          <Views {...props} />
+          <MemberTable {...props} />
         </div>
       )}
     </div>
   )
 }
 
+/** Whether blocks between this one and the ancestor that it is linked to are left out. */
 function skips({ block, after }: Placed): boolean {
   return after !== undefined && after.block.height < block.height - 1
 }
@@ -82,8 +88,13 @@ function Links({ placed, geometry }: { readonly placed: readonly Placed[]; reado
   return (
     <svg width={geometry.width} height={geometry.height} role="img" aria-label="Lines from each block to its parent">
       {placed.map(
-        (one) =>
-          one.after && <path class={skips(one) ? 'skips' : ''} d={geometry.link(corner(one), corner(one.after))} />,
+        (placedBlock) =>
+          placedBlock.after && (
+            <path
+              class={skips(placedBlock) ? 'skips' : ''}
+              d={geometry.link(corner(placedBlock), corner(placedBlock.after))}
+            />
+          ),
       )}
     </svg>
   )
@@ -101,6 +112,7 @@ function Block({ record, at, part, placed: { block, step, lane }, tree, geometry
   const [payment] = payments
   const names = payments.flatMap(({ to }) => ['payment', `to-${to}`])
   const { firm, open } = record.lens.table
+
   return (
     <div class="block-place" style={{ left: x, top: y, ...geometry.block }}>
       <div
@@ -126,12 +138,13 @@ function Block({ record, at, part, placed: { block, step, lane }, tree, geometry
   )
 }
 
-function Key(props: PictureProps & { readonly placed: readonly Placed[]; readonly tree: Tree }): JSX.Element {
+function Legend(props: PictureProps & { readonly placed: readonly Placed[]; readonly tree: Tree }): JSX.Element {
   const { record, at, placed, tree } = props
   const crashed = record.members.find((id) => lookAt(record, id, at) === undefined)
   const letters: Record<string, string | undefined> = { tip: record.members[0]?.[0], 'tip is-down': crashed?.[0] }
   const blocks = placed.map(({ block }) => block)
   const { firm, open } = record.lens.table
+
   const entries = [
     ['is-firm', firm, true],
     ['is-open', open, true],
@@ -143,6 +156,7 @@ function Key(props: PictureProps & { readonly placed: readonly Placed[]; readonl
     ['payment conflict', 'conflicting payments', blocks.some((block) => hasConflict(block, tree))],
     ['skips', 'blocks not shown', placed.some(skips)],
   ] as const
+
   return (
     <p class="key">
       {entries.map(
@@ -163,7 +177,7 @@ function Network(props: PictureProps): JSX.Element {
 }
 
 /** One row for each member, with what its own chain says. */
-function Views({ record, at, part, select }: PictureProps): JSX.Element {
+function MemberTable({ record, at, part, select }: PictureProps): JSX.Element {
   const { members, liars, plan } = record
   const looks = members.map((id) => lastLookAt(record, id, at) as ChainLook | undefined)
   const groups = sides(members, latest(record.cuts, at)?.links ?? new Set())
@@ -172,6 +186,7 @@ function Views({ record, at, part, select }: PictureProps): JSX.Element {
     if (isFrozen(plan, id, at)) return 'frozen'
     return liars.includes(id) ? 'cheats' : ''
   }
+
   return (
     <table>
       <caption class={`${groups.length > 1 ? 'is-split' : ''} ${part('network')}`}>

@@ -3,7 +3,10 @@ export interface Point {
   readonly y: number
 }
 
-/** Pixel positions in the block tree. */
+/**
+ * Pixel positions in the tree of a blockchain's blocks. A step is a position along the chain, and a lane is a position
+ * across it: each branch has its own.
+ */
 export interface Geometry {
   readonly width: number
   readonly height: number
@@ -24,13 +27,15 @@ export function across(width: number, steps: number, lanes: number, isTall: bool
   const column = Math.min(140, Math.floor(width / Math.max(steps, 7)))
   const block = { width: column - (column > 110 ? 28 : 16), height: isTall ? 82 : 54 }
   const laneHeight = block.height + (isTall ? 44 : 28)
+
   return {
     width,
     height: axis.across + laneHeight * Math.max(lanes, isTall ? 2 : 1),
     block,
     corner: (step, lane) => ({ x: 5 + step * column, y: axis.across + 4 + lane * laneHeight }),
     link: (child, ancestor) => {
-      const [bend, middle] = [child.x - (column - block.width) / 2, block.height / 2]
+      const bend = child.x - (column - block.width) / 2
+      const middle = block.height / 2
       return `M${child.x} ${child.y + middle}H${bend}V${ancestor.y + middle}H${ancestor.x + block.width + 1}`
     },
   }
@@ -41,13 +46,15 @@ export function down(width: number, height: number, steps: number, lanes: number
   const row = Math.max(rowMin, Math.min(52, Math.floor(height / Math.max(1, steps))))
   const laneWidth = Math.max(136, Math.floor((width - axis.down) / Math.max(2, lanes)))
   const block = { width: Math.min(104, laneWidth - 44), height: Math.min(38, row - 9) }
+
   return {
     width: axis.down + laneWidth * Math.max(1, lanes),
     height: Math.max(height, row * steps),
     block,
     corner: (step, lane) => ({ x: axis.down + lane * laneWidth, y: 4 + step * row }),
     link: (child, ancestor) => {
-      const [bend, middle] = [child.y - 4, block.width / 2]
+      const bend = child.y - 4
+      const middle = block.width / 2
       return `M${child.x + middle} ${child.y}V${bend}H${ancestor.x + middle}V${ancestor.y + block.height}`
     },
   }

@@ -15,7 +15,8 @@ export function chainAt<Block, Branch = unknown>(
   members: readonly NodeId[] = record.members,
 ): readonly TreeEntry<Block, Branch>[] {
   const looks = looksAt(record, at).flatMap(({ id, look }) => (members.includes(id) ? [look as ChainLook] : []))
-  return (looks.toSorted((a, b) => b.height - a.height)[0]?.entries() ?? []) as readonly TreeEntry<Block, Branch>[]
+  const [highest] = looks.toSorted((a, b) => b.height - a.height)
+  return (highest?.entries() ?? []) as readonly TreeEntry<Block, Branch>[]
 }
 
 export function stakeOf(stakes: Stakes, holders: readonly NodeId[] = Object.keys(stakes)): number {
@@ -52,6 +53,7 @@ export function StakeBar({ stakes, holders, label, children }: StakeBarProps): J
       )
     )
   }
+
   return (
     <div class="stake-bar">
       {holders.map(segment)}

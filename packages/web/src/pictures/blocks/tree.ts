@@ -1,3 +1,6 @@
+// Merges the chains of all members into one tree of blocks, and arranges it for the blockchain picture. `treeAt` builds
+// the tree, `heightsToShow` picks the heights that fit, and `layOut` gives each branch a lane.
+
 import type { NodeId } from 'synod/internal/core'
 import type { ChainLook, ShownBlock } from '../../lenses/parts/blockchain.ts'
 import { lastLookAt, type Recorded } from '../../recording/recording.ts'
@@ -12,6 +15,7 @@ export interface TreeBlock extends ShownBlock {
   mark: string | undefined
 }
 
+/** A block and its position in the picture. */
 export interface Placed {
   readonly block: TreeBlock
   /** The position of its height among the heights that are shown. */
@@ -31,6 +35,8 @@ const paymentDepthMax = 20
 /** The recent blocks of all members at a moment, by key, in the order in which they appeared. */
 export function treeAt(record: Recorded, at: number): Tree {
   const tree = new Map<string, TreeBlock>()
+
+  // Collect every block that a member has recently had. Each counts as discarded until a current chain claims it.
   const samples = record.members.flatMap((id) => {
     const end = firstAfter(record.samples(id), at, timeOf)
     return record.samples(id).slice(Math.max(0, end - samplesMax), end)
@@ -40,6 +46,7 @@ export function treeAt(record: Recorded, at: number): Tree {
     for (const block of [...blocks, ...rivals])
       if (!tree.has(block.key)) tree.set(block.key, { ...block, status: 'discarded', tips: [], mark: undefined })
   }
+
   const looks = record.members.flatMap((id) => {
     const look = lastLookAt(record, id, at) as ChainLook | undefined
     return look === undefined ? [] : [{ id, look }]
@@ -49,9 +56,11 @@ export function treeAt(record: Recorded, at: number): Tree {
   return tree
 }
 
+/** Walks back from a member's tip, and updates the status of each block in its chain. */
 function addChain(tree: Tree, id: NodeId, { blocks, height, decided, marks, withheld = 0 }: ChainLook): void {
   const tip = tree.get(blocks.at(-1)?.key ?? '')
   tip?.tips.push(id)
+
   for (let block = tip; block !== undefined; block = tree.get(block.parent)) {
     if (block.height > height - withheld) block.status = 'secret'
     else if (block.height <= decided) block.status = 'firm'
@@ -67,6 +76,8 @@ export function heightsToShow(tree: Tree, count: number): readonly number[] {
   const top = blocks[0]?.height ?? 0
   const forks = live.filter((block) => live.some((other) => other !== block && other.parent === block.parent))
   const firm = live.filter(({ status, height }) => status === 'firm' && height > 0)
+
+  // In order of priority.
   const wanted = [
     ...live.filter(({ tips }) => tips.length > 0),
     ...forks.flatMap((block) => [block, tree.get(block.parent) ?? block]),
@@ -75,6 +86,7 @@ export function heightsToShow(tree: Tree, count: number): readonly number[] {
     ...live.filter(({ mark }) => mark !== undefined),
     ...blocks,
   ]
+
   return [...new Set(wanted.map(({ height }) => height))].slice(0, count).toSorted((a, b) => a - b)
 }
 
@@ -85,18 +97,20 @@ export function layOut(tree: Tree, heights: readonly number[]): readonly Placed[
     const parent = tree.get(block.parent)
     return parent === undefined || heights.includes(parent.height) ? parent : ancestorOf(parent)
   }
+
   const placed = new Map<TreeBlock | undefined, Placed>()
   /** The last step that each lane is used for. */
-  const ends: number[] = []
+  const laneEnds: number[] = []
   for (const first of shown) {
     if (placed.has(first)) continue
-    const free = ends.findIndex((end) => end < heights.indexOf(first.height))
-    const lane = free < 0 ? ends.length : free
+
+    const free = laneEnds.findIndex((end) => end < heights.indexOf(first.height))
+    const lane = free < 0 ? laneEnds.length : free
     const extend = (block: TreeBlock | undefined): void => {
       if (block === undefined) return
       const step = heights.indexOf(block.height)
       placed.set(block, { block, step, lane, after: placed.get(ancestorOf(block)) })
-      ends[lane] = step
+      laneEnds[lane] = step
       extend(shown.find((child) => ancestorOf(child) === block))
     }
     extend(first)
@@ -109,6 +123,8 @@ export function hasConflict({ payments }: TreeBlock, tree: Tree): boolean {
   if (payments.length === 0) return false
   const all = [...tree.values()].flatMap((block) => block.payments)
   return payments.some(({ from, sequence, to, amount }) =>
-    all.some((one) => one.from === from && one.sequence === sequence && (one.to !== to || one.amount !== amount)),
+    all.some(
+      (other) => other.from === from && other.sequence === sequence && (other.to !== to || other.amount !== amount),
+    ),
   )
 }

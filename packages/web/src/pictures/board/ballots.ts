@@ -1,3 +1,6 @@
+// Reconstructs the history of each Paxos ballot for the picture, from the visible states (looks) that the members have
+// had. A member's own state holds only its latest promise and acceptance.
+
 import type { NodeId } from 'synod/internal/core'
 import type { PaxosLook } from '../../lenses/paxos.ts'
 import type { Recorded } from '../../recording/recording.ts'
@@ -17,7 +20,9 @@ export interface BallotHistory {
 
 /** Orders ballot names by round, then by proposer. */
 export function compareBallots(one: string, other: string): number {
-  return Number.parseInt(one, 10) - Number.parseInt(other, 10) || Number(one > other) - Number(one < other)
+  const byRound = Number.parseInt(one, 10) - Number.parseInt(other, 10)
+  const byProposer = Number(one > other) - Number(one < other)
+  return byRound || byProposer
 }
 
 /** A member's looks up to a moment, oldest first. */
@@ -33,7 +38,7 @@ export function inputAt(record: Recorded, id: NodeId, at: number): string {
 /** All ballots up to a moment, lowest first. */
 export function ballotsAt(record: Recorded, at: number): readonly BallotHistory[] {
   const ballots = new Map<string, BallotHistory>()
-  const named = (name: string): BallotHistory => {
+  const historyOf = (name: string): BallotHistory => {
     const ballot = ballots.get(name) ?? {
       name,
       value: '',
@@ -44,18 +49,27 @@ export function ballotsAt(record: Recorded, at: number): readonly BallotHistory[
     ballots.set(name, ballot)
     return ballot
   }
+
   for (const id of record.members)
     for (const { ballot, proposes, reports, promised, acceptedIn, accepted } of looksUntil(record, id, at)) {
-      if (proposes !== '') named(ballot).value = proposes
+      // The member as a proposer.
+      if (proposes !== '') historyOf(ballot).value = proposes
       if (ballot !== '') {
-        const own = named(ballot)
+        const history = historyOf(ballot)
         for (const [acceptor, report] of Object.entries(reports)) {
-          own.promised.set(acceptor, report)
-          own.counted.add(acceptor)
+          history.promised.set(acceptor, report)
+          history.counted.add(acceptor)
         }
       }
-      if (promised !== acceptedIn) named(promised).promised.set(id, accepted)
-      if (acceptedIn !== '') Object.assign(named(acceptedIn), { value: accepted }).accepted.add(id)
+
+      // The member as an acceptor.
+      if (promised !== acceptedIn) historyOf(promised).promised.set(id, accepted)
+      if (acceptedIn !== '') {
+        const history = historyOf(acceptedIn)
+        history.value = accepted
+        history.accepted.add(id)
+      }
     }
+
   return [...ballots.values()].toSorted((a, b) => compareBallots(a.name, b.name))
 }

@@ -12,7 +12,7 @@ interface BoardProps extends CardsProps {
   readonly children: ComponentChildren
 }
 
-/** The ring, beside a table that has one column for each member. */
+/** The layout of the Paxos and failure detector pictures: the ring, beside a table with one column for each member. */
 export function Board({ children, phoneHeight, ...props }: BoardProps): JSX.Element {
   const { record, at } = props
   return (
@@ -33,7 +33,7 @@ export function Board({ children, phoneHeight, ...props }: BoardProps): JSX.Elem
 
 interface RowProps extends Pick<PictureProps, 'record' | 'part'> {
   readonly label: ComponentChildren
-  /** The row is the part `row NAME`, and its cells are `cell NAME ID`. */
+  /** A lesson can highlight the row as `row NAME`, and its cells as `cell NAME ID`. */
   readonly name: string
   readonly cell: (id: NodeId) => ComponentChildren
 }

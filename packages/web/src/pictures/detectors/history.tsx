@@ -18,10 +18,10 @@ interface Track {
 }
 
 /**
- * For each member, when each running member suspected it. Completeness and accuracy are claims about how these
- * timelines end.
+ * The failure detectors' view `history`: for each member, a timeline of when each running member suspected it.
+ * Completeness and accuracy are claims about how these timelines end.
  *
- * Parts: `about ID`, with `suspected-by-one`, `suspected-by-all` or `trusted-by-all` if that is so now.
+ * A lesson can highlight `about ID`, with `suspected-by-one`, `suspected-by-all` or `trusted-by-all` if that is so now.
  */
 export function History(props: PictureProps): JSX.Element {
   return (
@@ -52,25 +52,23 @@ export function History(props: PictureProps): JSX.Element {
   )
 }
 
+/** The timelines about one member. A suspicion is drawn as a mistake, and painted over where the member was down. */
 function About({ record, at, part, id }: PictureProps & { readonly id: NodeId }): JSX.Element {
   const crashes = periodsOf(record, id, at, (look) => look === undefined)
   const crash = crashes.find(({ end }) => end === at)
+
+  const suspects = (look: StateSample['look']): boolean =>
+    (look as SuspectingLook | undefined)?.suspected.includes(id) === true
   const tracks = record.members
     .filter((observer) => observer !== id && lookAt(record, observer, at) !== undefined)
-    .map((observer) => ({
-      observer,
-      periods: periodsOf(
-        record,
-        observer,
-        at,
-        (look) => (look as SuspectingLook | undefined)?.suspected.includes(id) === true,
-      ),
-    }))
+    .map((observer) => ({ observer, periods: periodsOf(record, observer, at, suspects) }))
   const [name, verdict] = verdictOf(tracks, at)
+
   const bar = (style: string, { start, end }: Period): JSX.Element | false =>
     start < end && (
       <i class={style} style={{ left: `${(100 * start) / at}%`, width: `${(100 * (end - start)) / at}%` }} />
     )
+
   return (
     <div class={`history-about ${part('about', id, name)}`}>
       <p class="history-title">
@@ -98,10 +96,12 @@ function About({ record, at, part, id }: PictureProps & { readonly id: NodeId })
   )
 }
 
+/** Sums up who suspects the member now. `name` is a CSS class, and a name that a lesson can highlight. */
 function verdictOf(tracks: readonly Track[], at: number): readonly [name: string, words: Phrase] {
   const ends = tracks.map(({ periods }) => periods.at(-1)?.end ?? 0)
   const suspecting = tracks.filter((_, i) => ends[i] === at && at > 0).map(({ observer }) => observer)
   const since = Math.round(Math.max(0, ...ends))
+
   if (suspecting.length === 0) return ['trusted-by-all', phrase`trusted by all${since > 0 ? ` since ${since} ms` : ''}`]
   if (suspecting.length === tracks.length) return ['suspected-by-all', phrase`suspected by all`]
   return [suspecting.length === 1 ? 'suspected-by-one' : '', phrase`suspected by ${suspecting}`]
@@ -114,10 +114,10 @@ function periodsOf(
   at: number,
   holds: (look: StateSample['look']) => boolean,
 ): readonly Period[] {
-  return record
+  const states = record
     .samples(id)
     .filter((sample) => sample.at <= at)
     .map(({ at: start, look }) => ({ start, isOn: holds(look) }))
-    .filter(({ isOn }, i, all) => isOn !== all[i - 1]?.isOn)
-    .flatMap(({ start, isOn }, i, changes) => (isOn ? [{ start, end: changes[i + 1]?.start ?? at }] : []))
+  const changes = states.filter(({ isOn }, i) => isOn !== states[i - 1]?.isOn)
+  return changes.flatMap(({ start, isOn }, i) => (isOn ? [{ start, end: changes[i + 1]?.start ?? at }] : []))
 }

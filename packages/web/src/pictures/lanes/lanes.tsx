@@ -19,7 +19,7 @@ export function hasArrived({ arrives = Infinity, isMissed }: Message, at: number
   return arrives <= at && !isMissed
 }
 
-/** A member's name and line. Part: `member ID`. */
+/** A member's name and line. A lesson can highlight it as `member ID`. */
 export function Lane(
   props: PictureProps & { readonly id: NodeId; readonly y: number; readonly end: number },
 ): JSX.Element {
@@ -50,12 +50,17 @@ const inFlightMax = 0.85
 
 /** A message, as far as it has traveled. It ends in a dot while in flight, and in a cross if it was lost. */
 export function Arrow({ record, at, message, from, to, selectMessage, selectedMessage }: ArrowProps): JSX.Element {
-  const [[x1, y1], [x2, y2]] = [from, to]
+  const [x1, y1] = from
+  const [x2, y2] = to
   const { sent, arrives = sent + record.typicalLatency } = message
+
+  // `end` and `traveled` are shares of the way from the sender to the receiver.
   const isLost = message.arrives === undefined || message.isMissed
   const end = isLost ? lostAt[y2 > y1 ? 'down' : 'up'] : 1
   const traveled = at >= arrives ? end : Math.min(end, inFlightMax, (at - sent) / (arrives - sent))
-  const [x, y] = [x1 + traveled * (x2 - x1), y1 + traveled * (y2 - y1)]
+  const x = x1 + traveled * (x2 - x1)
+  const y = y1 + traveled * (y2 - y1)
+
   const states = [
     record.liars.includes(message.from) ? 'is-faulty' : '',
     message === selectedMessage ? 'is-selected' : '',

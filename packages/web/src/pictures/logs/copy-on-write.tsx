@@ -11,21 +11,24 @@ const centerOf = (i: number, count: number): number => (100 * (i + 0.5)) / count
 /**
  * The leader's memory, in which the live store and a snapshot in progress share the unchanged values.
  *
- * Parts: `live`, `frozen`, `version KEY=VALUE`, `file`.
+ * A lesson can highlight `live`, `frozen`, `version KEY=VALUE` and `file`.
  */
 export function CopyOnWrite({ record, at, part }: PictureProps): JSX.Element {
   const leader = looksAt(record, at).find(({ look }) => look.role === 'leads')
   const live = (leader?.look as LogLook | undefined)?.machine
   if (leader === undefined || live === undefined) return <p>No member leads.</p>
+
   const saved = lastSnapshot(record, leader.id, at)
   const frozen = live.isSaving ? saved : undefined
   const old = saved?.versions.filter((version) => !has(live, version)) ?? []
   const versions = [...old, ...live.versions].toSorted((a, b) => a.key.localeCompare(b.key))
-  const useOf = (version: Version): string => {
+
+  const usageOf = (version: Version): string => {
     if (frozen === undefined) return has(live, version) ? 'current' : 'unused'
     if (!has(live, version)) return 'old'
     return has(frozen, version) ? 'shared' : 'new'
   }
+
   return (
     <div class="copy-on-write">
       <div class="in-memory">
@@ -36,9 +39,9 @@ export function CopyOnWrite({ record, at, part }: PictureProps): JSX.Element {
         <Pointers from={live} versions={versions} kind="from-live" />
         <div class="versions">
           {versions.map((version) => (
-            <span class={`${useOf(version)}-version ${part('version', `${version.key}=${version.value}`)}`}>
+            <span class={`${usageOf(version)}-version ${part('version', `${version.key}=${version.value}`)}`}>
               <b>{versionText(version)}</b>
-              <small>{useOf(version)}</small>
+              <small>{usageOf(version)}</small>
             </span>
           ))}
         </div>

@@ -4,7 +4,7 @@ import type { Fields } from '../../recording/message.ts'
 import { lastLookAt, lookAt } from '../../recording/recording.ts'
 import type { PictureProps } from '../picture.ts'
 
-/** Each member's volatile and persistent state. Parts: `memory ID`, `disk ID`. */
+/** Each Raft member's volatile and persistent state. A lesson can highlight `memory ID` and `disk ID`. */
 export function Disks({ record, at, part }: PictureProps): JSX.Element {
   return (
     <div class="disks">

@@ -2,7 +2,7 @@ import type { JSX } from 'preact'
 import { inFlight } from '../../recording/recording.ts'
 import { matches, type PictureProps } from '../picture.ts'
 
-/** The arguments of the first highlighted Raft request. Parts: `field NAME`. */
+/** The arguments of the first Raft request that the lesson's step highlights. It can also highlight `field NAME`. */
 export function MessageFields({ record, at, scene, part }: PictureProps): JSX.Element | null {
   const message = inFlight(record, at).find(
     ({ from, to, isResponse }) =>
@@ -10,6 +10,7 @@ export function MessageFields({ record, at, scene, part }: PictureProps): JSX.El
       scene?.focus?.some((focus) => matches(focus, ['message', `from-${from}`, `to-${to}`])) === true,
   )
   if (message?.fields === undefined) return null
+
   const { from, to, kind, text, fields } = message
   return (
     <p class="message-fields">

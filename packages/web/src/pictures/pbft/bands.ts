@@ -1,3 +1,6 @@
+// Chooses what the PBFT picture shows at a moment: one sequence number, and its messages grouped by phase. Each group
+// is drawn as a column, which is called a band.
+
 import type { PbftLook, PbftMeaning, Phase } from '../../lenses/pbft.ts'
 import type { Message } from '../../recording/message.ts'
 import { lastLookAt, type Recorded } from '../../recording/recording.ts'
@@ -35,6 +38,8 @@ export function progressAt(record: Recorded, at: number): Progress {
   const { members, liars, lens, plan } = record
   const quorum = lens.quorum?.(plan?.nodes.length ?? members.length, plan?.settings) ?? members.length
   const looks = members.flatMap((id) => (lastLookAt(record, id, at) as PbftLook | undefined) ?? [])
+
+  // Choose the sequence number.
   const honest = members.filter((id) => !liars.includes(id))
   // The delay leaves time to see the complete certificates.
   const executed = honest.map(
@@ -42,10 +47,13 @@ export function progressAt(record: Recorded, at: number): Progress {
   )
   const numbered = looks.flatMap(({ slots }) => slots.filter(({ accepted }) => accepted).map((slot) => slot.sequence))
   const last = Math.max(1, ...executed, ...numbered)
-  const sequence = Math.min(last, 1 + (executed.toSorted((a, b) => b - a)[quorum - 1] ?? last))
-  // A single replica that asks for a later view does not end the current one.
-  const asked = looks.map(({ view }) => view).toSorted((a, b) => b - a)[1] ?? 0
-  const view = Math.max(asked, ...looks.filter(({ isChanging }) => !isChanging).map((look) => look.view))
+  const executedByQuorum = executed.toSorted((a, b) => b - a)[quorum - 1] ?? last
+  const sequence = Math.min(last, executedByQuorum + 1)
+
+  // Choose the view. A single replica that asks for a later view does not end the current one.
+  const secondHighestView = looks.map(({ view }) => view).toSorted((a, b) => b - a)[1] ?? 0
+  const view = Math.max(secondHighestView, ...looks.filter(({ isChanging }) => !isChanging).map((look) => look.view))
+
   const end = firstAfter(record.messages, at, ({ sent }) => sent)
   const messages = record.messages.slice(Math.max(0, end - searched), end)
   const requests = requestsAt(record, at, sequence)
@@ -53,6 +61,7 @@ export function progressAt(record: Recorded, at: number): Progress {
     shown === 0
       ? [requestBand(messages, [...requests.values()]), ...phaseBands(record, messages, at, sequence, shown)]
       : phaseBands(record, messages, at, sequence, shown)
+
   const previous = view > 0 ? bandsOf(view - 1) : []
   const isContinued = previous.some(({ phase, sent }) => phase === 'pre-prepare' && sent.length > 0)
   return { sequence, quorum, requests, bands: [...(isContinued ? previous : []), ...bandsOf(view)] }
@@ -90,6 +99,7 @@ function phaseBands(
   const isInTime = (message: Message): boolean =>
     hasArrived(message, at) &&
     ((lastLookAt(record, message.to, message.arrives ?? at) as PbftLook | undefined)?.view ?? 0) <= view
+
   const band = (phase: Phase): Band => {
     const links = new Map<string, Sent>()
     for (const message of messages)
@@ -97,17 +107,20 @@ function phaseBands(
         if (statement.phase !== phase || statement.view !== view) continue
         const digest = statement.proposals.find((proposal) => proposal.sequence === sequence)?.digest
         if (digest === undefined && phase !== 'view-change' && phase !== 'new-view') continue
+
         // A retransmission replaces a lost message if the receiver still uses it. It keeps commits from any view.
         const isUsed = phase === 'commit' ? hasArrived(message, at) : isInTime(message)
         // Backups relay the new-view message, which matters only to a replica that missed the primary's.
         const link = phase === 'new-view' ? message.to : `${message.from}>${message.to}`
-        const known = links.get(link)?.message
-        if (known === undefined || (!hasArrived(known, at) && isUsed)) links.set(link, { message, digest })
+        const earlier = links.get(link)?.message
+        if (earlier === undefined || (!hasArrived(earlier, at) && isUsed)) links.set(link, { message, digest })
       }
     return { phase, view, sent: [...links.values()] }
   }
+
   const votes = [band('prepare'), band('commit')]
   if (view === 0) return [band('pre-prepare'), ...votes]
+
   // A new-view message takes the place of the pre-prepare for the requests that it carries over.
   const newView = band('new-view')
   const isFresh = newView.sent.length > 0 && newView.sent.every(({ digest }) => digest === undefined)

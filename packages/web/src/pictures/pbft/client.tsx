@@ -29,6 +29,7 @@ export function clientAt(record: Recorded, at: number, { sequence, requests }: P
     replies: members.filter((id) => !liars.includes(id) && executedBy(id) === request),
     needed: Math.floor(((plan?.nodes ?? members).length - 1) / 3) + 1,
   })
+
   const calls = record.calls.filter((call) => call.at <= at)
   const numbered = [...requests.values()].filter((request) => calls.some(({ text }) => text === request))
   const waiting = calls.find(({ ended }) => ended === undefined || ended.at > at)
@@ -66,6 +67,7 @@ export function ClientLane({
     left + ((right - left) * (members.indexOf(id) + 1.3)) / (members.length + 1),
     y + 12,
   ]
+
   return (
     <g class="reply">
       <line class="client-line" x1={namesWidth - 4} x2={right} y1={y} y2={y} />
@@ -91,6 +93,7 @@ export function ClientLane({
 function statusOf({ request, replies: { length }, needed }: Client): string {
   const name = `“${fitted(request, 70)}”`
   if (length === 0) return `${name} has no reply yet`
+
   const count = length === 1 ? '1 reply' : `${length} matching replies`
   return `${name} has ${count}, ${length >= needed ? 'done' : `needs ${needed}`}`
 }

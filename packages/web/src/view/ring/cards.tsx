@@ -8,9 +8,13 @@ import { dotsOf } from './messages.tsx'
 import type { Seating } from './seating.ts'
 import { between, square, xy, type Box, type Space } from './space.ts'
 
-const [clientsMax, textMax] = [2, 16]
+const clientsMax = 2
+/** A longer line of a client's card is shortened to this many characters. */
+const textMax = 16
 
-/** A note that is tied to a member: its tally, or one of its clients. */
+/**
+ * A note beside a member on the ring. It shows a client's request, or the member's tally (the votes it has counted).
+ */
 export interface Card {
   readonly owner: NodeId
   readonly box: Box
@@ -27,20 +31,24 @@ export interface CardsProps extends PictureProps {
   readonly needs?: Readonly<Record<string, number>>
 }
 
+/** Makes the cards for the current moment, and reserves a place in `space` for each. */
 export function placeCards(props: CardsProps, seating: Seating, space: Space): readonly Card[] {
   const { record, at, part } = props
-  const pip = space.fontSize + 4
+  const pipSize = space.fontSize + 4
   const traffic = trafficOf(props, seating)
-  const placed = (card: Omit<Card, 'box'>, headWidth: number): Card => {
+  const placeCard = (card: Omit<Card, 'box'>, headWidth: number): Card => {
     const { width, height } = space.sizeOf(['', ...card.lines])
     const size = { width: Math.max(width, headWidth) + 10, height: height + 10 }
     return { ...card, box: space.takeBest(seating.place(card.owner), size, seating.costNear(card.owner), traffic) }
   }
+
   // The members at the bottom have the least space around them, so they choose first.
   const lowestFirst = (a: NodeId, b: NodeId): number => seating.place(b).y - seating.place(a).y
+
   const tallies = record.members.toSorted(lowestFirst).flatMap((owner) => {
     const tally = lookAt(record, owner, at)?.tally
     if (tally === undefined) return []
+
     const { of, from } = tally
     const needed = props.needs?.[of] ?? tally.needed
     const lines = [
@@ -48,16 +56,17 @@ export function placeCards(props: CardsProps, seating: Seating, space: Space): r
       from.length < needed ? `needs ${needed}` : 'enough',
     ] as const
     const classes = `${from.length >= needed ? 'is-ok' : 'is-open'} ${part('tally', owner)}`
-    const head = <Pips tally={{ of, from, needed }} size={pip} />
-    return placed({ owner, classes, head, lines }, pip * Math.max(needed, from.length) + 4)
+    const head = <Pips tally={{ of, from, needed }} size={pipSize} />
+    return placeCard({ owner, classes, head, lines }, pipSize * Math.max(needed, from.length) + 4)
   })
+
   const calls = shownCalls(props).toSorted((a, b) => lowestFirst(a.node, b.node))
   const clients = calls.map((call) => {
     const decision = lastLookAt(record, call.node, at)?.tells
-    const [status, told] = outcomeOf(call, at, decision)
+    const [status, outcome] = outcomeOf(call, at, decision)
     const classes = `${status} ${part('client', `call-${record.calls.indexOf(call)}`)}`
-    const lines = [shortened(decision === undefined ? call.text : `wants ${call.text}`), shortened(told)] as const
-    return placed(
+    const lines = [shortened(decision === undefined ? call.text : `wants ${call.text}`), shortened(outcome)] as const
+    return placeCard(
       {
         owner: call.node,
         value: status === 'is-ok' ? decision : undefined,
@@ -68,6 +77,7 @@ export function placeCards(props: CardsProps, seating: Seating, space: Space): r
       4.6 * space.fontSize,
     )
   })
+
   return [...tallies, ...clients]
 }
 
@@ -86,13 +96,16 @@ function shownCalls({ record, at, since, scene }: PictureProps): readonly Call[]
   const { calls } = record
   const picked = scene?.clients?.flatMap((index) => calls[index] ?? [])
   if (picked !== undefined) return picked.filter((call) => call.at <= at)
+
   const isCurrent = ({ at: asked, ended }: Call): boolean =>
     ended === undefined || (ended.at > since && (ended.at > asked || ended.how !== 'ok' || ended.told !== undefined))
   const wantsDecision = ({ node }: Call): boolean =>
     scene === undefined && lastLookAt(record, node, at)?.tells !== undefined
+
   return calls.filter((call) => call.at <= at && (isCurrent(call) || wantsDecision(call))).slice(-clientsMax)
 }
 
+/** The CSS class and the last line of a client's card. `decision` is empty while the member has not decided. */
 function outcomeOf({ ended }: Call, at: number, decision: string | undefined): readonly [status: string, text: string] {
   if (ended === undefined || ended.at > at || (ended.how === 'ok' && decision === '')) return ['is-open', 'waiting']
   if (ended.how === 'ok')
@@ -120,6 +133,7 @@ function ClientHead({ size }: { readonly size: number }): JSX.Element {
   )
 }
 
+/** A small circle for each vote that is needed. Those that have been counted show the voter's name. */
 function Pips({ tally: { from, needed }, size }: { readonly tally: Tally; readonly size: number }): JSX.Element {
   const count = Math.max(needed, from.length)
   return (

@@ -22,31 +22,43 @@ export interface MemberProps extends PictureProps {
   readonly timerSpan?: number
 }
 
-/** A member's words are outside the ring, where no messages pass. At the sides, that takes two short lines. */
-function wordsOf(props: MemberProps): { lines: string[]; at: Place } {
+/**
+ * Lays out a member's status text, relative to its center. The text is outside the ring, where no messages pass. At
+ * the ring's sides, it takes two short lines.
+ */
+function layOutStatus(props: MemberProps): { lines: string[]; at: Place } {
   const { record, at, scene, id, seating, space } = props
   const { center, ellipse } = seating
   const radius = seating.radius + (scene?.quorums === undefined ? 0 : 5)
   const { x, y } = seating.place(id)
+
   const look = lookAt(record, id, at)
   const status = statusText(record, id, at, isFrozen(record.plan, id, at))
   const words = status.length > wordsMax ? (look?.words ?? '') : status
+
   const isAtSide = Math.abs(x - center.x) > 0.9 * ellipse.axes.x
   const isAbove = y < center.y - 1
   const edges = isAtSide ? edgesAtWords(props, isAbove) : []
+  // Break at the last comma. Beside an outline, a text without a comma breaks at its last space.
   const lineBreak = edges.length > 0 && !words.includes(',') ? / (?=\S{3,}$)/ : /, (?=[^,]{3,}$)/
   const lines = isAtSide ? words.split(lineBreak) : [words]
+
   // To clear an outline, the words move outward as far as they fit, and then away from the disc.
-  const half = space.sizeOf(lines).width / 2
-  const outward = edges.length === 0 ? 8 : Math.min(radius, center.x - Math.abs(x - center.x) - half + 4)
-  const gap = Math.max(radius + 9, ...edges.map(({ to, margin }) => edgeHeight({ x, y }, to, margin, half - outward)))
+  const halfWidth = space.sizeOf(lines).width / 2
+  const outward = edges.length === 0 ? 8 : Math.min(radius, center.x - Math.abs(x - center.x) - halfWidth + 4)
+  const gap = Math.max(
+    radius + 9,
+    ...edges.map(({ to, margin }) => edgeHeight({ x, y }, to, margin, halfWidth - outward)),
+  )
+
   const top = isAbove ? -gap - 5 - lineHeight * (lines.length - 1) : gap + space.fontSize + 1
   return { lines, at: { x: isAtSide ? outward * Math.sign(x - center.x) : 0, y: top } }
 }
 
-/** The edges of the step's outlines that lead from a member past its words. */
+/** The edges of the step's quorum outlines that lead from a member past its status text. */
 function edgesAtWords({ record, scene, id, seating }: MemberProps, isAbove: boolean): { to: Place; margin: number }[] {
   if (scene === undefined) return []
+
   const { y } = seating.place(id)
   return groupsOf({ record, scene, at: scene.at }).flatMap(({ members }, i) =>
     (members.includes(id) ? members : [])
@@ -59,27 +71,31 @@ function edgesAtWords({ record, scene, id, seating }: MemberProps, isAbove: bool
 export function reserveMember(props: MemberProps): void {
   const { id, seating, space } = props
   const place = seating.place(id)
-  const { lines, at } = wordsOf(props)
+  const { lines, at } = layOutStatus(props)
   const { width, height } = space.sizeOf(lines)
   space.take(square(place, seating.radius + 11))
   space.take({ x: place.x + at.x, y: place.y + at.y + height / 2 - space.fontSize, width: 1.08 * width, height })
 }
 
+/** One member on the ring: its disc, its status, its timer, and a badge if it is in both outlined quorums. */
 export function Member(props: MemberProps & { readonly isInBoth: boolean }): JSX.Element {
   const { record, at, part, select, timerSpan, id, seating, isInBoth } = props
   const { radius } = seating
   const look = lookAt(record, id, at)
-  const isStill = isFrozen(record.plan, id, at)
-  const words = wordsOf(props)
+  const isPaused = isFrozen(record.plan, id, at)
+  const words = layOutStatus(props)
   const value = look?.value ?? ''
   const due = look?.role === 'leads' ? undefined : timeoutAt(record, id, at)
+
+  const frozenClass = isPaused ? ' frozen' : ''
+  const valueClass = value === '' ? '' : ' has-value'
   return (
     <g
-      class={`member ${look?.role ?? 'down'}${isStill ? ' frozen' : ''}${value === '' ? '' : ' has-value'} ${part('member', id)}`}
+      class={`member ${look?.role ?? 'down'}${frozenClass}${valueClass} ${part('member', id)}`}
       style={value === '' ? {} : { '--gives': hueOf(value) }}
       transform={`translate(${xy(seating.place(id))})`}
       role="img"
-      aria-label={`${id}, ${statusText(record, id, at, isStill)}`}
+      aria-label={`${id}, ${statusText(record, id, at, isPaused)}`}
       onClick={select && (() => select(id))}
     >
       <Disc name={id} words={words.lines} radius={radius} isByzantine={record.liars.includes(id)} wordsAt={words.at} />

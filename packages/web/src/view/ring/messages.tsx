@@ -7,7 +7,7 @@ import { along, type Place } from '../ring-parts.tsx'
 import type { Seating } from './seating.ts'
 import { normal, shifted, square, xy, type Box, type Space } from './space.ts'
 
-/** A message in flight. */
+/** A message in flight on the ring, drawn as a dot that travels from its sender to its receiver. */
 export interface Dot {
   readonly message: Message
   readonly name: string
@@ -15,6 +15,7 @@ export interface Dot {
   readonly place: Place
   readonly hue: string
   readonly shape: 'request' | 'response' | 'refusal' | 'small'
+  /** Whether the lesson highlights it, or the student has selected it. */
   readonly isLit: boolean
 }
 
@@ -35,7 +36,7 @@ export function dotsOf({ record, at, part, selectedMessage }: PictureProps, seat
   return inFlight(record, at)
     .filter(({ from, to, kind, isResponse }) => from !== to && !(isResponse === true && kind === 'beat'))
     .map((message) => {
-      const { from, to, sent, arrives = sent + 1, kind, text, value = '' } = message
+      const { from, to, sent, arrives = sent + 1, kind, text } = message
       const line = seating.line(from, to)
       const aside = (place: Place): Place => shifted(place, normal(line.from, line.to), laneOffset)
       const shape = shapeOf(message)
@@ -44,12 +45,23 @@ export function dotsOf({ record, at, part, selectedMessage }: PictureProps, seat
         name: kind === 'beat' ? 'heartbeat' : text || 'message',
         start: aside(along(line, 0, 8)),
         place: aside(along(line, (at - sent) / (arrives - sent), 14)),
-        hue:
-          value === '' || shape === 'small' ? `var(${shape === 'refusal' ? '--text' : kindHues[kind]})` : hueOf(value),
+        hue: dotHue(message, shape),
         shape,
         isLit: part('message', `from-${from}`, `to-${to}`) !== '' || message === selectedMessage,
       }
     })
+}
+
+/** A dot has the color of the value that it carries, or else that of its kind. */
+function dotHue({ kind, value = '' }: Message, shape: Dot['shape']): string {
+  if (value !== '' && shape !== 'small') return hueOf(value)
+  return `var(${shape === 'refusal' ? '--text' : kindHues[kind]})`
+}
+
+/** The radius around a dot that labels must leave free. */
+function radiusOf({ isLit, shape }: Dot): number {
+  if (isLit) return 13
+  return shape === 'small' ? 4 : 9
 }
 
 function shapeOf({ kind, isResponse, isRefusal }: Message): Dot['shape'] {
@@ -71,24 +83,31 @@ export function nameDots(
   const labels: Label[] = []
   const isNamed = (dot: Dot): boolean =>
     labels.some((label) => label.dot === dot || (label.dot.name === dot.name && !isAmbiguous(dot, dots)))
-  const radiusOf = ({ isLit, shape }: Dot): number => (isLit ? 13 : shape === 'small' ? 4 : 9)
+
   for (const dot of dots) space.take(square(dot.place, radiusOf(dot)))
-  for (const dot of dots.toSorted((a, b) => Number(b.isLit) - Number(a.isLit)))
+
+  // Highlighted dots choose first. A label is tried on one line, and then on two.
+  const litFirst = dots.toSorted((a, b) => Number(b.isLit) - Number(a.isLit))
+  for (const dot of litFirst)
     for (const lines of [[dot.name], dot.name.replace(' ', '\n').split('\n')]) {
       const isDone = dots.length > dotsFew ? isNamed(dot) : labels.at(-1)?.dot === dot
       if (isDone || (dot.shape === 'small' && !dot.isLit)) break
+
       const box = space.takeBeside(dot.place, radiusOf(dot), space.sizeOf(lines))
       if (box !== undefined) labels.push({ dot, box, lines })
     }
-  const rest = dots.filter((dot) => !isNamed(dot))
-  const smallNames = new Set(rest.filter(({ shape }) => shape === 'small').map(({ name }) => name))
+
+  const unlabeled = dots.filter((dot) => !isNamed(dot))
+  const smallNames = new Set(unlabeled.filter(({ shape }) => shape === 'small').map(({ name }) => name))
   const entryOf = (dot: Dot): string => {
     // Small dots all look the same, so they share one entry.
     if (dot.shape === 'small') return [...smallNames].join(' or ')
-    const links = rest.filter(({ name }) => name === dot.name).map(({ message: { from, to } }) => `${from}→${to}`)
+
+    const links = unlabeled.filter(({ name }) => name === dot.name).map(({ message: { from, to } }) => `${from}→${to}`)
     return isAmbiguous(dot, dots) ? `${dot.name} (${[...new Set(links)].join(', ')})` : dot.name
   }
-  return { labels, legend: new Map(rest.map((dot) => [entryOf(dot), dot])) }
+
+  return { labels, legend: new Map(unlabeled.map((dot) => [entryOf(dot), dot])) }
 }
 
 function Shape({ shape }: Pick<Dot, 'shape'>): JSX.Element {

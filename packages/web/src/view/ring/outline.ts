@@ -1,3 +1,5 @@
+// The geometry of the outlines that a lesson draws around a quorum of members on the ring.
+
 import type { NodeId } from 'synod/internal/core'
 import type { Place } from '../ring-parts.tsx'
 import { neighbors, type Seating } from './seating.ts'
@@ -22,18 +24,23 @@ export function outlineOf(seating: Seating, members: readonly NodeId[], margin: 
   const others = seating.seats.filter((id) => !members.includes(id)).map((id) => seating.place(id))
   const [first] = places
   if (first === undefined) return ''
+
   // A single member gets two half circles.
   if (places.length === 1) places.push({ x: first.x + 0.1, y: first.y })
+
   const edges = neighbors(places).map(([from, to]) => {
     const outward = normal(from, to)
-    const [start, end] = [shifted(from, outward, margin), shifted(to, outward, margin)]
+    const start = shifted(from, outward, margin)
+    const end = shifted(to, outward, margin)
     const middle = between(start, end)
     const bend = Math.max(0, ...others.map((other) => seating.radius + 14 - distance(other, middle)))
     return { start, end, control: shifted(middle, outward, -2 * bend) }
   })
-  const curves = neighbors(edges).map(
-    ([{ start, control, end }, next], i) =>
-      `${i === 0 ? `M${xy(start)}` : ''}Q${xy(control)} ${xy(end)}A${margin} ${margin} 0 0 1 ${xy(next.start)}`,
-  )
+
+  // Each edge is a curve, followed by an arc around the member at its end.
+  const curves = neighbors(edges).map(([{ start, control, end }, next], i) => {
+    const move = i === 0 ? `M${xy(start)}` : ''
+    return `${move}Q${xy(control)} ${xy(end)}A${margin} ${margin} 0 0 1 ${xy(next.start)}`
+  })
   return `${curves.join('')}Z`
 }

@@ -3,10 +3,15 @@ import { isCut, sides } from '../../recording/faults.ts'
 import { centerOf, placeOf, type Ellipse, type Line, type Place } from '../ring-parts.tsx'
 import { between, crosses, distance, normal, shifted } from './space.ts'
 
-/** How far a wall reaches out of the ring, and to each side of a single link. */
-const [wallReach, barReach] = [40, 21]
+/** How far a wall reaches out of the ring. */
+const wallReach = 40
+/** How far the wall across a single cut link reaches to each side. */
+const barReach = 21
 
-/** The members' places on the ring, and the walls between them. */
+/**
+ * The members' places on the ring, and the walls that show a network partition. A side is a group of members that can
+ * still reach each other. The sides are ordered by size, smallest first.
+ */
 export class Seating {
   readonly ellipse: Ellipse
   readonly center: Place
@@ -24,6 +29,8 @@ export class Seating {
     this.radius = radius
     this.cuts = cuts
     this.sides = sides(members, cuts)
+
+    // A wall can enclose a side only if its members sit next to each other.
     const isSeparable = this.sides.slice(0, -1).every((side) => borders(members, side).length === 2)
     this.seats = isSeparable ? members : [...new Set(members.flatMap((id) => this.sideOf(id)))]
     this.places = new Map(this.seats.map((id, i) => [id, placeOf(i, members.length, ellipse)]))
@@ -62,7 +69,8 @@ export class Seating {
     const lines = borders(this.seats, side).map(([one, next]) => this.line(one, next))
     const isStraight = this.seats.length === 3 && this.sides.length === 2
     return neighbors(lines).flatMap(([{ from, to }, other], i) => {
-      const [gap, otherGap] = [between(from, to), between(other.from, other.to)]
+      const gap = between(from, to)
+      const otherGap = between(other.from, other.to)
       const outside = isStraight ? between(otherGap, gap, 1.18) : shifted(gap, normal(from, to), wallReach)
       return i === 0 ? [outside, gap] : [gap, outside]
     })
@@ -74,22 +82,25 @@ export class Seating {
 
   /** Rates places for a card that belongs to a member. It should be outside the ring, and on its side of a wall. */
   costNear(id: NodeId): (place: Place) => number {
-    const own = this.place(id)
+    const ownerPlace = this.place(id)
     const places = [...this.places.values()]
     const walls = this.walls().flatMap((corners) => neighbors(corners).slice(0, -1))
     const edges = neighbors(places).flatMap(([from, to]) => [0.3, 0.5, 0.7].map((share) => between(from, to, share)))
+
     return (place) => {
-      const way = distance(place, own)
-      const isBehindWall = walls.some((wall) => crosses(wall, [own, place]))
-      const isNearerToOther = places.some((other) => distance(place, other) < way)
+      const ownerDistance = distance(place, ownerPlace)
+      const isBehindWall = walls.some((wall) => crosses(wall, [ownerPlace, place]))
+      const isNearerToOther = places.some((other) => distance(place, other) < ownerDistance)
+
       // Messages pass through the middle of the ring and along its edges.
-      const traffic = edges.reduce(
+      const trafficDistance = edges.reduce(
         (least, edge) => Math.min(least, distance(place, edge)),
         distance(place, this.center) / 2,
       )
+
       // Without a preference, a card would jump between two equally good sides when its text changes.
       const bias = place.x < this.center.x ? 8 : 0
-      return bias + 3 * Math.max(0, 60 - traffic) + (isNearerToOther ? 80 : 0) + (isBehindWall ? 600 : 0)
+      return bias + 3 * Math.max(0, 60 - trafficDistance) + (isNearerToOther ? 80 : 0) + (isBehindWall ? 600 : 0)
     }
   }
 
@@ -103,6 +114,7 @@ export function neighbors<Item>(items: readonly Item[]): (readonly [Item, Item])
   return items.map((item, i) => [item, items[(i + 1) % items.length] ?? item])
 }
 
+/** The pairs of neighbors of which only one belongs to the side. */
 function borders(seats: readonly NodeId[], side: readonly NodeId[]): (readonly [NodeId, NodeId])[] {
   return neighbors(seats).filter(([one, next]) => side.includes(one) !== side.includes(next))
 }

@@ -10,7 +10,10 @@ export type Box = Place & Size
 
 const gridStep = 6
 
-/** Finds places for labels, so that they cover neither the drawing nor each other. Earlier labels get better places. */
+/**
+ * Finds places for the ring's labels, so that they cover neither the drawing nor each other. It keeps a list of the
+ * boxes that are taken, so earlier labels get better places.
+ */
 export class Space {
   readonly fontSize: number
   private readonly bounds: Box
@@ -23,7 +26,9 @@ export class Space {
 
   /** An estimate for a wide font, because pictures are laid out without measuring. */
   sizeOf(lines: readonly string[]): Size {
-    const longest = Math.max(...lines.map((line) => line.length - 0.45 * line.replaceAll(/[^ .,:filrt]/g, '').length))
+    // A narrow character counts as about half a character.
+    const lengthOf = (line: string): number => line.length - 0.45 * line.replaceAll(/[^ .,:filrt]/g, '').length
+    const longest = Math.max(...lines.map(lengthOf))
     return { width: 0.66 * this.fontSize * longest + 8, height: (this.fontSize + 3) * lines.length + 2 }
   }
 
@@ -34,12 +39,15 @@ export class Space {
 
   /** Takes a free box that touches a circle around `anchor`, if there is one. */
   takeBeside(anchor: Place, radius: number, size: Size): Box | undefined {
-    const [dx, dy] = [size.width / 2 + radius, size.height / 2 + radius]
+    const dx = size.width / 2 + radius
+    const dy = size.height / 2 + radius
+
+    // Directions in order of preference: to the sides, outward first, and then above and below.
     const outward = anchor.x < this.bounds.x ? -1 : 1
-    const free = [
-      ...[0, -0.5, 0.5].flatMap((y) => [outward, -outward].map((x) => ({ x, y }))),
-      ...[0, 0.35, -0.35, 0.7, -0.7, 0.9, -0.9].flatMap((x) => [-1, 1].map((y) => ({ x, y }))),
-    ]
+    const sideways = [0, -0.5, 0.5].flatMap((y) => [outward, -outward].map((x) => ({ x, y })))
+    const vertical = [0, 0.35, -0.35, 0.7, -0.7, 0.9, -0.9].flatMap((x) => [-1, 1].map((y) => ({ x, y })))
+
+    const free = [...sideways, ...vertical]
       .map(({ x, y }) => ({ x: anchor.x + x * dx, y: anchor.y + y * dy, width: size.width, height: size.height }))
       .find((box) => this.covered(box) < 1 && overlap(box, this.bounds) > size.width * size.height - 1)
     return free && this.take(free)
@@ -48,16 +56,24 @@ export class Space {
   /** Takes the box for which the sum of its distance from `anchor`, its cost and the area that it covers is lowest. */
   takeBest(anchor: Place, { width, height }: Size, costOf: (place: Place) => number, avoided: readonly Box[]): Box {
     const { bounds } = this
-    const [dx, dy] = [(bounds.width - width) / 2, (bounds.height - height) / 2]
-    let [best, lowest] = [{ ...bounds, width, height }, Infinity]
+    const dx = (bounds.width - width) / 2
+    const dy = (bounds.height - height) / 2
+
+    // Try every point of a grid. The costlier terms are skipped once a box cannot win.
+    let best = { ...bounds, width, height }
+    let lowest = Infinity
     for (let y = bounds.y - dy; y <= bounds.y + dy; y += gridStep)
       for (let x = bounds.x - dx; x <= bounds.x + dx; x += gridStep) {
         const box = { x, y, width, height }
         let cost = distance(box, anchor)
         if (cost < lowest) cost += costOf(box)
         if (cost < lowest) cost += (this.covered(box) + this.covered(box, avoided)) / 2
-        if (cost < lowest) [best, lowest] = [box, cost]
+        if (cost < lowest) {
+          best = box
+          lowest = cost
+        }
       }
+
     return this.take(best)
   }
 
@@ -106,6 +122,7 @@ export function xy({ x, y }: Place): string {
   return `${x.toFixed(1)} ${y.toFixed(1)}`
 }
 
+/** The area that two boxes have in common. */
 function overlap(a: Box, b: Box): number {
   const width = Math.min(a.width, b.width, (a.width + b.width) / 2 - Math.abs(a.x - b.x))
   const height = Math.min(a.height, b.height, (a.height + b.height) / 2 - Math.abs(a.y - b.y))
