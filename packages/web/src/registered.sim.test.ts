@@ -7,11 +7,17 @@ import { expect, test } from 'vitest'
 import { lastLookAt, storyText } from './recording/recording.ts'
 import { genericRecord } from './registered.ts'
 
+// A lens tells the playground how to show a protocol. A protocol without one gets the generic lens.
+
 test('the generic lens shows the states and decisions of a run, and does not change it', async () => {
   const plan = drawPlan(paxosSubject, 1, { duration: 2000 })
+
   const record = genericRecord('paxos')(plan)
   await record.finish()
-  expect([record.lens.title, record.trace]).toEqual(['paxos', simulate(paxosSubject, plan).trace.hash])
+
+  expect(record.lens.title).toBe('paxos')
+  expect(record.trace).toBe(simulate(paxosSubject, plan).trace.hash)
+
   const id = plan.nodes.find((node) => storyText(record).includes(`${node} has decided`)) ?? 'nobody'
   expect(lastLookAt(record, id, record.now)?.fields).toHaveProperty('promised')
 })
@@ -19,5 +25,6 @@ test('the generic lens shows the states and decisions of a run, and does not cha
 test('each lens has the name of a subject or a model, by which the page finds it', () => {
   const named = [...ownSubjects.map(({ subject }) => subject), ...ownModels, explorableFlp]
   const files = globSync('lenses/*.ts', { cwd: import.meta.dirname })
+
   expect(named.map(({ name }) => `lenses/${name}.ts`)).toEqual(expect.arrayContaining(files))
 })

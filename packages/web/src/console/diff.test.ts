@@ -2,30 +2,38 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { diffLines, type Run } from './diff.ts'
 
-function without(runs: readonly Run[], ...kinds: Run['kind'][]): string[] {
+/** The lines of a diff, except those of the given kinds. */
+function linesWithout(runs: readonly Run[], ...kinds: Run['kind'][]): string[] {
   return runs.filter(({ kind }) => !kinds.includes(kind)).flatMap(({ lines }) => lines)
 }
 
 /** The length of the longest common subsequence, by its definition. */
-function common(a: readonly string[], b: readonly string[]): number {
+function commonLength(a: readonly string[], b: readonly string[]): number {
   if (a.length === 0 || b.length === 0) return 0
-  return a[0] === b[0] ? 1 + common(a.slice(1), b.slice(1)) : Math.max(common(a.slice(1), b), common(a, b.slice(1)))
+  return a[0] === b[0]
+    ? 1 + commonLength(a.slice(1), b.slice(1))
+    : Math.max(commonLength(a.slice(1), b), commonLength(a, b.slice(1)))
 }
 
 test('a diff contains both texts, and has the fewest changes', () => {
   const text = fc.array(fc.constantFrom('a', 'b', 'c'), { maxLength: 8 })
+
   fc.assert(
     fc.property(text, text, (before, after) => {
       const runs = diffLines(before, after)
-      expect([without(runs, 'added'), without(runs, 'removed')]).toEqual([before, after])
-      expect(without(runs, 'added', 'removed')).toHaveLength(common(before, after))
+
+      expect(linesWithout(runs, 'added')).toEqual(before)
+      expect(linesWithout(runs, 'removed')).toEqual(after)
+      expect(linesWithout(runs, 'added', 'removed')).toHaveLength(commonLength(before, after))
     }),
     { numRuns: 500 },
   )
 })
 
 test('two long texts that share nothing are shown as replaced', () => {
-  const lines = (mark: string): string[] => Array.from({ length: 5000 }, (_, i) => `${mark}${i}`)
-  const runs = diffLines(lines('a'), lines('b'))
+  const linesOf = (prefix: string): string[] => Array.from({ length: 5000 }, (_, i) => `${prefix}${i}`)
+
+  const runs = diffLines(linesOf('a'), linesOf('b'))
+
   expect(runs.map(({ kind, lines }) => `${kind} ${lines.length}`)).toEqual(['removed 5000', 'added 5000'])
 })

@@ -6,17 +6,35 @@ import { hrefOf, parentOf, routeOf } from './route.ts'
 test('any key, prefix and search survive the address bar', () => {
   const bytes = (minLength: number): fc.Arbitrary<string> => fc.uint8Array({ minLength }).map(base64Of)
   const text = fc.array(fc.constantFrom('a', ' ', '%41', '&', '=', '#', '+', 'é', '🎉')).map((all) => all.join(''))
+
   fc.assert(
     fc.property(bytes(0), bytes(1), text, fc.boolean(), (prefix, key, search, isNew) => {
       const route = { view: 'keys', prefix, key, search, isNew } as const
-      expect(routeOf(new URL(hrefOf(route), 'http://127.0.0.1/').hash)).toEqual(route)
+
+      const { hash } = new URL(hrefOf(route), 'http://127.0.0.1/')
+
+      expect(routeOf(hash)).toEqual(route)
     }),
   )
 })
 
-test('URLs are readable, and malformed ones are tolerated', () => {
+test('a URL keeps slashes readable, and omits a prefix that follows from the key', () => {
   expect(hrefOf({ view: 'keys', prefix: btoa('/a/'), key: btoa('/a/b c') })).toBe('#/keys?key=/a/b%20c')
+})
+
+test('a percent sign that is not an escape is part of the key', () => {
   expect(routeOf('#/keys?key=/a/100%')).toMatchObject({ prefix: btoa('/a/'), key: btoa('/a/100%') })
-  expect(['', '#/nothing', '#%'].map((hash) => routeOf(hash).view)).toEqual(['cluster', 'cluster', 'cluster'])
-  expect(['/a/b/', '/a/b', '/', '\xff/a/'].map((one) => atob(parentOf(btoa(one))))).toEqual(['/a/', '/a/', '', '\xff/'])
+})
+
+test.each(['', '#/nothing', '#%'])('the unknown fragment %j leads to the cluster view', (hash) => {
+  expect(routeOf(hash).view).toBe('cluster')
+})
+
+test.each([
+  ['/a/b/', '/a/'],
+  ['/a/b', '/a/'],
+  ['/', ''],
+  ['\xff/a/', '\xff/'],
+])('the parent folder of %j is %j', (prefix, parent) => {
+  expect(atob(parentOf(btoa(prefix)))).toBe(parent)
 })

@@ -15,25 +15,39 @@ test('a value that is opened for editing and not changed keeps its bytes', () =>
     fc.json(),
     fc.array(fc.constantFrom('a', '\n', '\r', '\r\n')).map((all) => all.join('')),
   )
+
   fc.assert(
     fc.property(texts, (text) => {
       const form = editable(text)
+
       expect(form?.text ?? '').not.toContain('\r')
       expect(form?.restore(form.text) ?? text).toBe(text)
     }),
   )
-  expect([editable('a\r\nb')?.text, editable('a\rb')]).toEqual(['a\nb', undefined])
+})
+
+test('CRLF is edited as LF, and a value with a lone CR cannot be edited', () => {
+  expect(editable('a\r\nb')?.text).toBe('a\nb')
+  expect(editable('a\rb')).toBeUndefined()
 })
 
 test('compact JSON is pretty-printed for editing and saved compact, with its numbers unchanged', () => {
   const text = '{"id":12345678901234567890,"a":[1.0,{"b":"x, {y}"}],"c":[],"a":{}}'
+
   const form = editable(text)
+
   expect(form?.text).toBe(
     '{\n  "id": 12345678901234567890,\n  "a": [\n    1.0,\n    {\n      "b": "x, {y}"\n    }\n  ],\n  "c": [],\n  "a": {}\n}',
   )
   expect(form?.restore(form.text.replace('1.0', '2.50'))).toBe(text.replace('1.0', '2.50'))
   expect(form?.restore('{ "broken": ')).toBe('{ "broken": ')
+})
+
+test('JSON with its own formatting is edited as it is', () => {
   expect(editable('{ "a":  1 }')?.text).toBe('{ "a":  1 }')
+})
+
+test('pretty-printing and compacting preserve any JSON value', () => {
   fc.assert(
     fc.property(fc.json(), (json) => {
       expect(JSON.parse(compactJson(prettyJson(json)))).toEqual(JSON.parse(json))
@@ -41,15 +55,27 @@ test('compact JSON is pretty-printed for editing and saved compact, with its num
   )
 })
 
-test('binary values are distinguished from text, and keys are shown on one line', () => {
+test('a value with a control character or invalid UTF-8 is binary', () => {
   expect(valueText(bytes('tab\tund Ümlaut 🎉\r\n'))).toBe('tab\tund Ümlaut 🎉\r\n')
-  expect([valueText(Uint8Array.of(0x61, 0)), valueText(Uint8Array.of(0xff))]).toEqual([undefined, undefined])
+  expect(valueText(Uint8Array.of(0x61, 0))).toBeUndefined()
+  expect(valueText(Uint8Array.of(0xff))).toBeUndefined()
+})
+
+test('a hex dump has eight bytes in each row', () => {
   expect(hexRows(bytes('<b>text</b>\n'))).toBe(
     '0000  3c 62 3e 74 65 78 74 3c  <b>text<\n0008  2f 62 3e 0a              /b>·',
   )
-  expect([bytes('a\nb\u202ec'), Uint8Array.of(0x6b, 0xff)].map(shownKey)).toEqual(['a\\u{a}b\\u{202e}c', 'k\\xff'])
+})
+
+test('invisible characters and invalid bytes are escaped', () => {
+  expect(shownKey(bytes('a\nb\u202ec'))).toBe('a\\u{a}b\\u{202e}c')
+  expect(shownKey(Uint8Array.of(0x6b, 0xff))).toBe('k\\xff')
   expect(readable('a\u202eb')).toBe('a\\u202eb')
+})
+
+test('a long value survives the conversion to base64 and back', () => {
   const long = new Uint8Array(100_000).fill(200)
+
   expect(bytesOf(base64Of(long))).toEqual(long)
 })
 
@@ -62,6 +88,7 @@ test('deeply nested JSON is shown and edited as it is', () => {
 
 test.each(['\n', '\r\n'])('compact JSON that ends with %j is pretty-printed, and keeps its ending', (ending) => {
   const form = editable(`{"a":1}${ending}`)
+
   expect(form?.text).toBe('{\n  "a": 1\n}')
   expect(form?.restore(form.text.replace('1', '2'))).toBe(`{"a":2}${ending}`)
 })

@@ -3,6 +3,7 @@ import { rivalLeaders } from './disagreement.ts'
 import type { Looks } from './lens.ts'
 import { plain } from './phrase.ts'
 
+/** The visible states of members that all believe that they lead, in terms 1, 2 and so on. */
 function leaders(...ids: readonly string[]): Looks {
   return ids.map((id, i) => ({
     id,
@@ -10,20 +11,24 @@ function leaders(...ids: readonly string[]): Looks {
   }))
 }
 
-test('any number of members may believe that they lead', () => {
-  const explanation = [['a'], ['a', 'b'], ['a', 'b', 'c']].map((ids) => {
-    const { phrase, why } = rivalLeaders(leaders(...ids)) ?? {}
-    return [phrase, why].map((words) => words && plain(words))
-  })
-  expect(explanation).toEqual([
-    [undefined, undefined],
-    [
-      'a and b both believe that they lead',
-      'a leads term 1, and b leads term 2. As long as any two quorums overlap, the older leader cannot commit new entries.',
-    ],
-    [
-      'a, b and c all believe that they lead',
-      'As long as any two quorums overlap, only the newest leader can commit new entries.',
-    ],
-  ])
+test('a single leader is not reported', () => {
+  expect(rivalLeaders(leaders('a'))).toBeUndefined()
+})
+
+test('two leaders are reported with their terms', () => {
+  const event = rivalLeaders(leaders('a', 'b'))
+
+  expect(plain(event?.phrase ?? [])).toBe('a and b both believe that they lead')
+  expect(plain(event?.why ?? [])).toBe(
+    'a leads term 1, and b leads term 2. As long as any two quorums overlap, the older leader cannot commit new entries.',
+  )
+})
+
+test('three leaders are reported together', () => {
+  const event = rivalLeaders(leaders('a', 'b', 'c'))
+
+  expect(plain(event?.phrase ?? [])).toBe('a, b and c all believe that they lead')
+  expect(plain(event?.why ?? [])).toBe(
+    'As long as any two quorums overlap, only the newest leader can commit new entries.',
+  )
 })

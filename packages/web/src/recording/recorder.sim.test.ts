@@ -4,10 +4,13 @@ import type { HistoryJudge } from 'synod/internal/lab'
 import { expect, test } from 'vitest'
 import { storeRecorder } from './recorder.ts'
 
+// The playground loads the linearizability checker only when a run ends. To show that it is then really used, this test
+// records a Raft run, and falsifies the clients' history on its way to the checker.
+
 type History = Parameters<HistoryJudge>[0]
 
-/** The parts of a lens that recording uses. */
-const blind = {
+/** A lens that shows nothing. It has only the methods that a recording calls. */
+const emptyLens = {
   look: () => undefined,
   read: () => ({ kind: 'other', text: '', isResponse: false }),
   narrate: () => [],
@@ -25,10 +28,12 @@ function falsified(history: History): History {
 test.each([
   ['a valid history', (history: History) => history, undefined],
   ['a non-linearizable history', falsified, 'linearizability'],
-])('the client history is checked at the end of a run: %s', async (_, seen, invariant) => {
-  const subjectWith = (checker: HistoryJudge) => raftJudgedBy((history, stage) => checker(seen(history), stage))
+])('the client history is checked at the end of a run: %s', async (_, alter, invariant) => {
+  const subjectWith = (checker: HistoryJudge) => raftJudgedBy((history, stage) => checker(alter(history), stage))
   const plan = drawPlan(raftSubject, 3, { nodes: 3, duration: 3000, without: 'all' })
-  const record = storeRecorder(subjectWith, blind)({ ...plan, patience: 0 })
+  const record = storeRecorder(subjectWith, emptyLens)({ ...plan, patience: 0 })
+
   await record.finish()
+
   expect(record.violation?.invariant).toBe(invariant)
 })

@@ -1,14 +1,17 @@
 import { expect, test } from 'vitest'
 import { StaleReads } from './stale-reads.ts'
 
+// In each case, a write to x is sent at time 10, and confirmed at time 20 with revision 3. A read follows.
 test.each([
-  ['misses a confirmed write', true, 21, 'x', 2],
-  ['sees the write', false, 21, 'x', 3],
-  ['began before the write was confirmed', false, 19, 'x', 2],
-  ['is of another key', false, 21, 'y', 2],
-])('a read that %s is stale: %s', (_, isStale, at, key, revision) => {
+  { read: 'misses a confirmed write', at: 21, key: 'x', revision: 2, isStale: true },
+  { read: 'sees the write', at: 21, key: 'x', revision: 3, isStale: false },
+  { read: 'began before the write was confirmed', at: 19, key: 'x', revision: 2, isStale: false },
+  { read: 'is of another key', at: 21, key: 'y', revision: 2, isStale: false },
+])('a read that $read is stale: $isStale', ({ at, key, revision, isStale }) => {
   const reads = new StaleReads()
   reads.check({ at: 10, node: 'b', text: 'x = 2' }, { key: 'x', revision: 3 }, 20)
+
   const event = reads.check({ at, node: 'a', text: `read ${key}` }, { key, revision, told: 'a value' }, 30)
+
   expect(event !== undefined).toBe(isStale)
 })

@@ -22,13 +22,14 @@ import { rules } from './rules.ts'
 import { beginArtefact, beginLessonRun } from './runs.ts'
 import { Session } from './session.ts'
 
-// Plays each lesson without a browser, so that a change to a protocol cannot silently make its texts untrue.
+// Plays each lesson (a JSON file in `scenarios/`) without a browser, so that a change to a protocol cannot silently
+// make its texts untrue. Each step lists the facts that it expects, and the parts of the picture that it highlights.
 
 /** A longer text pushes the picture off a phone's screen. */
 const textMax = 260
 const protocols = join(import.meta.dirname, '../../../synod/src/protocols')
 
-async function opened(hash: string): Promise<Session> {
+async function openSession(hash: string): Promise<Session> {
   const session = new Session()
   await session.open(hash, () => Promise.reject(new Error('no file is served')))
   expect(session.notice).toBe('')
@@ -68,7 +69,7 @@ function partsOf({ run: { picture, record }, at, since, scene }: Shown, width: n
   return parts
 }
 
-/** Each outlined group is a fact too: `voted for a: a, b.` */
+/** Checks one step against its run. Each outlined group is a fact too: `voted for a: a, b.` */
 function expectScene(title: string, shown: Shown, expected: readonly string[]): void {
   const { record } = shown.run
   const { focus = [], clients = [] } = shown.scene
@@ -77,30 +78,37 @@ function expectScene(title: string, shown: Shown, expected: readonly string[]): 
     ...groups.map(({ label, members }) => `${label}: ${members.join(', ')}.`),
     ...factsAt(record, shown.at),
   ]
+
+  // Every expected fact holds, and there is no unexpected violation.
   const missing = expected.filter((start) => !facts.some((fact) => fact.startsWith(start)))
   expect(missing, `${title}: the facts are\n${facts.join('\n')}\n`).toEqual([])
   const isViolation = (fact: string): boolean => fact.startsWith('violation: ')
   expect(facts.some(isViolation), `${title}: ${facts.at(-1)}`).toBe(expected.some(isViolation))
+
+  // The highlighted parts exist, both on a phone and on a wide screen.
   for (const parts of [partsOf(shown, 358), partsOf(shown, 970)]) {
     const absent = focus.filter((each) => !parts.some((names) => matches(each, names)))
     expect(absent, `${title}: the parts are ${parts.map((names) => names.join(' ')).join(', ')}`).toEqual([])
   }
+
   for (const { label, members } of groups) expect(members, `${title}: ${label}`).not.toEqual([])
   for (const index of clients) expect(record.calls[index], `${title}: client ${index}`).toBeDefined()
 }
 
-const all = await Promise.all(lessons.map(async ({ name }) => [name, await readLesson(name)] as const))
+const allLessons = await Promise.all(lessons.map(async ({ name }) => [name, await readLesson(name)] as const))
 
-describe.each(all)('%s', (name, lesson) => {
+describe.each(allLessons)('%s', (name, lesson) => {
   const { listing, steps, question, challenge, paper, source } = lesson
 
   test('each step shows what it expects, and the picture has the parts that it highlights', async () => {
-    const reading = present((await opened(`#s=${name}`)).reading, 'the lesson is open')
+    const reading = present((await openSession(`#s=${name}`)).reading, 'the lesson is open')
+
     for (const [page, { title, text, beside, expect: expected }] of steps.entries()) {
       reading.turnTo(page)
       const { record } = reading.run
       expectScene(title, reading, expected)
       if (beside !== undefined) expectScene(title, present(reading.beside, 'the second run is shown'), beside.expect)
+
       for (const [, member] of `${title} ${text}`.matchAll(/\{(.*?)\}/g)) expect(record.members).toContain(member)
       expect(text.length, title).toBeLessThanOrEqual(textMax)
     }
@@ -121,11 +129,13 @@ describe.each(all)('%s', (name, lesson) => {
   })
 
   test('waiting does not solve its challenge, and its solution reaches the goal', async () => {
-    const session = await opened(`#s=${name}&challenge`)
+    const session = await openSession(`#s=${name}&challenge`)
     const player = present(session.player, 'the challenge is open')
     await player.goTo(challenge.at + 4000)
     expect(player.goalTime).toBe(undefined)
+
     await session.restartChallenge(true)
+
     const { record, goalTime = -1 } = present(session.player, 'the solution is shown')
     const lastMove = Math.max(...challenge.solution.map(([at]) => at))
     expect(goalTime, factsAt(record, record.now).join('\n')).toBeGreaterThanOrEqual(lastMove)
@@ -133,26 +143,30 @@ describe.each(all)('%s', (name, lesson) => {
 })
 
 test('a pre-prepare has a label even if no replica accepts its request', async () => {
-  const reading = present((await opened('#s=a-lying-primary')).reading, 'the lesson is open')
+  const reading = present((await openSession('#s=a-lying-primary')).reading, 'the lesson is open')
   reading.turnTo(7)
+
   const labeled = partsOf(reading, 1400).filter((names) => matches('label pre-prepare', names))
   // The receivers in view 0, and then in view 1.
   expect(labeled.map((names) => names.at(-1))).toEqual(['b', 'c', 'd', 'a', 'c', 'd'])
 })
 
 test('a relayed new-view message is not drawn if the primary’s has arrived', async () => {
-  const { run, at } = present((await opened('#s=why-commit&step=7')).reading, 'the lesson is open')
+  const { run, at } = present((await openSession('#s=why-commit&step=7')).reading, 'the lesson is open')
+
   const band = progressAt(run.record, at).bands.find(({ phase }) => phase === 'new-view')
   expect(band?.sent.map(({ message }) => message.from)).toEqual(['b', 'b', 'b'])
 })
 
 test('the PBFT client has the replies that the lesson speaks of', async () => {
-  const reading = present((await opened('#s=three-phases')).reading, 'the lesson is open')
+  const reading = present((await openSession('#s=three-phases')).reading, 'the lesson is open')
+
   const clients = [5, 7, 8, 9].map((page) => {
     reading.turnTo(page)
     const { run, at } = reading
     return clientAt(run.record, at, progressAt(run.record, at))
   })
+
   expect(clients).toMatchObject([[], ['b'], ['b', 'd'], ['a', 'b', 'c']].map((replies) => ({ replies, needed: 2 })))
 })
 
@@ -163,6 +177,7 @@ test.each(ownSubjects.map(({ subject }) => [subject.name, subject] as const))(
     const plan = drawPlan(subject, 5)
     const { record, picture } = await beginArtefact(writeArtefact({ plan, violation: undefined, trace: '' }))
     record.advance(1500)
+
     for (const at of [0, 1, 300, 1500])
       expect(() => draw(picture({ record, at, since: 0, width: 358, height: 500, part: () => '' }))).not.toThrow()
   },
@@ -171,25 +186,36 @@ test.each(ownSubjects.map(({ subject }) => [subject.name, subject] as const))(
 test.each([...rules])('a lesson shows what happens without the rule %s', async (rule, { extension, line }) => {
   const source = readFileSync(join(protocols, line.module), 'utf8').split('\n')
   expect(source[line.number - 1]?.trim()).toBe(line.before + line.on + line.after)
-  const scenes = all.flatMap(([, lesson]) =>
-    [...new Map(lesson.steps.map(({ run, at }) => [run, at]))]
+
+  // The last step of each run that does without the rule.
+  const scenes = allLessons.flatMap(([, lesson]) => {
+    const lastStepTimes = new Map(lesson.steps.map(({ run, at }) => [run, at]))
+    return [...lastStepTimes]
       .filter(([run = '']) => rulesOff({ ...lesson.plan, ...lesson.variants?.[run]?.plan }).includes(rule))
-      .map(([run, at]) => ({ lesson, run, at })),
-  )
+      .map(([run, at]) => ({ lesson, run, at }))
+  })
   expect(scenes).not.toEqual([])
+
   // Without an extension, the protocol is still safe.
   if (extension !== undefined) return
+
   const isShown: boolean[] = []
   for (const { lesson, run, at } of scenes) {
     const { record } = await beginLessonRun(lesson, run)
     record.advance(at + 500)
-    isShown.push((record.story.findLast(({ isDamage }) => isDamage === true)?.at ?? Infinity) <= at)
+    const lastDamageAt = record.story.findLast(({ isDamage }) => isDamage === true)?.at ?? Infinity
+    isShown.push(lastDamageAt <= at)
   }
+
   expect(isShown, 'a step shows all of the damage').toContain(true)
 })
 
+/** The cards (tallies and clients) and the dots (messages) that the ring of members draws at a lesson's step. */
 async function ringOnPhone(name: string, step: number): Promise<{ cards: Card[]; dots: Dot[] }> {
-  const { run, at, since, scene } = present((await opened(`#s=${name}&step=${step}`)).reading, 'the lesson is open')
+  const { run, at, since, scene } = present(
+    (await openSession(`#s=${name}&step=${step}`)).reading,
+    'the lesson is open',
+  )
   const props = { record: run.record, at, since, scene, width: 358, height: 530, isPhone: true, part: () => '' }
   const drawn: { card?: Card; dot?: Dot }[] = draw(run.picture(props))
   return { cards: drawn.flatMap(({ card }) => card ?? []), dots: drawn.flatMap(({ dot }) => dot ?? []) }
@@ -200,17 +226,20 @@ test.each([
   ['split-vote', 6],
 ])('on a phone, no message covers a card in %s, step %i', async (name, step) => {
   const { cards, dots } = await ringOnPhone(name, step)
+
   const gaps = cards.flatMap(({ box }) =>
     dots.map(({ place: { x, y } }) =>
       Math.max(Math.abs(x - box.x) - box.width / 2, Math.abs(y - box.y) - box.height / 2),
     ),
   )
+
   expect(gaps).not.toEqual([])
   expect(Math.min(...gaps)).toBeGreaterThan(6)
 })
 
 test('a stale read is drawn as a failure', async () => {
   const { cards } = await ringOnPhone('stale-read', 4)
+
   expect(cards.map(({ lines, classes }) => `${lines[1]} ${classes.trim()}`)).toEqual([
     'told: ok is-ok',
     'told: x = 1 is-failed',

@@ -4,13 +4,16 @@ import { expect, test } from 'vitest'
 import { lessons, readLesson } from './course.ts'
 import { Reading } from './reading.ts'
 
-// A student who has not read the lessons must do no better than by guessing.
+// Each lesson ends with a multiple-choice question. A student who has not read the lessons must do no better than by
+// guessing, so neither the length nor the position of an answer may give it away.
 
-const all = await Promise.all(lessons.map(async ({ name }) => ({ name, lesson: await readLesson(name) })))
+const allLessons = await Promise.all(lessons.map(async ({ name }) => ({ name, lesson: await readLesson(name) })))
 
-const lengths = all.map(({ name, lesson: { question } }) => {
-  const wrong = question.answers.map((answer) => answer.replaceAll(/[{}*`]/g, '').length)
-  const [right = 0] = wrong.splice(question.right, 1)
+/** For each question, the lengths of its right answer and its wrong ones, without markup. */
+const lengths = allLessons.map(({ name, lesson: { question } }) => {
+  const answers = question.answers.map((answer) => answer.replaceAll(/[{}*`]/g, '').length)
+  const right = answers[question.right] ?? 0
+  const wrong = answers.filter((_, i) => i !== question.right)
   return { name, right, wrong }
 })
 
@@ -21,6 +24,7 @@ test.each([
 ])('the %s answer is right about as often as any other', (_, rank) => {
   const hits = lengths.filter(({ right, wrong }) => wrong.filter((length) => length > right).length === rank)
   const share = hits.length / lengths.length
+
   expect(Math.abs(share - 1 / 3), hits.map(({ name }) => name).join(' ')).toBeLessThan(0.12)
 })
 
@@ -30,9 +34,11 @@ test('no right answer stands out by its length', () => {
 
 test('the right answer is equally likely in each position', () => {
   const stream = new Draws(1).for('quiz')
-  for (const { name, lesson } of all) {
+
+  for (const { name, lesson } of allLessons) {
     const { answers, right } = lesson.question
     const orders = Array.from({ length: 500 }, () => new Reading(name, lesson, () => random(stream)).answerOrder)
+
     expect(orders[0]?.toSorted((a, b) => a - b)).toEqual([...answers.keys()])
     for (const position of answers.keys()) {
       const share = orders.filter((order) => order[position] === right).length / orders.length

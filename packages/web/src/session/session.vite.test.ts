@@ -19,24 +19,26 @@ import { inSlices } from './slices.ts'
 import type { Player } from './player.ts'
 import { Session } from './session.ts'
 
-// Acts as a student would, without a browser. Each action must become part of the run's plan, and so of links and
-// replay files.
+// Uses the playground as a student would, without a browser: opens a URL fragment, moves in time, and acts on members.
+// `#s=NAME&t=MS` opens the run of a lesson in `scenarios/` for free play, at that simulated time. The checks read the
+// run's record: the members' visible states (looks), its messages, and the sentences that describe it (the story).
 
 const noFile = (): Promise<string> => Promise.reject(new Error('no file was served'))
 
-interface Shown {
+interface Page {
   readonly session: Session
   readonly player: Player
 }
 
-async function opened(hash = '#s=a-leader-is-lost&t=0'): Promise<Shown> {
+async function openRun(hash = '#s=a-leader-is-lost&t=0'): Promise<Page> {
   const session = new Session()
   await session.open(hash, noFile)
   if (session.player === undefined) throw new Error(`no run is shown: ${session.notice}`)
   return { session, player: session.player }
 }
 
-async function press({ session, player }: Shown, at: number, name: string, member: string): Promise<void> {
+/** Goes to the time `at`, and presses the button of an action, such as `crash`, for a member. */
+async function press({ session, player }: Page, at: number, name: string, member: string): Promise<void> {
   await player.goTo(at)
   const action = present(
     actions.find((each) => each.name === name),
@@ -47,52 +49,64 @@ async function press({ session, player }: Shown, at: number, name: string, membe
 }
 
 test('a dropped message never arrives, and a delayed one arrives later', async () => {
-  const { session, player } = await opened('#s=a-leader-is-lost&t=625')
+  const { session, player } = await openRun('#s=a-leader-is-lost&t=625')
   const request = (member: string): Message =>
     present(
       player.record.messages.find(({ to, text }) => to === member && text.startsWith('RequestVote')),
       'it was sent',
     )
+
   expect(inFlight(player.record, 625)).toContain(request('b'))
   expect(request('b').fields).toEqual({ term: 1, lastLogIndex: 0, lastLogTerm: 0 })
   const { arrives = 0 } = request('c')
+
   await session.edit(drop(player, request('b')))
   await session.edit(delay(player, request('c')))
+
   expect(request('b').arrives).toBe(undefined)
   expect(request('c').arrives).toBeCloseTo(arrives + 10 * player.record.typicalLatency)
+
   await player.goTo(800)
   expect(storyText(player.record)).toContain('a leads term 1, with the votes of a, d and e')
 })
 
 test('a Dolev-Strong path from the model checker is shown in rounds', async () => {
-  const { record } = (await opened('#s=one-round-too-few&t=4')).player
+  const { record } = (await openRun('#s=one-round-too-few&t=4')).player
+
   expect(record.lens.picture).toBe('rounds')
   expect(record.messages.filter(({ from, to }) => from !== to)).toMatchObject([
     { from: 'a', to: 'd', said: { round: 1, value: '1', chain: ['a'] } },
   ])
+
   expect(['b', 'd'].map((id) => lookAt(record, id, 4))).toMatchObject([{ decision: 'the default' }, { decision: '1' }])
 })
 
 test('a violation names a membership without the members’ metadata', async () => {
-  const { record } = (await opened('#s=joint-consensus&run=broken&t=1509')).player
+  const { record } = (await openRun('#s=joint-consensus&run=broken&t=1509')).player
+
   expect(record.violation?.message).toBe('c leads term 2 without the term 1 membership (voters a b c), committed at 2')
 })
 
 test('a forced timeout starts an election at once', async () => {
-  const shown = await opened()
-  await press(shown, 100, 'timeout', 'd')
-  await shown.player.goTo(300)
-  expect(lookAt(shown.player.record, 'd', 300)).toMatchObject({ role: 'leads', fields: { votedFor: 'd' } })
+  const page = await openRun()
+
+  await press(page, 100, 'timeout', 'd')
+  await page.player.goTo(300)
+
+  expect(lookAt(page.player.record, 'd', 300)).toMatchObject({ role: 'leads', fields: { votedFor: 'd' } })
 })
 
 test('a rule that is off stays off in a link, and affects no other run', async () => {
-  const { session, player } = await opened('#s=figure-8&t=4500')
+  const { session, player } = await openRun('#s=figure-8&t=4500')
+
   await session.edit(toggleRule(player, 'commit-own-term'))
   expect(player.record.violation?.invariant).toBe('leader completeness')
+
   await player.goTo(4500)
   const link = ((await session.link()) ?? '').replace(/t=[\d.]+$/, 't=4500')
-  expect((await opened(link)).player.record.violation?.invariant).toBe('leader completeness')
-  expect((await opened('#s=figure-8&t=4500')).player.record.violation).toBe(undefined)
+  expect((await openRun(link)).player.record.violation?.invariant).toBe('leader completeness')
+
+  expect((await openRun('#s=figure-8&t=4500')).player.record.violation).toBe(undefined)
 })
 
 test('a lesson waits at each step, and animates only the way to the next one', async () => {
@@ -100,11 +114,15 @@ test('a lesson waits at each step, and animates only the way to the next one', a
   await session.open('#s=figure-8&step=2', noFile)
   const reading = present(session.reading, 'a lesson is open')
   const times = reading.lesson.steps.map(({ at }) => at)
+
   expect([reading.at, reading.isMoving]).toEqual([times[1], false])
+
   reading.turnTo(2, true)
   expect([reading.at, reading.isMoving]).toEqual([times[1], true])
+
   reading.tick(60_000)
   expect([reading.page, reading.at]).toEqual([2, times[2]])
+
   reading.turnTo(1, true)
   expect([reading.at, reading.isMoving]).toEqual([times[1], false])
 })
@@ -113,40 +131,48 @@ test("a lesson's last page shows where its challenge starts", async () => {
   const session = new Session()
   await session.open('#s=figure-8', noFile)
   const reading = present(session.reading, 'a lesson is open')
+
   reading.turnTo(reading.lastPage)
+
   expect(reading.at).toBe(reading.lesson.challenge.at)
   expect(reading.at).not.toBe(reading.step.at)
 })
 
-test('an action in the past replaces later events, and can be undone', async () => {
-  const shown = await opened('#s=a-leader-is-lost&t=0')
-  const { session, player } = shown
+test('an action in the past replaces the later events, and can be undone', async () => {
+  const page = await openRun('#s=a-leader-is-lost&t=0')
+  const { session, player } = page
   await player.goTo(3000)
-  const whole = storyText(player.record)
-  expect(whole).toContain('a crashes')
-  expect(whole).not.toContain('a steps down')
-  await press(shown, 1000, 'crash', 'b')
+  const originalStory = storyText(player.record)
+  expect(originalStory).toContain('a crashes')
+  expect(originalStory).not.toContain('a steps down')
+
+  await press(page, 1000, 'crash', 'b')
   await player.goTo(3000)
+
   expect(storyText(player.record)).toContain('b crashes')
   expect(storyText(player.record)).not.toContain('a crashes')
+
   await session.undo()
   await player.goTo(3000)
-  expect(storyText(player.record)).toEqual(whole)
+
+  expect(storyText(player.record)).toEqual(originalStory)
 })
 
 test('a second crash restarts a member, and cuts can form any partition', async () => {
-  const shown = await opened('#s=a-leader-is-lost&t=0')
-  await press(shown, 800, 'crash', 'b')
-  await press(shown, 900, 'crash', 'b')
+  const page = await openRun('#s=a-leader-is-lost&t=0')
+
+  await press(page, 800, 'crash', 'b')
+  await press(page, 900, 'crash', 'b')
   for (const [at, member] of [
     [1000, 'c'],
     [1001, 'd'],
     [1100, 'c'],
     [1200, 'd'],
   ] as const)
-    await press(shown, at, 'cut', member)
-  await shown.player.goTo(1300)
-  const network = storyText(shown.player.record).filter((text) => /network|^b (crashes|starts)/.test(text))
+    await press(page, at, 'cut', member)
+  await page.player.goTo(1300)
+
+  const network = storyText(page.player.record).filter((text) => /network|^b (crashes|starts)/.test(text))
   expect(network).toEqual([
     'b crashes',
     'b starts again, and reads its disk',
@@ -157,91 +183,109 @@ test('a second crash restarts a member, and cuts can form any partition', async 
   ])
 })
 
-test('a link to a moment stays there until the visitor plays the run', async () => {
-  const { session, player } = await opened('#s=cut-in-two&t=0')
+test('a link opens paused at its moment, also after a move', async () => {
+  const { session, player } = await openRun('#s=cut-in-two&t=0')
   await player.goTo(1250)
-  const there = await opened(await session.link())
-  await press(there, 1300, 'crash', 'a')
-  const changed = await opened(await there.session.link())
-  expect([there.player, changed.player].map(({ at, isPlaying }) => [at, isPlaying])).toEqual([
+
+  const reopened = await openRun(await session.link())
+  await press(reopened, 1300, 'crash', 'a')
+  const changed = await openRun(await reopened.session.link())
+
+  expect([reopened.player, changed.player].map(({ at, isPlaying }) => [at, isPlaying])).toEqual([
     [1300, false],
     [1300, false],
   ])
 })
 
-test('a cut stops the smaller side only where a quorum decides', async () => {
+test('a partition is said to stop the smaller side only if the protocol needs a quorum', async () => {
   const why = async (scenario: string): Promise<string> => {
-    const shown = await opened(`#s=${scenario}&t=0`)
-    await press(shown, 700, 'cut', 'c')
-    const cut = shown.player.record.story.findLast(({ phrase }) => plain(phrase).startsWith('The network is cut'))
-    return plain(cut?.why ?? [])
+    const page = await openRun(`#s=${scenario}&t=0`)
+    await press(page, 700, 'cut', 'c')
+    const partition = page.player.record.story.findLast(({ phrase }) => plain(phrase).startsWith('The network is cut'))
+    return plain(partition?.why ?? [])
   }
+
   expect(await why('a-leader-is-lost')).toMatch(/ c can decide nothing: 3 of 5 must work together\.$/)
   expect(await why('a-payment-that-vanishes')).toBe('Both sides keep running, but cannot reach each other.')
 })
 
 test('a link shows the same run elsewhere', async () => {
-  const shown = await opened('#s=cut-in-two&t=0')
-  expect(await shown.session.link()).toMatch(/^#s=cut-in-two&t=\d+$/)
-  await press(shown, 1500, 'write', 'e')
-  await shown.player.goTo(2500)
-  const link = (await shown.session.link()) ?? ''
+  const page = await openRun('#s=cut-in-two&t=0')
+  expect(await page.session.link()).toMatch(/^#s=cut-in-two&t=\d+$/)
+
+  await press(page, 1500, 'write', 'e')
+  await page.player.goTo(2500)
+  const link = (await page.session.link()) ?? ''
   expect(link.length).toBeLessThan(1500)
-  const there = await opened(link)
-  expect(there.player.at).toBe(2500)
-  expect(storyText(there.player.record)).toEqual(storyText(shown.player.record))
-  expect(there.player.record.trace).toBe(shown.player.record.trace)
+
+  const reopened = await openRun(link)
+
+  expect(reopened.player.at).toBe(2500)
+  expect(storyText(reopened.player.record)).toEqual(storyText(page.player.record))
+  expect(reopened.player.record.trace).toBe(page.player.record.trace)
 })
 
 test('a saved run is a replay file that the simulator accepts', async () => {
-  const shown = await opened('#s=cut-in-two&t=0')
-  await press(shown, 1500, 'crash', 'e')
-  await shown.player.goTo(2200)
-  const { plan, trace } = readArtefact(await shown.session.save())
+  const page = await openRun('#s=cut-in-two&t=0')
+  await press(page, 1500, 'crash', 'e')
+  await page.player.goTo(2200)
+
+  const { plan, trace } = readArtefact(await page.session.save())
   expect(simulate(raftSubject, plan).trace.hash).toBe(trace)
-  await shown.session.openArtefact(await shown.session.save())
-  expect(shown.session.notice).toBe('')
-  expect(shown.session.player?.at).toBe(2200)
+
+  await page.session.openArtefact(await page.session.save())
+  expect(page.session.notice).toBe('')
+  expect(page.session.player?.at).toBe(2200)
 })
 
 test('seeking far ahead does not block, and a later seek supersedes it', async () => {
-  const { player } = await opened('#s=a-leader-is-lost&t=0')
+  const { player } = await openRun('#s=a-leader-is-lost&t=0')
+
   const far = player.goTo(100_000)
   expect(player.seek?.to).toBeGreaterThan(100_000)
+
   await player.goTo(2000)
   await far
+
   expect([player.at, player.seek]).toEqual([2000, undefined])
   expect(player.record.now).toBeLessThan(100_000)
 })
 
 test('a frozen leader still believes that it leads, until it resumes', async () => {
-  const shown = await opened('#s=a-leader-is-lost&t=0')
-  await press(shown, 1000, 'freeze', 'a')
-  await shown.player.goTo(2000)
-  const looks = looksAt(shown.player.record, 2000).filter(({ look }) => look.role === 'leads')
+  const page = await openRun('#s=a-leader-is-lost&t=0')
+
+  await press(page, 1000, 'freeze', 'a')
+  await page.player.goTo(2000)
+
+  const looks = looksAt(page.player.record, 2000).filter(({ look }) => look.role === 'leads')
   expect(looks.map(({ id, look }) => `${id} ${look.number}`)).toEqual(['a term 1', 'e term 2'])
-  await press(shown, 2000, 'freeze', 'a')
-  await shown.player.goTo(2200)
-  const story = storyText(shown.player.record)
+
+  await press(page, 2000, 'freeze', 'a')
+  await page.player.goTo(2200)
+
+  const story = storyText(page.player.record)
   expect(story).toContain('a and e both believe that they lead')
   expect(story).toContain('a steps down')
 })
 
-interface Kept {
+interface SavedRun {
   readonly protocol: string
   readonly trace: string
   readonly text: string
 }
 
-const kept = ownSubjects.map(({ subject }): (() => Kept) => () => {
+/** Simulates two seconds of a random plan, and writes its replay file. */
+function saveRandomRun({ subject }: (typeof ownSubjects)[number]): SavedRun {
   const drawn = drawPlan(subject, 3, { without: ['errands'] })
   const duration = 2000
   const isSoon = ({ at }: { readonly at: number }): boolean => at < duration
-  const [faults, operations] = [drawn.faults.filter(isSoon), drawn.operations.filter(isSoon)]
+  const faults = drawn.faults.filter(isSoon)
+  const operations = drawn.operations.filter(isSoon)
   const plan = { ...drawn, faults, operations, duration, patience: 0 }
+
   const { trace, violation } = simulate(subject, plan)
   return { protocol: subject.name, trace: trace.hash, text: writeArtefact({ plan, violation, trace: trace.hash }) }
-})
+}
 
 test.each([
   [[], '2 of these 5 may still fail.'],
@@ -249,83 +293,105 @@ test.each([
   [['b', 'c'], 'No other member may fail: 3 of 5 must work together.'],
   [['b', 'c', 'd'], 'Stopped: 3 of 5 must work together, but only 2 can.'],
 ])('with %j down the page says: %s', async (down, text) => {
-  const shown = await opened('#s=a-leader-is-lost&t=0')
-  for (const member of down) await press(shown, 1000, 'crash', member)
-  const { record, at } = shown.player
+  const page = await openRun('#s=a-leader-is-lost&t=0')
+
+  for (const member of down) await press(page, 1000, 'crash', member)
+
+  const { record, at } = page.player
   const quorumStatus = quorumStatusAt(record, Math.max(at, 1000))
   expect(quorumStatus && quorumStatusText(quorumStatus)).toBe(text)
 })
 
 test('members that are still starting have not failed, unless they were crashed', async () => {
-  const shown = await opened()
-  expect(quorumStatusAt(shown.player.record, 0)?.together).toBe(5)
-  await press(shown, 0, 'crash', 'b')
-  const { record, at } = shown.player
+  const page = await openRun()
+  expect(quorumStatusAt(page.player.record, 0)?.together).toBe(5)
+
+  await press(page, 0, 'crash', 'b')
+  const { record, at } = page.player
+
   expect(quorumStatusAt(record, at)?.together).toBe(4)
   expect(['a', 'b'].map((id) => statusText(record, id, at))).toEqual(['not started', 'down'])
 })
 
 test('a candidate that gives up is marked as an extension, unlike one that follows a rival', async () => {
-  const givingUp = ({ player }: Shown): string[] =>
+  const givingUp = ({ player }: Page): string[] =>
     player.record.story.map(({ phrase }) => plain(phrase)).filter((text) => text.includes('gives up'))
-  expect(givingUp(await opened('#s=split-vote&run=give-up&t=720'))).toContain('a gives up the election (an extension)')
-  expect(givingUp(await opened('#s=split-vote&t=1400'))).toEqual([])
-  const shown = await opened()
-  await press(shown, 100, 'cut', 'b')
-  for (const member of ['a', 'b']) await press(shown, 100, 'timeout', member)
-  await press(shown, 200, 'cut', 'b')
-  expect(statusText(shown.player.record, 'b', 200)).toBe('candidate, term 1')
-  await shown.player.goTo(490)
-  expect(statusText(shown.player.record, 'b', 490)).toBe('follower, term 1')
-  expect(givingUp(shown)).toEqual([])
+
+  expect(givingUp(await openRun('#s=split-vote&run=give-up&t=720'))).toContain('a gives up the election (an extension)')
+  expect(givingUp(await openRun('#s=split-vote&t=1400'))).toEqual([])
+
+  // a and b both stand for term 1, while b is cut off. After the cut ends, b follows the winner.
+  const page = await openRun()
+  await press(page, 100, 'cut', 'b')
+  for (const member of ['a', 'b']) await press(page, 100, 'timeout', member)
+  await press(page, 200, 'cut', 'b')
+  expect(statusText(page.player.record, 'b', 200)).toBe('candidate, term 1')
+
+  await page.player.goTo(490)
+  expect(statusText(page.player.record, 'b', 490)).toBe('follower, term 1')
+  expect(givingUp(page)).toEqual([])
 })
 
 test('isolated and Byzantine members do not count toward a quorum', async () => {
-  const shown = await opened('#s=a-leader-is-lost&t=0')
-  for (const member of ['b', 'c']) await press(shown, 1000, 'cut', member)
-  expect(quorumStatusAt(shown.player.record, 1000)).toEqual({ members: 5, together: 3, needed: 3 })
-  const { player } = await opened('#s=a-lying-primary&t=200')
+  const page = await openRun('#s=a-leader-is-lost&t=0')
+
+  for (const member of ['b', 'c']) await press(page, 1000, 'cut', member)
+  expect(quorumStatusAt(page.player.record, 1000)).toEqual({ members: 5, together: 3, needed: 3 })
+
+  const { player } = await openRun('#s=a-lying-primary&t=200')
   expect(quorumStatusAt(player.record, 200)).toEqual({ members: 4, together: 3, needed: 3 })
 })
 
 test("each protocol's run has the same trace in the simulator, on the page and from a link", async () => {
-  const { session } = await opened()
-  for (const keep of kept) {
-    const { protocol, trace, text } = keep()
+  const { session } = await openRun()
+
+  for (const entry of ownSubjects) {
+    const { protocol, trace, text } = saveRandomRun(entry)
+
     await session.openArtefact(text)
     expect([protocol, session.notice, session.player?.record.trace]).toEqual([protocol, '', trace])
-    const { record } = (await opened(await session.link())).player
+
+    const { record } = (await openRun(await session.link())).player
     await record.finish()
     expect([protocol, record.trace]).toEqual([protocol, trace])
   }
 })
 
 test('a replay file opens at its violation, and can be changed before it', async () => {
-  const { session } = await opened()
+  const { session } = await openRun()
+
   await session.openArtefact(readFileSync(join(import.meta.dirname, '../../testdata/two-liars.json'), 'utf8'))
   const { player } = session
   if (player === undefined) throw new Error('nothing is shown')
+
   const { violation, story } = player.record
   expect(violation?.invariant).toBe('one value is proposed a round')
   expect(player.at).toBe(violation?.at)
   expect(storyText(player.record).at(-1)).toBe('Both values are proposed in round 1')
   expect(story.at(-1)?.at).toBe(player.at)
   expect([session.notice, player.isPlaying]).toEqual(['', false])
+
+  // A move before the violation changes the rest of the run.
   await press({ session, player }, 700, 'crash', 'a')
   expect(player.record.violation).toBe(undefined)
 })
 
 test('a model checker path opens at its end, and can be shared as a link or a file', async () => {
-  const { session } = await opened()
+  const { session } = await openRun()
   const file = readFileSync(join(import.meta.dirname, '../../testdata/two-registers.json'), 'utf8')
+
   await session.openArtefact(file)
   const { player } = session
+
   expect([session.notice, player?.at, player?.record.violation?.invariant]).toEqual(['', 4, 'linearizable'])
+
+  // A path cannot be changed, so the action does nothing.
   await press({ session, player: present(player, 'a run is shown') }, 4, 'crash', 'a')
   expect(await session.save()).toBe(file)
-  const there = await opened(await session.link())
-  expect(there.player.at).toBe(4)
-  expect(storyText(there.player.record)).toEqual([
+
+  const reopened = await openRun(await session.link())
+  expect(reopened.player.at).toBe(4)
+  expect(storyText(reopened.player.record)).toEqual([
     'a receives “put A (request 2)” from c',
     'c receives “putOk (request 2)” from a',
     'b receives “get (request 4)” from c',
@@ -335,10 +401,12 @@ test('a model checker path opens at its end, and can be shared as a link or a fi
 })
 
 test('the FLP scheduler explains which message it delays', async () => {
-  const { scheduler } = (await opened('#s=flp&t=0')).player.record
+  const { scheduler } = (await openRun('#s=flp&t=0')).player.record
   if (scheduler === undefined) throw new Error('there is no scheduler')
+
   const explanation = async (step: number): Promise<string> =>
     ((await inSlices(scheduler.explain(step), () => true)) ?? []).map(plain).join(' ')
+
   expect(await explanation(25)).toBe(
     'Held back: “accept 1” from c to b It has waited longest, for 8 steps. But if it came now, only 1 could be decided. So something else comes first: a: the timer retry fires',
   )
@@ -346,9 +414,11 @@ test('the FLP scheduler explains which message it delays', async () => {
 })
 
 test('an outdated path is shown up to its first impossible step', async () => {
-  const { session } = await opened()
+  const { session } = await openRun()
   const file = readFileSync(join(import.meta.dirname, '../../testdata/two-registers.json'), 'utf8')
+
   await session.openArtefact(file.replace('b receives', 'b forgets'))
+
   expect(session.player?.record.story.map(({ at }) => at)).toEqual([1, 2, 2])
   expect(session.player?.record.violation).toBe(undefined)
 })
@@ -359,31 +429,40 @@ test.each([
   ['#s=nothing', 'There is no lesson named “nothing”. Choose one below.'],
   ['#file', 'no file was served'],
 ])('%s shows the front page, and says why', async (hash, trouble) => {
-  const { session } = await opened()
+  const { session } = await openRun()
+
   await session.open(hash, noFile)
+
   expect([session.notice, session.player, session.reading]).toEqual([trouble, undefined, undefined])
 })
 
 test('an invalid file leaves the page as it was', async () => {
-  const { session, player } = await opened()
+  const { session, player } = await openRun()
+
   await expect(session.openArtefact('{}')).rejects.toThrow('run.json cannot be replayed: ')
+
   const strange = JSON.parse(await session.save()) as { plan: { protocol: string } }
   strange.plan.protocol = 'own'
   await expect(session.openArtefact(JSON.stringify(strange))).rejects.toThrow(
     'run.json is a run of "own", which is not a built-in protocol',
   )
+
   const damaged = (await session.save()).replace('"faults":[]', '"faults":[{"type":"crash","node":"z","at":1,"for":1}]')
   await expect(session.openArtefact(damaged)).rejects.toThrow('run.json: plan.faults[0].node')
+
   expect(session.player).toBe(player)
 })
 
 test('several rules can be off at once, also in a saved run', async () => {
-  const { session, player } = await opened('#s=figure-8&t=100')
+  const { session, player } = await openRun('#s=figure-8&t=100')
   const before = rulesOff(player.plan)
+
   for (const rule of ['commit-own-term', 'remember-vote', 'joint-phase', 'remember-vote'])
     await session.edit(toggleRule(player, rule))
   await player.goTo(4500)
+
   await session.openArtefact(await session.save())
+
   expect(rulesOff(session.player?.plan)).toEqual([...before, 'commit-own-term', 'joint-phase'])
   expect([session.notice, session.player?.record.violation?.invariant]).toEqual(['', 'leader completeness'])
 })
@@ -395,7 +474,8 @@ test.each([
   ['two-proposers', [/^a has decided red, but c has decided blue$/]],
   ['why-commit', [/^Number 1 is “x = 1” at d, but “x = 2” at/]],
 ])('playback of %s without its rule pauses at each stage of the damage', async (name, headlines) => {
-  const { player } = await opened(`#s=${name}&run=broken&t=0`)
+  const { player } = await openRun(`#s=${name}&run=broken&t=0`)
+
   for (const headline of headlines) {
     player.isPlaying = true
     while (player.isPlaying && player.at < 10_000) player.tick(500)
@@ -405,13 +485,17 @@ test.each([
 })
 
 test('a challenge refuses a forbidden move, and counts only the student’s own solution', async () => {
-  const shown = await opened('#s=slow-or-dead&challenge')
-  const { session, player } = shown
-  await press(shown, player.at, 'crash', 'd')
+  const page = await openRun('#s=slow-or-dead&challenge')
+  const { session, player } = page
+
+  await press(page, player.at, 'crash', 'd')
   expect([session.moves, session.notice]).toEqual([0, 'This challenge does not allow that move.'])
-  for (const move of session.origin.challenge?.solution ?? []) await press(shown, ...move)
+
+  for (const move of session.origin.challenge?.solution ?? []) await press(page, ...move)
   await player.goTo(3000)
   expect(session.isSolved).toBe(true)
+
+  // Showing the solution reaches the same goal, but does not count as solving it.
   await session.restartChallenge(true)
   await session.player?.goTo(3000)
   expect([session.isSolved, session.player?.goalTime]).toEqual([false, player.goalTime])
@@ -427,16 +511,19 @@ test.each([
 })
 
 test('members are isolated separately, and a new member does not bridge the partition', async () => {
-  const shown = await opened()
-  const { session, player } = shown
+  const page = await openRun()
+  const { session, player } = page
   const sidesAt = (at: number): string[] =>
     sides(player.record.members, latest(player.record.cuts, at)?.links ?? new Set()).map((side) => side.join(''))
-  await press(shown, 900, 'cut', 'b')
-  await press(shown, 900, 'isolate', 'c')
-  await press(shown, 950, 'add', 'a')
+
+  await press(page, 900, 'cut', 'b')
+  await press(page, 900, 'isolate', 'c')
+  await press(page, 950, 'add', 'a')
   expect(sidesAt(960)).toEqual(['b', 'c', 'adef'])
-  await press(shown, 1000, 'cut', 'b')
+
+  await press(page, 1000, 'cut', 'b')
   expect(sidesAt(1000)).toEqual(['c', 'abdef'])
+
   await session.openArtefact(await session.save())
   expect(session.notice).toBe('')
 })
@@ -444,32 +531,37 @@ test('members are isolated separately, and a new member does not bridge the part
 test.each(['a-member-is-replaced', 'one-phase-for-all'])(
   'a student writes, reads and changes the members in %s',
   async (name) => {
-    const shown = await opened(`#s=${name}&t=0`)
-    const { player } = shown
-    await press(shown, 850, 'write', 'a')
+    const page = await openRun(`#s=${name}&t=0`)
+    const { player } = page
+
+    await press(page, 850, 'write', 'a')
     expect(inFlight(player.record, player.at).some(({ text }) => /x ?= ?\d/.test(text))).toBe(true)
-    await press(shown, 1200, 'read', 'b')
-    await press(shown, 1400, 'add', 'a')
-    await press(shown, 2400, 'remove', 'b')
+
+    await press(page, 1200, 'read', 'b')
+    await press(page, 1400, 'add', 'a')
+    await press(page, 2400, 'remove', 'b')
     await player.goTo(3400)
+
     expect(player.record.calls.at(-1)?.ended?.told).toMatch(/^x = \d/)
     expect(lookAt(player.record, 'a', 3400)?.voters).toEqual(['a', 'c', 'd'])
   },
 )
 
 test('a membership change that fails is reported', async () => {
-  const shown = await opened('#s=a-member-is-replaced&t=0')
-  await press(shown, 850, 'cut', 'b')
-  await press(shown, 900, 'add', 'b')
-  await shown.player.goTo(12_000)
-  expect(storyText(shown.player.record)).toContainEqual(expect.stringMatching(/^b .* the administrator’s request$/))
+  const page = await openRun('#s=a-member-is-replaced&t=0')
+  await press(page, 850, 'cut', 'b')
+  await press(page, 900, 'add', 'b')
+  await page.player.goTo(12_000)
+
+  expect(storyText(page.player.record)).toContainEqual(expect.stringMatching(/^b .* the administrator’s request$/))
 })
 
 test('of two actions at one moment, the later one is reported last', async () => {
-  const shown = await opened()
-  await press(shown, 800, 'crash', 'b')
-  await press(shown, 800, 'cut', 'c')
-  const events = shown.player.record.story.filter(({ at }) => at === 800)
+  const page = await openRun()
+  await press(page, 800, 'crash', 'b')
+  await press(page, 800, 'cut', 'c')
+
+  const events = page.player.record.story.filter(({ at }) => at === 800)
   expect(events.map(({ phrase }) => plain(phrase))).toEqual([
     'b crashes',
     'The network is cut between c and the others',
@@ -477,61 +569,72 @@ test('of two actions at one moment, the later one is reported last', async () =>
 })
 
 test('a link that is copied at an event includes that event', async () => {
-  const { session, player } = await opened('#s=the-election-restriction&run=broken&t=1100')
+  const { session, player } = await openRun('#s=the-election-restriction&run=broken&t=1100')
   const { at } = present(
     player.record.story.findLast(({ isDamage }) => isDamage === true),
     'there is damage',
   )
   await player.goTo(at)
-  expect((await opened(await session.link())).player.at).toBeGreaterThanOrEqual(at)
+
+  expect((await openRun(await session.link())).player.at).toBeGreaterThanOrEqual(at)
 })
 
 test('a saved run ends with the faults that were active', async () => {
-  const shown = await opened()
-  await press(shown, 100, 'crash', 'a')
-  await press(shown, 200, 'cut', 'b')
-  await shown.session.openArtefact(await shown.session.save())
-  const { record, at } = present(shown.session.player, 'the file is shown')
+  const page = await openRun()
+  await press(page, 100, 'crash', 'a')
+  await press(page, 200, 'cut', 'b')
+
+  await page.session.openArtefact(await page.session.save())
+  const { record, at } = present(page.session.player, 'the file is shown')
+
   expect(storyText(record).at(-1)).toBe('The network is cut between b and the others')
   expect(quorumStatusAt(record, at)?.together).toBe(3)
 })
 
 test('a challenge is not solved by fewer faults than it asks for', async () => {
-  for (const [name, moves] of Object.entries({
+  const insufficientMoves = {
     'cut-in-two': ['crash e', 'crash e', 'crash e', 'crash e', 'crash e', 'write b'],
     'log-replication': ['crash b', 'crash b', 'crash b', 'write a'],
     'three-phases': ['crash a', 'write b'],
     'split-vote': ['timeout b', 'timeout b'],
-  })) {
-    const shown = await opened(`#s=${name}&challenge`)
-    const { session, player } = shown
+  }
+
+  for (const [name, moves] of Object.entries(insufficientMoves)) {
+    const page = await openRun(`#s=${name}&challenge`)
+    const { session, player } = page
     for (const [action = '', member = ''] of moves.map((move) => move.split(' ')))
-      await press(shown, player.at + 20, action, member)
+      await press(page, player.at + 20, action, member)
     await player.goTo(player.at + 4000)
     expect([session.moves, session.isSolved], name).toEqual([moves.length, false])
   }
 })
 
 test('the old voters’ quorum is not reported while a removal is uncommitted', async () => {
-  const shown = await opened('#s=a-member-is-replaced&t=0')
-  await press(shown, 850, 'cut', 'b')
-  await press(shown, 850, 'remove', 'c')
-  await shown.player.goTo(1000)
-  expect(storyText(shown.player.record)).toContain('An administrator’s request: remove c')
-  expect(quorumStatusAt(shown.player.record, 1000)).toBe(undefined)
+  const page = await openRun('#s=a-member-is-replaced&t=0')
+  await press(page, 850, 'cut', 'b')
+  await press(page, 850, 'remove', 'c')
+  await page.player.goTo(1000)
+
+  expect(storyText(page.player.record)).toContain('An administrator’s request: remove c')
+  expect(quorumStatusAt(page.player.record, 1000)).toBe(undefined)
 })
 
 test('a member that is added during an uncommitted removal waits for it', async () => {
-  const shown = await opened('#s=a-member-is-replaced&t=0')
-  const { player } = shown
-  await press(shown, 850, 'cut', 'b')
-  await press(shown, 850, 'remove', 'c')
-  await press(shown, 950, 'add', 'a')
+  const page = await openRun('#s=a-member-is-replaced&t=0')
+  const { player } = page
+
+  await press(page, 850, 'cut', 'b')
+  await press(page, 850, 'remove', 'c')
+  await press(page, 950, 'add', 'a')
   await player.goTo(1500)
+
   expect(isReconfiguringAt(player.record, 1500)).toBe(true)
   expect(lookAt(player.record, 'd', 1500)?.cells ?? []).toEqual([])
-  await press(shown, 1500, 'cut', 'b')
+
+  // A second cut reconnects b, so that the removal commits.
+  await press(page, 1500, 'cut', 'b')
   await player.goTo(4000)
+
   expect(isReconfiguringAt(player.record, 4000)).toBe(false)
   expect(lookAt(player.record, 'd', 4000)?.voters, storyText(player.record).join('\n')).toEqual(['a', 'b', 'd'])
 })

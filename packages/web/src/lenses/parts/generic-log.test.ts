@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
 import { logIn, shownIndexes } from './generic-log.ts'
 
+// The playground finds the log in the state of a user's own protocol by its shape. These are shapes that users write.
+
 test.each([
   [[{ term: 2, command: 'x' }], 'x'],
   [[{ term: 0 }, { term: 2, command: null }], 'no-op'],
@@ -15,8 +17,8 @@ test.each([null, { log: 'text' }, { log: { level: 1 } }, { votes: [1] }])('%j ha
 
 test('long logs are shown at their first conflict and at their ends', () => {
   const long = Array.from({ length: 100 }, () => ({ term: 1 }))
-  const logs = [long, Array.from({ length: 50 }, (_, i) => ({ term: i < 19 ? 1 : 2 }))].flatMap(
-    (log) => logIn({ log }) ?? [],
-  )
+  const conflictingFrom20 = Array.from({ length: 50 }, (_, i) => ({ term: i < 19 ? 1 : 2 }))
+  const logs = [long, conflictingFrom20].flatMap((log) => logIn({ log }) ?? [])
+
   expect(shownIndexes(logs, 4)).toEqual([20, 50, 99, 100])
 })

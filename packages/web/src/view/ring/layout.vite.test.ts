@@ -4,17 +4,23 @@ import { nameDots, type Dot } from './messages.tsx'
 import { neighbors, Seating } from './seating.ts'
 import { crosses, Space } from './space.ts'
 
+// The geometry of the playground's ring of members: the walls that show a partition, and the labels of the messages
+// in flight (the dots).
+
+// `ab|cde` means that a and b are cut off from c, d and e.
 test.each(['a|b', 'a|bc', 'a|b|c', 'ac|bd', 'ab|cde', 'ae|bcd', 'bd|ace', 'a|c|bde', 'ad|be|cfg'])(
   'in the partition %s, a wall stands between exactly the members that cannot reach each other',
   (partition) => {
     const members = partition.replaceAll('|', '').split('').toSorted()
     const pairs = members.flatMap((one, i) => members.slice(i + 1).map((other) => [one, other] as const))
     const cut = pairs.filter((pair) => !partition.split('|').some((side) => pair.every((id) => side.includes(id))))
+
     const seating = new Seating(members, new Set(cut.map((pair) => pair.join('>'))), round, 27)
     const walls = seating.walls().flatMap((corners) => neighbors(corners).slice(0, -1))
     const walled = pairs.filter(([one, other]) =>
       walls.some((wall) => crosses(wall, [seating.place(one), seating.place(other)])),
     )
+
     expect(walled).toEqual(cut)
   },
 )
@@ -32,7 +38,10 @@ test('a message without space for a label is named in the legend', () => {
     shape: 'request',
     isLit: false,
   }))
+
+  // All dots are at one point in a flat strip, which has space for one label on each side.
   const { labels, legend } = nameDots(dots, new Space({ ...place, width: 300, height: 24 }, 13))
+
   expect(labels.map(({ dot }) => dot.name)).toEqual(names.slice(0, 2))
   expect([...legend.keys()]).toEqual(names.slice(2).map((name) => `${name} (a→b)`))
 })
@@ -49,6 +58,8 @@ test('small dots share one entry in the legend', () => {
     shape: 'small',
     isLit: false,
   }))
+
   const { legend } = nameDots(dots, new Space({ ...place, width: 300, height: 24 }, 13))
+
   expect([...legend.keys()]).toEqual(['heartbeat or round 2'])
 })
