@@ -2,6 +2,7 @@ import { existsSync, fstatSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { open, type FileHandle } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { alarmTypes } from 'synod/internal/store'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { askHttp } from '../../test/fixtures/ask-http.ts'
 import { configFor, noLeader, silent } from '../../test/fixtures/one-node.ts'
@@ -33,7 +34,8 @@ function folder(): string {
   return path
 }
 
-class Scene {
+/** A node that saves a backup every hour and keeps two, on a clock that the test sets. The clock starts at 00:00. */
+class BackupFixture {
   readonly directory = folder()
   readonly data = folder()
   readonly warnings: string[] = []
@@ -48,6 +50,7 @@ class Scene {
     this.backups = this.restart(command)
   }
 
+  /** Replaces the scheduler with a new one on the same directory, as a restart of the member does. */
   restart(command?: string): ScheduledBackups {
     const settings = { directory: this.directory, intervalMs: hour, keep: this.keep, command }
     const log = {
@@ -72,6 +75,7 @@ class Scene {
     return this.times()
   }
 
+  /** The time of each backup as HHMM, or the name of any other file. */
   times(subdirectory = ''): string[] {
     const names = readdirSync(join(this.directory, subdirectory)).filter(
       (name) => !['pending', 'earlier'].includes(name),
@@ -81,22 +85,26 @@ class Scene {
 }
 
 test('backups follow the interval across restarts, and only the oldest own files are deleted', async () => {
-  const scene = new Scene(await startedNode())
-  expect(await scene.at(0)).toEqual(['0000'])
-  expect(await scene.at(hour - 1)).toEqual(['0000'])
-  scene.restart()
-  expect(await scene.at(hour - 1)).toEqual(['0000'])
-  expect(scene.backups.lastSuccess).toBe(start)
-  expect(await scene.at(hour)).toEqual(['0000', '0100'])
-  const { cluster } = scene.node.etcd.member.identity
+  const fixture = new BackupFixture(await startedNode())
+
+  expect(await fixture.at(0)).toEqual(['0000'])
+  expect(await fixture.at(hour - 1)).toEqual(['0000'])
+
+  fixture.restart()
+  expect(await fixture.at(hour - 1)).toEqual(['0000'])
+  expect(fixture.backups.lastSuccess).toBe(start)
+  expect(await fixture.at(hour)).toEqual(['0000', '0100'])
+
+  // Files of other members and programs are left alone.
+  const { cluster } = fixture.node.etcd.member.identity
   const foreign = [`m2-${cluster}-20200101T000000.000Z-1.db`, 'notes-2020']
-  for (const name of foreign) writeFileSync(join(scene.directory, name), '')
-  expect(await scene.at(2 * hour)).toEqual(['0100', '0200', ...foreign])
-  expect([scene.times('pending'), scene.errors]).toEqual([[], []])
+  for (const name of foreign) writeFileSync(join(fixture.directory, name), '')
+  expect(await fixture.at(2 * hour)).toEqual(['0100', '0200', ...foreign])
+  expect([fixture.times('pending'), fixture.errors]).toEqual([[], []])
 })
 
 test('a backup succeeds if its directory cannot be synced, and fails on an I/O error', async () => {
-  const scene = new Scene(await startedNode())
+  const fixture = new BackupFixture(await startedNode())
   await using handle = await open(import.meta.filename)
   using sync = vi.spyOn(Object.getPrototypeOf(handle) as FileHandle, 'sync')
   const failDirectorySyncs = (code: string): void => {
@@ -106,102 +114,116 @@ test('a backup succeeds if its directory cannot be synced, and fails on an I/O e
   }
 
   failDirectorySyncs('EINVAL')
-  expect(await scene.at(0)).toEqual(['0000'])
-  expect(scene.errors).toEqual([])
+  expect(await fixture.at(0)).toEqual(['0000'])
+  expect(fixture.errors).toEqual([])
 
   failDirectorySyncs('EIO')
-  expect(await scene.at(hour)).toEqual(['0000'])
-  expect(scene.errors).toEqual([expect.stringContaining('EIO: fsync')])
+  expect(await fixture.at(hour)).toEqual(['0000'])
+  expect(fixture.errors).toEqual([expect.stringContaining('EIO: fsync')])
 })
 
 test('no backup is written to the disk below a missing mount, unless the operator agrees', async () => {
-  const scene = new Scene(await startedNode())
+  const fixture = new BackupFixture(await startedNode())
   using device = vi.spyOn(BackupMount.prototype, 'deviceOf')
-  device.mockImplementation(async (path) => (path.startsWith(scene.directory) ? 2 : 1))
-  await scene.at(0)
+  // The backup directory is on its own device, until it is unmounted below.
+  device.mockImplementation(async (path) => (path.startsWith(fixture.directory) ? 2 : 1))
+  await fixture.at(0)
 
   device.mockResolvedValue(1)
-  for (const name of readdirSync(scene.directory)) rmSync(join(scene.directory, name), { recursive: true })
-  scene.restart()
-  await scene.at(hour)
+  for (const name of readdirSync(fixture.directory)) rmSync(join(fixture.directory, name), { recursive: true })
+  fixture.restart()
+  await fixture.at(hour)
 
-  expect(readdirSync(scene.directory)).toEqual([])
-  expect(scene.errors).toEqual([expect.stringContaining(`${scene.directory} is not mounted`)])
+  expect(readdirSync(fixture.directory)).toEqual([])
+  expect(fixture.errors).toEqual([expect.stringContaining(`${fixture.directory} is not mounted`)])
 
-  rmSync(join(scene.data, 'backup-mount'))
-  expect(await scene.at(2 * hour)).toEqual(['0200'])
+  rmSync(join(fixture.data, 'backup-mount'))
+  expect(await fixture.at(2 * hour)).toEqual(['0200'])
 })
 
 test('a cluster that has lost its data never deletes its earlier backups', async () => {
-  const scene = new Scene(await startedNode())
-  await scene.at(0)
-  await runHere(['put', 'k', 'v', '--endpoints', scene.node.url])
-  await scene.at(hour)
-  scene.node = await startedNode()
-  scene.restart()
-  for (const hours of [2, 3, 4]) await scene.at(hours * hour)
-  expect(scene.times()).toEqual(['0300', '0400'])
-  expect(scene.times('earlier')).toEqual(['0000', '0100'])
-  expect(scene.errors).toEqual([expect.stringContaining('the cluster may have lost data')])
+  const fixture = new BackupFixture(await startedNode())
+  await fixture.at(0)
+  await runHere(['put', 'k', 'v', '--endpoints', fixture.node.url])
+  await fixture.at(hour)
+
+  // A new node has the same cluster ID, but starts again at the first revision.
+  fixture.node = await startedNode()
+  fixture.restart()
+  for (const hours of [2, 3, 4]) await fixture.at(hours * hour)
+
+  expect(fixture.times()).toEqual(['0300', '0400'])
+  expect(fixture.times('earlier')).toEqual(['0000', '0100'])
+  expect(fixture.errors).toEqual([expect.stringContaining('the cluster may have lost data')])
 })
 
 test('a clock that was set back neither stops backups nor deletes the new one', async () => {
-  const scene = new Scene(await startedNode())
-  await scene.at(10 * hour)
-  await scene.at(11 * hour)
-  expect(await scene.at(0)).toEqual(['0000', '1100'])
+  const fixture = new BackupFixture(await startedNode())
+  await fixture.at(10 * hour)
+  await fixture.at(11 * hour)
+
+  expect(await fixture.at(0)).toEqual(['0000', '1100'])
 })
 
 test('backups from a clock that was ahead do not displace newer ones', async () => {
-  const scene = new Scene(await startedNode())
-  for (const hours of [10, 11, 0]) await scene.at(hours * hour)
-  expect(await scene.at(hour)).toEqual(['0000', '0100'])
+  const fixture = new BackupFixture(await startedNode())
+  for (const hours of [10, 11, 0]) await fixture.at(hours * hour)
+
+  expect(await fixture.at(hour)).toEqual(['0000', '0100'])
 })
 
 test('a backup from a clock that was behind outlasts those with older data', async () => {
-  const scene = new Scene(await startedNode())
-  await scene.at(10 * hour)
-  await runHere(['put', 'k', 'v', '--endpoints', scene.node.url])
-  await scene.at(0)
-  expect(await scene.at(12 * hour)).toEqual(['0000', '1200'])
+  const fixture = new BackupFixture(await startedNode())
+  await fixture.at(10 * hour)
+  await runHere(['put', 'k', 'v', '--endpoints', fixture.node.url])
+  await fixture.at(0)
+
+  expect(await fixture.at(12 * hour)).toEqual(['0000', '1200'])
 })
 
 /** Three backups on a disk that has space for `capacity.backups` of them, besides the member's data if it is shared. */
-async function onSmallDisk(isShared: boolean): Promise<{ scene: Scene; capacity: { backups: number } }> {
-  const scene = new Scene(await startedNode())
-  scene.keep = 10
-  scene.restart()
-  for (const hours of [0, 1, 2]) await scene.at(hours * hour)
-  const { size } = statSync(join(scene.directory, (await scene.backups.files())[0]?.name ?? ''))
-  const reserved = isShared ? 2 ** 29 + 3 * scene.node.etcd.member.store.sizeBytes : 0
+async function onSmallDisk(isShared: boolean): Promise<{ fixture: BackupFixture; capacity: { backups: number } }> {
+  const fixture = new BackupFixture(await startedNode())
+  fixture.keep = 10
+  fixture.restart()
+  for (const hours of [0, 1, 2]) await fixture.at(hours * hour)
+
+  const { size } = statSync(join(fixture.directory, (await fixture.backups.files())[0]?.name ?? ''))
+  const journalReserve = 2 ** 29
+  const reserved = isShared ? journalReserve + 3 * fixture.node.etcd.member.store.sizeBytes : 0
   const capacity = { backups: 3.5 }
   const spy = vi
     .spyOn(BackupSpace.prototype, 'diskOf')
     .mockImplementation(async (path) =>
-      isShared || path === scene.directory
-        ? { device: 1, totalBytes: 2 ** 31, freeBytes: reserved + size * (capacity.backups - scene.times().length) }
+      isShared || path === fixture.directory
+        ? { device: 1, totalBytes: 2 ** 31, freeBytes: reserved + size * (capacity.backups - fixture.times().length) }
         : { device: 2, totalBytes: 2 ** 31, freeBytes: 2 ** 30 },
     )
   onTestFinished(() => spy.mockRestore())
-  return { scene, capacity }
+  return { fixture, capacity }
 }
 
 test.for([true, false])(
   'the oldest backup is deleted early if a new one does not fit (data disk: %s)',
   async (isShared) => {
-    const { scene } = await onSmallDisk(isShared)
-    expect(await scene.at(3 * hour)).toEqual(['0100', '0200', '0300'])
-    expect([scene.warnings, scene.errors]).toEqual([[expect.stringContaining('early to free disk space')], []])
+    const { fixture } = await onSmallDisk(isShared)
+
+    expect(await fixture.at(3 * hour)).toEqual(['0100', '0200', '0300'])
+    expect([fixture.warnings, fixture.errors]).toEqual([[expect.stringContaining('early to free disk space')], []])
   },
 )
 
 test('backups give space back to the member, but never the newest one, and not in vain', async () => {
-  const { scene, capacity } = await onSmallDisk(true)
+  const { fixture, capacity } = await onSmallDisk(true)
+
+  // Something else has filled the disk, so deleting backups would not help.
   capacity.backups = -100
-  expect(await scene.at(3 * hour)).toEqual(['0000', '0100', '0200'])
-  expect(scene.errors).toEqual([expect.stringContaining("must stay free for the member's data")])
+  expect(await fixture.at(3 * hour)).toEqual(['0000', '0100', '0200'])
+  expect(fixture.errors).toEqual([expect.stringContaining("must stay free for the member's data")])
+
+  // Now deleting the older ones frees enough.
   capacity.backups = 0
-  expect(await scene.at(3 * hour)).toEqual(['0200'])
+  expect(await fixture.at(3 * hour)).toEqual(['0200'])
 })
 
 test('a command has finished when it exits, even if a background process keeps its output open', async () => {
@@ -214,55 +236,70 @@ test('a command has finished when it exits, even if a background process keeps i
 })
 
 test('without a quorum, or with corrupt data, a backup fails, deletes nothing and is retried', async () => {
-  const scene = new Scene(await startedNode())
-  await scene.at(0)
-  await scene.at(hour)
-  scene.node.replica.failure = noLeader
-  expect(await scene.at(2 * hour)).toEqual(['0000', '0100'])
-  scene.node.replica.failure = undefined
-  const alarm = scene.node.etcd.member.store.alarms.raise({ alarm: 2, member: 1n, quotaBytes: 0 })
-  expect(await scene.at(2 * hour + minute)).toEqual(['0000', '0100'])
-  expect(scene.errors).toEqual([
+  const fixture = new BackupFixture(await startedNode())
+  await fixture.at(0)
+  await fixture.at(hour)
+
+  // The first attempt finds no quorum, and the retry a minute later finds the CORRUPT alarm.
+  fixture.node.replica.failure = noLeader
+  expect(await fixture.at(2 * hour)).toEqual(['0000', '0100'])
+
+  fixture.node.replica.failure = undefined
+  const alarm = fixture.node.etcd.member.store.alarms.raise({ alarm: alarmTypes.corrupt, member: 1n, quotaBytes: 0 })
+  expect(await fixture.at(2 * hour + minute)).toEqual(['0000', '0100'])
+  expect(fixture.errors).toEqual([
     'the backup failed, and is retried in 60 s: this member cannot reach a quorum (no leader)',
     'the backup failed, and is retried in 120 s: the CORRUPT alarm is active',
   ])
-  expect([scene.backups.failures, scene.backups.lastSuccess, scene.times('pending')]).toEqual([2, start + hour, []])
-  scene.node.etcd.member.store.alarms.clear(alarm)
-  expect(await scene.at(2 * hour + 2 * minute)).toEqual(['0000', '0100'])
-  expect(await scene.at(2 * hour + 3 * minute)).toEqual(['0100', '0203'])
+  expect([fixture.backups.failures, fixture.backups.lastSuccess, fixture.times('pending')]).toEqual([
+    2,
+    start + hour,
+    [],
+  ])
+
+  // The next retry is two minutes after that.
+  fixture.node.etcd.member.store.alarms.clear(alarm)
+  expect(await fixture.at(2 * hour + 2 * minute)).toEqual(['0000', '0100'])
+  expect(await fixture.at(2 * hour + 3 * minute)).toEqual(['0100', '0203'])
 })
 
 test('the command receives each file, and while it fails only the newest file waits', async () => {
   const remote = folder()
-  const scene = new Scene(await startedNode(), `cp "$BACKUP_FILE" '${remote}'`)
-  expect(await scene.backups.files()).toEqual([])
-  await scene.at(0)
-  await scene.at(hour)
+  const fixture = new BackupFixture(await startedNode(), `cp "$BACKUP_FILE" '${remote}'`)
+  expect(await fixture.backups.files()).toEqual([])
+
+  await fixture.at(0)
+  await fixture.at(hour)
   const [name = '', ...others] = readdirSync(remote)
   expect(others).toHaveLength(1)
-  expect(readFileSync(join(remote, name)).equals(readFileSync(join(scene.directory, name)))).toBe(true)
-  scene.restart('echo bucket not found >&2; exit 3')
-  await scene.at(2 * hour)
-  expect(await scene.at(3 * hour)).toEqual(['0000', '0100'])
-  expect(scene.times('pending')).toEqual(['0300'])
-  expect((await scene.backups.files()).map(({ time, isPending }) => [time - start, isPending])).toEqual([
+  expect(readFileSync(join(remote, name)).equals(readFileSync(join(fixture.directory, name)))).toBe(true)
+
+  // From now on the command fails.
+  fixture.restart('echo bucket not found >&2; exit 3')
+  await fixture.at(2 * hour)
+  expect(await fixture.at(3 * hour)).toEqual(['0000', '0100'])
+  expect(fixture.times('pending')).toEqual(['0300'])
+  expect((await fixture.backups.files()).map(({ time, isPending }) => [time - start, isPending])).toEqual([
     [3 * hour, true],
     [hour, undefined],
     [0, undefined],
   ])
-  expect(scene.errors[0]).toContain('--backup-command exited with code 3: bucket not found')
-  expect(scene.backups.lastSuccess).toBe(start + hour)
+  expect(fixture.errors[0]).toContain('--backup-command exited with code 3: bucket not found')
+  expect(fixture.backups.lastSuccess).toBe(start + hour)
 })
 
-test('a command is killed when it takes too long, and when the member stops', async () => {
+test('a command is killed when it takes too long', async () => {
   const never = new AbortController().signal
   await expect(runBackupCommand('sleep 600; true', '', 1, never)).rejects.toThrow('did not finish within 0.001 s')
+})
+
+test('a command is killed when the member stops', async () => {
   const started = join(folder(), 'started')
-  const scene = new Scene(await startedNode(), `touch '${started}'; sleep 600; true`)
-  const done = scene.at(0)
+  const fixture = new BackupFixture(await startedNode(), `touch '${started}'; sleep 600; true`)
+  const done = fixture.at(0)
   await expect.poll(() => existsSync(started), patiently).toBe(true)
-  await scene.backups.stop()
-  expect([await done, scene.errors]).toEqual([[], []])
+  await fixture.backups.stop()
+  expect([await done, fixture.errors]).toEqual([[], []])
 })
 
 test('a large backup can be restored, and verification notices a changed byte', async () => {
@@ -270,6 +307,7 @@ test('a large backup can be restored, and verification notices a changed byte', 
   for (const key of ['a', 'b', 'c']) await runHere(['put', key, 'v'.repeat(200_000), '--endpoints', node.url])
   const path = join(folder(), 'backup.db')
   const { signal } = new AbortController()
+
   const saved = await saveBackup(
     async () => new StoreDatabase(node.etcd.member.store),
     path,
@@ -278,8 +316,10 @@ test('a large backup can be restored, and verification notices a changed byte', 
   )
   expect(node.etcd.member.store.log.pinned).toBe(false)
   await verifyBackup(path, saved, signal)
+
   const { machine } = await readSnapshot(path, { skipHashCheck: false, bumpRevision: 0, markCompacted: false })
   expect([machine.store.revision, machine.store.tree.count]).toEqual([4, 3])
+
   const damaged = readFileSync(path)
   damaged.writeUInt8(damaged.readUInt8(300_000) ^ 1, 300_000)
   writeFileSync(path, damaged)
@@ -296,6 +336,7 @@ test('wrong settings are refused with their flag', () => {
     [{ backupDir: 'backups', backupCommand: ' ' }, '--backup-command is empty'],
   ] as const)
     expect(() => configFor('m1', options)).toThrow(message)
+
   const file = join(folder(), 'file')
   writeFileSync(file, '')
   expect(() => checkBackupDirectory(file)).toThrow(`--backup-dir ${file} cannot be written`)
@@ -308,6 +349,7 @@ test('a real member saves a backup by itself, and reports its time', async () =>
   const lastSuccess = async (): Promise<number> =>
     readMetrics((await askHttp(node.port, 'GET', '/metrics')).text).value('synod_backup_last_success_timestamp_seconds')
   await expect.poll(lastSuccess, patiently).toBeGreaterThan(0)
+
   await node.halt()
   expect(readdirSync(backupDir)).toContainEqual(expect.stringMatching(/^m1-.*\.db$/))
 })
@@ -326,21 +368,21 @@ test('a member with data starts although its backup directory cannot be created'
 })
 
 test('a directory that hangs is reported, gets one operation at a time, and does not hold up a stop', async () => {
-  const scene = new Scene(await startedNode())
+  const fixture = new BackupFixture(await startedNode())
   using device = vi.spyOn(BackupMount.prototype, 'deviceOf').mockReturnValue(new Promise(() => {}))
   using listing = vi.spyOn(BackupDirectory.prototype, 'staged')
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   onTestFinished(() => void vi.useRealTimers())
 
-  void scene.backups.check()
+  void fixture.backups.check()
   await expect.poll(() => device.mock.calls, patiently).toHaveLength(1)
   const ended: unknown[] = []
-  void scene.backups.files().then(() => ended.push('files'))
+  void fixture.backups.files().then(() => ended.push('files'))
   await vi.advanceTimersByTimeAsync(minute)
-  void scene.backups.stop().then(() => ended.push('stop'))
+  void fixture.backups.stop().then(() => ended.push('stop'))
   await vi.advanceTimersByTimeAsync(minute)
 
-  expect(scene.errors).toEqual([expect.stringContaining('does not respond')])
+  expect(fixture.errors).toEqual([expect.stringContaining('does not respond')])
   expect(listing).not.toHaveBeenCalled()
   expect(ended).toEqual(['files', 'stop'])
 })

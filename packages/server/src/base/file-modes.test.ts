@@ -3,6 +3,7 @@ import { isOpenToAll, isOpenToOthers } from './file-modes.ts'
 
 test('the file mode determines who has access', () => {
   const files = [0o600, 0o640, 0o666].map((mode) => ({ mode }))
+
   expect(files.map(isOpenToOthers)).toEqual([false, true, true])
   expect(files.map(isOpenToAll)).toEqual([false, false, true])
 })
@@ -10,5 +11,6 @@ test('the file mode determines who has access', () => {
 test('on Windows, where every writable file has mode 0666, none is reported as open', () => {
   const platform = vi.spyOn(process, 'platform', 'get').mockReturnValue('win32')
   onTestFinished(() => platform.mockRestore())
+
   expect([isOpenToOthers({ mode: 0o666 }), isOpenToAll({ mode: 0o666 })]).toEqual([false, false])
 })

@@ -7,6 +7,7 @@ import { NotText, readText } from './input.ts'
 
 // Goal: input is read exactly, or rejected with the error's position. Method: small files, intact and damaged.
 
+/** Writes a temporary file, and returns its path. */
 function file(content: string | Uint8Array): string {
   const folder = temporaryFolder()
   onTestFinished(() => folder[Symbol.dispose]())
@@ -23,19 +24,28 @@ describe('text', () => {
 
   test('may begin with a byte-order mark, also of UTF-16', () => {
     const text = 'ä €, 𝄞\r\n'
-    const marked = Buffer.from(`\uFEFF${text}`, 'utf16le')
+    const littleEndian = Buffer.from(`\uFEFF${text}`, 'utf16le')
+    const bigEndian = Buffer.from(littleEndian).swap16()
+
     expect(readText(file(`\uFEFF${text}`))).toBe(text)
-    expect(readText(file(marked))).toBe(text)
-    expect(readText(file(Buffer.from(marked).swap16()))).toBe(text)
-    // PowerShell and some editors leave the mark out.
-    expect(readText(file(Buffer.from('name: a', 'utf16le')))).toBe('name: a')
-    expect(readText(file(Buffer.from('name: a', 'utf16le').swap16()))).toBe('name: a')
-    // Half a character.
-    expect(() => readText(file(marked.subarray(0, -1)))).toThrow(NotText)
-    expect(() => readText(file(Buffer.concat([marked, Buffer.from([0, 0xd8])])))).toThrow('expected UTF-16')
+    expect(readText(file(littleEndian))).toBe(text)
+    expect(readText(file(bigEndian))).toBe(text)
   })
 
-  // The position of the first invalid character.
+  test('may be UTF-16 without a mark, as PowerShell and some editors write it', () => {
+    expect(readText(file(Buffer.from('name: a', 'utf16le')))).toBe('name: a')
+    expect(readText(file(Buffer.from('name: a', 'utf16le').swap16()))).toBe('name: a')
+  })
+
+  test('in UTF-16 is rejected if it ends with half a character', () => {
+    const valid = Buffer.from('\uFEFFä €, 𝄞\r\n', 'utf16le')
+    const halfOfSurrogatePair = Buffer.from([0, 0xd8])
+
+    expect(() => readText(file(valid.subarray(0, -1)))).toThrow(NotText)
+    expect(() => readText(file(Buffer.concat([valid, halfOfSurrogatePair])))).toThrow('expected UTF-16')
+  })
+
+  // The error gives the position of the first invalid character.
   test.each([
     { what: 'latin1', bytes: [0x61, 0x0a, 0x62, 0xe4, 0x20], line: 2, byte: '0xe4', offset: 3 },
     { what: 'a character cut off by the end', bytes: [0xc3, 0xa4, 0xe2, 0x82], line: 1, byte: '0xe2', offset: 2 },
@@ -46,6 +56,7 @@ describe('text', () => {
     { what: 'a byte that never occurs', bytes: [0x0a, 0xff, 0xfe], line: 2, byte: '0xff', offset: 1 },
   ])('that is not UTF-8 is rejected: $what', ({ bytes, line, byte, offset }) => {
     const read = (): string => readText(file(Uint8Array.from(bytes)))
+
     expect(read).toThrow(NotText)
     expect(read).toThrow(`line ${line}: expected UTF-8, found the byte ${byte} at offset ${offset} of the file`)
   })

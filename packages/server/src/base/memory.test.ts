@@ -12,10 +12,13 @@ test('the store may use half of the available heap, and always at least a part o
   expect(storeHeapMax({ heapBytes: 1000, machineBytes: 1000 })).toBe(125)
 })
 
-test('the default quota fits in memory, and a larger one causes a warning', () => {
-  expect([1, 3, 6, 64].map((size) => defaultQuota(machine(size)) / gibibyte)).toEqual(
-    [1 / 3, 1, 2, 2].map((size) => expect.closeTo(size)),
-  )
+test('the default quota is a third of the memory, and at most 2 GiB', () => {
+  const quotasInGibibytes = [1, 3, 6, 64].map((size) => defaultQuota(machine(size)) / gibibyte)
+
+  expect(quotasInGibibytes).toEqual([1 / 3, 1, 2, 2].map((size) => expect.closeTo(size)))
+})
+
+test('only a quota that may not fit in memory causes a warning', () => {
   for (const size of [1, 6, 64]) expect(quotaWarning(defaultQuota(machine(size)), machine(size))).toBeUndefined()
   expect(quotaWarning(8 * gibibyte, machine(24))).toBeUndefined()
   expect(quotaWarning(8 * gibibyte, machine(12))).toContain(
@@ -23,8 +26,9 @@ test('the default quota fits in memory, and a larger one causes a warning', () =
   )
 })
 
-test('this process has limits', () => {
+test('the memory limits of this process are plausible', () => {
   const { heapBytes, machineBytes } = memoryHere()
+
   expect(heapBytes).toBeGreaterThan(0)
   expect(machineBytes).toBeGreaterThan(heapBytes / 100)
   expect(machineBytes).toBeLessThan(2 ** 53)

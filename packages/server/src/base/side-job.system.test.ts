@@ -37,9 +37,11 @@ test('requests succeed while side jobs throw, and each job reports its error', a
   vi.spyOn(RecentLoad.prototype, 'add').mockImplementation(bug)
   vi.spyOn(LeaderLog.prototype, 'check').mockImplementation(bug)
   vi.spyOn(RequestRates.prototype, 'record').mockImplementation(bug)
+
   expect((await post('/v3/kv/put', '{"key":"aw=="}')).status).toBe(200)
   expect((await post('/v3/kv/put')).text).toContain('key is not provided')
   expect((await post('/v3/maintenance/snapshot')).text).toContain('"blob"')
+
   for (const job of ['the audit log', 'load sampling', 'the event log', 'the console'])
     await expect.poll(() => node.complaints.join()).toContain(`internal error in ${job}`)
   expect((await askHttp(node.port, 'GET', '/metrics')).text).toContain('\nsynod_audit_write_failures_total 3\n')
@@ -53,6 +55,7 @@ test.for([
 ] as const)('an exception in %s fails only that request, and is logged', async ([path, spy]) => {
   node.complaints.length = 0
   spy().mockImplementation(bug)
+
   expect((await askHttp(node.port, 'GET', path)).status).toBe(500)
   expect(node.complaints.join()).toMatch(/a handler failed|cannot collect the metrics/)
 })
@@ -67,8 +70,10 @@ test.for([bug, (): unknown => Promise.reject(new Error('a bug'))])(
   async (info) => {
     const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
     const log = guardedLogger({ ...silent, info })
+
     for (const message of ['first', 'second']) log.info(message)
     await Promise.resolve()
+
     expect(warn.mock.calls).toEqual([
       [expect.stringContaining('"first"'), { detail: expect.stringContaining('a bug') }],
     ])

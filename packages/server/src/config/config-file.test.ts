@@ -31,12 +31,12 @@ function settings({
   })
   const command = addEtcdFlags(addSettings(new Command('start'), startSettings)).exitOverride()
   command.configureOutput({ writeErr: () => undefined }).parse(args, { from: 'user' })
-  if (file !== undefined) command.setOptionValue('settingLines', applyConfigFile(command, written(file)))
+  if (file !== undefined) command.setOptionValue('settingLines', applyConfigFile(command, writeConfigFile(file)))
   command.setOptionValue('ignored', takeEtcdFlags(command))
   return command.opts<StartOptions>()
 }
 
-function written(text: string): string {
+function writeConfigFile(text: string): string {
   const folder = mkdtempSync(join(tmpdir(), 'synod-settings-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const file = join(folder, 'synod.yaml')
@@ -44,6 +44,7 @@ function written(text: string): string {
   return file
 }
 
+/** The error with which `synod start` would refuse these settings, or `accepted`. */
 function refusal(from: Parameters<typeof settings>[0]): string {
   try {
     resolveConfig(settings(from))
@@ -79,6 +80,7 @@ describe('a configuration file', () => {
     const yaml =
       'name: a\nheartbeat-interval: 50\nstrict-add: true\nlisten-client-urls:\n  - http://h:1\n  - http://h:2\n'
     const json = '{"name":"a","heartbeat-interval":50,"strict-add":true,"listen-client-urls":"http://h:1,http://h:2"}'
+
     expect(settings({ file: yaml })).toMatchObject(expected)
     expect(settings({ file: json })).toMatchObject(expected)
   })
@@ -86,7 +88,9 @@ describe('a configuration file', () => {
   test('is overridden by the environment, which is overridden by flags', () => {
     const file = 'name: file\nelection-timeout: 3000\nheartbeat-interval: 300\nsnapshot-count: 7\n'
     const env = { SYNOD_ELECTION_TIMEOUT: '2000', SYNOD_HEARTBEAT_INTERVAL: '200' }
+
     const found = settings({ file, env, args: ['--heartbeat-interval', '100'] })
+
     expect(found).toMatchObject({ name: 'file', electionTimeout: 2000, heartbeatInterval: 100, snapshotCount: 7 })
   })
 
@@ -118,13 +122,16 @@ describe('a configuration file', () => {
 
   test('accepts all line endings', () => {
     const lines = ['name: a', 'data-dir: |', '  /data', 'strict-add: No', '']
+
     for (const end of ['\n', '\r\n', '\r'])
       expect(settings({ file: lines.join(end) })).toMatchObject({ name: 'a', dataDir: '/data', strictAdd: false })
   })
 
   test('reports all errors at once, each with its line', () => {
     const file = 'name: a\nnmae: b\nelection-timeout: soon\nlisten-client-urls: ftp://h\nenable-v2: true\n'
+
     const [first, ...faults] = refusal({ file }).split('\n')
+
     expect(first).toMatch(/has 4 errors:$/)
     expect(faults).toEqual([
       expect.stringMatching(/^ {2}line 2: nmae is unknown: did you mean name/),
@@ -145,7 +152,9 @@ describe('a configuration file', () => {
       'auto-compaction-retention: 1h',
       'snapshot-cuont: 5',
     ]
+
     const [first, ...faults] = refusal({ file: file.join('\n') }).split('\n')
+
     expect(first).toMatch(/^--config-file .* has 6 errors:$/)
     expect(faults).toEqual([
       expect.stringMatching(/^ {2}line 8: snapshot-cuont is unknown: did you mean snapshot-count/),
@@ -193,9 +202,9 @@ describe('a configuration file', () => {
     ['client-transport-security:\n  cert: x\n', 'cert is unknown'],
     ['client-transport-security: x\n', 'client-transport-security: expected one setting per line'],
   ]
-  for (const [file, says] of refused) {
+  for (const [file, message] of refused) {
     test(`${JSON.stringify(file)} is refused, and says why`, () => {
-      expect(refusal({ file })).toContain(says)
+      expect(refusal({ file })).toContain(message)
     })
   }
 
@@ -213,6 +222,7 @@ describe('the flags of etcd', () => {
 
   test('both names in one source are rejected, and otherwise the stronger source wins', () => {
     expect(refusal({ args: ['--max-learners', '3', '--experimental-max-learners', '5'] })).toContain('give one of them')
+
     const file = 'experimental-max-learners: 5\n'
     expect(settings({ file, args: ['--max-learners', '3'] }).maxLearners).toBe(3)
   })
@@ -264,7 +274,9 @@ describe('the flags of etcd', () => {
       'grpc-keepalive-min-time: 5000000000',
       'warning-unary-request-duration: 300000000',
     ]
+
     const found = settings({ file: lines.join('\n') })
+
     expect(found.ignored).toEqual([])
     expect(found.slowRequestThreshold).toBe(300)
     const { tls, autoCompaction } = resolveConfig(found)
@@ -281,38 +293,55 @@ describe('the flags of etcd', () => {
   test('feature gates are treated like the experimental flags that they replaced', () => {
     const gates = '--feature-gates=LeaseCheckpoint=true, LeaseCheckpointPersist=true'
     expect(settings({ args: [gates, '--experimental-enable-lease-checkpoint'] }).ignored).toEqual([])
+
     const args = ['--feature-gates=InitialCorruptCheck=true', gates, '--experimental-initial-corrupt-check=true']
     expect(settings({ args })).toMatchObject({ ignored: [], initialCorruptCheck: true })
+
     expect(settings({ args: ['--feature-gates=CompactHashCheck=true'] }).ignored).toEqual([
       expect.stringContaining('--feature-gates CompactHashCheck has no effect'),
     ])
+  })
+
+  test('a malformed or unknown feature gate is rejected', () => {
     expect(refusal({ args: ['--feature-gates=LeaseCheckpoint'] })).toContain('expected Name=true')
     expect(refusal({ file: 'feature-gates: Lease=true' })).toMatch(/line 1.*Lease is unknown/)
   })
 
-  test("corruption checks are on by default, and each of etcd's spellings configures them", () => {
+  test('corruption checks are on by default', () => {
     expect(resolveConfig(settings({})).corruptionChecks).toEqual({ intervalMs: 600_000, atStartup: true })
-    for (const off of [
-      { args: ['--corrupt-check-time=0', '--no-initial-corrupt-check'] },
-      { args: ['--experimental-corrupt-check-time=0s', '--feature-gates=InitialCorruptCheck=false'] },
-      { file: 'corrupt-check-time: 0\nexperimental-initial-corrupt-check: false' },
-    ])
-      expect(resolveConfig(settings(off)).corruptionChecks).toEqual({ intervalMs: Infinity, atStartup: false })
-    const inNanoseconds = settings({ file: 'corrupt-check-time: 60000000000' })
-    expect(resolveConfig(inNanoseconds).corruptionChecks?.intervalMs).toBe(60_000)
+  })
+
+  test.for([
+    { args: ['--corrupt-check-time=0', '--no-initial-corrupt-check'] },
+    { args: ['--experimental-corrupt-check-time=0s', '--feature-gates=InitialCorruptCheck=false'] },
+    { file: 'corrupt-check-time: 0\nexperimental-initial-corrupt-check: false' },
+  ])('corruption checks are turned off by %j', (off) => {
+    expect(resolveConfig(settings(off)).corruptionChecks).toEqual({ intervalMs: Infinity, atStartup: false })
+  })
+
+  test('an interval of corruption checks without a unit is in nanoseconds', () => {
+    const oneMinute = settings({ file: 'corrupt-check-time: 60000000000' })
+
+    expect(resolveConfig(oneMinute).corruptionChecks?.intervalMs).toBe(60_000)
     expect(() => resolveConfig(settings({ args: ['--corrupt-check-time=5'] }))).toThrow('expected at least 1s')
+  })
+
+  test('an invalid or contradictory setting of the initial corruption check is rejected', () => {
     expect(refusal({ args: ['--experimental-initial-corrupt-check=maybe'] })).toContain('expected true or false')
+
     const both = ['--initial-corrupt-check', '--feature-gates=InitialCorruptCheck=false']
     expect(refusal({ args: both })).toContain('give one of them')
   })
 
   test('the log format console and the sections of etcd 3.7 are accepted', () => {
     const file = 'log-format: console\npeer-transport-security:\n  skip-client-san-verification: false\n'
+
     expect(settings({ file })).toMatchObject({ logFormat: 'text', ignored: [], settingLines: { faults: [] } })
   })
 
   test('each is either a Synod setting or has a treatment', () => {
     const ours = new Set(startSettings.map(({ flag }) => flag))
+
     expect(Object.keys(etcdFlags).filter((flag) => ours.has(flag))).toEqual([])
     expect(sharedEtcdFlags.filter((flag) => !ours.has(flag))).toEqual([])
     expect(Object.keys(etcdFlags).length).toBeGreaterThan(25)

@@ -15,18 +15,22 @@ const txnPath = '/etcdserverpb.KV/Txn'
 // end, which a decoder would report if it got that far.
 
 const times = <Item>(length: number, item: Item): Item[] => Array.from({ length }, () => item)
+/** Appends a field with the invalid tag 0. */
 const withBadEnd = (message: Uint8Array): Uint8Array => Buffer.concat([message, Buffer.of(0)])
+/** A transaction with `outer` nested transactions of `inner` operations each. */
 const nested = (outer: number, inner: number): Uint8Array =>
   encode('TxnRequest', { success: times(outer, { requestTxn: { failure: times(inner, {}) } }) })
 
 test.for(['compare', 'success', 'failure'] as const)('decoding stops at the limit in the list %s', (list) => {
   const message = encode('TxnRequest', { [list]: times(129, {}) })
+
   expect(decodeTxn({ maxTxnOps: 129 }, message)[list]).toHaveLength(129)
   expect(() => decodeTxn(startDefaults, withBadEnd(message))).toThrow(TooMany)
   expect(rpcAt(txnPath).summarize(startDefaults, withBadEnd(message))).toEqual({ fields: { tooLarge: true } })
 })
 
 test('nested transactions count toward both limits', () => {
+  // The limits are --max-txn-ops, which counts 4 + 4 here, and the total of 4 + 4 × 4 operations.
   expect(readTxnWithin(nested(4, 4), 8, 20).success).toHaveLength(4)
   expect(() => readTxnWithin(nested(4, 4), 7, 20)).toThrow('exceeds --max-txn-ops')
   expect(() => readTxnWithin(nested(4, 4), 8, 19)).toThrow('allows 19 operations')
@@ -34,6 +38,7 @@ test('nested transactions count toward both limits', () => {
 
 test('each message of a JSON stream has its own limit on values', () => {
   const text = new JsonReader('[1,2] [1,2] {"a":1,"b":[1,!', { arrayLengthMax: 2, valuesMax: 3 })
+
   expect([text.next()?.kind, text.next()?.kind]).toEqual(['array', 'array'])
   expect(() => text.next()).toThrow('allows 3 JSON values')
 })
@@ -42,18 +47,23 @@ test('long lists are rejected over gRPC and JSON, in calls and in streams', asyn
   const { port } = await startedNode()
   const client = new EtcdClient(port)
   onTestFinished(() => client.close())
-  for (const [path, message] of [
+
+  // The hexadecimal bytes are one empty field, repeated beyond the limit of 1024.
+  const tooLong = [
     [txnPath, Buffer.from('2000'.repeat(1025), 'hex')],
     [txnPath, nested(100, 100)],
     ['/etcdserverpb.Cluster/MemberAdd', Buffer.from('0a00'.repeat(1025), 'hex')],
     ['/etcdserverpb.KV/Put', Buffer.from('0a00'.repeat(1025), 'hex')],
     ['/etcdserverpb.Watch/Watch', encode('WatchRequest', { createRequest: { filters: times(1025, 1) } })],
-  ] as const)
-    expect(await client.codeOf(path, withBadEnd(message))).toBe(3)
+  ] as const
+  const invalidArgument = 3
+  for (const [path, message] of tooLong) expect(await client.codeOf(path, withBadEnd(message))).toBe(invalidArgument)
+
   expect(await askHttp(port, 'POST', '/v3/kv/txn', `{"success":[${'{},'.repeat(1025)}!`)).toMatchObject({
     text: expect.stringContaining('too many operations in txn request'),
     headers: { 'synod-outcome': 'rejected' },
   })
+
   const watch = `${'{}'.repeat(3000)}{"create_request":{"filters":[${'0,'.repeat(1025)}!`
   expect((await askHttp(port, 'POST', '/v3/watch', watch)).text).toContain('has more than 1024 elements')
 })

@@ -7,6 +7,7 @@ import { runHere } from '../../test/fixtures/processes.ts'
 
 // Goal: in the container image, data is never silently kept in another place than the operator has configured.
 
+/** Writes a configuration file that sets this data directory, and returns the flag that names the file. */
 async function configFlag(directory: string): Promise<string> {
   const port = await freePorts(2)
   const text = `data-dir: ${directory}\nlisten-client-urls: 127.0.0.1:${port}\nlisten-peer-urls: http://127.0.0.1:${port + 1}`
@@ -14,24 +15,31 @@ async function configFlag(directory: string): Promise<string> {
 }
 
 test("the image's directory is used unless a configuration file names another", async () => {
-  const [volume, configured] = [folderWith({}), folderWith({})]
+  const volume = folderWith({})
+  const configured = folderWith({})
   const restore = ['snapshot', 'restore', join(folderWith({ db: recorded('3.7-saved.db') }), 'db')]
-  const used = (): boolean[] => [volume, configured].map((one) => existsSync(join(one, 'identity')))
+  const used = (): boolean[] => [volume, configured].map((directory) => existsSync(join(directory, 'identity')))
+
   await runHere([...restore, await configFlag(configured)], { SYNOD_DEFAULT_DATA_DIR: volume })
   expect(used()).toEqual([false, true])
+
   await runHere(restore, { SYNOD_DEFAULT_DATA_DIR: volume })
   expect(used()).toEqual([true, true])
 })
 
 test("a member does not start empty while its data is in the image's directory", async () => {
   const environment = { SYNOD_DEFAULT_DATA_DIR: folderWith({ identity: '' }) }
+
   const { code, stderr } = await runHere(['doctor', await configFlag(folderWith({}))], environment)
+
   expect([code, stderr]).toEqual([2, expect.stringContaining("has a member's data")])
 })
 
 test('a variable that overrides the configuration file is reported', async () => {
   vi.stubEnv('SYNOD_DATA_DIR', folderWith({}))
   onTestFinished(() => void vi.unstubAllEnvs())
+
   const { stdout } = await runHere(['doctor', await configFlag(folderWith({}))])
+
   expect(stdout).toContain('SYNOD_DATA_DIR overrides data-dir')
 })

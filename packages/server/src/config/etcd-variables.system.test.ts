@@ -5,18 +5,21 @@ import { startedNode } from '../../test/fixtures/started-node.ts'
 // Goal: no variable of etcd or etcdctl is ignored silently. Method: the commands, with such variables in their
 // environment, and with another error so that they never start a member.
 
+/** Conflicts with the default election timeout, so that no member starts. */
 const failing = '--heartbeat-interval=900'
 
 test.each([`start ${failing}`, 'cluster dev --engine=pbft', 'snapshot restore missing.db'])(
   '%s refuses a variable that would have changed the member',
   async (command) => {
     const { code, stderr } = await runHere(command.split(' '), { ETCD_DATA_DIR: '/var/lib/etcd' })
+
     expect([code, stderr]).toEqual([2, expect.stringContaining('ETCD_DATA_DIR to SYNOD_DATA_DIR')])
   },
 )
 
 test('doctor reports the variables that a start would refuse', async () => {
   const { stdout } = await runHere(['doctor'], { ETCD_CLIENT_CERT_AUTH: 'true', ETCD_NAME: 'b' })
+
   expect(stdout).toMatch(/^problem +settings .*ETCD_CLIENT_CERT_AUTH to .*ETCD_NAME to/)
 })
 
@@ -30,12 +33,14 @@ test('variables that are overridden, have no effect, or come from Kubernetes do 
     ETCD_SERVICE_HOST: '10.0.0.7',
     ETCD_PORT: 'tcp://10.0.0.7:2379',
   })
+
   expect(stderr).toMatch(/^synod: --election-timeout[^\n]*\n$/)
 })
 
 test('the remaining variables are named in a warning, without their values', async () => {
   const environment = { ETCD_ROOT_PASSWORD: 'secret', ETCD_PORT_2379_TCP_PORT: '2379' }
   const { stderr } = await runHere(['snapshot', 'restore', 'missing.db'], environment)
+
   expect(stderr).toContain('ignoring ETCD_ROOT_PASSWORD: ')
   expect(stderr).not.toContain('secret')
 })
@@ -43,11 +48,14 @@ test('the remaining variables are named in a warning, without their values', asy
 test('a client command never goes to the default endpoint when ETCDCTL_ENDPOINTS names another', async () => {
   const { url } = await startedNode()
   const environment = { ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: url }
+
   // The timeout is invalid, so even a command that missed the variable would connect to nothing.
   expect(await runHere(['status', '--command-timeout=never'], environment)).toMatchObject({
     code: 2,
     stderr: expect.stringContaining('SYNOD_ENDPOINTS'),
   })
+
+  // The flag overrides the variable, and other variables cause only a warning.
   expect(await runHere(['status', '--endpoints', url], environment)).toMatchObject({ code: 0, stderr: '' })
   expect(await runHere(['status', '--endpoints', url], { ETCDCTL_USER: 'root' })).toMatchObject({
     code: 0,

@@ -29,14 +29,10 @@ writePair('weak', generateKeyPairSync('rsa', { modulusLength: 1024 }))
 writePair('ec', generateKeyPairSync('ec', { namedCurve: 'P-256' }))
 writePair('other', generateKeyPairSync('ec', { namedCurve: 'P-256' }))
 writePair('ed', generateKeyPairSync('ed25519'))
-for (const [name, content] of Object.entries({
-  empty: '',
-  blank: '\n'.repeat(40),
-  short: 'secret',
-  secret: randomBytes(32),
-}))
-  writeFileSync(join(folder.path, name), content)
+const secrets = { empty: '', blank: '\n'.repeat(40), short: 'secret', secret: randomBytes(32) }
+for (const [name, content] of Object.entries(secrets)) writeFileSync(join(folder.path, name), content)
 
+/** The value of `--auth-token`, with the key files' full paths. */
 const flag = (options: string): string => `jwt,sign-method=${options.replaceAll('-key=', `-key=${folder.path}/`)}`
 
 test.each([
@@ -49,7 +45,10 @@ test.each([
 ])('%s is accepted, and the member reads its own tokens', (options) => {
   const { jwt: settings } = authSettingsOf({ authTokenTtl: 300, bcryptCost: 10, authToken: flag(options) })
   const jwt = settings && new Jwt(settings)
-  expect(jwt?.read(jwt.make('root', 1, 0) ?? '', 0)).toMatchObject({ username: 'root' })
+
+  const token = jwt?.make('root', 1, 0) ?? ''
+
+  expect(jwt?.read(token, 0)).toMatchObject({ username: 'root' })
 })
 
 test.each([
@@ -70,6 +69,7 @@ test.each([
   ['RS256,ttl', 'expected an option as name=value'],
 ])('%s is refused: %s', (options, message) => {
   const read = (): unknown => authSettingsOf({ authTokenTtl: 300, bcryptCost: 10, authToken: flag(options) })
+
   expect(read).toThrow(message === 'cannot be read' ? UnavailableFile : UsageError)
   expect(read).toThrow(message)
 })

@@ -2,24 +2,17 @@ import { expect, test } from 'vitest'
 import { configFor } from '../../test/fixtures/one-node.ts'
 import { listenHost } from './listen-host.ts'
 
-// `npm run deployment:check` connects over IPv6, in a network namespace where listening on all addresses is safe.
+// Goal: 0.0.0.0 and localhost mean what they do in Go, unless that collides with another address. An empty host stands
+// for both IP families. `npm run deployment:check` really connects over IPv6, in a network namespace of its own.
 
 test.each([
-  [['0.0.0.0'], ['']],
-  [
-    ['0.0.0.0', '[::1]'],
-    ['0.0.0.0', '::1'],
-  ],
-  [
-    ['localhost', '10.0.0.1'],
-    ['127.0.0.1', '10.0.0.1'],
-  ],
-  [
-    ['localhost', '127.0.0.1'],
-    ['localhost', '127.0.0.1'],
-  ],
-])('a member with the hosts %j listens on %j', (hosts, expected) => {
+  { hosts: ['0.0.0.0'], expected: [''] },
+  { hosts: ['0.0.0.0', '[::1]'], expected: ['0.0.0.0', '::1'] },
+  { hosts: ['localhost', '10.0.0.1'], expected: ['127.0.0.1', '10.0.0.1'] },
+  { hosts: ['localhost', '127.0.0.1'], expected: ['localhost', '127.0.0.1'] },
+])('a member with the hosts $hosts listens on $expected', ({ hosts, expected }) => {
   const listenClientUrls = hosts.map((host) => `http://${host}:1`).join()
   const config = configFor('a', { listenClientUrls, advertiseClientUrls: 'http://a:1' })
+
   expect(config.clientAddresses.map((address) => listenHost(address, config))).toEqual(expected)
 })

@@ -6,6 +6,7 @@ import { addSettings, checkEnvironment, expandBooleanFlags, yesOrNo } from './op
 // Goal: a command gets the settings of the command line and of the environment; variables of other programs are
 // ignored. Method: a command with three settings.
 
+/** The options that the command receives from these arguments and variables. */
 function settings(args: readonly string[], environment: Readonly<Record<string, string>>): Record<string, unknown> {
   for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value)
   onTestFinished(() => void vi.unstubAllEnvs())
@@ -32,6 +33,7 @@ describe('the environment', () => {
       // This belongs to a service named synod-base, but has the name of a setting.
       SYNOD_BASE_PORT: 'tcp://10.0.0.8:2379',
     }
+
     expect(settings([], links)).toEqual({ name: 'default' })
   })
 
@@ -53,16 +55,16 @@ describe('the environment', () => {
 
 test('a boolean flag may have an explicit value, which overrides the environment', () => {
   const env = { SYNOD_INSECURE_PEERS: 'true' }
+
   expect(settings(['--insecure-peers=true'], {})).toMatchObject({ insecurePeers: true })
   expect(settings(['--insecure-peers=false'], env)).toMatchObject({ insecurePeers: false })
   expect(settings(['--insecure-peers'], { SYNOD_INSECURE_PEERS: 'false' })).toMatchObject({ insecurePeers: true })
-  // A flag's value, and the arguments after the last flag.
+})
+
+test("neither a flag's value nor an argument after -- is mistaken for a boolean", () => {
   expect(settings(['--name=true'], {})).toMatchObject({ name: 'true' })
+
   const root = new Command().option('--prefix')
-  expect(expandBooleanFlags(['get', '--prefix=true', '--', '--prefix=true'], root)).toEqual([
-    'get',
-    '--prefix',
-    '--',
-    '--prefix=true',
-  ])
+  const expanded = expandBooleanFlags(['get', '--prefix=true', '--', '--prefix=true'], root)
+  expect(expanded).toEqual(['get', '--prefix', '--', '--prefix=true'])
 })

@@ -6,6 +6,9 @@ import { UsageError } from '../base/exit.ts'
 import { identify } from '../base/identity.ts'
 import { closest } from '../base/suggestions.ts'
 
+// Goal: valid settings give the expected configuration, and invalid ones an error that names the flag. Method: resolve
+// the defaults with a few options changed. Nothing is started, and no certificate file is read.
+
 const defaults: StartOptions = {
   name: 'default',
   listenClientUrls: 'http://127.0.0.1:2379',
@@ -21,6 +24,7 @@ const defaults: StartOptions = {
   logFormat: 'auto',
 }
 
+/** The error for the defaults with these options, or `accepted`. */
 function refusal(options: Partial<StartOptions>): string {
   try {
     resolveConfig({ ...defaults, ...options })
@@ -62,6 +66,7 @@ describe('identity', () => {
 
   test('it is the same in every version, so that a restarted member recognizes its directory', () => {
     const { text, members: named } = identify(members, 'synod-cluster')
+
     expect({ text, named: named.map(({ name, node }) => `${name} ${node}`) }).toMatchInlineSnapshot(`
       {
         "named": [
@@ -79,15 +84,19 @@ describe('identity', () => {
       const { text, members: named } = identify(list, token)
       return [text, ...named.map(({ node }) => node)]
     }
+
     expect(ids('t').filter((id) => ids('u').includes(id))).toEqual([])
+
     const moved = members.map((member) =>
       member.name === 'a' ? { ...member, peerUrl: 'http://10.0.0.9:2380' } : member,
     )
+    // Only the IDs of the two members that have not moved stay the same.
     expect(ids('t', moved).filter((id) => ids('t').includes(id))).toHaveLength(2)
   })
 
   test('a member may be renamed', () => {
     const renamed = members.map((member) => ({ ...member, name: `${member.name}2` }))
+
     expect(identify(renamed, 't').text).toBe(identify(members, 't').text)
   })
 })
@@ -95,6 +104,7 @@ describe('identity', () => {
 describe('settings', () => {
   test('the default is one member on loopback', () => {
     const config = resolveConfig(defaults)
+
     expect(config).toMatchObject({
       directory: 'synod-data/default',
       advertisedClientUrls: undefined,
@@ -108,6 +118,7 @@ describe('settings', () => {
   test('a member listens on its advertised peer URL by default', () => {
     const initialCluster = 'a=http://127.0.0.1:1380,b=http://127.0.0.1:1382'
     expect(resolveConfig({ ...defaults, name: 'b', initialCluster }).peerAddress.port).toBe(1382)
+
     const elsewhere = resolveConfig({ ...defaults, name: 'b', initialCluster, listenPeerUrls: '127.0.0.1:9' })
     expect(elsewhere.peerAddress.port).toBe(9)
   })
@@ -118,6 +129,7 @@ describe('settings', () => {
     )
     expect(refusal({ listenClientUrls: 'http://0.0.0.0:2379' })).toContain('--advertise-client-urls')
     expect(refusal({ initialAdvertisePeerUrls: 'http://10.0.0.1:2380' })).toContain('--insecure-peers')
+
     const open = resolveConfig({
       ...defaults,
       listenClientUrls: 'http://10.0.0.1:2379',
@@ -125,7 +137,11 @@ describe('settings', () => {
       insecurePeers: true,
     })
     expect(open.warnings).toHaveLength(2)
+  })
+
+  test('metrics in plaintext cause a warning only outside loopback', () => {
     const watched = resolveConfig({ ...defaults, listenMetricsUrls: 'http://127.0.0.1:2381,http://0.0.0.0:2382' })
+
     expect(watched.metricsAddresses.map(({ port }) => port)).toEqual([2381, 2382])
     expect(watched.warnings).toEqual([expect.stringContaining('http://0.0.0.0:2382 in plaintext')])
   })
@@ -136,8 +152,10 @@ describe('settings', () => {
   test("metrics over TLS use the client port's certificate, even if local clients use plaintext", () => {
     const listenMetricsUrls = 'https://10.0.0.1:2381,http://127.0.0.1:2382'
     const { metricsAddresses, warnings } = resolveConfig({ ...defaults, ...certificates, listenMetricsUrls })
+
     expect(metricsAddresses.map(({ secure }) => secure)).toEqual([true, false])
     expect(warnings).toEqual([])
+
     // Without any https:// the certificate would protect nothing.
     expect(refusal({ ...certificates, listenMetricsUrls: 'http://127.0.0.1:2381' })).toContain(
       '--cert-file is given, but',
@@ -152,6 +170,7 @@ describe('settings', () => {
       listenClientUrls: 'https://10.0.0.1:2379',
       initialCluster: 'default=https://10.0.0.1:2380,b=https://10.0.0.2:2380',
     })
+
     expect(secure.warnings).toEqual([])
     expect(secure.tls.clients).toMatchObject({ authority: undefined, minVersion: 'TLSv1.2', ciphers: undefined })
     expect(secure.tls.peers).toMatchObject({ authority: { flag: '--peer-trusted-ca-file', path: 'ca.crt' } })
@@ -160,11 +179,14 @@ describe('settings', () => {
   test('with --insecure-peers, a cluster can move to TLS one member at a time', () => {
     const initialCluster = 'default=http://10.0.0.1:2380,b=https://10.0.0.2:2380'
     const moving = { ...peerCertificates, initialCluster, insecurePeers: true }
+
     expect(resolveConfig({ ...defaults, ...moving }).warnings).toHaveLength(1)
+
     // The member that has already moved reaches the other in plaintext.
     expect(resolveConfig({ ...defaults, ...moving, name: 'b' }).warnings).toEqual([
       expect.stringContaining('connects to http://10.0.0.1:2380 in plaintext'),
     ])
+
     expect(refusal({ ...peerCertificates, initialCluster })).toContain('while the cluster moves to TLS')
   })
 
@@ -232,6 +254,7 @@ describe('settings', () => {
       ...certificates,
       cipherSuites: 'TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384',
     })
+
     expect(chosen.tls.clients?.ciphers).toBe(
       'TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:ECDHE-ECDSA-AES256-GCM-SHA384',
     )
@@ -252,6 +275,7 @@ describe('settings', () => {
   test('curves have Go’s names, as in etcd, and those that are too new for this Node.js are left out', () => {
     const listenCurvePreferences = 'X25519MLKEM768, X25519, CurveP256'
     const { tls } = resolveConfig({ ...defaults, ...https, ...certificates, listenCurvePreferences })
+
     expect(tls.clients?.curves).toMatch(/^(X25519MLKEM768:)?X25519:P-256$/)
   })
 
@@ -304,6 +328,7 @@ describe('settings', () => {
 
 test('loopback addresses are recognized', () => {
   const loopback = (host: string): boolean => isLoopback(parseAddress(`http://${host}:1`, '--x'))
+
   expect(['127.0.0.1', '127.9.9.9', 'localhost', '[::1]'].map(loopback)).toEqual([true, true, true, true])
   expect(['127.0.0.1.example.org', '10.0.0.1', '0.0.0.0', '[::]', 'localhost.example.org'].map(loopback)).not.toContain(
     true,
@@ -312,6 +337,7 @@ test('loopback addresses are recognized', () => {
 
 test('a typo gets a suggestion, and an unrelated word does not', () => {
   const known = ['SYNOD_NAME', 'SYNOD_DATA_DIR', 'SYNOD_LISTEN_CLIENT_URLS']
+
   expect(closest('SYNOD_DATADIR', known)).toBe('SYNOD_DATA_DIR')
   expect(closest('SYNOD_LISTEN_CLIENT_URL', known)).toBe('SYNOD_LISTEN_CLIENT_URLS')
   expect(closest('XYZZY_PLUGH_QUUX', known)).toBeUndefined()

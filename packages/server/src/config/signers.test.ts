@@ -14,6 +14,7 @@ import { resolveSigners, signersIn } from './signers.ts'
 const directory = mkdtempSync(join(tmpdir(), 'synod-signers-'))
 const names = ['m1', 'm2', 'm3', 'm4']
 const pairs = new Map(names.map((name) => [name, generateKeyPairSync('ed25519')]))
+/** The lines of a valid signers file. */
 const lines = names.map(
   (name) => `${name} ${pairs.get(name)?.publicKey.export({ type: 'spki', format: 'der' }).toString('base64')}`,
 )
@@ -32,7 +33,7 @@ function file(name: string, text: string): string {
   return path
 }
 
-function keyOf(name: string): string {
+function keyFileOf(name: string): string {
   return file(`${name}.key`, String(pairs.get(name)?.privateKey.export({ type: 'pkcs8', format: 'pem' })))
 }
 
@@ -40,46 +41,62 @@ test.each([
   ['one line each', lines.join('\n')],
   ['Windows, with a byte-order mark', `\uFEFF${lines.join('\r\n')}\r\n`],
   ['tabs, comments and empty lines', `# all of them\n\n${lines.map((line) => line.replace(' ', '\t')).join(' # x\n')}`],
-])('public keys: %s', (_, text) => {
+])('a signers file is read in this form: %s', (_, text) => {
   const signersFile = file('signers', text)
+
   expect([...signersIn(signersFile)].map(([name, key]) => `${name} ${key}`)).toEqual(lines)
-  const keys = resolveSigners({ signingKeyFile: keyOf('m2'), signersFile }, cluster)
+
+  const keys = resolveSigners({ signingKeyFile: keyFileOf('m2'), signersFile }, cluster)
   expect(Object.keys(keys.publicKeys)).toHaveLength(4)
   expect(readSigningKey(keys, idOf('m2')).type).toBe('private')
 })
 
 test('after a move, a configured key does not count for the member that had the address before', () => {
-  const signing = resolveSigners({ signingKeyFile: keyOf('m2'), signersFile: file('moved', lines.join('\n')) }, cluster)
+  const signing = resolveSigners(
+    { signingKeyFile: keyFileOf('m2'), signersFile: file('moved', lines.join('\n')) },
+    cluster,
+  )
   const self = cluster.members.find(({ name }) => name === 'm2') ?? expect.unreachable()
-  const known = (of: string, id: string): string[] =>
-    Object.keys(keysOf(signing, { cluster, self }, { cluster: of, self: id, introducers: {} }).publicKeys)
+  /** The members whose keys m2 knows, if its directory has these IDs. */
+  const known = (clusterId: string, id: string): string[] =>
+    Object.keys(keysOf(signing, { cluster, self }, { cluster: clusterId, self: id, introducers: {} }).publicKeys)
+
+  // Without a move, all configured keys count.
   expect(known(cluster.text, idOf('m2'))).toHaveLength(4)
+  // After a move, the directory has another cluster ID than the settings give, and only the member's own key counts.
   expect(known('0123456789abcdef', idOf('m1'))).toEqual([idOf('m1')])
+  // Without a move, another member's directory is refused.
   expect(() => known(cluster.text, idOf('m1'))).toThrow(/is not the key that/)
 })
 
-test('mistakes are reported', () => {
-  const signersFile = file('good', lines.join('\n'))
-  const failing =
-    (text: string): (() => unknown) =>
-    () =>
-      signersIn(file('bad', text))
+test('mistakes in a signers file are reported with their line', () => {
+  const read = (text: string): unknown => signersIn(file('bad', text))
+
   expect(() => signersIn(join(directory, 'none'))).toThrow(/^--signers-file .*none cannot be read/)
-  expect(failing('m1')).toThrow(/line 1: expected a member's name and its public key/)
-  expect(failing(`${lines[0]}\n${lines[0]}`)).toThrow(/line 2: m1 appears twice/)
-  expect(failing(`${lines[0]}\n${lines[0]?.replace('m1', 'm2')}`)).toThrow(/line 2: m2 has the same key as m1/)
-  expect(failing('m1 bm8ga2V5')).toThrow(/line 1: expected a public key in base64/)
-  const keys = { signingKeyFile: keyOf('m1'), signersFile }
+  expect(() => read('m1')).toThrow(/line 1: expected a member's name and its public key/)
+  expect(() => read(`${lines[0]}\n${lines[0]}`)).toThrow(/line 2: m1 appears twice/)
+  expect(() => read(`${lines[0]}\n${lines[0]?.replace('m1', 'm2')}`)).toThrow(/line 2: m2 has the same key as m1/)
+  expect(() => read('m1 bm8ga2V5')).toThrow(/line 1: expected a public key in base64/)
+})
+
+test('a key that is wrong or missing is reported', () => {
+  const signersFile = file('good', lines.join('\n'))
+
+  const keys = { signingKeyFile: keyFileOf('m1'), signersFile }
   expect(() => readSigningKey(resolveSigners(keys, cluster), idOf('m2'))).toThrow(/is not the key that .* names/)
-  const none = { signingKeyFile: signersFile, signersFile }
-  expect(() => readSigningKey(resolveSigners(none, cluster), idOf('m1'))).toThrow(/no private key in PEM/)
+
+  const notAKey = { signingKeyFile: signersFile, signersFile }
+  expect(() => readSigningKey(resolveSigners(notAKey, cluster), idOf('m1'))).toThrow(/no private key in PEM/)
+
   expect(() => resolveSigners({ signersFile }, cluster)).toThrow(/needs --signing-key-file and --signers-file/)
+
   const three = { ...keys, signersFile: file('three', lines.slice(0, 3).join('\n')) }
   expect(() => resolveSigners(three, cluster)).toThrow(/has no key for member m4/)
 })
 
 test('different keys give a different cluster ID', () => {
   const members = cluster.members.map(({ name, peerUrl }) => ({ name, peerUrl }))
-  const ids = [new Map([['m1', 'x']]), new Map([['m1', 'y']])].map((keys) => identify(members, 't', 'pbft', keys).text)
-  expect(new Set(ids).size).toBe(2)
+  const clusterIdWith = (key: string): string => identify(members, 't', 'pbft', new Map([['m1', key]])).text
+
+  expect(clusterIdWith('x')).not.toBe(clusterIdWith('y'))
 })

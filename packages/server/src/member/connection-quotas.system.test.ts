@@ -5,7 +5,8 @@ import { silent } from '../../test/fixtures/one-node.ts'
 // Goal: a member keeps enough file descriptors for itself, however many clients connect. Method: the computed quotas
 // for a range of open file limits.
 
-function clients(wanted: number | undefined, fileLimit: number): { max: number; warnings: string[] } {
+/** The limit on client connections for this `--max-client-connections` and open file limit, with any warnings. */
+function clientLimit(wanted: number | undefined, fileLimit: number): { max: number; warnings: string[] } {
   const warnings: string[] = []
   const log = { ...silent, warn: (text: string) => void warnings.push(text) }
   return { max: connectionQuotas(wanted, fileLimit, log).clients.max, warnings }
@@ -13,21 +14,22 @@ function clients(wanted: number | undefined, fileLimit: number): { max: number; 
 
 test('pitfall own: client and metrics connections leave a member its reserved descriptors', () => {
   for (const limit of [64, 150, 256, 1024, 65_536, 1_048_576]) {
-    const { clients: ofClients, metrics } = connectionQuotas(undefined, limit, silent)
-    const left = limit - ofClients.max - metrics.max
-    expect(left, String(limit)).toBeGreaterThanOrEqual(Math.min(96, Math.floor(limit / 3)))
-    expect(ofClients.max).toBeGreaterThan(0)
+    const { clients, metrics } = connectionQuotas(undefined, limit, silent)
+
+    const leftForMember = limit - clients.max - metrics.max
+    expect(leftForMember, String(limit)).toBeGreaterThanOrEqual(Math.min(96, Math.floor(limit / 3)))
+    expect(clients.max).toBeGreaterThan(0)
   }
 })
 
 test('the setting lowers or raises the quota, within the open file limit', () => {
-  expect(clients(undefined, 1_048_576)).toEqual({ max: 16_384, warnings: [] })
-  expect(clients(100_000, 1_048_576)).toEqual({ max: 100_000, warnings: [] })
-  expect(clients(10, 1024)).toEqual({ max: 10, warnings: [] })
-  expect(clients(2000, 1024)).toEqual({ max: 832, warnings: [expect.stringContaining('ulimit -n')] })
+  expect(clientLimit(undefined, 1_048_576)).toEqual({ max: 16_384, warnings: [] })
+  expect(clientLimit(100_000, 1_048_576)).toEqual({ max: 100_000, warnings: [] })
+  expect(clientLimit(10, 1024)).toEqual({ max: 10, warnings: [] })
+  expect(clientLimit(2000, 1024)).toEqual({ max: 832, warnings: [expect.stringContaining('ulimit -n')] })
 })
 
 test('without a known open file limit, a default applies and the setting is not capped', () => {
-  expect(clients(undefined, 0)).toEqual({ max: 4096, warnings: [] })
-  expect(clients(20_000, 0)).toEqual({ max: 20_000, warnings: [] })
+  expect(clientLimit(undefined, 0)).toEqual({ max: 4096, warnings: [] })
+  expect(clientLimit(20_000, 0)).toEqual({ max: 20_000, warnings: [] })
 })

@@ -18,14 +18,18 @@ test('a removed member says that another one was added in its place, and what to
   })
   const removed: Halt = { code: 'removed', message: 'it was removed' }
   const explained = async (id: string): Promise<Halt> => explainRemoval(config, undefined, id, removed)
+
+  // Nobody has taken its place yet, so the reason stays as it is.
   expect(await explained('00000000000000aa')).toBe(removed)
+
   const added = await runHere(['member', 'add', 'm2', '--peer-urls', peerUrl, '--learner', '--endpoints', node.url])
   const [, id = ''] = added.stdout.split(' ')
   expect(await explained('00000000000000aa')).toMatchObject({
     code: 'incompatible',
     message: expect.stringContaining(`start member ${id} on an empty one, with the command that synod member add`),
   })
-  // Its own removal is not known everywhere yet.
+
+  // If the member at its address is the removed one itself, the removal is just not known everywhere yet.
   expect(await explained(id)).toBe(removed)
 })
 
@@ -33,6 +37,7 @@ test('a member keeps its peer URL when the --initial-* flags are removed', async
   const node = await new RealNode().start()
   onTestFinished(() => node.stop())
   const { directory: dataDir, self } = node.config
+
   // The new client URL shows that the member has published its metadata again.
   const advertiseClientUrls = `http://localhost:${node.port}`
   node.config = configFor('m1', {
@@ -41,7 +46,9 @@ test('a member keeps its peer URL when the --initial-* flags are removed', async
     advertiseClientUrls,
     listenPeerUrls: self.peerUrl,
   })
+
   await node.restart()
+
   const list = async (): Promise<string> => (await runHere(['member', 'list', '--endpoints', node.url])).stdout
   await expect.poll(list).toContain(advertiseClientUrls)
   expect(await list()).toContain(self.peerUrl)

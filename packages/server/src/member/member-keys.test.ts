@@ -13,13 +13,14 @@ const url = (name: string): string => `http://${name}.test:2380`
 const keys = new Map(['a', 'liar', 'new'].map((name) => [name, generateKeyPairSync('ed25519').publicKey]))
 const keyOf = (name: string): KeyObject => keys.get(name) as KeyObject
 
+/** The settings of the member `name` in a cluster of `names`. */
 function settings(names: readonly string[], token: string, name: string) {
   const cluster = identify(
-    names.map((one) => ({ name: one, peerUrl: url(one) })),
+    names.map((memberName) => ({ name: memberName, peerUrl: url(memberName) })),
     token,
   )
-  const publicKeys = Object.fromEntries(cluster.members.map((one) => [one.node, keyOf(one.name)]))
-  const self = cluster.members.find((one) => one.name === name)
+  const publicKeys = Object.fromEntries(cluster.members.map((member) => [member.node, keyOf(member.name)]))
+  const self = cluster.members.find((member) => member.name === name)
   if (self === undefined) throw new Error(`${name} is named`)
   return { cluster, self, signing: { publicKeys } }
 }
@@ -28,15 +29,19 @@ test('a joining member identifies an initial member by its original key, whateve
   const liar = settings(['a', 'liar'], 'first', 'liar')
   const { contacts } = initialMemberIdentity(liar).membership
   const id = liar.self.node
+  // The liar publishes the address of member a as its own.
   const introducers = { ...contacts, [id]: mergeContact(contacts[id], writeContact({ peerUrls: [url('a')] })) }
   const { cluster, signing } = settings(['a', 'liar', 'new'], 'another token', 'new')
+
   const found = keysOfSeedPeers(introducers, cluster.members, signing.publicKeys)
+
   expect(found[id]?.equals(keyOf('liar'))).toBe(true)
 })
 
 test('a joining member recognizes its own ID by its key', () => {
   const discovery = discoveryOf({ ...settings(['a', 'liar', 'new'], 'first', 'new'), engine: 'pbft' }, undefined)
   const ids = ['liar', 'new'].map((name) => memberWithKey(signerText(keyOf(name))))
+
   expect(ids.map((id) => discovery.isSelf(id))).toEqual([false, true])
 })
 
@@ -47,5 +52,6 @@ test('a moved member refuses the directory of a member with another key', () => 
     const signing = { ...moved.signing, keyFile: 'key', signersFile: 'signers' }
     return wrongKey({ ...moved, signing, directory: 'data' }, first, first.membership)?.message
   }
+
   expect([refusal('a'), refusal('liar')]).toEqual([undefined, expect.stringMatching(/is not the key of the member/)])
 })

@@ -12,6 +12,7 @@ import { AutomaticRaise } from '../etcd/cluster/automatic-raise.ts'
 import { publishedFeatures } from '../etcd/cluster/features.ts'
 import { Readiness } from '../etcd/cluster/readiness.ts'
 import type { LocalMember } from '../etcd/local-member.ts'
+import type { OpenedMember } from '../etcd/opened-member.ts'
 import { etcdRoutes } from '../etcd/routes.ts'
 import { afterMeasuring } from '../etcd/maintenance/size-in-use.ts'
 import { createEtcdParts, type Needs } from '../etcd/parts.ts'
@@ -90,15 +91,12 @@ export async function startServer(
   const quotas = connectionQuotas(config.maxClientConnections, openFiles().limit, log)
 
   // The HTTP side: JSON gateway, console and metrics. These refer to each other, so they are passed as callbacks.
-  const methods = (): MethodCounters[] => [
-    ...grpcServers.flatMap((server) => server.counters.methods),
-    ...web.gateway.called,
-  ]
+  const counters: Sources['grpc'] = () => grpcServers.map((server) => server.counters)
+  const methods = (): MethodCounters[] => [...counters().flatMap((port) => port.methods), ...web.gateway.called]
   const console = openConsole({ etcd, peers: opened.traffic, backups: records.backups, methods, log })
   const options = { etcd, routes, messageBytesMax: limits.messageBytesMax, budget, log, console }
   const web: Web = new Web({ ...options, metricsQuota: quotas.metrics }, async () => scrape(etcd, metrics))
 
-  const counters: Sources['grpc'] = () => grpcServers.map((server) => server.counters)
   const { meters, traffic } = opened
   const sources = { etcd, quota: quotas.clients, meters, traffic, web, grpc: counters, records, credentials }
   const metrics = new Exposition([...etcdMetrics(sources), ...synodMetrics(sources)])
@@ -128,10 +126,7 @@ export async function startServer(
     const metricsUrls = await listenForMetrics(config, web, credentials.clients)
 
     for (const task of tasks) task.start(log)
-    // Tell the cluster how to reach this member. Its peer URLs are known already, unless they have changed.
-    const moved = hasOtherSettings(config, opened.identity) ? { peerUrls: peerUrlsOf(config.self) } : {}
-    const advertised = advertisedUrls(config, clientUrls)
-    opened.replica.publish({ name: config.name, clientUrls: advertised, features: publishedFeatures(), ...moved })
+    publishMetadata(opened, config, clientUrls)
 
     return {
       clientUrls,
@@ -146,6 +141,17 @@ export async function startServer(
     await stop(0)
     throw error
   }
+}
+
+/** Tells the cluster how to reach this member. Its peer URLs are known already, unless they have changed. */
+function publishMetadata(
+  { identity, replica }: OpenedMember,
+  config: ServerConfig,
+  listening: readonly string[],
+): void {
+  const moved = hasOtherSettings(config, identity) ? { peerUrls: peerUrlsOf(config.self) } : {}
+  const clientUrls = advertisedUrls(config, listening)
+  replica.publish({ name: config.name, clientUrls, features: publishedFeatures(), ...moved })
 }
 
 /** Returns the metrics as text, once the store's size in use has been measured. */

@@ -8,17 +8,19 @@ import { SlowLog } from './slow-log.ts'
 // Method: reported timings and a fake clock; then a member on a real disk, with thresholds that everything
 // exceeds.
 
-class Around {
+/** A slow log on a fake clock, with the warnings that it has written. */
+class SlowLogFixture {
   now = 1000
-  readonly said: [string, object | undefined][] = []
+  readonly warnings: [string, object | undefined][] = []
   readonly log: SlowLog
 
   constructor(thresholds = { slowRequestThreshold: 100, slowSyncThreshold: 50 }) {
-    const warn = (message: string, fields?: object): void => void this.said.push([message, fields])
+    const warn = (message: string, fields?: object): void => void this.warnings.push([message, fields])
     const silent = (): void => undefined
     this.log = new SlowLog(thresholds, { debug: silent, info: silent, warn, error: silent }, () => this.now)
   }
 
+  /** Reports a write that ends now, and whose phases took these milliseconds. */
   write(took: { waiting: number; replication: number; apply: number }): void {
     const decided = this.now - took.apply
     const proposed = decided - took.replication
@@ -27,58 +29,69 @@ class Around {
 }
 
 test('a slow write is logged with a time breakdown, including the local sync', () => {
-  const around = new Around()
-  around.log.synced(80)
-  around.write({ waiting: 10, replication: 120, apply: 5 })
-  expect(around.said).toEqual([
+  const fixture = new SlowLogFixture()
+
+  fixture.log.synced(80)
+  fixture.write({ waiting: 10, replication: 120, apply: 5 })
+
+  expect(fixture.warnings).toEqual([
     ['slow sync of the journal', { ms: 80 }],
     ['slow write', { ms: 135, operations: 3, bytes: 60, waiting: 10, replication: 120, sync: 80, apply: 5 }],
   ])
 })
 
 test('fast writes are not logged', () => {
-  const around = new Around()
-  around.write({ waiting: 10, replication: 20, apply: 5 })
-  expect(around.said).toEqual([])
+  const fixture = new SlowLogFixture()
+  fixture.write({ waiting: 10, replication: 20, apply: 5 })
+
+  expect(fixture.warnings).toEqual([])
 })
 
 test('logs at most once a second, with the count and the longest of the suppressed warnings', () => {
-  const around = new Around()
-  for (const waiting of [100, 400, 200]) around.write({ waiting, replication: 0, apply: 0 })
-  expect(around.said).toHaveLength(1)
-  around.now += 1000
-  around.write({ waiting: 150, replication: 0, apply: 0 })
-  expect(around.said).toHaveLength(2)
-  expect(around.said[1]?.[1]).toMatchObject({ ms: 150, suppressed: 2, longest: 400 })
-  around.now += 1000
-  around.write({ waiting: 160, replication: 0, apply: 0 })
-  expect(around.said[2]?.[1]).not.toHaveProperty('suppressed')
+  const fixture = new SlowLogFixture()
+
+  for (const waiting of [100, 400, 200]) fixture.write({ waiting, replication: 0, apply: 0 })
+  expect(fixture.warnings).toHaveLength(1)
+
+  fixture.now += 1000
+  fixture.write({ waiting: 150, replication: 0, apply: 0 })
+  expect(fixture.warnings).toHaveLength(2)
+  expect(fixture.warnings[1]?.[1]).toMatchObject({ ms: 150, suppressed: 2, longest: 400 })
+
+  fixture.now += 1000
+  fixture.write({ waiting: 160, replication: 0, apply: 0 })
+  expect(fixture.warnings[2]?.[1]).not.toHaveProperty('suppressed')
 })
 
 test('reads that shared a leader confirmation are logged together', () => {
-  const around = new Around()
-  around.log.served({
-    opened: around.now - 300,
-    asked: around.now - 290,
-    confirmed: around.now - 40,
+  const fixture = new SlowLogFixture()
+
+  fixture.log.served({
+    opened: fixture.now - 300,
+    asked: fixture.now - 290,
+    confirmed: fixture.now - 40,
     reads: 7,
   })
-  expect(around.said).toEqual([['slow read', { ms: 300, operations: 7, waiting: 10, leader: 250, apply: 40 }]])
+
+  expect(fixture.warnings).toEqual([['slow read', { ms: 300, operations: 7, waiting: 10, leader: 250, apply: 40 }]])
 })
 
 test('a threshold of 0 turns it off', () => {
-  const around = new Around({ slowRequestThreshold: 0, slowSyncThreshold: 0 })
-  around.log.synced(1e6)
-  around.write({ waiting: 1e6, replication: 0, apply: 0 })
-  expect(around.said).toEqual([])
+  const fixture = new SlowLogFixture({ slowRequestThreshold: 0, slowSyncThreshold: 0 })
+  fixture.log.synced(1e6)
+  fixture.write({ waiting: 1e6, replication: 0, apply: 0 })
+
+  expect(fixture.warnings).toEqual([])
 })
 
 test('failed requests are logged with their reason, except during shutdown', () => {
-  const around = new Around()
-  around.log.failed(new Rejected('stopping', { code: 'stopping' }))
-  around.log.failed(new Unknown('no answer in time', { code: 'timeout' }))
-  around.log.failed(new Rejected('no leader', { code: 'no-leader' }))
-  expect(around.said).toEqual([
+  const fixture = new SlowLogFixture()
+
+  fixture.log.failed(new Rejected('stopping', { code: 'stopping' }))
+  fixture.log.failed(new Unknown('no answer in time', { code: 'timeout' }))
+  fixture.log.failed(new Rejected('no leader', { code: 'no-leader' }))
+
+  expect(fixture.warnings).toEqual([
     ['requests failed without an answer', { why: 'no answer in time', code: 'timeout', certain: false }],
   ])
 })
@@ -88,10 +101,12 @@ test('a member on a real disk logs writes, reads and syncs, but no values', asyn
   await node.start()
   const client = new EtcdClient(node.port)
   const secret = Buffer.from('open-sesame').toString('base64')
+
   await client.call('KV/Put', { key: 'aw==', value: secret })
   await client.call('KV/Range', { key: 'aw==' })
   client.close()
   await node.stop()
+
   const text = node.complaints.join('\n')
   for (const message of ['slow request', 'slow write', 'slow read', 'slow sync of the journal'])
     expect(text).toContain(message)

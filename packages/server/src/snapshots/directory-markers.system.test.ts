@@ -32,19 +32,24 @@ test.each(['new', '.'])('Ctrl-C undoes an import into the directory %j', async (
   const parent = folderWith({})
   const directory = join(parent, name)
   duringImport(() => process.listeners('SIGINT').at(-1)?.('SIGINT'))
+
   expect(await restore(directory)).toMatchObject({ code: 130, stderr: expect.stringContaining('nothing was restored') })
   expect(readdirSync(parent).filter((file) => !file.startsWith('.lock'))).toEqual([])
+
   expect(await restore(directory)).toMatchObject({ code: 0 })
 })
 
 test('start, doctor and another import all explain an import that was killed', async () => {
+  // Recreate the files that exist halfway through an import.
   const source = folderWith({})
   let names: string[] = []
   duringImport(() => (names = readdirSync(source)))
   await restore(source)
   const directory = folderWith(Object.fromEntries(names.map((name) => [name, ''])))
+
   const flags = ['--data-dir', directory, ...(await listenFlags())]
   const explained = expect.stringMatching(/incomplete import.*delete the files in this directory/)
+
   expect(await restore(directory)).toMatchObject({ code: 2, stderr: explained })
   expect(await runHere(['start', ...flags])).toMatchObject({ code: 2, stderr: explained })
   expect(await runHere(['doctor', ...flags])).toMatchObject({ code: 1, stdout: explained })
@@ -53,10 +58,10 @@ test('start, doctor and another import all explain an import that was killed', a
 test('an import leaves a file where etcd would create its directory', async () => {
   const directory = folderWith({})
   await restore(directory)
+
   expect(statSync(join(directory, 'member')).isFile()).toBe(true)
-  expect((await runHere(['doctor', '--data-dir', directory, ...(await listenFlags())])).stdout).not.toContain(
-    'etcd has',
-  )
+  const doctor = await runHere(['doctor', '--data-dir', directory, ...(await listenFlags())])
+  expect(doctor.stdout).not.toContain('etcd has')
   expect((await runHere(['snapshot', 'status', directory])).stderr).toContain('synod snapshot save --data-dir')
 })
 
@@ -71,8 +76,10 @@ test("start and doctor report that etcd has run in a member's directory", async 
     return member.stdout + member.stderr
   }
   const warning = /etcd has run in .* Synod does not include them/
+
   expect(await logOfOneRun()).not.toMatch(warning)
-  // The member has written this file, but build d088bcb2 did not.
+
+  // Leave what etcd would have. It can start where build d088bcb2 ran, which did not write the file `member`.
   unlinkSync(join(directory, 'member'))
   mkdirSync(join(directory, 'member/wal'), { recursive: true })
   expect(await logOfOneRun()).toMatch(warning)

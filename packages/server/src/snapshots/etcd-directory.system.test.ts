@@ -23,12 +23,17 @@ const wholeWal = recorded('3.7-killed.wal')
 
 /** The offset of the frame that contains the text. */
 function frameOf(text: string): number {
-  for (let at = 0, next = 0; ; at = next) {
-    next = at + 8 + Math.ceil(wholeWal.readUInt32LE(at) / 8) * 8
-    if (next > wholeWal.indexOf(text)) return at
+  const textOffset = wholeWal.indexOf(text)
+  let at = 0
+  for (;;) {
+    // A frame has a head of 8 bytes with the record's length, and is padded to a multiple of 8.
+    const next = at + 8 + Math.ceil(wholeWal.readUInt32LE(at) / 8) * 8
+    if (next > textOffset) return at
+    at = next
   }
 }
 
+/** The WAL as it was when etcd saved its snapshot. */
 const wal = wholeWal.subarray(0, frameOf('forbidden'))
 const zeros = Buffer.alloc(8192)
 
@@ -38,9 +43,11 @@ async function restore(directory: string, ...flags: readonly string[]): ReturnTy
 
 /** A transaction of less than 16 KiB as a request in the WAL, without a user. */
 function inLog(txn: Uint8Array): Uint8Array {
+  // The tag of the field `txn`, and the length as a varint of two bytes.
   return Uint8Array.of(0x32, 0x80 | (txn.length & 0x7f), txn.length >> 7, ...txn)
 }
 
+/** All keys at every revision, and the leases, users and roles. */
 function contents(store: Store): unknown {
   const all = { rangeEnd: Uint8Array.of(0) }
   const revisions = Array.from({ length: store.revision }, (_, i) => i + 1)
@@ -53,6 +60,7 @@ test('the replayed WAL gives the same history as the snapshot that etcd saved', 
   const imported = await readEtcdFiles({ database: join(member, 'snap/db'), wal: join(member, 'wal') })
   const file = join(folderWith({ db: recorded('3.7-saved.db') }), 'db')
   const saved = await readSnapshot(file, { skipHashCheck: false, bumpRevision: 0, markCompacted: false })
+
   expect(imported).toMatchObject({ replayed: 12, machine: { store: { revision: 12, compacted: 5 } } })
   expect(contents(imported.machine.store)).toEqual(contents(saved.machine.store))
 })
@@ -60,6 +68,7 @@ test('the replayed WAL gives the same history as the snapshot that etcd saved', 
 test.runIf(process.platform === 'linux')('a running etcd is noticed even if its lock is not listed', async () => {
   const directory = etcdDirectory(database, wal)
   const descriptor = openSync(join(directory, 'member/snap/db'), 'r')
+  // Hide the system's list of locks.
   const { existsSync } = fs
   const hidden = vi.spyOn(fs, 'existsSync').mockImplementation((path) => path !== '/proc/locks' && existsSync(path))
   syncBuiltinESMExports()
@@ -68,8 +77,10 @@ test.runIf(process.platform === 'linux')('a running etcd is noticed even if its 
     syncBuiltinESMExports()
     closeSync(descriptor)
   })
+
   execFileSync('flock', ['-x', '0'], { stdio: [descriptor] })
   expect(await restore(directory)).toMatchObject({ code: 1, stderr: expect.stringContaining('a running etcd') })
+
   // Another reader does not prevent the import.
   execFileSync('flock', ['-s', '0'], { stdio: [descriptor] })
   expect(await restore(directory)).toMatchObject({ code: 0 })
@@ -77,14 +88,17 @@ test.runIf(process.platform === 'linux')('a running etcd is noticed even if its 
 
 test('the directory may be named by its member directory or its database', async () => {
   const directory = etcdDirectory(database, wal)
+
   for (const below of ['.', 'member', 'member/snap/db'])
     expect((await restore(join(directory, below))).stdout).toMatch(/at revision 12 .*\nReplayed 12 writes/)
+
   const { stdout } = await runHere(['snapshot', 'status', directory, '--json'])
   expect(JSON.parse(stdout)).toMatchObject({ revision: 12, wal: { replayed: 12, term: 3 } })
 })
 
 test('a torn last record, which etcd never acknowledged, is left out', async () => {
   const torn = wal.subarray(0, Math.ceil(wal.indexOf('last') / 512) * 512)
+
   for (const file of [torn, Buffer.concat([torn, zeros])])
     expect((await restore(etcdDirectory(database, file))).stdout).toContain('at revision 11 ')
 })
@@ -98,7 +112,9 @@ test.each([
 ])('nothing is imported if the WAL has %s', async (_, file, message) => {
   const directory = etcdDirectory(database, Buffer.concat([file, zeros]))
   const target = folderWith({})
+
   const { code, stderr } = await runHere(['snapshot', 'restore', directory, '--data-dir', target])
+
   expect([code, stderr]).toEqual([1, expect.stringMatching(new RegExp(`${message}.*\nStart etcd`))])
   expect(readdirSync(target)).toEqual([])
 })
@@ -107,8 +123,11 @@ test('a denied write is left out, unless some release of etcd would have applied
   const member = join(etcdDirectory(database, wholeWal.subarray(0, frameOf('newcomer'))), 'member')
   const { store } = (await readEtcdFiles({ database: join(member, 'snap/db'), wal: join(member, 'wal') })).machine
   expect(store.revision).toBe(12)
+
   const txn = { success: [{ requestPut: { key: Buffer.from('forbidden') } }] }
   expect(replay(store, [inLog(encode('TxnRequest', txn))], false)).toBe(0)
+
+  // etcd 3.4 does not check permissions in nested transactions.
   const nested = encode('TxnRequest', { success: [{ requestTxn: txn }] })
   expect(() => replay(store, [inLog(nested)], false)).toThrow(NotReplayable)
 })
@@ -116,7 +135,9 @@ test('a denied write is left out, unless some release of etcd would have applied
 test('a transaction is replayed whatever its number of operations', () => {
   const store = new Store()
   const success = Array.from({ length: 200 }, (_, i) => ({ requestPut: { key: Buffer.from(String(i)) } }))
+
   replay(store, [inLog(encode('TxnRequest', { success }))], false)
+
   expect(store.tree.count).toBe(200)
 })
 
@@ -127,9 +148,11 @@ test('keys of the v2 API are named, and damage to them does not prevent the impo
   const warned = (text: string): object => ({ code: 0, stderr: expect.stringContaining(text) })
   const named = warned('v2 API: /new, /old/kept, /queue/*. ')
   expect(await restore(directory)).toMatchObject(named)
+
   const snap = join(directory, 'member/snap/0000000000000002-000000000000000d.snap')
   writeFileSync(snap, recorded('3.4-v2.snap'))
   expect(await restore(directory)).toMatchObject(named)
+
   writeFileSync(snap, 'damaged')
   expect(await restore(directory)).toMatchObject(warned('cannot tell whether'))
 })
@@ -138,6 +161,7 @@ test('a WAL in another directory is required, and can be named', async () => {
   const directory = etcdDirectory(database, wal)
   const moved = join(directory, '..', 'wal')
   renameSync(join(directory, 'member/wal'), moved)
+
   expect(await restore(directory)).toMatchObject({ code: 1, stderr: expect.stringContaining('--etcd-wal-dir') })
   expect((await restore(directory, '--etcd-wal-dir', moved)).stdout).toContain('at revision 12 ')
 })
@@ -147,6 +171,7 @@ test('members get the same cluster ID only if their data is the same', async () 
     const flags = ['--name', name, '--initial-cluster', 'a=http://127.0.0.1:1,b=http://127.0.0.1:2']
     return /cluster ID: (\w+)/.exec((await restore(etcdDirectory(database, file), ...flags)).stdout)?.[1]
   }
+
   const id = await idOf('a', wal)
   expect(id).toHaveLength(16)
   expect(await idOf('b', wal)).toBe(id)
@@ -154,8 +179,9 @@ test('members get the same cluster ID only if their data is the same', async () 
 })
 
 describe('the log', () => {
+  const recordTypes = { entry: 2, state: 3, crc: 4 }
   const entry = (index: number, text: string): [number, Uint8Array] => [
-    2,
+    recordTypes.entry,
     encode('raftpb.Entry', { term: 1, index, data: Buffer.from(text) }),
   ]
 
@@ -167,37 +193,45 @@ describe('the log', () => {
       const record = encode('walpb.Record', { type, crc, data })
       return [Uint8Array.of(record.length, 0, 0, 0, 0, 0, 0, 0), record]
     }
+
     const named = files.map((records, i) => [
       `${String(i).padStart(16, '0')}-${String(10 * i).padStart(16, '0')}.wal`,
-      Buffer.concat([[4, new Uint8Array(0)] as const, ...records].flatMap(frame)),
+      Buffer.concat([[recordTypes.crc, new Uint8Array(0)] as const, ...records].flatMap(frame)),
     ])
     return readWal(folderWith(Object.fromEntries(named)), 1).requests.map((data) => Buffer.from(data).toString())
   }
 
   test('loses the entries that a later leader replaced, even in an earlier file', () => {
-    expect(requestsIn([entry(1, 'a'), entry(2, 'b'), entry(3, 'c'), entry(4, 'd')], [entry(3, 'e')])).toEqual([
-      'b',
-      'e',
-    ])
+    const firstFile = [entry(1, 'a'), entry(2, 'b'), entry(3, 'c'), entry(4, 'd')]
+    const secondFile = [entry(3, 'e')]
+
+    expect(requestsIn(firstFile, secondFile)).toEqual(['b', 'e'])
   })
 
   test('must continue the database without a gap', () => {
     expect(() => requestsIn([entry(3, 'c')])).toThrow('entry 2 is missing')
     const committed = encode('raftpb.HardState', { commit: 9 })
-    expect(() => requestsIn([entry(2, 'b'), [3, committed]])).toThrow('entry 3 is missing')
+    expect(() => requestsIn([entry(2, 'b'), [recordTypes.state, committed]])).toThrow('entry 3 is missing')
   })
 })
 
-test('a write is not replayed during an alarm, nor a change to roles at all', () => {
+test('a write is not replayed during an alarm', () => {
+  // Encoded InternalRaftRequests: a put of the key "a", and the activation of an alarm.
   const put = Uint8Array.of(0x22, 3, 0x0a, 1, 0x61)
   const raiseAlarm = Uint8Array.of(0x52, 4, 0x08, 1, 0x18, 1)
+
   expect(replay(new Store(), [put], false)).toBe(1)
   expect(() => replay(new Store(), [put], true)).toThrow(NotReplayable)
   expect(() => replay(new Store(), [raiseAlarm, put], false)).toThrow(NotReplayable)
+})
+
+test('a change to roles is not replayed', () => {
   const { requests } = readWal(join(etcdDirectory(database, wholeWal), 'member/wal'), 0)
+
   expect(() => replay(new Store(), requests.slice(-1), false)).toThrow('a change to users or roles')
 })
 
+// The bytes are the tags of these requests in an InternalRaftRequest.
 test.each([
   ['user', [0xea, 0x44]],
   ['role', [0x8a, 0x4b]],

@@ -12,6 +12,7 @@ import { runHere } from '../../test/fixtures/processes.ts'
 // Method: the files of etcd 3.5.30 with one key, a user and a lease, killed after it acknowledged a put of the key
 // "late" and before it committed that to its database.
 
+/** Returns a directory whose subdirectory `etcd` is etcd's data directory. */
 function withEtcd(): string {
   return join(etcdDirectory(recorded('3.5-killed.db'), recorded('3.5-killed.wal')), '..')
 }
@@ -32,21 +33,20 @@ describe('etcd’s data directory', () => {
       start: [`--listen-client-urls=127.0.0.1:${port}`, `--initial-advertise-peer-urls=http://127.0.0.1:${port + 1}`],
       'cluster dev': [`--base-port=${port}`],
     }[command]
+
     for (const below of ['etcd', '.', 'etcd/member', 'etcd/member/wal', 'etcd/member/new']) {
-      const { code, stderr } = await runHere([
-        ...command.split(' '),
-        ...(ports ?? []),
-        '--data-dir',
-        join(parent, below),
-      ])
+      const args = [...command.split(' '), ...(ports ?? []), '--data-dir', join(parent, below)]
+      const { code, stderr } = await runHere(args)
       expect([code, stderr]).toEqual([2, expect.stringContaining(`snapshot restore ${parent}/etcd --data-dir`)])
     }
+
     expect(readdirSync(parent, { recursive: true })).toEqual(before)
   })
 
   test('is refused by the library too', async () => {
     const dataDir = join(withEtcd(), 'etcd')
     const config = configFor('m1', { dataDir, initialCluster: `m1=http://127.0.0.1:${await freePorts(1)}` })
+
     await expect(startServer(config, silent)).rejects.toThrow("found etcd's data")
     expect(readdirSync(dataDir)).toEqual(['member'])
   })
@@ -62,7 +62,9 @@ describe('etcd’s data directory', () => {
   test('is imported by the printed command with the WAL in its --wal-dir', async () => {
     const parent = withEtcd()
     renameSync(join(parent, 'etcd/member/wal'), join(parent, 'fast'))
+
     const { stdout } = await importFrom(join(parent, 'etcd'), '--wal-dir', join(parent, 'fast'))
+
     expect(stdout).toContain('Restored 2 keys at revision 3')
   })
 
@@ -83,5 +85,7 @@ test.each([
   [['new-cluster/identity', 'old-cluster-1/openings'], undefined],
   [['identity', 'member/snap/db'], undefined],
 ])('a directory with %j has foreign data of the kind %s', (names, kind) => {
-  expect(findForeignData(folderWith(Object.fromEntries(names.map((name) => [name, '']))))?.kind).toBe(kind)
+  const directory = folderWith(Object.fromEntries(names.map((name) => [name, ''])))
+
+  expect(findForeignData(directory)?.kind).toBe(kind)
 })

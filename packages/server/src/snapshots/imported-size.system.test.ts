@@ -12,8 +12,11 @@ test('every revision counts once, although the database is read in slices and et
   for (let i = 0; i < 1500; i++) store.apply({ ...put, key: Buffer.from(String(i % 700)), value: new Uint8Array(i) })
   const file = join(folderWith({}), 'db')
   writeSnapshot(store, file)
+
+  // etcd seems to commit during the second slice, which must then be read again.
   const hasChanged = vi.spyOn(BboltFile.prototype, 'hasChanged').mockReturnValueOnce(false).mockReturnValueOnce(true)
   onTestFinished(() => hasChanged.mockRestore())
+
   expect(importedSize(file)).toBe(store.sizeBytes)
   expect(hasChanged.mock.calls.length).toBeGreaterThan(3)
 })

@@ -37,12 +37,14 @@ async function read(file: Uint8Array, options: Partial<ReadOptions> = {}): Promi
   return await readSnapshot(path, { ...asSaved, ...options })
 }
 
-async function reasonFor(file: Uint8Array, options: Partial<ReadOptions> = {}): Promise<string> {
+/** Checks that the file is refused, and returns the error. */
+async function refusalOf(file: Uint8Array, options: Partial<ReadOptions> = {}): Promise<string> {
   const error: unknown = await read(file, options).catch((failure: unknown) => failure)
   expect(error).toBeInstanceOf(SnapshotUnusable)
   return String(error)
 }
 
+/** A change as etcd stores it. Version 0 stands for a deletion. */
 function changeRow(kv: KeyValue, position: number): Row {
   const isDeletion = kv.version === 0
   const out = new ProtoWriter()
@@ -62,11 +64,14 @@ function etcdFile(keys: readonly Row[], meta: readonly Row[], others: Record<str
   return Buffer.concat([...writer.chunks()])
 }
 
-/** `between` is called before each part is read. */
-function saved(store: Store, between: () => void = () => {}): Uint8Array {
+/**
+ * Returns the bytes of the store's snapshot file. `between` is called before each step, to let other work interleave.
+ */
+function save(store: Store, between: () => void = () => {}): Uint8Array {
   const database = new StoreDatabase(store)
   do between()
   while (!database.prepare())
+
   const pages: Uint8Array[] = []
   between()
   for (let page = database.next(); page !== undefined; page = database.next()) {
@@ -74,6 +79,7 @@ function saved(store: Store, between: () => void = () => {}): Uint8Array {
     between()
   }
   database.close()
+
   const file = Buffer.concat(pages)
   expect(file.length).toBe(database.size)
   return Buffer.concat([file, createHash('sha256').update(file).digest()])
@@ -104,6 +110,7 @@ function filledStore(count: number): Store {
   const state = seeded(7)
   const draw = (below: number): number => Math.floor(random(state) * below)
   for (const id of [5n, -3n, 4n]) store.apply({ type: 'leaseGrant', id, ttlSeconds: 60 })
+
   for (let i = 0; i < count; i++) {
     const key = bytes(`key ${draw(count / 3)}`)
     const lease = draw(5) === 0 ? -3n : 0n
@@ -129,11 +136,13 @@ function storeWithLongNames(): Store {
 describe('a store that was saved', () => {
   test.each([0, 1, 3000])('is restored unchanged, with %i writes', async (count) => {
     const store = filledStore(count)
-    const { machine } = await read(saved(store))
+
+    const { machine } = await read(save(store))
+
     expect(machine.store.revision).toBe(store.revision)
     expect(hashOf(machine.store)).toBe(hashOf(store))
-    const leases = (one: Store): unknown[] =>
-      [...one.leases.values()]
+    const leases = (from: Store): unknown[] =>
+      [...from.leases.values()]
         .toSorted((a, b) => Number(a.id - b.id))
         .map(({ id, ttlSeconds, keys }) => [id, ttlSeconds, keys.size])
     expect(leases(machine.store)).toEqual(leases(store))
@@ -142,10 +151,14 @@ describe('a store that was saved', () => {
   test('has a storage version that etcd 3.6 accepts', () => {
     using folder = temporaryFolder()
     const path = join(folder.path, 'snapshot.db')
-    writeFileSync(path, saved(new Store()))
+    writeFileSync(path, save(new Store()))
+
     const file = new BboltFile(path)
-    const rows = [...file.rows('meta')].map(({ key, value }) => [key, value].map((one) => Buffer.from(one).toString()))
+    const rows = [...file.rows('meta')].map(({ key, value }) =>
+      [key, value].map((part) => Buffer.from(part).toString()),
+    )
     file.close()
+
     expect(rows).toEqual([['storageVersion', '3.6.0']])
   })
 
@@ -161,14 +174,17 @@ describe('a store that was saved', () => {
     store.apply({ type: 'txn', compare: [], success: changes, failure: [] })
     store.apply({ type: 'compact', revision: store.revision, physical: false })
     while (store.reclaim(1));
-    const back = (await read(saved(store))).machine.store
-    expect(compactedChanges(back)).toEqual(kept)
-    expect([back.sizeBytes, hashOf(back)]).toEqual([store.sizeBytes, hashOf(store)])
+
+    const restored = (await read(save(store))).machine.store
+
+    expect(compactedChanges(restored)).toEqual(kept)
+    expect([restored.sizeBytes, hashOf(restored)]).toEqual([store.sizeBytes, hashOf(store)])
   })
 
   test('has the rows that the general encoder writes', () => {
     const store = filledStore(300)
-    const file = Buffer.from(saved(store))
+    const file = Buffer.from(save(store))
+
     const reader = store.log.read(store.revision)
     while (reader.next()) {
       const { key, value } = changeRow(reader.page.keyValue(reader.place, true), reader.page.position(reader.place))
@@ -178,7 +194,9 @@ describe('a store that was saved', () => {
 
   test('has its roles, however long their names are', async () => {
     const store = storeWithLongNames()
-    const { machine } = await read(saved(store))
+
+    const { machine } = await read(save(store))
+
     expect([...machine.store.users.roles.keys()].toSorted()).toEqual([...store.users.roles.keys()].toSorted())
   })
 
@@ -187,11 +205,13 @@ describe('a store that was saved', () => {
     const { revision } = store
     store.apply({ type: 'compact', revision: revision - 400, physical: false })
     const hash = hashOf(store)
-    const file = saved(store, () => {
+
+    const file = save(store, () => {
       store.apply(putOf(bytes('key 1'), bytes('later')))
       store.apply({ type: 'compact', revision: store.revision, physical: false })
       store.reclaim(100)
     })
+
     const { machine } = await read(file)
     expect([machine.store.revision, machine.store.compacted]).toEqual([revision, revision - 400])
     expect(hashOf(machine.store)).toBe(hash)
@@ -205,16 +225,18 @@ describe('a large store', () => {
     // A reader keeps them from being reclaimed, as another snapshot does.
     const reader = store.log.read(store.revision)
     store.apply({ type: 'compact', revision: store.revision, physical: false })
+
     const pages: { obsolete: () => boolean } = Object.getPrototypeOf(reader.page)
-    const looks = vi.spyOn(pages, 'obsolete')
-    let most = 0
-    const file = saved(store, () => {
-      most = Math.max(most, looks.mock.calls.length)
-      looks.mockClear()
+    const obsoleteChecks = vi.spyOn(pages, 'obsolete')
+    let mostPerStep = 0
+    const file = save(store, () => {
+      mostPerStep = Math.max(mostPerStep, obsoleteChecks.mock.calls.length)
+      obsoleteChecks.mockClear()
     })
-    looks.mockRestore()
-    expect(most).toBeGreaterThan(0)
-    expect(most).toBeLessThan(20_000)
+    obsoleteChecks.mockRestore()
+
+    expect(mostPerStep).toBeGreaterThan(0)
+    expect(mostPerStep).toBeLessThan(20_000)
     expect(hashOf((await read(file)).machine.store)).toBe(hashOf(store))
   })
 
@@ -223,16 +245,21 @@ describe('a large store', () => {
     for (let id = 1n; id <= 20_000n; id++) store.apply({ type: 'leaseGrant', id, ttlSeconds: 60 })
     const reader = store.leases.read()
     vi.spyOn(store.leases, 'read').mockReturnValue(reader)
+
     const database = new StoreDatabase(store)
     database.prepare()
+
+    // One step has not read all leases.
     expect(reader.next()).toBeDefined()
     database.close()
   })
 
   test('interleaves branch pages with leaves, so that they are not held in memory until the end', () => {
     const rows = Array.from({ length: 300 }, (_, i) => ({ key: revisionKey(i, 0), value: new Uint8Array(3000) }))
+
     const file = Buffer.from(etcdFile(rows, []))
     const kinds = Array.from({ length: file.length / 4096 }, (_, page) => file.readUInt16LE(page * 4096 + 8))
+
     expect(kinds.indexOf(pageKinds.branch)).toBeLessThan(150)
   })
 
@@ -244,8 +271,10 @@ describe('a large store', () => {
     using folder = temporaryFolder()
     const path = join(folder.path, 'snapshot.db')
     writeFileSync(path, etcdFile(keys, [{ key: bytes('finishedCompactRev'), value: revisionKey(2, 0) }]))
+
     const args = ['snapshot', 'restore', path, '--skip-hash-check', '--data-dir', join(folder.path, 'data')]
     const { stdout, stderr } = await run(args, { env: { NODE_OPTIONS: '--max-old-space-size=32' } })
+
     expect(stdout + stderr).toContain(`Restored ${count} keys`)
   })
 })
@@ -260,7 +289,8 @@ test.runIf(canUse(etcdTool)).each([
   using folder = temporaryFolder()
   const path = join(folder.path, 'snapshot.db')
   const store = makeStore()
-  writeFileSync(path, saved(store))
+  writeFileSync(path, save(store))
+
   const { stdout, stderr } = spawnSync(etcdTool, ['snapshot', 'status', path, '-w', 'json'], { encoding: 'utf8' })
   expect(JSON.parse(stdout || stderr)).toMatchObject({ revision: store.revision })
 })
@@ -274,6 +304,7 @@ describe('a file saved by etcd', () => {
   test('restores keys, revisions, leases, users and roles', async () => {
     const found = await read(fromEtcd)
     const { store } = found.machine
+
     expect([store.revision, store.compacted, store.tree.count]).toEqual([14, 6, 186])
     expect(valueOf(found, 'changed')).toEqual(['4'])
     expect(valueOf(found, 'changed', 7)).toEqual([])
@@ -281,12 +312,13 @@ describe('a file saved by etcd', () => {
     expect(valueOf(found, 'changed', 5)).toMatch('compacted')
     expect(valueOf(found, 'long')).toEqual(['x'.repeat(10_000)])
     expect([...present(store.leases.get(77n), 'the lease was saved').keys].map(({ text }) => text)).toEqual(['leased'])
+
     const { users } = store
     expect([...users.users.keys(), ...users.roles.keys()]).toEqual(['alice', 'reader'])
     const alice = users.users.get('alice')?.password
     expect(isPasswordHash(present(alice, 'the user was saved'))).toBe(true)
     // The reverse direction: saving and reading it again gives what etcd had saved.
-    const again = (await read(saved(store))).machine.store.users
+    const again = (await read(save(store))).machine.store.users
     expect([again.enabled, again.revision, again.users, again.roles]).toEqual([
       users.enabled,
       users.revision,
@@ -309,12 +341,14 @@ describe('a file saved by etcd', () => {
       { key: bytes('finishedCompactRev'), value: revisionKey(3, 0) },
       { key: bytes('scheduledCompactRev'), value: revisionKey(6, 0) },
     ]
+
     const found = await read(etcdFile(keys, meta), { skipHashCheck: true })
     expect([found.machine.store.revision, found.machine.store.compacted]).toEqual([7, 6])
     expect([valueOf(found, 'k'), valueOf(found, 'gone'), valueOf(found, 'gone', 6)]).toEqual([['1'], ['1'], []])
+
     // A history with a missing change is invalid.
     const missing = [...keys, changeRow({ ...kv, modRevision: 8, version: 9 }, 0)]
-    expect(await reasonFor(etcdFile(missing, meta), { skipHashCheck: true })).toMatch('does not follow')
+    expect(await refusalOf(etcdFile(missing, meta), { skipHashCheck: true })).toMatch('does not follow')
   })
 
   test('can be watched from its compacted revision only if it has kept the deletions', async () => {
@@ -322,8 +356,10 @@ describe('a file saved by etcd', () => {
     const rows = [changeRow(put, 0), changeRow({ ...put, key: bytes('gone'), version: 0 }, 1)]
     const compaction = { key: bytes('finishedCompactRev'), value: revisionKey(3, 0) }
     const byEtcd = [{ key: bytes('consistent_index'), value: new Uint8Array(8) }, compaction]
+
     const changesOf = async (keys: readonly Row[], meta: readonly Row[]): Promise<string[] | undefined> =>
       compactedChanges((await read(etcdFile(keys, meta), { skipHashCheck: true })).machine.store)
+
     expect(await changesOf(rows, byEtcd)).toEqual(['put k', 'delete gone'])
     // Earlier releases of etcd and of Synod have dropped them.
     expect(await changesOf([], byEtcd)).toBeUndefined()
@@ -333,7 +369,9 @@ describe('a file saved by etcd', () => {
   test("keeps an expired lease in a key's history, and detaches it only from the newest change", async () => {
     const kv = { key: bytes('k'), createRevision: 2, value: bytes('1'), lease: 9n }
     const keys = [2, 3].map((modRevision) => changeRow({ ...kv, modRevision, version: modRevision - 1 }, 0))
+
     const { store } = (await read(etcdFile(keys, []), { skipHashCheck: true })).machine
+
     expect([2, 3].map((revision) => store.range({ ...rangeOf(kv.key), revision }))).toMatchObject([
       { kvs: [{ lease: 9n }] },
       { kvs: [{ lease: 0n }] },
@@ -342,27 +380,33 @@ describe('a file saved by etcd', () => {
 
   test('can start at a later revision, and watches of older revisions then fail', async () => {
     const found = await read(fromEtcd, { bumpRevision: 1000, markCompacted: true })
+
     expect([found.machine.store.revision, found.machine.store.compacted]).toEqual([1014, 1014])
     expect(valueOf(found, 'changed')).toEqual(['4'])
     expect(valueOf(found, 'changed', 14)).toMatch('compacted')
+
     // Both Synod and etcd can read the snapshot that it saves.
-    expect((await read(saved(found.machine.store))).machine.store.revision).toBe(1014)
+    expect((await read(save(found.machine.store))).machine.store.revision).toBe(1014)
   })
 })
 
 describe('a damaged file', () => {
   test('is refused with the cause and advice', async () => {
     const cut = fromEtcd.subarray(0, 30_000)
-    expect(await reasonFor(cut)).toMatch(/is truncated: it has 30000 bytes.*Copy or save it again/)
+    expect(await refusalOf(cut)).toMatch(/is truncated: it has 30000 bytes.*Copy or save it again/)
+
     const changed = Buffer.from(fromEtcd)
     changed[20_000] = (changed[20_000] ?? 0) ^ 1
-    expect(await reasonFor(changed)).toMatch(/does not match its checksum.*Copy or save it again/)
+    expect(await refusalOf(changed)).toMatch(/does not match its checksum.*Copy or save it again/)
+
+    // Without the SHA-256 at its end.
     const database = fromEtcd.subarray(0, -32)
-    expect(await reasonFor(database)).toMatch(/does not end with a checksum.*--skip-hash-check/)
+    expect(await refusalOf(database)).toMatch(/does not end with a checksum.*--skip-hash-check/)
     expect((await read(database, { skipHashCheck: true })).machine.store.revision).toBe(14)
+
     for (const other of ['', 'text', 'x'.repeat(100_000)])
-      expect(await reasonFor(bytes(other))).toMatch('is not a snapshot, or its first pages are damaged')
-    expect(await reasonFor(bytes('SYNODSNP and more'))).toMatch('synod snapshot save')
+      expect(await refusalOf(bytes(other))).toMatch('is not a snapshot, or its first pages are damaged')
+    expect(await refusalOf(bytes('SYNODSNP and more'))).toMatch('synod snapshot save')
   })
 
   const kv = { key: bytes('k'), value: bytes('v'), createRevision: 2, modRevision: 2, version: 1, lease: 0n }
@@ -374,17 +418,18 @@ describe('a damaged file', () => {
     ['the auth revision', { auth: [{ key: bytes('authRevision'), value: Buffer.alloc(8, 0xff) }] }],
     ['a permission type', { authRoles: [{ key: bytes('r'), value: encode('authpb.Role', role) }] }],
   ])('is refused if %s is out of range', async ([, buckets]) => {
-    expect(await reasonFor(etcdFile([], [], buckets), { skipHashCheck: true })).toMatch(/is damaged: .* cannot be read/)
+    expect(await refusalOf(etcdFile([], [], buckets), { skipHashCheck: true })).toMatch(/is damaged: .* cannot be read/)
   })
 
   test('is refused if the bumped revision is out of range', async () => {
-    expect(await reasonFor(fromEtcd, { bumpRevision: Number.MAX_SAFE_INTEGER })).toMatch('a smaller --bump-revision')
+    expect(await refusalOf(fromEtcd, { bumpRevision: Number.MAX_SAFE_INTEGER })).toMatch('a smaller --bump-revision')
   })
 
   test('causes no other kind of failure, wherever the damage is', async () => {
     const state = seeded(1)
     const draw = (below: number): number => Math.floor(random(state) * below)
     const unexpected: unknown[] = []
+
     for (let i = 0; i < 300; i++) {
       const damaged = Buffer.from(fromEtcd)
       // Most references are near the start of a page.
@@ -396,6 +441,7 @@ describe('a damaged file', () => {
       )
       if (error !== undefined && !(error instanceof SnapshotUnusable)) unexpected.push(error)
     }
+
     expect(unexpected).toEqual([])
   })
 })

@@ -20,21 +20,24 @@ import type { TlsSettings } from '../config/tls-settings.ts'
 // unless they are bad. Method: files of each kind, on disk.
 
 const authority = new TestAuthority()
-const anything: CertificateCheck = () => undefined
+const acceptAny: CertificateCheck = () => undefined
 
+/** The TLS files of one port, the lines logged about them, and a function that opens them. */
 interface Files {
   readonly settings: TlsSettings
   readonly directory: string
-  readonly told: string[]
+  readonly logged: string[]
   readonly open: (purposes?: readonly Purpose[], checkCertificate?: CertificateCheck) => Credentials
 }
 
+/** Writes a certificate, its key and a CA file. Validity periods, such as `to: 40`, are in days from now. */
 function files(pair = authority.issue(), ca: string | undefined = authority.pem): Files {
   const folder = temporaryFolder()
   onTestFinished(() => folder[Symbol.dispose]())
   const { cert, key } = writePair(folder.path, 'a', pair)
   const caFile = join(folder.path, 'ca.crt')
   writeFileSync(caFile, ca)
+
   const settings: TlsSettings = {
     certificate: { flag: '--cert-file', path: cert },
     key: { flag: '--key-file', path: key },
@@ -46,14 +49,16 @@ function files(pair = authority.issue(), ca: string | undefined = authority.pem)
     ciphers: undefined,
     curves: undefined,
   }
-  const told: string[] = []
-  const tell = (level: string) => (message: string) => void told.push(`${level}: ${message}`)
-  const log = { ...silent, info: tell('info'), warn: tell('warn'), error: tell('error') }
-  const open = (purposes: readonly Purpose[] = ['server'], checkCertificate = anything): Credentials =>
+
+  const logged: string[] = []
+  const logAs = (level: string) => (message: string) => void logged.push(`${level}: ${message}`)
+  const log = { ...silent, info: logAs('info'), warn: logAs('warn'), error: logAs('error') }
+  const open = (purposes: readonly Purpose[] = ['server'], checkCertificate = acceptAny): Credentials =>
     new Credentials(settings, purposes, checkCertificate, log)
-  return { settings, directory: folder.path, told, open }
+  return { settings, directory: folder.path, logged, open }
 }
 
+/** The error with which opening the files fails, or `accepted`. */
 function failure({ open }: Files, purposes?: readonly Purpose[], checkCertificate?: CertificateCheck): string {
   try {
     open(purposes, checkCertificate)
@@ -68,16 +73,20 @@ describe('at startup', () => {
   test('valid files are accepted silently, except for a warning shortly before expiry', () => {
     const long = files(authority.issue({ to: 40 }), new TestAuthority().pem)
     long.open()
-    expect(long.told).toEqual([expect.stringMatching(/--trusted-ca-file .* expires in 9 days/)])
+    expect(long.logged).toEqual([expect.stringMatching(/--trusted-ca-file .* expires in 9 days/)])
+
     const short = files()
     short.open()
-    expect(short.told).toContainEqual(expect.stringMatching(/^warn: --cert-file .*a.crt expires in 4 days .*renew it/))
+    expect(short.logged).toContainEqual(
+      expect.stringMatching(/^warn: --cert-file .*a.crt expires in 4 days .*renew it/),
+    )
   })
 
   test('a new certificate that lasts 30 days causes no warning', () => {
     const fresh = files(authority.issue({ to: 30 }))
     fresh.open()
-    expect(fresh.told).not.toContainEqual(expect.stringContaining('--cert-file'))
+
+    expect(fresh.logged).not.toContainEqual(expect.stringContaining('--cert-file'))
   })
 
   test('a certificate expires with its intermediate, but not with one that it does not need', () => {
@@ -85,58 +94,67 @@ describe('at startup', () => {
     const middle = companyCa(root, { commonNames: ['Middle'], days: [-2, 5.5] })
     const issuer = companyCa(middle)
     const leaf = new Certificate({ days: [-2, 60.5] }, issuer)
+
+    /** The days until the certificate file expires, followed by the lines that were logged. */
     const opened = (sent: Certificate[], trusted: Certificate): unknown[] => {
-      const one = files({ certificate: bundle([leaf, ...sent]), key: leaf.key }, trusted.pem)
-      const [own] = one.open().expiries()
-      return [Math.floor((Number(own?.time) - Date.now()) / 86_400_000), ...one.told]
+      const port = files({ certificate: bundle([leaf, ...sent]), key: leaf.key }, trusted.pem)
+      const [expiry] = port.open().expiries()
+      return [Math.floor((Number(expiry?.time) - Date.now()) / 86_400_000), ...port.logged]
     }
     const warning = expect.stringMatching(/^warn: the CA Middle in --cert-file .* expires in 5 days/)
+
     expect(opened([issuer, middle], root)).toEqual([5, warning])
     expect(opened([root, middle, issuer], companyCa())).toEqual([5, warning])
     expect(opened([issuer, middle], issuer)).toEqual([60])
     expect(opened([issuer, middle, companyCa(root, { renews: middle })], root)).toEqual([60])
   })
 
-  test('a file that is missing or of the wrong kind', () => {
+  test('a file that is missing or of the wrong kind is refused', () => {
     const missing = files()
     rmSync(missing.settings.key.path)
     expect(failure(missing)).toMatch(/^--key-file .*a.key cannot be read: ENOENT/)
+
     const empty = files()
     writeFileSync(empty.settings.certificate.path, 'nothing')
     expect(failure(empty)).toMatch(/^--cert-file .*a.crt has no certificate in PEM/)
+
     const noKey = files()
     writeFileSync(noKey.settings.key.path, authority.pem)
     expect(failure(noKey)).toMatch(/^--key-file .*a.key has no private key in PEM/)
+
     const damaged = files()
     writeFileSync(damaged.settings.certificate.path, authority.pem.replace(/M.{20}/, 'AAAA'))
     expect(failure(damaged)).toMatch(/^--cert-file .* has a certificate that cannot be read/)
+
     expect(failure(files(undefined, 'nothing'))).toMatch(/^--trusted-ca-file .*ca.crt has no certificate in PEM/)
   })
 
-  test('a password-protected key', () => {
+  test('a password-protected key is refused', () => {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
     const locked = files()
     const options = { type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase: 'secret' } as const
     writeFileSync(locked.settings.key.path, privateKey.export(options))
+
     expect(failure(locked)).toMatch(/^--key-file .* is encrypted/)
   })
 
-  test('a key that belongs to another certificate', () => {
+  test('a key that belongs to another certificate is refused', () => {
     expect(failure(files({ ...authority.issue(), key: authority.issue().key }))).toMatch(
       /^--key-file .*a.key is not the key of --cert-file .*a.crt/,
     )
   })
 
-  test('a certificate that has expired or is not valid yet, and an expired CA', () => {
+  test('a certificate that has expired or is not valid yet is refused, and so is an expired CA', () => {
     expect(failure(files(authority.issue({ from: -3, to: -1 })))).toMatch(/^--cert-file .* expired on .*: renew it/)
     expect(failure(files(authority.issue({ from: 1 })))).toMatch(/is not valid before .*check the clocks/)
     const ended = new TestAuthority('ended', -1).pem
     expect(failure(files(undefined, ended))).toMatch(/^--trusted-ca-file .*ca.crt expired on/)
+
     // During a CA rotation, the old CA may stay next to the new one.
     expect(failure(files(undefined, `${ended}${authority.pem}`))).toBe('accepted')
   })
 
-  test('a peer certificate that the trusted CA did not sign', () => {
+  test('a peer certificate that the trusted CA did not sign is refused', () => {
     const other = new TestAuthority().pem
     expect(failure(files(undefined, other), ['server', 'client'])).toMatch(
       /^--cert-file .* is not signed by a CA in --trusted-ca-file .*: the other members/,
@@ -144,11 +162,12 @@ describe('at startup', () => {
     expect(failure(files(undefined, `${other}${authority.pem}`), ['server', 'client'])).toBe('accepted')
   })
 
-  test('a certificate with the wrong purpose or host', () => {
+  test('a certificate with the wrong purpose or host is refused', () => {
     expect(failure(files(authority.issue({ purposes: ['client'] })))).toMatch(/is not valid for servers/)
     expect(failure(files(authority.issue({ purposes: ['server'] })), ['server', 'client'])).toMatch(
       /not valid for clients/,
     )
+
     const checkCertificate = mustName([{ host: 'kv.prod.example', flag: '--advertise-client-urls' }])
     expect(failure(files(), ['server'], checkCertificate)).toMatch(
       /^--cert-file .* does not name kv.prod.example \(--advertise-client-urls\).*Its names are: 127.0.0.1$/,
@@ -158,116 +177,131 @@ describe('at startup', () => {
     )
   })
 
-  test('a CA file that holds a non-CA certificate', () => {
+  test('a CA file that holds a non-CA certificate is refused', () => {
     expect(failure(files(undefined, authority.issue({ name: 'leaf' }).certificate))).toMatch(
       /^--trusted-ca-file .* contains the certificate of leaf, which is not a CA/,
     )
   })
 
   test('a world-readable key causes a warning', () => {
-    const open = files()
-    chmodSync(open.settings.key.path, 0o644)
-    open.open()
-    expect(open.told).toContainEqual(
+    const exposed = files()
+    chmodSync(exposed.settings.key.path, 0o644)
+    exposed.open()
+
+    expect(exposed.logged).toContainEqual(
       expect.stringMatching(/^warn: --key-file .* is accessible to all users.*chmod 600/),
     )
   })
 })
 
 describe('while a member runs', () => {
-  function serial(credentials: Credentials): string {
+  // A change is loaded only when two checks in a row find the same files, so these tests check at least twice.
+
+  function certificateStart(credentials: Credentials): string {
     return String(credentials.options().cert).slice(0, 200)
   }
 
   test('replaced files are reloaded when all of them have stopped changing', async () => {
-    const one = files()
-    const credentials = one.open()
+    const port = files()
+    const credentials = port.open()
     let renewals = 0
+
     const forget = credentials.onRenewed(() => renewals++)
-    const before = serial(credentials)
+    const before = certificateStart(credentials)
     await credentials.check()
     await credentials.check()
-    expect([serial(credentials), renewals]).toEqual([before, 0])
+    expect([certificateStart(credentials), renewals]).toEqual([before, 0])
 
     const next = authority.issue({ name: 'next' })
     // Between the two writes, the files do not match.
-    writeFileSync(one.settings.key.path, next.key)
+    writeFileSync(port.settings.key.path, next.key)
     await credentials.check()
-    writeFileSync(one.settings.certificate.path, next.certificate)
+    writeFileSync(port.settings.certificate.path, next.certificate)
     await credentials.check()
     expect(renewals).toBe(0)
     await credentials.check()
     expect(renewals).toBe(1)
     expect(credentials.options().cert).toBe(next.certificate)
-    expect(one.told.some((line) => line.startsWith('error'))).toBe(false)
+    expect(port.logged.some((line) => line.startsWith('error'))).toBe(false)
+
+    // A listener that was removed is not called.
     forget()
     credentials.reload()
     expect(renewals).toBe(1)
   })
 
   test('unusable files leave the old ones in effect, are reported once, and can be fixed', async () => {
-    const one = files()
-    const credentials = one.open()
+    const port = files()
+    const credentials = port.open()
     const before = credentials.context()
-    const errors = (): string[] => one.told.filter((line) => line.startsWith('error'))
+    const errors = (): string[] => port.logged.filter((line) => line.startsWith('error'))
+
     const expired = authority.issue({ from: -3, to: -1 })
-    writePair(one.directory, 'a', expired)
+    writePair(port.directory, 'a', expired)
     for (let i = 0; i < 5; i++) await credentials.check()
     expect(credentials.context()).toBe(before)
     expect(errors()).toEqual([expect.stringMatching(/the old ones stay in effect.*--cert-file .* expired/)])
-    rmSync(one.settings.key.path)
+
+    // Another problem is reported again.
+    rmSync(port.settings.key.path)
     for (let i = 0; i < 5; i++) await credentials.check()
     expect(errors()).toHaveLength(2)
     expect(credentials.context()).toBe(before)
-    writePair(one.directory, 'a', authority.issue())
+
+    writePair(port.directory, 'a', authority.issue())
     for (let i = 0; i < 2; i++) await credentials.check()
     expect(credentials.context()).not.toBe(before)
     expect(errors()).toHaveLength(2)
   })
 
   test('a renewal from a clock that is ahead is loaded once it is valid', async () => {
-    const one = files()
-    const credentials = one.open()
+    const port = files()
+    const credentials = port.open()
     const early = authority.issue({ from: 1 })
-    writePair(one.directory, 'a', early)
+    writePair(port.directory, 'a', early)
+
     vi.useFakeTimers({ toFake: ['Date'] })
     onTestFinished(() => void vi.useRealTimers())
     for (let hour = 0; hour < 100; hour++) {
       await credentials.check()
       vi.advanceTimersByTime(3_600_000)
     }
+
     expect(credentials.options().cert).toBe(early.certificate)
-    expect(one.told.filter((line) => !line.startsWith('warn'))).toEqual([
+    expect(port.logged.filter((line) => !line.startsWith('warn'))).toEqual([
       expect.stringMatching(/^error: .*is not valid before/),
       expect.stringMatching(/^info: certificates reloaded/),
     ])
   })
 
   test('a file replaced by a rename is detected, even with the same size and modification time', async () => {
-    const one = files()
-    const credentials = one.open()
-    const other = writePair(one.directory, 'b', authority.issue())
-    renameSync(other.key, one.settings.key.path)
-    renameSync(other.cert, one.settings.certificate.path)
+    const port = files()
+    const credentials = port.open()
+    const other = writePair(port.directory, 'b', authority.issue())
+    renameSync(other.key, port.settings.key.path)
+    renameSync(other.cert, port.settings.certificate.path)
+
     for (let i = 0; i < 2; i++) await credentials.check()
-    expect(one.told).toContainEqual(expect.stringContaining('info: certificates reloaded'))
+    expect(port.logged).toContainEqual(expect.stringContaining('info: certificates reloaded'))
   })
 
   test('a new certificate must pass the same checks as the first', async () => {
-    const one = files()
-    const credentials = one.open(['server'], mustName([{ host: '127.0.0.1', flag: '--listen-client-urls' }]))
-    writePair(one.directory, 'a', authority.issue({ hosts: ['10.0.0.1'] }))
+    const port = files()
+    const credentials = port.open(['server'], mustName([{ host: '127.0.0.1', flag: '--listen-client-urls' }]))
+    writePair(port.directory, 'a', authority.issue({ hosts: ['10.0.0.1'] }))
+
     for (let i = 0; i < 2; i++) await credentials.check()
-    expect(one.told).toContainEqual(expect.stringMatching(/^error: .*does not name 127.0.0.1/))
+    expect(port.logged).toContainEqual(expect.stringMatching(/^error: .*does not name 127.0.0.1/))
   })
 
   test('name restrictions apply in addition to the CA check', () => {
     const { settings } = files()
     const limited = (limits: Partial<TlsSettings>, name: string): string | undefined => {
-      const credentials = new Credentials({ ...settings, ...limits }, ['server'], anything, silent)
+      const credentials = new Credentials({ ...settings, ...limits }, ['server'], acceptAny, silent)
       const { x509 } = authority.parsed({ name, hosts: [`${name}.example`] })
       return credentials.refuses(x509)
     }
+
     expect(limited({}, 'other')).toBeUndefined()
     expect(limited({ allowedNames: ['app', 'cron'] }, 'app')).toBeUndefined()
     expect(limited({ allowedNames: ['app', 'cron'] }, 'other')).toContain('"other", not app or cron')
@@ -279,7 +313,8 @@ describe('while a member runs', () => {
     const { settings } = files()
     const nameless = new X509Certificate(withoutSubject)
     const refusal = (limits: Partial<TlsSettings>): string | undefined =>
-      new Credentials({ ...settings, ...limits }, ['server'], anything, silent).refuses(nameless)
+      new Credentials({ ...settings, ...limits }, ['server'], acceptAny, silent).refuses(nameless)
+
     expect(refusal({})).toBeUndefined()
     expect(refusal({ allowedNames: [''] })).toBe('its certificate has no common name')
     expect(refusal({ allowedHosts: ['app.example'] })).toContain('does not name app.example')
@@ -293,6 +328,7 @@ test('a TLS 1.2 client cannot renegotiate, before or after a renewal', async () 
   credentials.onRenewed(() => server.setSecureContext(credentials.options()))
   await new Promise<void>((resolve) => void server.listen(0, '127.0.0.1', resolve))
   const { port } = Object(server.address()) as { port: number }
+
   for (const renewed of [false, true]) {
     if (renewed) credentials.reload()
     const refused = await new Promise<Error | null>((resolve) => {
@@ -315,6 +351,7 @@ test('all unreadable files are reported at once', () => {
     peerKeyFile: '/nowhere/peer.key',
     peerTrustedCaFile: '/nowhere/ca.crt',
   })
+
   const flags = ['--cert-file', '--key-file', '--peer-cert-file', '--peer-key-file', '--peer-trusted-ca-file']
   const lines = flags.map((flag) => `${flag} /nowhere/.* cannot be read: .*`)
   expect(() => openCredentials(config, silent)).toThrow(new RegExp(`^${lines.join('\n')}$`))
@@ -351,6 +388,7 @@ describe('certificate revocation lists', () => {
     const der = Buffer.from(revocationLists.split('-----')[6] ?? '', 'base64')
     for (const file of [Buffer.from(revocationLists), der])
       expect(readRevocations(file)).toEqual(new Map([['ca', new Set([1n, 0x80ffn])]]))
+
     const cut = [der.subarray(0, -1), Buffer.from(revocationLists.slice(0, -30)), Buffer.alloc(0)]
     for (const file of [...cut, Buffer.from(authority.pem), new X509Certificate(authority.pem).raw])
       expect(() => readRevocations(file)).toThrow(Malformed)
@@ -360,13 +398,16 @@ describe('certificate revocation lists', () => {
     const root = companyCa()
     const { settings, directory } = files(undefined, root.pem)
     const revocations = { flag: '--client-crl-file', path: join(directory, 'revoked') }
-    const open = (): Credentials => new Credentials({ ...settings, revocations }, ['server'], anything, silent)
+    const open = (): Credentials => new Credentials({ ...settings, revocations }, ['server'], acceptAny, silent)
     expect(open).toThrow(/^--client-crl-file .* cannot be read/)
+
     writeFileSync(revocations.path, revocationLists)
     const credentials = open()
     const leaf = new Certificate({}, root)
-    const [revoked, other] = [new X509Certificate(leaf.pem), new X509Certificate(new Certificate({}, root).pem)]
+    const revoked = new X509Certificate(leaf.pem)
+    const other = new X509Certificate(new Certificate({}, root).pem)
     expect(credentials.refuses(revoked)).toBeUndefined()
+
     for (const content of [leaf.revocation(), 'damaged']) {
       writeFileSync(revocations.path, content)
       await credentials.check()
@@ -379,7 +420,7 @@ describe('certificate revocation lists', () => {
 
 test('an endless file is refused', () => {
   const revocations = { flag: '--client-crl-file', path: '/dev/zero' }
-  expect(() => new Credentials({ ...files().settings, revocations }, ['server'], anything, silent)).toThrow(
+  expect(() => new Credentials({ ...files().settings, revocations }, ['server'], acceptAny, silent)).toThrow(
     '--client-crl-file /dev/zero has more than 100 MB',
   )
 })
@@ -395,7 +436,9 @@ test("a peer needs both usages if the clients' CA may descend from the peers' CA
   const peerCa = companyCa(root)
   const { pem, key } = new Certificate({ names: ['127.0.0.1'] }, peerCa)
   const { settings, directory } = files({ certificate: pem, key }, peerCa.pem)
-  const [certFile, keyFile, trustedCaFile] = [settings.certificate.path, settings.key.path, join(directory, 'clients')]
+  const certFile = settings.certificate.path
+  const keyFile = settings.key.path
+  const trustedCaFile = join(directory, 'clients')
   const config = configFor('m1', {
     listenClientUrls: 'https://127.0.0.1:2379',
     initialCluster: 'm1=https://127.0.0.1:2380',
@@ -409,13 +452,19 @@ test("a peer needs both usages if the clients' CA may descend from the peers' CA
     peerClientKeyFile: keyFile,
     peerTrustedCaFile: join(directory, 'ca.crt'),
   })
+
+  /** Whether one usage is enough if the clients' CA was issued by `issuer`. */
   const acceptsOneUsage = (issuer: Certificate | undefined): boolean | undefined => {
     writeFileSync(trustedCaFile, companyCa(issuer).pem)
     const credentials = openCredentials(config, silent)
     credentials.close()
     return credentials.peers?.acceptsOneUsage
   }
-  expect([undefined, root, peerCa, companyCa(peerCa)].map(acceptsOneUsage)).toEqual([true, true, false, false])
+
+  expect(acceptsOneUsage(undefined)).toBe(true)
+  expect(acceptsOneUsage(root)).toBe(true)
+  expect(acceptsOneUsage(peerCa)).toBe(false)
+  expect(acceptsOneUsage(companyCa(peerCa))).toBe(false)
 })
 
 test('at a restart, a certificate that is out of date is logged and used', () => {
@@ -423,7 +472,7 @@ test('at a restart, a certificate that is out of date is logged and used', () =>
   const errors: string[] = []
   const log = { ...silent, error: (message: string) => void errors.push(message) }
 
-  const credentials = new Credentials(settings, ['server'], anything, log, true)
+  const credentials = new Credentials(settings, ['server'], acceptAny, log, true)
 
   expect(Date.parse(credentials.certificate.validTo)).toBeLessThan(Date.now())
   expect(errors).toEqual([expect.stringMatching(/^--cert-file .* expired on/)])

@@ -60,9 +60,12 @@ test('a stalled reader later gets whole lines in order, and the number of droppe
   const path = fifo()
   const reader = openReader(path)
   const log = createLogger('info', 'json', { outputs: path })
+
   for (let n = 0; n < 500; n++) log.info('x'.repeat(4096), { n })
   const lines = await readUntil(reader, 'could not be written"}')
-  expect(lines.pop()).toMatchObject({ dropped: 500 - lines.length })
+
+  const gapNotice = lines.pop()
+  expect(gapNotice).toMatchObject({ dropped: 500 - lines.length })
   expect(lines.map(({ n }) => n)).toEqual([...lines.keys()])
 })
 
@@ -73,22 +76,29 @@ test("the audit log's reader may start late, replace its FIFO, and be absent whe
   const errors: string[] = []
   checkAuditFile(path)
   const file = new AuditFile(path, { ...silent, error: (message) => void errors.push(message) })
+
+  // The FIFO has no reader yet.
   file.append({ n: 1 })
   await advanceUntil(() => errors.length > 0)
   expect(await readUntil(openReader(path), '}')).toEqual([{ n: 1 }])
+
+  // The reader replaces the FIFO while a record waits.
   rmSync(path)
   file.append({ n: 2 })
   await vi.advanceTimersByTimeAsync(1000)
   execFileSync('mkfifo', [path])
   expect(await readUntil(openReader(path), '}')).toEqual([{ n: 2 }])
+
+  // Nobody reads when the file is closed.
   file.append({ n: 3 })
   await Promise.all([file.close(), vi.advanceTimersByTimeAsync(3000)])
+
   expect(errors[0]).toContain('cannot write the audit log')
   expect(errors.at(-1)).toContain('are lost')
   await expect.poll(() => vi.getTimerCount()).toBe(0)
 })
 
-async function started(...flags: string[]): Promise<{ member: Running; port: number }> {
+async function startMember(...flags: string[]): Promise<{ member: Running; port: number }> {
   const port = await freePorts(2)
   const urls = [
     `--listen-client-urls=http://127.0.0.1:${port}`,
@@ -106,18 +116,22 @@ async function started(...flags: string[]): Promise<{ member: Running; port: num
 
 test('SIGUSR1 reopens the log file, and starts no debugger', async () => {
   const path = newPath()
-  const { member } = await started(`--log-outputs=stderr,${path}`)
+  const { member } = await startMember(`--log-outputs=stderr,${path}`)
+
   renameSync(path, `${path}.1`)
   member.signal('SIGUSR1')
   await expect.poll(() => existsSync(path)).toBe(true)
+
   member.signal('SIGTERM')
   expect(await member.ended()).toMatchObject({ code: 0, stderr: expect.not.stringMatching(/debugger|inspector/i) })
   expect(readFileSync(path, 'utf8')).toContain('"stopped"')
 })
 
 test('both logs share standard output, and the member serves and stops while nobody reads it', async () => {
-  const { member, port } = await started('--log-outputs=stdout,stderr', '--audit-log-file=/dev/stdout')
+  const { member, port } = await startMember('--log-outputs=stdout,stderr', '--audit-log-file=/dev/stdout')
   const success = Array.from({ length: 128 }, (_, i) => ({ requestPut: { key: btoa(String(i).padEnd(1000)) } }))
+
+  /** Stops reading standard output, fills it with audit records, and checks that the member still serves. */
   const stall = async (revision: number): Promise<void> => {
     member.child.stdout?.pause()
     for (let i = 0; i < 10; i++)
@@ -125,6 +139,8 @@ test('both logs share standard output, and the member serves and stops while nob
     await askHttp(port, 'POST', '/v3/kv/compaction', JSON.stringify({ revision }))
     await member.said(new RegExp(`history before revision ${revision}`))
   }
+
+  // When reading resumes, the lines of both logs are whole and complete.
   await stall(2)
   member.child.stdout?.resume()
   await member.said(/KV\/Compact","upTo":2,"outcome/)
@@ -133,6 +149,8 @@ test('both logs share standard output, and the member serves and stops while nob
     .slice(0, -1)
     .map((line) => JSON.parse(line) as object)
   expect(lines.filter((line) => 'outcome' in line && 'operations' in line)).toHaveLength(10)
+
+  // The member stops although nobody reads, and says that records are lost.
   await stall(3)
   member.signal('SIGTERM')
   expect(await member.ended()).toMatchObject({ code: 0, stderr: expect.stringContaining('/dev/stdout are lost') })

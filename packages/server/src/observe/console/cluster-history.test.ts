@@ -3,7 +3,7 @@ import { ClusterHistory, type ClusterView } from './cluster-history.ts'
 
 // Goal: the console's history is correct. Method: a fake clock and a fake cluster.
 
-const calm: ClusterView = {
+const healthy: ClusterView = {
   leader: 'a',
   term: 1,
   members: ['a', 'b', 'c'],
@@ -14,25 +14,31 @@ const calm: ClusterView = {
 }
 
 test('the history records each change once, starts after the member has connected, and covers one hour', () => {
-  let [now, view] = [0, { ...calm, leader: undefined, silent: ['b', 'c'] } as ClusterView]
+  let now = 0
+  let view: ClusterView = { ...healthy, leader: undefined, silent: ['b', 'c'] }
   const history = new ClusterHistory(
     () => view,
     () => now,
   )
-  const at = (time: number, next: ClusterView): void => {
-    ;[now, view] = [time, next]
+  const recordAt = (time: number, next: ClusterView): void => {
+    now = time
+    view = next
     history.record()
   }
+
+  // The first ten seconds count as one moment, while the member connects.
   history.record()
-  at(2000, calm)
-  at(9000, calm)
-  at(60_000, { ...calm, silent: ['c'] })
-  at(70_000, { ...calm, leader: 'b', term: 2, silent: ['c'] })
+  recordAt(2000, healthy)
+  recordAt(9000, healthy)
+  recordAt(60_000, { ...healthy, silent: ['c'] })
+  recordAt(70_000, { ...healthy, leader: 'b', term: 2, silent: ['c'] })
   expect(history.list().map(({ ago, leader, silent }) => [ago, leader, silent.length])).toEqual([
     [70_000, 'a', 0],
     [10_000, 'a', 1],
     [0, 'b', 1],
   ])
-  at(3_665_000, calm)
+
+  // An hour later, only the moment that was current an hour ago and those after it are left.
+  recordAt(3_665_000, healthy)
   expect(history.list().map(({ ago }) => ago)).toEqual([3_605_000, 3_595_000, 0])
 })

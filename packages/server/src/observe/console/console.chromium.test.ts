@@ -22,13 +22,14 @@ beforeAll(async () => {
   const root = join(import.meta.dirname, '../../../../web')
   await build({ configFile: join(root, 'vite.console.config.ts'), root, logLevel: 'error' })
   browser = await chromium.launch(chromiumOptions())
+
   cluster = await new RealCluster({ console: 'write', bcryptCost: 4 }).start(3)
-  for (const [key, value] of [
+  const entries = [
     ['services/billing/production/config', config],
     ['services/billing/staging/config', '{}'],
     [hostile, hostile],
-  ])
-    await cluster.ask(1, 'KV/Put', { key: base64(key ?? ''), value: base64(value ?? '') })
+  ] as const
+  for (const [key, value] of entries) await cluster.ask(1, 'KV/Put', { key: base64(key), value: base64(value) })
   await cluster.ask(1, 'KV/Put', { key: base64('binary'), value: Buffer.from([0, 1, 255]).toString('base64') })
 })
 
@@ -44,25 +45,33 @@ const screens = [
 
 type Screen = (typeof screens)[number]
 
-/** The page must cause no errors and contact no other host. `refusals` lists the responses that the test provokes. */
+/**
+ * Opens a member's console at `path`. When the test ends, the page must have caused no errors, contacted no other host
+ * and fit the screen's width. `refusals` allows the failed requests that a test provokes.
+ */
 async function open(screen: Screen = screens[0], member = 1, refusals = false, path = 'keys'): Promise<Page> {
   const { width, height, colorScheme } = screen
   const { url } = cluster.member(member)
   const context = await browser.newContext({ viewport: { width, height }, colorScheme, reducedMotion: 'reduce' })
   const page = await context.newPage()
+
   const unwanted: string[] = []
-  page.on('request', (request) => void (request.url().startsWith(`${url}/console/`) || unwanted.push(request.url())))
+  page.on('request', (request) => {
+    if (!request.url().startsWith(`${url}/console/`)) unwanted.push(request.url())
+  })
   page.on('pageerror', (error) => void unwanted.push(error.message))
   page.on('console', (message) => {
     const isRefusal = refusals && message.text().startsWith('Failed to load resource')
     if (!isRefusal) unwanted.push(message.text())
   })
+
   onTestFinished(async () => {
     const width = await page.evaluate<number>('document.documentElement.scrollWidth')
     await context.close()
     expect(unwanted).toEqual([])
     expect(width).toBe(screen.width)
   })
+
   await page.goto(`${url}/console/#/${path}`)
   await page.locator('h1').waitFor()
   return page
@@ -76,6 +85,7 @@ async function valueOf(key: string): Promise<string> {
 describe.each(screens)('on $name', (screen) => {
   test('a developer finds a key by prefix, and changes a number in its JSON value', async () => {
     const page = await open(screen)
+
     await page.getByLabel('Prefix').fill('services/billing/pro')
     await page.getByRole('link', { name: 'production/' }).click()
     await page.getByRole('link', { name: 'config' }).click()
@@ -84,6 +94,7 @@ describe.each(screens)('on $name', (screen) => {
     await field.fill((await field.inputValue()).replace(/"replicas": \d+/, `"replicas": ${screen.width}`))
     await page.getByRole('button', { name: 'Save' }).click()
     await page.getByText('Saved.').waitFor()
+
     expect(await valueOf('services/billing/production/config')).toBe(config.replace('3', String(screen.width)))
     await page.getByText(`+   "replicas": ${screen.width}`).first().waitFor()
   })
@@ -91,14 +102,18 @@ describe.each(screens)('on $name', (screen) => {
   test('a developer creates a key, and is warned if it already exists', async () => {
     const page = await open(screen)
     const name = `services/mail/${screen.width}`
+
     await page.getByLabel('Prefix').fill('services/mail/')
     await page.getByRole('button', { name: 'New key' }).click()
     await page.keyboard.type(String(screen.width))
     expect(await page.getByLabel('Key', { exact: true }).inputValue()).toBe(name)
     await page.getByLabel('Value').fill('on')
+
+    // Another client creates the same key first.
     await cluster.ask(1, 'KV/Put', { key: base64(name), value: base64('theirs') })
     await page.getByRole('button', { name: 'Create' }).click()
     await page.getByText('a key with this name already exists').waitFor()
+
     await page.getByLabel('Key', { exact: true }).fill(`${name}/new`)
     await page.getByRole('button', { name: 'Create' }).click()
     await page.getByRole('button', { name: 'Edit' }).waitFor()
@@ -109,6 +124,7 @@ describe.each(screens)('on $name', (screen) => {
     const page = await open(screen)
     await page.getByLabel('Prefix').fill('<img')
     await page.getByRole('link', { name: hostile.slice(0, hostile.lastIndexOf('/') + 1), exact: true }).waitFor()
+
     await page.getByLabel('Prefix').fill('bin')
     await page.getByRole('link', { name: 'binary' }).click()
     await page.getByText('This value is binary.').waitFor()
@@ -122,6 +138,7 @@ test('the cluster view shows the revision, member IDs and the times of events', 
     header: { revision: string }
   }
   const page = await open(screens[0], 1, false, 'cluster')
+
   await page.getByText(`at revision ${Number(header.revision).toLocaleString('en')}.`).waitFor()
   const ids = await page.locator('.member-id').allTextContents()
   expect(new Set(ids.filter((id) => /^[\da-f]+$/.test(id))).size).toBe(3)
@@ -135,20 +152,24 @@ test.each([true, false])(
     await cluster.ask(1, 'KV/Put', { key: base64('exported/app.json'), value: base64(value) })
     const page = await open()
     await page.context().grantPermissions(['clipboard-read', 'clipboard-write'])
+    // Leave the page only one of its two ways to copy.
     await page.evaluate(
       hasCommand ? 'delete Clipboard.prototype.writeText' : 'void (document.execCommand = () => false)',
     )
+
     await page.getByLabel('Prefix').fill('exported/')
     await page.getByRole('link', { name: 'app.json' }).click()
     await page.getByRole('button', { name: 'Copy' }).click()
     await page.getByText('Copied.').waitFor()
     expect(await page.evaluate('navigator.clipboard.readText()')).toBe(value)
     expect(await page.locator('[data-token=key]').allTextContents()).toEqual(['"id"', '"hasCommand"'])
+
     const [file] = await Promise.all([
       page.waitForEvent('download'),
       page.getByRole('button', { name: 'Download' }).click(),
     ])
     expect([file.suggestedFilename(), readFileSync(await file.path(), 'utf8')]).toEqual(['app.json', value])
+
     await cluster.ask(1, 'KV/Put', { key: base64('exported/app.json'), value: base64('changed') })
     await page.getByText('Copied.').waitFor({ state: 'detached' })
     expect(await page.evaluate('document.activeElement.textContent')).toBe('Download')
@@ -160,10 +181,12 @@ test.each(screens)('a key of 10,000 characters hides neither its value nor the n
   await cluster.ask(1, 'KV/Put', { key: base64(long), value: base64('its value') })
   await cluster.ask(1, 'KV/Put', { key: base64('longer'), value: base64('') })
   const page = await open(screen)
+
   await page.getByLabel('Prefix').fill('long')
   const top = async (place: Locator): Promise<number> => (await place.boundingBox())?.y ?? NaN
   const row = page.getByRole('link', { name: long })
   expect((await top(page.getByRole('link', { name: 'longer' }))) - (await top(row))).toBeLessThan(100)
+
   await row.click()
   const value = page.getByText('its value', { exact: true })
   expect((await top(value)) - (await top(page.locator('.entry h2')))).toBeLessThan(200)
@@ -175,25 +198,33 @@ test('by keyboard alone: a value that another client changes meanwhile is not lo
   const press = async (...keys: string[]): Promise<void> => {
     for (const key of keys) await page.keyboard.press(key)
   }
-  const isFound = async (): Promise<boolean> => page.evaluate<boolean>('document.activeElement.type === "search"')
-  for (let left = 20; left > 0 && !(await isFound()); left--) await press('Tab')
+
+  // Tab to the search field, find the key and open it.
+  const isInSearchField = async (): Promise<boolean> =>
+    page.evaluate<boolean>('document.activeElement.type === "search"')
+  for (let left = 20; left > 0 && !(await isInSearchField()); left--) await press('Tab')
   await page.keyboard.type('note')
   await page.getByRole('link', { name: 'note' }).waitFor()
   await press('ArrowDown', 'ArrowDown', 'Enter')
   await page.getByRole('button', { name: 'Edit' }).waitFor()
+
   await press('Tab', 'Enter')
   await page.getByRole('textbox', { name: 'Value' }).waitFor()
   await page.keyboard.type('all ')
+
+  // Another client writes while the edit is open.
   await cluster.ask(1, 'KV/Put', { key: base64('note'), value: base64('theirs') })
   await page.getByText('Another client has changed this value. It is now:').waitFor()
   expect(await page.getByRole('button', { name: 'Save', exact: true }).isDisabled()).toBe(true)
   expect(await valueOf('note')).toBe('theirs')
+
   await press('Tab', 'Tab', 'Enter')
   await page.getByRole('button', { name: 'Save', exact: true }).focus()
   await press('Enter')
   await page.getByText('Saved.').waitFor()
   expect(await valueOf('note')).toContain('mine')
 
+  // The first deletion is canceled at the confirmation, and the second is confirmed.
   await page.getByRole('button', { name: 'Delete' }).focus()
   await press('Enter', 'Enter')
   expect(await valueOf('note')).toContain('mine')
@@ -206,6 +237,7 @@ test('by keyboard alone: a value that another client changes meanwhile is not lo
 test('the old value is never shown as “Saved”, however slowly the new one loads', async () => {
   const page = await open()
   await cluster.ask(1, 'KV/Put', { key: base64('slow'), value: base64('old') })
+
   await page.getByLabel('Prefix').fill('slow')
   await page.getByRole('link', { name: 'slow' }).click()
   await page.getByRole('button', { name: 'Edit' }).click()
@@ -213,6 +245,7 @@ test('the old value is never shown as “Saved”, however slowly the new one lo
     await new Promise((resolve) => setTimeout(resolve, 500))
     await route.continue()
   })
+
   await page.getByRole('textbox', { name: 'Value' }).fill('new')
   await page.getByRole('button', { name: 'Save', exact: true }).click()
   await page.getByText('Saved.').waitFor()
@@ -226,12 +259,15 @@ test('a folder with more than 200 keys stays up to date, and a search looks insi
     }))
     await cluster.ask(1, 'KV/Txn', { success })
   }
+
   const page = await open(screens[0], 1, false, 'keys?prefix=many/')
   await page.getByRole('button', { name: 'Show more' }).click()
   await page.getByRole('link', { name: 's399' }).waitFor()
+
   for (const key of ['many/s103', 'many/s398']) await cluster.ask(1, 'KV/DeleteRange', { key: base64(key) })
   await page.getByText('298 keys').waitFor()
   expect(await page.locator('.rows a').count()).toBe(298)
+
   await page.getByRole('button', { name: 'Up' }).click()
   await page.getByLabel('Name contains').fill('S25')
   await page.getByText(/^10 matches/).waitFor()
@@ -243,11 +279,14 @@ test('a folder with more than 200 keys stays up to date, and a search looks insi
 test('an unsaved edit survives a visit to another key and another view', async () => {
   for (const key of ['draft/one', 'draft/two']) await cluster.ask(1, 'KV/Put', { key: base64(key), value: base64('1') })
   const page = await open(screens[0], 1, false, 'keys?key=draft/one')
+
   await page.getByRole('button', { name: 'Edit' }).click()
   await page.getByRole('textbox', { name: 'Value' }).fill('unsaved')
+
   await page.getByRole('link', { name: 'two' }).click()
   await page.getByRole('link', { name: 'Alarms' }).click()
   await page.getByText('No alarm is active.').waitFor()
+
   await page.getByRole('link', { name: 'draft/one' }).click()
   await page.getByRole('button', { name: 'Save', exact: true }).click()
   await page.getByText('Saved.').waitFor()
@@ -260,9 +299,11 @@ test('the history shows every changed line, and restores an old value or a delet
   for (const mark of ['old', hostile])
     await cluster.ask(1, 'KV/Put', { key: base64('lines'), value: base64(text(mark)) })
   const page = await open(screens[0], 1, false, 'keys?key=lines')
+
   const added = page.locator('.diff').first().locator('.added')
   await added.first().waitFor()
   expect(await added.allTextContents()).toEqual(Array.from({ length: 8 }, (_, i) => `+ ${hostile} ${10 * i}\n`))
+
   const restore = async (): Promise<void> => {
     await page.getByRole('button', { name: 'Restore', exact: true }).first().click()
     await page.getByRole('button', { name: 'Restore this value' }).click()
@@ -270,6 +311,8 @@ test('the history shows every changed line, and restores an old value or a delet
   await restore()
   await page.getByText('Version 3', { exact: true }).waitFor()
   expect(await valueOf('lines')).toBe(text('old'))
+
+  // A deleted key can be restored from a revision at which it existed.
   const { header } = await cluster.ask(1, 'KV/DeleteRange', { key: base64('lines') })
   await page.reload()
   await page.getByLabel('enter a revision').fill(String(Number(Object(header).revision) - 1))
@@ -284,6 +327,7 @@ test('the views for leases, load, backups and users fit on a phone, and show nam
   await cluster.ask(1, 'KV/Put', { key: base64(`${hostile}/ff`), value: base64(hostile), lease: 255 })
   await cluster.ask(1, 'Auth/RoleAdd', { name: hostile })
   const page = await open(screens[1], 1, false, 'leases')
+
   await page.getByRole('table', { name: 'Locks' }).getByText(hostile, { exact: true }).waitFor()
   await page.getByRole('link', { name: 'Load' }).click()
   await page.getByRole('table', { name: 'Largest prefixes' }).getByText('services/').first().waitFor()
@@ -301,10 +345,12 @@ test('another page can neither read nor frame the console', async () => {
   onTestFinished(async () => page.close())
   // Another port is another origin.
   await page.goto(`${cluster.member(2).url}/health`)
+
   const got = await page.evaluate(async (url) => {
     const asked = [fetch(`${url}/console/api/cluster`, { method: 'POST', body: '{}' }), fetch(`${url}/console/`)]
     return (await Promise.allSettled(asked)).map(({ status }) => status)
   }, cluster.member(1).url)
+
   expect(got).toEqual(['rejected', 'rejected'])
 })
 
@@ -318,14 +364,18 @@ test('a reader sees only the permitted keys', async () => {
   const perm = { permType: 'READ', key: base64('services/'), rangeEnd: base64('services0') }
   await client.call('Auth/RoleGrantPermission', { name: 'reader', perm })
   await client.call('Auth/AuthEnable', {})
+
+  // The page asks for a login, and then offers only what the reader may do.
   const page = await open(screens[1], 1, true)
   const logIn = async (password: string): Promise<void> => {
     await page.getByLabel('User').fill('reader')
     await page.getByLabel('Password').fill(password)
     await page.getByRole('button', { name: 'Log in' }).click()
   }
+
   await logIn('wrong')
   await page.getByText('The user name or password is wrong.').waitFor()
+
   await logIn('secret')
   await page.getByText('You may not read this prefix. You may read:').waitFor()
   await page.getByRole('link', { name: 'services/' }).click()
@@ -334,10 +384,14 @@ test('a reader sees only the permitted keys', async () => {
   await page.getByRole('link', { name: 'config' }).click()
   await page.getByText('You may read this key, but not change it.').waitFor()
   expect(await page.getByRole('button', { name: 'Edit' }).count()).toBe(0)
+
   await page.getByRole('link', { name: 'Users' }).click()
   await page.getByText('This view requires the root role.').waitFor()
+
   await page.getByRole('button', { name: 'Log out' }).click()
   await page.getByText('Log in to see this cluster').waitFor()
+
+  // The next test shares the cluster, and needs authentication off.
   const { token } = Object(await client.call('Auth/Authenticate', { name: 'root', password: 'secret' })) as {
     token: string
   }
@@ -351,13 +405,17 @@ test('one dead member of three is a warning, and two are an outage, in color, ti
     await Promise.all(cluster.members.filter(({ running }) => !running).map(async (member) => member.start()))
   }
   onTestFinished(restart)
+
+  // One member is down.
   await cluster.member(dead).stop()
   // A member serves its own copy in an outage only if it has caught up once, which its own write ensures.
   await cluster.until(async () => 'header' in (await cluster.ask(second, 'KV/Put', { key: base64('late') })))
+
   const leader = await open(screens[1], await cluster.leader(), true, 'cluster')
   await leader.locator('tr.unreachable').waitFor()
   await leader.locator('tr.follower').getByText('0 entries', { exact: true }).waitFor()
   await leader.locator('tr.follower').getByText(synodVersion(), { exact: true }).waitFor()
+
   const page = await open(screens[0], second, true, 'cluster')
   const expectLevel = async (level: string, headline: string, title: string): Promise<void> => {
     await page.locator(`.banner.${level}`).getByRole('heading', { name: headline }).waitFor()
@@ -365,12 +423,16 @@ test('one dead member of three is a warning, and two are an outage, in color, ti
     await cluster.until(async () => (await page.title()).startsWith(title))
   }
   await expectLevel('warning', `m${dead} is unreachable`, 'Warning: ')
+
+  // Two are down, and keys can still be read from the survivor's own copy.
   await cluster.member(first).stop()
   await expectLevel('outage', 'No quorum: writes fail', 'OUTAGE: No quorum')
   await page.getByRole('link', { name: 'Keys' }).click()
   await page.getByRole('link', { name: 'late' }).waitFor()
+
   await cluster.member(second).stop()
   await expectLevel('outage', `No connection to m${second}`, 'OUTAGE: No connection')
+
   await restart()
   await expectLevel('ok', 'All 3 members are up', `m${second}`)
 })

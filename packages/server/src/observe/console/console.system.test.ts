@@ -16,9 +16,10 @@ const base64 = (text: string): string => Buffer.from(text).toString('base64')
 
 type Headers = Readonly<Record<string, string>>
 
+/** Calls the console's API with the headers that its own page sends. */
 async function ask(node: OneNode, name: string, body: object = {}, headers: Headers = {}): Promise<HttpAnswer> {
-  const own = { origin: node.url, 'sec-fetch-site': 'same-origin', ...headers }
-  return askHttp(node.port, 'POST', `/console/api/${name}`, JSON.stringify(body), own)
+  const pageHeaders = { origin: node.url, 'sec-fetch-site': 'same-origin', ...headers }
+  return askHttp(node.port, 'POST', `/console/api/${name}`, JSON.stringify(body), pageHeaders)
 }
 
 /** The page's API, backed by a real member. */
@@ -45,11 +46,13 @@ async function put(node: OneNode, key: string, value: string, lease?: string): P
 test('the cluster report measures the store in steps before it reads its size', async () => {
   const node = await startedNode()
   const { store } = node.etcd.member
+  // The measurement takes three steps, and the size shows how many have run.
   let steps = 0
   vi.spyOn(store.log, 'measure').mockImplementation(function* () {
     for (; steps < 3; steps++) yield
   })
   vi.spyOn(store, 'sizeInUseBytes', 'get').mockImplementation(() => steps)
+
   expect(JSON.parse((await ask(node, 'cluster')).text)).toMatchObject({ sizeBytes: 3 })
 })
 
@@ -57,11 +60,14 @@ describe('access control', () => {
   test('requests with a foreign origin, or with none, are refused', async () => {
     const node = await startedNode()
     expect((await ask(node, 'cluster')).status).toBe(200)
+
     const others = ['http://evil.example', 'null', `http://127.0.0.1:${node.port + 1}`, `${node.url}.evil.example`, '']
     for (const origin of others)
       for (const name of ['cluster', 'kv/range'])
         expect((await ask(node, name, {}, { origin })).status, origin).toBe(403)
     expect((await askHttp(node.port, 'POST', '/console/api/cluster', '{}')).status).toBe(403)
+
+    // Another site may link to the page, but not load it as a resource.
     const elsewhere = { 'sec-fetch-site': 'same-site', 'sec-fetch-dest': 'script' }
     expect((await askHttp(node.port, 'GET', '/console/', '', elsewhere)).status).toBe(403)
     const link = { 'sec-fetch-site': 'cross-site', 'sec-fetch-dest': 'document' }
@@ -70,15 +76,18 @@ describe('access control', () => {
 
   test('a foreign host name that resolves to this address is refused, and an advertised one is accepted', async () => {
     const node = await startedNode()
+
     for (const host of ['evil.example', `127.0.0.1.evil.example:${node.port}`]) {
       const headers = { host, origin: `http://${host}` }
       expect((await ask(node, 'cluster', {}, headers)).status, host).toBe(403)
       expect((await askHttp(node.port, 'GET', '/console', '', { host })).status, host).toBe(403)
     }
+
     node.replica.publish({ name: 'm1', clientUrls: ['no URL', 'http://Db.Example:2379'] })
     await expect
       .poll(async () => (await ask(node, 'cluster', {}, { host: 'db.example', origin: 'http://db.example' })).status)
       .toBe(200)
+
     for (const host of ['localhost:80', '[::1]:2379'])
       expect((await ask(node, 'cluster', {}, { host, origin: `http://${host}` })).status, host).toBe(200)
   })
@@ -90,7 +99,9 @@ describe('access control', () => {
     node.replica.membership = { ...membership, voters: [...membership.voters, 'abc'], contacts }
     const status = async (): Promise<number> =>
       (await ask(node, 'cluster', {}, { host: 'm2.example', origin: 'http://m2.example' })).status
+
     expect(await status()).toBe(200)
+
     Object.assign(node.etcd.config, { engine: 'pbft' })
     expect(await status()).toBe(403)
   })
@@ -102,6 +113,7 @@ describe('access control', () => {
       const { status, text } = await askHttp(node.port, 'POST', `/v3/auth/${path}`, JSON.stringify(body))
       expect(status, text).toBe(200)
     }
+
     for (const name of ['root', 'reader']) {
       await api('role/add', { name })
       await api('user/add', { name, password: 'secret' })
@@ -118,16 +130,16 @@ describe('access control', () => {
     expect((await ask(node, 'auth/authenticate', { name: 'reader', password: 'wrong' })).status).not.toBe(200)
     const { text } = await ask(node, 'auth/authenticate', { name: 'reader', password: 'secret' })
     const { token } = JSON.parse(text) as { token: string }
-    const headers = { authorization: token }
-    expect(JSON.parse((await ask(node, 'cluster', {}, headers)).text)).toMatchObject({ user: 'reader' })
-    expect((await ask(node, 'kv/range', { key: base64('app/a') }, headers)).status).toBe(200)
-    expect((await ask(node, 'kv/range', { key: base64('secret') }, headers)).status).toBe(403)
+    const asReader = { authorization: token }
+    expect(JSON.parse((await ask(node, 'cluster', {}, asReader)).text)).toMatchObject({ user: 'reader' })
+    expect((await ask(node, 'kv/range', { key: base64('app/a') }, asReader)).status).toBe(200)
+    expect((await ask(node, 'kv/range', { key: base64('secret') }, asReader)).status).toBe(403)
 
     const root = await ask(node, 'auth/authenticate', { name: 'root', password: 'secret' })
     const asRoot = { authorization: (JSON.parse(root.text) as { token: string }).token }
     for (const name of ['leases', 'users', 'backups', 'maintenance/load']) {
       const statuses = await Promise.all(
-        [{}, headers, asRoot].map(async (as) => (await ask(node, name, {}, as)).status),
+        [{}, asReader, asRoot].map(async (as) => (await ask(node, name, {}, as)).status),
       )
       expect(statuses, name).toEqual([400, 403, 200])
     }
@@ -147,13 +159,15 @@ describe('the store', () => {
     const node = await startedNode()
     const txn = { success: [{ request_put: { key: base64('a'), value: base64('1') } }] }
     expect((await ask(node, 'kv/txn', txn)).status).toBe(403)
-    const open = await startedNode({ console: 'write' })
-    expect((await ask(open, 'kv/txn', txn)).status).toBe(200)
+
+    const writable = await startedNode({ console: 'write' })
+    expect((await ask(writable, 'kv/txn', txn)).status).toBe(200)
     for (const name of ['kv/put', 'kv/compaction', 'cluster/member/remove', 'auth/disable', 'maintenance/snapshot', ''])
-      expect((await ask(open, name)).status, name).toBe(403)
-    expect([node.etcd.member.store.revision, open.etcd.member.store.revision]).toEqual([1, 2])
-    const none = await startedNode({ console: 'off' })
-    expect([(await ask(none, 'cluster')).status, (await ask(none, '../')).status]).toEqual([404, 404])
+      expect((await ask(writable, name)).status, name).toBe(403)
+    expect([node.etcd.member.store.revision, writable.etcd.member.store.revision]).toEqual([1, 2])
+
+    const disabled = await startedNode({ console: 'off' })
+    expect([(await ask(disabled, 'cluster')).status, (await ask(disabled, '../')).status]).toEqual([404, 404])
   })
 
   test('an edit overwrites only the version that its user saw, and the key keeps its lease', async () => {
@@ -163,11 +177,16 @@ describe('the store', () => {
     expect(text).toContain('"7"')
     await put(node, 'k', 'one', '7')
     const revision = String(node.etcd.member.store.revision)
+
     expect(await save(page, base64('k'), base64('two'), revision)).toBe(true)
     expect(await page.range({ key: base64('k') })).toMatchObject({ kvs: [{ value: base64('two'), lease: '7' }] })
+
+    // `revision` is out of date now.
     expect(await save(page, base64('k'), base64('three'), revision)).toBe(false)
     expect(await remove(page, base64('k'), revision)).toBe(false)
     expect(await remove(page, base64('k'), String(node.etcd.member.store.revision))).toBe(true)
+
+    // Revision 0 creates a key only if it does not exist.
     expect(await save(page, base64('k'), base64('new'), '0')).toBe(true)
     expect(await save(page, base64('k'), base64('other'), '0')).toBe(false)
     expect(await page.range({ key: base64('k') })).toMatchObject({ kvs: [{ value: base64('new'), version: '1' }] })
@@ -181,13 +200,16 @@ describe('the store', () => {
       const puts = keys.slice(i, i + 100).map((key) => ({ request_put: { key: base64(key) } }))
       expect((await askHttp(node.port, 'POST', '/v3/kv/txn', JSON.stringify({ success: puts }))).status).toBe(200)
     }
+
     const page = pageOf(node)
     const names = (rows: readonly { readonly key: string }[]): string[] =>
       rows.map(({ key }) => Buffer.from(key, 'base64').toString())
+
     const all = await list(page, '')
     expect(names(all.rows).slice(0, 4)).toEqual(['a/', 'b/', 'c0', 'c1'])
     expect(all.count).toBe(1200)
     expect(page.asked).toHaveLength(3)
+
     const next = await list(page, '', all.next)
     expect(new Set([...names(all.rows), ...names(next.rows)]).size).toBe(all.rows.length + next.rows.length)
     expect(names((await list(page, base64('a/de'))).rows)).toEqual(['a/deep/'])
@@ -204,7 +226,11 @@ describe('the store', () => {
 
   test("a key's history goes back to its creation", async () => {
     const node = await startedNode()
-    for (const [key, value] of ['k1', 'x1', 'k2', 'k3']) await put(node, key ?? '', value ?? '')
+    await put(node, 'k', '1')
+    await put(node, 'x', '1')
+    await put(node, 'k', '2')
+    await put(node, 'k', '3')
+
     const newest = { key: base64('k'), value: base64('3'), version: '3', mod_revision: '5', create_revision: '2' }
     const { versions } = await versionsOf(pageOf(node), newest, 9)
     expect(versions.map(({ value }) => atob(value ?? ''))).toEqual(['3', '2', '1'])
@@ -220,6 +246,7 @@ describe('reports', () => {
     await put(node, 'nodes/é', '', '12')
     const report = async (search: string): Promise<unknown> =>
       JSON.parse((await ask(node, `leases?search=${encodeURIComponent(search)}`)).text)
+
     expect(await report('')).toMatchObject({
       isComplete: true,
       matches: 3,
@@ -227,6 +254,7 @@ describe('reports', () => {
         { name: base64('jobs'), holder: { lease: '000000000000000b', value: base64('second lease') }, waiting: 1 },
       ],
     })
+
     const third = { id: '000000000000000c', ttlSeconds: 600, keyCount: 1, keys: [base64('nodes/é')] }
     for (const search of ['é', '0c']) expect(await report(search)).toMatchObject({ leases: [third], locks: [] })
     expect(await report('000000000000000b')).toMatchObject({ matches: 1, lockCount: 1 })
@@ -234,12 +262,14 @@ describe('reports', () => {
 
   test("each member's condition, lag and size come from the shared view of health", async () => {
     const node = await startedNode()
-    const [a, b] = ['000000000000000a', '000000000000000b']
+    const a = '000000000000000a'
+    const b = '000000000000000b'
     node.replica.membership = { ...node.replica.membership, learners: [a, b] }
     node.replica.peerHealth = [
       { id: a, condition: 'unreachable' },
       { id: b, condition: 'lagging', lag: 3, sizeBytes: 9 },
     ]
+
     expect(JSON.parse((await ask(node, 'cluster')).text)).toMatchObject({
       members: [{ condition: 'unreachable' }, { entriesBehind: 3, sizeBytes: 9 }, { condition: 'healthy' }],
       history: [{ silent: [a], unhealthy: { [b]: 'is falling behind' } }],
@@ -248,11 +278,10 @@ describe('reports', () => {
 
   test('a backup that neither succeeds nor fails becomes overdue', () => {
     const due = { lastError: undefined, dueAt: 0 }
-    const states = [
-      backupState(due, 60_000),
-      backupState(due, 3_600_000),
-      backupState({ ...due, lastError: 'full' }, 0),
-    ]
-    expect([...states, backupState(undefined)]).toEqual(['ok', 'overdue', 'failing', 'off'])
+
+    expect(backupState(due, 60_000)).toBe('ok')
+    expect(backupState(due, 3_600_000)).toBe('overdue')
+    expect(backupState({ ...due, lastError: 'full' }, 0)).toBe('failing')
+    expect(backupState(undefined)).toBe('off')
   })
 })

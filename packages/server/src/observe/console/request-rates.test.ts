@@ -13,17 +13,21 @@ test('the rates cover unary requests that do not wait for a lock, for ten minute
     () => [put, ...waiting],
     () => now,
   )
-  const pass = (ms: number): void => {
+  const advance = (ms: number): void => {
     now += ms
     rates.record()
   }
+
+  // Two puts succeed in the first interval of five seconds, and none in the second.
   for (const seconds of [0.25, 0.75]) put.ended(0, seconds)
   for (const method of waiting) method.ended(0, 60)
-  for (const ms of [500, 4500, 5000]) pass(ms)
+  for (const ms of [500, 4500, 5000]) advance(ms)
   expect(rates.samples()).toEqual([
     { ago: 5000, perSecond: 0.4, latencyMs: 500 },
     { ago: 0, perSecond: 0, latencyMs: undefined },
   ])
-  for (let i = 0; i < 200; i++) pass(5000)
+
+  // Ten minutes hold 120 intervals.
+  for (let i = 0; i < 200; i++) advance(5000)
   expect(rates.samples()).toHaveLength(120)
 })

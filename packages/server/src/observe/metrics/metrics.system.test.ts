@@ -56,14 +56,15 @@ const leftOut: Readonly<Record<string, RegExp>> = {
   'learners promote themselves': /^etcd_server_learner_promote_/,
 }
 
-const recorded = readFileSync(join(import.meta.dirname, '../../../testdata/etcd-api/metrics.txt'), 'utf8')
+/** The name and type of each metric that a real etcd serves. */
+const etcdMetrics = readFileSync(join(import.meta.dirname, '../../../testdata/etcd-api/metrics.txt'), 'utf8')
   .trim()
   .split('\n')
   .map((line) => line.split(' ') as [name: string, type: string])
 
 let cluster: RealCluster
 /** The member that the clients use; any will do. */
-const asked = 2
+const clientMember = 2
 let metrics: Scraped[]
 /** Each member's ID, as it appears in its peers' labels. */
 let ids: string[]
@@ -75,7 +76,7 @@ async function scrape(number: number): Promise<Scraped> {
   return readMetrics(answer.text)
 }
 
-function of(number: number): Scraped {
+function metricsOf(number: number): Scraped {
   const found = metrics[number - 1]
   if (found === undefined) throw new Error(`member ${number} was not asked`)
   return found
@@ -84,7 +85,9 @@ function of(number: number): Scraped {
 beforeAll(async () => {
   cluster = await new RealCluster({ maxRequestBytes: 4096 }).start(3)
   ids = cluster.members.map(({ id }) => id.toString(16).padStart(16, '0'))
-  const { client } = cluster.member(asked)
+
+  // The workload that the tests count: 20 puts, one that is too large, and one call each of several other methods.
+  const { client } = cluster.member(clientMember)
   const put = (key: string, value = 'dg=='): unknown =>
     client.call('KV/Put', { key: Buffer.from(key).toString('base64'), value })
   await Promise.all(Array.from({ length: 20 }, async (_, i) => put(`key-${i}`)))
@@ -93,17 +96,19 @@ beforeAll(async () => {
   await client.call('KV/Range', { key: 'a2V5LTE=' })
   await client.call('KV/Txn', { success: [{ requestPut: { key: 'dHhu', value: 'dg==' } }] })
   await client.raw('/etcdserverpb.KV/Nope', new Uint8Array())
-  const { port } = new URL(cluster.member(asked).url)
+  const { port } = new URL(cluster.member(clientMember).url)
   await askHttp(Number(port), 'POST', '/v3/kv/range', '{"key":"a2V5LTE="}')
+
+  // Scrape until all members have applied it, and are at rest.
   await cluster.until(async () => {
     metrics = await Promise.all([1, 2, 3].map(scrape))
     // On a busy machine, an election may be in progress.
-    const leaders = metrics.filter((one) => one.value('etcd_server_is_leader') === 1)
-    const known = metrics.every((one) => one.value('etcd_server_has_leader') === 1)
-    const applied = metrics.every((one) => one.value('etcd_debugging_mvcc_current_revision') === 23)
-    const timed = metrics.every((one) => one.sum('etcd_network_peer_round_trip_time_seconds_count') >= 2)
+    const leaders = metrics.filter((scraped) => scraped.value('etcd_server_is_leader') === 1)
+    const known = metrics.every((scraped) => scraped.value('etcd_server_has_leader') === 1)
+    const applied = metrics.every((scraped) => scraped.value('etcd_debugging_mvcc_current_revision') === 23)
+    const timed = metrics.every((scraped) => scraped.sum('etcd_network_peer_round_trip_time_seconds_count') >= 2)
     // Members also propose operations of their own after they start.
-    const idle = metrics.every((one) => one.value('etcd_server_proposals_pending') === 0)
+    const idle = metrics.every((scraped) => scraped.value('etcd_server_proposals_pending') === 0)
     return leaders.length === 1 && known && applied && timed && idle
   })
 }, 100_000)
@@ -114,118 +119,124 @@ test('each member serves all 21 metrics of the mixin', () => {
   expect(mixin).toHaveLength(21)
   for (const number of [1, 2, 3]) {
     // A follower without clients has handled no request.
-    const told = mixin.filter(
-      (name) => of(number).samples(name).length === 0 && !name.startsWith('grpc_server_handling'),
+    const missing = mixin.filter(
+      (name) => metricsOf(number).samples(name).length === 0 && !name.startsWith('grpc_server_handling'),
     )
-    expect(told, `member ${number}`).toEqual([])
+    expect(missing, `member ${number}`).toEqual([])
   }
-  expect(of(asked).samples('grpc_server_handling_seconds_bucket').length).toBeGreaterThan(0)
+  expect(metricsOf(clientMember).samples('grpc_server_handling_seconds_bucket').length).toBeGreaterThan(0)
 })
 
 test("labels are in alphabetical order, as on etcd's page", () => {
-  const unsorted = [...of(asked).types.keys()]
+  const unsorted = [...metricsOf(clientMember).types.keys()]
     .filter((name) => /^(etcd|grpc)_/.test(name))
     .filter((name) => {
-      const keys = Object.keys(of(asked).samples(name)[0]?.labels ?? {})
+      const keys = Object.keys(metricsOf(clientMember).samples(name)[0]?.labels ?? {})
       return keys.join() !== keys.toSorted().join()
     })
   expect(unsorted).toEqual([])
 })
 
 test('every etcd metric is present with its type, or omitted for a listed reason', () => {
-  const wrong = recorded.filter(([name, type]) => {
-    const told = of(asked).types.get(name)
-    const out = Object.values(leftOut).some((pattern) => pattern.test(name))
-    return out ? told !== undefined : told !== type
+  const wrong = etcdMetrics.filter(([name, type]) => {
+    const actualType = metricsOf(clientMember).types.get(name)
+    const isLeftOut = Object.values(leftOut).some((pattern) => pattern.test(name))
+    return isLeftOut ? actualType !== undefined : actualType !== type
   })
   expect(wrong).toEqual([])
+
   for (const [why, pattern] of Object.entries(leftOut)) {
     expect(
-      recorded.some(([name]) => pattern.test(name)),
+      etcdMetrics.some(([name]) => pattern.test(name)),
       why,
     ).toBe(true)
   }
 })
 
 test('each metric has a help text and a type, and no line appears twice', () => {
-  for (const one of metrics) {
-    expect(one.problems).toEqual([])
-    for (const name of one.types.keys()) expect(name).toMatch(/^(etcd|grpc|synod|process|nodejs|os)_[a-z\d_]+$/)
+  for (const scraped of metrics) {
+    expect(scraped.problems).toEqual([])
+    for (const name of scraped.types.keys()) expect(name).toMatch(/^(etcd|grpc|synod|process|nodejs|os)_[a-z\d_]+$/)
   }
 })
 
 test('each member has counted a leader change', () => {
-  for (const one of metrics) expect(one.value('etcd_server_leader_changes_seen_total')).toBeGreaterThanOrEqual(1)
+  for (const scraped of metrics)
+    expect(scraped.value('etcd_server_leader_changes_seen_total')).toBeGreaterThanOrEqual(1)
 })
 
 test('committed entries are synced and applied', () => {
-  for (const one of metrics) {
-    const committed = one.value('etcd_server_proposals_committed_total')
+  for (const scraped of metrics) {
+    const committed = scraped.value('etcd_server_proposals_committed_total')
     expect(committed).toBeGreaterThan(4)
-    expect(one.value('etcd_server_proposals_applied_total')).toBeLessThanOrEqual(committed)
-    expect(one.value('etcd_server_proposals_pending')).toBe(0)
-    expect(one.value('etcd_disk_wal_fsync_duration_seconds_count')).toBeGreaterThan(4)
-    expect(one.value('etcd_disk_wal_fsync_duration_seconds_sum')).toBeLessThan(60)
-    expect(one.value('etcd_disk_wal_write_bytes_total')).toBeGreaterThan(1000)
-    expect(one.value('etcd_disk_backend_commit_duration_seconds_count')).toBeGreaterThanOrEqual(2)
-    expect([one.value('synod_failures_tolerated'), one.sum('synod_member_condition')]).toEqual([1, 3])
-    expect(one.value('etcd_mvcc_put_total')).toBe(21)
-    expect(one.value('etcd_mvcc_delete_total')).toBe(1)
-    expect(one.value('etcd_debugging_mvcc_current_revision')).toBe(23)
-    expect(one.value('etcd_mvcc_db_total_size_in_bytes')).toBeGreaterThan(100)
-    expect(one.value('etcd_server_quota_backend_bytes')).toBe(2 ** 31)
-    expect(one.value('process_resident_memory_bytes')).toBeGreaterThan(2 ** 20)
+    expect(scraped.value('etcd_server_proposals_applied_total')).toBeLessThanOrEqual(committed)
+    expect(scraped.value('etcd_server_proposals_pending')).toBe(0)
+    expect(scraped.value('etcd_disk_wal_fsync_duration_seconds_count')).toBeGreaterThan(4)
+    expect(scraped.value('etcd_disk_wal_fsync_duration_seconds_sum')).toBeLessThan(60)
+    expect(scraped.value('etcd_disk_wal_write_bytes_total')).toBeGreaterThan(1000)
+    expect(scraped.value('etcd_disk_backend_commit_duration_seconds_count')).toBeGreaterThanOrEqual(2)
+    expect([scraped.value('synod_failures_tolerated'), scraped.sum('synod_member_condition')]).toEqual([1, 3])
+    expect(scraped.value('etcd_mvcc_put_total')).toBe(21)
+    expect(scraped.value('etcd_mvcc_delete_total')).toBe(1)
+    expect(scraped.value('etcd_debugging_mvcc_current_revision')).toBe(23)
+    expect(scraped.value('etcd_mvcc_db_total_size_in_bytes')).toBeGreaterThan(100)
+    expect(scraped.value('etcd_server_quota_backend_bytes')).toBe(2 ** 31)
+    expect(scraped.value('process_resident_memory_bytes')).toBeGreaterThan(2 ** 20)
   }
-  expect(of(asked).sum('synod_batch_operations_sum')).toBeGreaterThanOrEqual(22)
+  expect(metricsOf(clientMember).sum('synod_batch_operations_sum')).toBeGreaterThanOrEqual(22)
 })
 
 test('calls are counted by method and outcome, those over HTTP/1.1 too', () => {
   const handled = (method: string, code: string): number =>
-    of(asked).value('grpc_server_handled_total', {
+    metricsOf(clientMember).value('grpc_server_handled_total', {
       grpc_method: method,
       grpc_code: code,
       grpc_service: 'etcdserverpb.KV',
       grpc_type: 'unary',
     })
+
   expect(handled('Put', 'OK')).toBe(20)
   expect(handled('Put', 'InvalidArgument')).toBe(1)
   expect(handled('Compact', 'Unavailable')).toBe(0)
-  expect(of(asked).sum('etcd_server_client_requests_total')).toBe(of(asked).sum('grpc_server_started_total'))
+  expect(metricsOf(clientMember).sum('etcd_server_client_requests_total')).toBe(
+    metricsOf(clientMember).sum('grpc_server_started_total'),
+  )
   expect(handled('Range', 'OK')).toBe(2)
-  expect(of(asked).value('grpc_server_started_total', { grpc_method: 'Put' })).toBe(21)
-  expect(of(asked).value('grpc_server_handling_seconds_count', { grpc_method: 'Put' })).toBe(21)
-  expect(of(asked).value('grpc_server_handling_seconds_sum', { grpc_method: 'Put' })).toBeGreaterThan(0)
+  expect(metricsOf(clientMember).value('grpc_server_started_total', { grpc_method: 'Put' })).toBe(21)
+  expect(metricsOf(clientMember).value('grpc_server_handling_seconds_count', { grpc_method: 'Put' })).toBe(21)
+  expect(metricsOf(clientMember).value('grpc_server_handling_seconds_sum', { grpc_method: 'Put' })).toBeGreaterThan(0)
+
   // An unknown method gets no series of its own, because clients could create any number of them.
+  const handledSeries = metricsOf(clientMember).samples('grpc_server_handled_total')
+  expect(handledSeries.filter(({ labels }) => labels['grpc_method'] === 'Nope')).toEqual([])
   expect(
-    of(asked)
-      .samples('grpc_server_handled_total')
-      .filter(({ labels }) => labels['grpc_method'] === 'Nope'),
-  ).toEqual([])
-  expect(of(asked).value('grpc_server_handled_total', { grpc_method: 'unknown', grpc_code: 'Unimplemented' })).toBe(1)
-  expect(of(asked).value('etcd_network_client_grpc_received_bytes_total')).toBeGreaterThan(1000)
-  expect(of(asked).value('etcd_network_client_grpc_sent_bytes_total')).toBeGreaterThan(1000)
+    metricsOf(clientMember).value('grpc_server_handled_total', { grpc_method: 'unknown', grpc_code: 'Unimplemented' }),
+  ).toBe(1)
+  expect(metricsOf(clientMember).value('etcd_network_client_grpc_received_bytes_total')).toBeGreaterThan(1000)
+  expect(metricsOf(clientMember).value('etcd_network_client_grpc_sent_bytes_total')).toBeGreaterThan(1000)
 })
 
 test('peers are labeled by their ID', () => {
   for (const number of [1, 2, 3]) {
     const others = ids.filter((_, i) => i !== number - 1)
     for (const id of others) {
-      expect(of(number).value('etcd_network_known_peers', { Remote: id })).toBe(1)
-      expect(of(number).value('etcd_network_active_peers', { Remote: id })).toBe(1)
-      expect(of(number).value('etcd_network_peer_sent_bytes_total', { To: id })).toBeGreaterThan(0)
-      expect(of(number).value('etcd_network_peer_received_bytes_total', { From: id })).toBeGreaterThan(0)
+      expect(metricsOf(number).value('etcd_network_known_peers', { Remote: id })).toBe(1)
+      expect(metricsOf(number).value('etcd_network_active_peers', { Remote: id })).toBe(1)
+      expect(metricsOf(number).value('etcd_network_peer_sent_bytes_total', { To: id })).toBeGreaterThan(0)
+      expect(metricsOf(number).value('etcd_network_peer_received_bytes_total', { From: id })).toBeGreaterThan(0)
       // Acknowledged at once: the next receipt would have come half a second later.
       const quick = { To: id, le: '0.4096' }
-      expect(of(number).value('etcd_network_peer_round_trip_time_seconds_bucket', quick)).toBeGreaterThan(0)
+      expect(metricsOf(number).value('etcd_network_peer_round_trip_time_seconds_bucket', quick)).toBeGreaterThan(0)
     }
   }
 })
 
 test('sends to a stopped member fail, and without a quorum there is no leader and writes wait', async () => {
   const leader = await cluster.leader()
-  const [gone = 0, other = 0] = [1, 2, 3].filter((one) => one !== leader)
+  const [gone = 0, other = 0] = [1, 2, 3].filter((number) => number !== leader)
   const id = ids[gone - 1] ?? ''
-  const before = of(leader).value('etcd_network_peer_sent_failures_total', { To: id })
+  const before = metricsOf(leader).value('etcd_network_peer_sent_failures_total', { To: id })
+
   await cluster.member(gone).stop()
   await cluster.until(async () => {
     const now = await scrape(leader)
@@ -235,9 +246,12 @@ test('sends to a stopped member fail, and without a quorum there is no leader an
       now.value('etcd_network_peer_sent_failures_total', { To: id }) > before
     )
   })
+
   const dropped = async (number: number): Promise<number> =>
     (await scrape(number)).value('etcd_server_heartbeat_send_failures_total')
   await cluster.until(async () => (await dropped(leader)) + (await dropped(other)) > 0)
+
+  // With the second follower gone, the quorum is lost.
   await cluster.member(other).stop()
   await cluster.until(async () => (await scrape(leader)).value('etcd_server_has_leader') === 0)
   const client = new EtcdClient(Number(new URL(cluster.member(leader).url).port))

@@ -35,6 +35,7 @@ function recordsIn(path: string): Record<string, unknown>[] {
   return lines.map((line) => JSON.parse(line) as Record<string, unknown>)
 }
 
+/** Starts a node with an audit log. `finish` closes the log, and returns its records. */
 async function audited(
   settings: Partial<AuditLogSettings> = {},
 ): Promise<{ node: OneNode; calls: DirectCalls; finish: () => Promise<Record<string, unknown>[]> }> {
@@ -55,6 +56,7 @@ async function audited(
 
 test('writes, logins and denied requests are recorded with their user, and without secrets', async () => {
   const { calls, finish } = await audited()
+
   await calls.enableAuth()
   await calls.logIn('root')
   const { token } = calls
@@ -67,6 +69,7 @@ test('writes, logins and denied requests are recorded with their user, and witho
   await calls.logIn('secret', 'app')
   await calls.logIn('app')
   await calls.call(range, { key: bytes('app/a') })
+
   const records = await finish()
   expect(records).toMatchObject([
     { method: 'Auth/UserAdd', targetUser: 'root', outcome: 'ok' },
@@ -89,11 +92,14 @@ test('writes, logins and denied requests are recorded with their user, and witho
 test('a transaction is recorded with the branch that ran, and only if that branch writes', async () => {
   const { calls, finish } = await audited()
   const key = bytes('k')
+  // The comparison holds only while the key does not exist, so the second call only reads.
   const compare = [{ key, target: 0, result: 0, version: 0 }]
   const create = { compare, success: [{ requestPut: { key } }], failure: [{ requestRange: { key } }] }
+
   await calls.call(txn, create)
   await calls.call(txn, create)
   await calls.call(txn, { ...create, failure: [{ requestTxn: { success: [{ requestDeleteRange: { key } }] } }] })
+
   expect(await finish()).toMatchObject([
     { succeeded: true, revision: 2, operations: [{ type: 'compare' }, { type: 'put', key: 'k' }] },
     { succeeded: false, revision: 3, operations: [{ type: 'compare' }, { type: 'delete', key: 'k' }] },
@@ -104,8 +110,10 @@ test('a write with a large response is recorded with its branch and its number o
   const { calls, finish } = await audited()
   const key = bytes('k')
   const value = new Uint8Array(100_000)
+
   await calls.call(txn, { success: [{ requestPut: { key, value } }, { requestRange: { key } }] })
   await calls.call(deleteRange, { key, prevKv: true })
+
   expect(await finish()).toMatchObject([
     { method: 'KV/Txn', succeeded: true, revision: 2, operations: [{ type: 'put' }, { type: 'get' }] },
     { method: 'KV/DeleteRange', deleted: 1, revision: 3 },
@@ -114,33 +122,44 @@ test('a write with a large response is recorded with its branch and its number o
 
 test('rejected and unknown writes are told apart, and a client that leaves does not hide its write', async () => {
   const { node, calls, finish } = await audited()
+
+  // A rejected write, one without an outcome, and one that is applied after its client has left.
   for (const failure of [noLeader, new Unknown('no response', { code: 'timeout' }), undefined]) {
     node.replica.failure = failure
     const response = calls.call(put, { key: bytes('k') })
     if (failure === undefined) calls.cancel()
     await response
   }
+
+  // The log is closed before this abandoned write is applied.
   void calls.call(put, { key: bytes('k') })
   calls.cancel()
+
   expect((await finish()).map(({ outcome }) => outcome)).toEqual(['rejected', 'unknown', 'ok', 'unknown'])
 })
 
 test('prefixes select the requests whose keys may begin with them', async () => {
   const { calls, finish } = await audited({ reads: true, prefixes: ['b/', 'x/'] })
+  // Each entry is a key, and optionally the end of its range.
   const inside = [['b/'], ['b/1'], ['a', 'b/1'], ['a', '\0'], ['b/9', 'c'], ['c', 'z']] as const
   const outside = [['b'], ['b0'], ['a', 'b/'], ['b0', 'x'], ['y', '\0']] as const
+
   for (const [key, end = ''] of [...inside, ...outside])
     await calls.call(range, { key: bytes(key), rangeEnd: bytes(end) })
   await calls.call('/etcdserverpb.Auth/RoleAdd', { name: 'r' })
+
   expect((await finish()).map(({ key, role }) => key ?? role)).toEqual([...inside.map(([key]) => key), 'r'])
 })
 
 test('a renamed file is replaced, and records that had to be dropped are counted in the log', async () => {
   const path = newPath()
   const errors: string[] = []
+  // Only 16 bytes may wait, which is two records.
   const file = new AuditFile(path, { ...silent, error: (message) => void errors.push(message) }, 16)
   file.append({ n: 1 })
   await file.flush()
+
+  // The file is rotated, and a directory in its place makes every write fail.
   renameSync(path, `${path}.1`)
   mkdirSync(path)
   for (const n of [2, 3, 4, 5]) {
@@ -148,10 +167,12 @@ test('a renamed file is replaced, and records that had to be dropped are counted
     await file.flush()
   }
   expect(errors).toEqual([expect.stringContaining('cannot write the audit log'), expect.stringContaining('dropping')])
+
   rmSync(path, { recursive: true })
   await file.flush()
   file.append({ n: 6 })
   await file.close()
+
   expect(recordsIn(`${path}.1`)).toEqual([{ n: 1 }])
   expect(recordsIn(path)).toMatchObject([{ n: 2 }, { n: 3 }, { dropped: 2 }, { n: 6 }])
   expect(file.dropped).toBe(2)
@@ -174,6 +195,7 @@ test('a real member records gateway requests, snapshots, and allowed and denied 
     stream.send(request)
     return stream.next(60_000)
   }
+
   await askHttp(node.port, 'POST', '/v3/kv/put', '{"key":"aw=="}')
   await ask('Watch/Watch', { createRequest: { key: 'aw==' } })
   await askHttp(node.port, 'POST', '/v3/maintenance/snapshot', '{}')
@@ -183,6 +205,7 @@ test('a real member records gateway requests, snapshots, and allowed and denied 
   await ask('Watch/Watch', { createRequest: { key: 'bA==' } })
   client.close()
   await node.halt()
+
   expect(recordsIn(auditLogFile).filter(({ method }) => !/^(Cluster|Auth)/.test(String(method)))).toMatchObject([
     { method: 'KV/Put', client: expect.stringMatching(/^127\.0\.0\.1:\d+$/), key: 'k', revision: 2, outcome: 'ok' },
     { method: 'Watch/Watch', key: 'k', outcome: 'ok' },

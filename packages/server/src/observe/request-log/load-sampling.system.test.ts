@@ -13,7 +13,10 @@ import { silent } from '../../../test/fixtures/one-node.ts'
 
 beforeEach(() => {
   let state = 1
-  const random = vi.spyOn(Math, 'random').mockImplementation(() => (state = (state * 48_271) % 0x7fff_ffff) / 2 ** 31)
+  const random = vi.spyOn(Math, 'random').mockImplementation(() => {
+    state = (state * 48_271) % 0x7fff_ffff
+    return state / 2 ** 31
+  })
   return () => random.mockRestore()
 })
 
@@ -22,17 +25,22 @@ afterEach(() => void vi.useRealTimers())
 test('a sampler measures few of many events, and all of them again when they become rare', () => {
   vi.useFakeTimers()
   const sampler = new Sampler()
-  const second = (length: number): number[] => {
+  /** Lets one second with `length` events pass, and returns the weights of those that were sampled. */
+  const runSecond = (length: number): number[] => {
     const weights = Array.from({ length }, () => sampler.next()).filter((weight) => weight > 0)
     vi.advanceTimersByTime(1000)
     return weights
   }
-  const weights = Array.from({ length: 10 }, () => second(10_000)).flat()
+
+  const weights = Array.from({ length: 10 }, () => runSecond(10_000)).flat()
   expect(weights.length).toBeLessThan(1700)
   expect(weights.reduce((sum, weight) => sum + weight) / 100_000).toBeCloseTo(1, 0.5)
-  second(1)
-  expect(second(100)).toEqual(Array.from({ length: 100 }, () => 1))
-  second(0)
+
+  runSecond(1)
+  expect(runSecond(100)).toEqual(Array.from({ length: 100 }, () => 1))
+
+  // The timer stops after an idle second.
+  runSecond(0)
   expect(vi.getTimerCount()).toBe(0)
 })
 
@@ -42,8 +50,10 @@ test('one range among many reads of single keys is counted exactly', async () =>
   const route: Route = { unary: (call) => call.respond(new Uint8Array(10)) }
   const calls = new DirectCalls(withMonitors(new Map([[path, route]]), [loadSampling(etcd, silent)]))
   const get = encode('RangeRequest', { key: bytes('hot/a') })
+
   for (let i = 0; i < 5000; i++) void calls.raw(path, get.slice())
   await calls.call(path, { key: bytes('\0'), rangeEnd: bytes('\0') })
+
   const sum = new LoadTables()
   for (const slice of etcd.load.requests.last(60, performance.now()).slices) sum.addAll(slice)
   const [hot, all] = sum.report().prefixes ?? []

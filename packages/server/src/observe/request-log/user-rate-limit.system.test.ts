@@ -28,6 +28,7 @@ async function limited(): Promise<{
   const warnings: object[] = []
   const log = { ...silent, warn: (_: string, fields: object = {}) => void warnings.push(fields) }
   const calls = new DirectCalls(withMonitors(etcdRoutes(etcd), [new UserRateLimit(etcd, 2, log, () => clock.now)]))
+
   await calls.call('/etcdserverpb.Auth/RoleAdd', { name: 'writer' })
   await calls.call('/etcdserverpb.Auth/RoleGrantPermission', { name: 'writer', perm: { type: 2, key } })
   await calls.call('/etcdserverpb.Auth/UserAdd', { name: 'other', password: 'secret' })
@@ -35,6 +36,8 @@ async function limited(): Promise<{
   await calls.logIn('root')
   for (const user of ['app', 'other']) await calls.call('/etcdserverpb.Auth/UserGrantRole', { user, role: 'writer' })
   await calls.logIn('app')
+
+  /** Tries this many puts, and returns how many were applied. The others must be rejected by the limit. */
   const accepted = async (attempts: number): Promise<number> => {
     const before = etcd.member.store.revision
     const refusals: string[] = []
@@ -51,14 +54,19 @@ async function limited(): Promise<{
 
 test('each user has its own limit, which saves up at most a second, and root has none', async () => {
   const { calls, clock, warnings, accepted } = await limited()
+
   expect(await accepted(5)).toBe(2)
   expect(warnings).toEqual([{ client: '192.0.2.1:5000', user: 'app', method: 'KV/Put' }])
+
   clock.now += 500
   expect(await accepted(5)).toBe(1)
+
   clock.now += 60_000
   expect(await accepted(5)).toBe(2)
+
   await calls.logIn('other')
   expect(await accepted(5)).toBe(2)
+
   await calls.logIn('root')
   expect(await accepted(5)).toBe(5)
 })
@@ -70,6 +78,7 @@ test.each([
   const { calls, clock, accepted } = await limited()
   await calls.call(put, { key, value: new Uint8Array(times * 64 * 1024) })
   await calls.call(range, { key })
+
   clock.now = ms - 1
   expect(await accepted(1)).toBe(0)
   clock.now += 2
@@ -79,7 +88,9 @@ test.each([
 test('a user over the limit can still log in and revoke a lease', async () => {
   const { calls, accepted } = await limited()
   await calls.call('/etcdserverpb.Lease/LeaseGrant', { id: 7n, ttl: 600 })
+
   expect(await accepted(2)).toBe(1)
+
   await calls.logIn('app')
   expect(await calls.call('/etcdserverpb.Lease/LeaseRevoke', { id: 7n })).toBeInstanceOf(Uint8Array)
   expect(await accepted(1)).toBe(0)
@@ -94,26 +105,32 @@ test('a real member rejects a limited write with the reason, limits streamed ran
   })
   const synod = async (line: string): ReturnType<typeof runHere> =>
     runHere([...line.split(' '), '--endpoints', node.url])
+
   await client.call('KV/Put', { key: btoa('k'), value: btoa('x'.repeat(1024 * 1024)) })
-  const users = ['user add root:pw', 'user grant-role root root', 'user add app:pw', 'role add writer']
-  for (const line of [
-    ...users,
+  const setUpUsers = [
+    'user add root:pw',
+    'user grant-role root root',
+    'user add app:pw',
+    'role add writer',
     'role grant-permission writer readwrite k',
     'user grant-role app writer',
     'auth enable',
-  ])
-    expect(await synod(line)).toMatchObject({ code: 0 })
+  ]
+  for (const line of setUpUsers) expect(await synod(line)).toMatchObject({ code: 0 })
+
   const { token } = Object(await client.call('Auth/Authenticate', { name: 'app', password: 'pw' })) as { token: string }
-  const first = async (method: string, request: Parameters<EtcdClient['call']>[1]): Promise<unknown> => {
+  const firstResponse = async (method: string, request: Parameters<EtcdClient['call']>[1]): Promise<unknown> => {
     const stream = client.stream(method, { token })
     stream.send(request)
     return stream.next(30_000).finally(() => stream.cancel())
   }
-  // This blocks the user for eleven seconds.
-  expect(await first('KV/RangeStream', { key: btoa('k') })).not.toBeInstanceOf(Ended)
-  expect(await first('KV/RangeStream', { key: btoa('k') })).toEqual(new Ended(8, tooMany))
+
+  // The response of 1 MiB blocks the user for eleven seconds.
+  expect(await firstResponse('KV/RangeStream', { key: btoa('k') })).not.toBeInstanceOf(Ended)
+  expect(await firstResponse('KV/RangeStream', { key: btoa('k') })).toEqual(new Ended(8, tooMany))
   const refused = await synod('put k v --user app:pw')
   expect(refused.stderr).toMatch(/too many requests .*--user-rate-limit\): retry in \d+ ms/)
   expect(refused.code).toBe(1)
-  expect(await first('Watch/Watch', { createRequest: { key: btoa('k') } })).toMatchObject({ created: true })
+
+  expect(await firstResponse('Watch/Watch', { createRequest: { key: btoa('k') } })).toMatchObject({ created: true })
 })

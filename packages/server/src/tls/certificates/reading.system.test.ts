@@ -13,18 +13,21 @@ function fingerprints(pem: string): string[] {
   return certificatesIn(pem).map(({ fingerprint256 }) => fingerprint256)
 }
 
-test('a certificate in DER, or in UTF-16 as Windows saves it', () => {
+test('a certificate is read from PEM, from DER, and from UTF-16 as Windows saves it', () => {
   const wide = Buffer.from(`\uFEFF${certificate}`, 'utf16le')
+
   for (const bytes of [Buffer.from(certificate), x509.raw, wide, Buffer.from(wide).swap16()]) {
     const pem = pemOf(bytes)
+
     expect(fingerprints(pem)).toEqual([x509.fingerprint256])
     // OpenSSL looks for it at the beginning of a line.
     expect(pem).toMatch(/^-----BEGIN CERTIFICATE-----$/m)
   }
 })
 
-test.each(['pkcs8', 'sec1'] as const)('a key in DER: %s', (type) => {
+test.each(['pkcs8', 'sec1'] as const)('a key is read from DER in the format %s', (type) => {
   const der = createPrivateKey(key).export({ type, format: 'der' })
+
   expect(createPrivateKey(pemOf(der)).equals(createPrivateKey(key))).toBe(true)
 })
 
