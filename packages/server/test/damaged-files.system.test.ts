@@ -7,13 +7,15 @@ import { RealCluster } from './fixtures/real-cluster.ts'
 
 // Goal: a file that is short, missing or old is never used as if it were complete. Method: real members and files.
 
-async function started(members: number): Promise<{ cluster: RealCluster; copy: string }> {
+/** Also returns a free path, to which a test can copy a data directory. */
+async function startCluster(members: number): Promise<{ cluster: RealCluster; copy: string }> {
   const cluster = new RealCluster({ journalSegmentBytes: 1024 * 1024, snapshotCount: 20 })
   const folder = temporaryFolder()
   onTestFinished(async () => {
     await cluster.stop()
     folder[Symbol.dispose]()
   })
+
   await cluster.start(members)
   return { cluster, copy: join(folder.path, 'copy') }
 }
@@ -22,13 +24,13 @@ async function put(cluster: RealCluster, value: string): Promise<void> {
   await cluster.until(async () => 'header' in (await cluster.ask(1, 'KV/Put', { key: btoa('k'), value: btoa(value) })))
 }
 
-function putBack(copy: string, directory: string): void {
+function restoreCopy(copy: string, directory: string): void {
   rmSync(directory, { recursive: true })
   cpSync(copy, directory, { recursive: true })
 }
 
 test('doctor, the offline backup and a single member all report a short or missing file', async () => {
-  const { cluster, copy } = await started(1)
+  const { cluster, copy } = await startCluster(1)
   const member = cluster.member(1)
   const { directory } = member
   const files = (pattern: RegExp): string[] =>
@@ -36,28 +38,34 @@ test('doctor, the offline backup and a single member all report a short or missi
       .filter((name) => pattern.test(name))
       .toSorted()
       .map((name) => join(directory, name))
+
+  // Leave a snapshot and several journal segments, and keep an intact copy.
   for (let i = 0; i < 26; i++) await put(cluster, 'x'.repeat(50_000))
   await expect.poll(() => files(/^snapshot-\d/)).toHaveLength(1)
   await put(cluster, 'the last value')
   await member.stop(20_000)
   cpSync(directory, copy, { recursive: true })
+
   const [snapshot = ''] = files(/^snapshot-\d/)
   const [newest = '', spare = ''] = files(/^journal-\d/).slice(-2)
-  const last = readFileSync(newest).indexOf('the last value')
+  const lastValueOffset = readFileSync(newest).indexOf('the last value')
+
   const findings = async () =>
     (await checkContents(inspectDirectory(directory), 'raft')).filter(({ status }) => status !== 'ok')
   expect(await findings()).toEqual([])
 
-  for (const damage of [
-    () => truncateSync(newest, last),
+  const damages = [
+    () => truncateSync(newest, lastValueOffset),
     () => rmSync(newest),
     () => [newest, spare].map((file) => rmSync(file)),
-    () => writeFileSync(newest, readFileSync(newest).fill(0, last)),
+    () => writeFileSync(newest, readFileSync(newest).fill(0, lastValueOffset)),
     () => truncateSync(snapshot, statSync(snapshot).size >> 1),
     () => rmSync(snapshot),
-  ]) {
-    putBack(copy, directory)
+  ]
+  for (const damage of damages) {
+    restoreCopy(copy, directory)
     damage()
+
     expect(await findings(), String(damage)).toMatchObject([{ status: 'problem' }])
     expect(await runHere(['snapshot', 'save', `${copy}.db`, '--data-dir', directory])).toMatchObject({ code: 1 })
     await expect(member.start()).rejects.toThrow(/this is the only member/)
@@ -65,35 +73,41 @@ test('doctor, the offline backup and a single member all report a short or missi
 })
 
 test('doctor, the offline backup and the member all refuse the journal of another directory', async () => {
-  const { cluster, copy } = await started(1)
-  const { cluster: other } = await started(1)
+  const { cluster, copy } = await startCluster(1)
+  const { cluster: other } = await startCluster(1)
   const member = cluster.member(1)
   const { directory } = member
   await put(cluster, 'own')
   await put(other, 'a longer journal'.repeat(1000))
   await Promise.all([member.stop(20_000), other.member(1).stop(20_000)])
+
   const name = 'journal-0000000001'
   cpSync(join(other.member(1).directory, name), join(directory, name))
   const cause = `${name} belongs to another data directory`
+
   expect(JSON.stringify(await checkContents(inspectDirectory(directory), 'raft'))).toContain(cause)
   expect(await runHere(['snapshot', 'save', `${copy}.db`, '--data-dir', directory])).toMatchObject({ code: 1 })
   await expect(member.start()).rejects.toThrow(cause)
 })
 
 test('a member that is started on an older copy halts, and the next start repairs it', async () => {
-  const { cluster, copy } = await started(3)
+  const { cluster, copy } = await startCluster(3)
   const member = cluster.member(1)
   await put(cluster, 'old')
   await member.stop(20_000)
   cpSync(member.directory, copy, { recursive: true })
+
   await member.start()
   await put(cluster, 'new')
   await member.stop(20_000)
-  putBack(copy, member.directory)
+  restoreCopy(copy, member.directory)
+
+  // The member may find out during its start, or just after it.
   const [start] = await Promise.allSettled([member.start()])
   await expect
     .poll(() => (start.status === 'rejected' ? String(start.reason) : member.halted?.message))
     .toMatch(/older copy/)
+
   await member.stop()
   await member.start()
   await put(cluster, 'newest')

@@ -1,4 +1,5 @@
-// Programs as they were written against the first release (commit 78bc5fe). They must compile and run.
+// Goal: names that were renamed or deprecated since the first release (commit 78bc5fe) still compile and work. Method:
+// each test is a small program written against that release. The old names in backticks are the subject of the tests.
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -63,9 +64,10 @@ function ownEngine(env: EngineEnvironment<Message, Durable>): OwnEngine {
 
 type TallyMember = Member<Message, Durable, TallyContext>
 
-function elected(world: World<TallyMember>): TallyMember {
+function startAndElect(world: World<TallyMember>): TallyMember {
   const leader = (): TallyMember | undefined =>
     nodes.map((id) => world.node(id).member).find((member) => member?.standing.leading === true)
+
   for (const id of nodes) world.start(id)
   world.run(10_000, () => leader() !== undefined)
   return present(leader(), 'a leader is elected')
@@ -74,19 +76,22 @@ function elected(world: World<TallyMember>): TallyMember {
 function commits(world: World<TallyMember>, replica: Replica<TallyContext>): boolean {
   let isApplied = false
   replica.submit(tallyOperation(7), { applied: () => (isApplied = true), failed: nothing, readable: nothing })
+
   return world.run(5000, () => isApplied)
 }
 
 test('an engine with only `standing` runs in a world of members, and its `parting` is read', () => {
   const world = new MemberWorld({ seed: 1, nodes, machine }, { codec: raftCodec, engine: ownEngine })
-  const leader = elected(world)
+  const leader = startAndElect(world)
   expect(commits(world, leader)).toBe(true)
+
   const removed = present(
     leader.standing.membership.voters.find((id) => id !== leader.options.self),
     'a follower',
   )
   world.kill(removed)
   leader.change([{ type: 'remove', id: removed }], nothing)
+
   expect(world.run(5000, () => leader.engine.standing.parting.length > 0)).toBe(true)
   expect([leader.standing.parting, leader.status.removedPeers]).toEqual([[removed], [removed]])
   expect([leader.standing.stranded, leader.status.unrepairable]).toEqual([false, false])
@@ -100,6 +105,7 @@ test('an engine with only `standing` runs in the suite and in a random world', (
     look: ({ id }) => id,
   }
   const [claim] = logEngineClaims(parts)
+
   expect(() => present(claim, 'a claim').prove()).not.toThrow()
   expect(randomWorld(parts, 1)).toEqual(randomWorld({ ...parts, create: (env) => new Raft(env, raftOptions) }, 1))
 })
@@ -107,14 +113,16 @@ test('an engine with only `standing` runs in the suite and in a random world', (
 test('`standing` of Multi-Paxos follows its state', () => {
   const engine = new MultiPaxos({ self: 'a' } as MultiPaxos['env'], defaultMultiPaxosOptions)
   const { standing } = engine
+
   engine.state.decided = 3
   expect([standing.decided, standing.parting, standing.stranded]).toEqual([3, [], false])
 })
 
 test('a member has `standing`, `departing`, `tally` and `hasRoom`', () => {
-  const member = elected(new RaftWorld({ seed: 1, nodes, machine }))
+  const member = startAndElect(new RaftWorld({ seed: 1, nodes, machine }))
   const replica: Replica<TallyContext> = member
   expect([replica.standing.leader, replica.departing, member.hasRoom()]).toEqual([member.options.self, false, true])
+
   const before = member.tally.leaderChanges
   member.tally.led({ leader: 'z' })
   expect(member.tally.leaderChanges).toBe(before + 1)
@@ -127,6 +135,7 @@ test('`trust` of a member follows `distrust` of its engine', () => {
     const world = new MemberWorld({ seed: 1, nodes, machine }, { codec: raftCodec, engine })
     world.start('a')
     world.run(100)
+
     const { trust } = present(world.member('a'), 'a member')
     return [
       trust.forwardsToLeader,
@@ -135,6 +144,7 @@ test('`trust` of a member follows `distrust` of its engine', () => {
       trust.believes(new Set('bc')),
     ]
   })
+
   expect(policies).toEqual([
     [true, true, true, true],
     [false, false, false, true],
@@ -143,19 +153,23 @@ test('`trust` of a member follows `distrust` of its engine', () => {
 
 test('the state of Raft has `heard`, `beats` and `parting`, which stay out of clones', () => {
   const world = new RaftWorld({ seed: 1, nodes, machine })
-  const leader = elected(world)
+  const leader = startAndElect(world)
   const state = leader.engine.state as RaftState
+
   const removed = present(
     nodes.find((id) => id !== leader.options.self),
     'a follower',
   )
+
   world.kill(removed)
   leader.change([{ type: 'remove', id: removed }], nothing)
   expect(world.run(5000, () => state.progress[removed]?.parting !== undefined)).toBe(true)
+
   expect(state.progress[removed]?.parting?.left).toBe(10)
   expect(state.beats).toBe(state.heartbeatRounds)
   state.heard = true
   expect(state.heardFromLeader).toBe(true)
+
   expect(JSON.stringify(state)).not.toMatch(/"(heard|beats|parting|left)"/)
   expect(Object.getOwnPropertyNames(structuredClone(state))).toEqual(Object.keys(state))
 })
@@ -163,13 +177,15 @@ test('the state of Raft has `heard`, `beats` and `parting`, which stay out of cl
 test('the state of Multi-Paxos has its former names', () => {
   const { state } = new MultiPaxos({ self: 'a' } as MultiPaxos['env'], defaultMultiPaxosOptions)
   Object.assign(state, { heard: true, seen: 3, behind: 4 })
+
   expect(state).toMatchObject({ heardFromLeader: true, highestRoundSeen: 3, mustLearnThrough: 4 })
   expect([state.goesBy, state.beats]).toEqual([state.activeMembership, state.heartbeatRounds])
   expect(Object.keys(state)).not.toContain('goesBy')
 })
 
 test('the parts of a member have their former names, and so have their methods', () => {
-  const member = elected(new RaftWorld({ seed: 1, nodes, machine }))
+  const member = startAndElect(new RaftWorld({ seed: 1, nodes, machine }))
+
   expect(member.news).toBe(member.deferredMessages)
   expect(member.acquaintances).toBe(member.membership.knownDisks)
   expect(member.publication).toBe(member.membership.selfDescription)
@@ -177,6 +193,7 @@ test('the parts of a member have their former names, and so have their methods',
   expect(member.upkeep).toBe(member.snapshots.compaction)
   expect(member.journal.holder).toBe(member.journal.dependencies)
   expect([member.circle.hears('b'), member.departure.begun, member.room.here]).toEqual([true, false, true])
+
   const settle = vi.spyOn(member, 'afterEngineCall')
   member.settled()
   expect(settle).toHaveBeenCalledOnce()
@@ -187,6 +204,7 @@ test('a key finds its earlier changes with `last`', () => {
   for (const key of ['a', 'b', 'a', 'a']) store.apply(putOf(Buffer.from(key), Buffer.from('v')))
   const key = present(store.keys.get('a'), 'the key')
   const revisionOf = (place: number): number => store.log.pageOf(place).modRevision(place)
+
   expect(revisionOf(key.last((place) => revisionOf(place) <= 3))).toBe(2)
   expect([key.last(() => true), key.last(() => false)]).toEqual([key.newest, 0])
 })
@@ -210,7 +228,8 @@ test('links with only `estrange` are told of a removed member', () => {
       this.inner.estrange?.(peer)
     }
   }
-  const all: OwnLinks[] = []
+
+  const allLinks: OwnLinks[] = []
   const contacts = Object.fromEntries(nodes.map((name) => [name, writeContact({ name })]))
   const membership = { ...voting(nodes), contacts }
   const world = new World<TallyMember>({
@@ -218,7 +237,7 @@ test('links with only `estrange` are told of a removed member', () => {
     nodes,
     member: (self, ports, diskId) => {
       const links = new OwnLinks(ports.links)
-      all.push(links)
+      allLinks.push(links)
       const options = { ...defaultMemberOptions, cluster: '00000000000000c1', self, membership, diskId }
       return new Member({
         ports: { ...ports, links },
@@ -229,27 +248,33 @@ test('links with only `estrange` are told of a removed member', () => {
       })
     },
   })
-  const leader = elected(world)
+
+  const leader = startAndElect(world)
   expect(commits(world, leader)).toBe(true)
+
   const removed = present(
     nodes.find((id) => id !== leader.options.self),
     'a follower',
   )
+
   leader.change([{ type: 'remove', id: removed }], nothing)
-  expect(world.run(30_000, () => all.some(({ estranged }) => estranged.includes(removed)))).toBe(true)
+  expect(world.run(30_000, () => allLinks.some(({ estranged }) => estranged.includes(removed)))).toBe(true)
 })
 
 test('a transport has `estrange`', () => {
   const listen = { host: '127.0.0.1', port: 0 }
   const transport = new Transport({ host: new GuardedHost(nothing), listen, log: silent, random: () => 0.5 })
   const required = vi.spyOn(transport, 'requireHandshake')
+
   transport.estrange('b')
   expect(required.mock.calls).toEqual([['b']])
 })
 
 test('a world has `visit`, and its links have `impose` and `lift`', () => {
   const world = new RaftWorld({ seed: 1, nodes, machine })
-  const [link, cut] = [world.link('a>b'), { cut: true }]
+  const link = world.link('a>b')
+  const cut = { cut: true }
+
   link.impose(cut)
   expect(link.isCut).toBe(true)
   link.lift(cut)
@@ -272,6 +297,7 @@ test('a part reads its state as `own`', () => {
     }
   }
   const state = { count: 1 }
+
   expect([new Counter(() => state).next(), state.count]).toEqual([2, 2])
 })
 
@@ -287,12 +313,15 @@ test('a detector may override `beat` and `hear`', () => {
       return super.hear(stamp, from)
     }
   }
+
   const send = (to: NodeId): void => void calls.push(`send ${to}`)
   const env = { self: 'a', send, sendAhead: send, setTimer: nothing, clearTimer: nothing, choose: () => 0 }
   const state = { ...initialDetectorState }
   const detector = new Logged(env, ['a', 'b'], { intervalMin: 1, intervalMax: 2, delayMax: 3 }, () => state)
+
   detector.start(1)
   detector.receive({ type: 'heartbeat', incarnation: 1, sequence: 1 }, 'b')
+
   expect(calls).toEqual(['beat', 'send b', 'hear b'])
   expect(state.heard).toEqual({ b: { incarnation: 1, sequence: 1 } })
 })
@@ -301,9 +330,11 @@ test('the keys of a store are a map', () => {
   const store = new Store()
   for (const key of ['a', 'b']) store.apply(putOf(Buffer.from(key), Buffer.from('v')))
   const keys: ReadonlyMap<string, { readonly text: string; readonly exists: boolean }> = store.keys
+
   expect([...keys.keys()]).toEqual(['a', 'b'])
   expect(keys.values().next().value).toMatchObject({ text: 'a', exists: true })
   expect([...keys]).toEqual([...keys.entries()])
+
   const visited: [string, unknown][] = []
   keys.forEach((key, text) => visited.push([text, key]))
   expect(visited).toEqual(['a', 'b'].map((text) => [text, keys.get(text)]))
@@ -319,7 +350,8 @@ test('a contact, a call and the traffic of a peer are built without the later fi
 test('a server starts from a configuration without the later fields', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'synod-deprecated-'))
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
-  const same = {
+
+  const sharedFields = {
     name: 'a',
     engine: 'raft',
     heartbeatInterval: 10,
@@ -327,7 +359,7 @@ test('a server starts from a configuration without the later fields', async () =
     maxRequestBytes: 4096,
   } as const
   const { clientAddresses, peerAddress, cluster, self } = resolveConfig({
-    ...same,
+    ...sharedFields,
     listenClientUrls: 'http://127.0.0.1:0',
     listenPeerUrls: 'http://127.0.0.1:0',
     initialClusterToken: 'deprecated',
@@ -337,8 +369,9 @@ test('a server starts from a configuration without the later fields', async () =
     logLevel: 'error',
     logFormat: 'json',
   })
+
   const config: ServerConfig = {
-    ...same,
+    ...sharedFields,
     directory,
     clientAddresses,
     metricsAddresses: [],
@@ -356,12 +389,13 @@ test('a server starts from a configuration without the later fields', async () =
     slowSyncThreshold: 0,
     warnings: [],
   }
+
   const server = await startServer(config, silent)
   try {
     expect(server.seat).toBe(server.identity)
     const body = JSON.stringify({ key: btoa('k'), value: btoa('v') })
-    const answer = await fetch(`${server.clientUrls[0]}/v3/kv/put`, { method: 'POST', body })
-    expect(await answer.json()).toMatchObject({ header: { revision: '2' } })
+    const response = await fetch(`${server.clientUrls[0]}/v3/kv/put`, { method: 'POST', body })
+    expect(await response.json()).toMatchObject({ header: { revision: '2' } })
   } finally {
     await server.stop(100)
   }

@@ -46,6 +46,7 @@ beforeAll(async () => {
   const { cert: certFile, key: keyFile } = writePair(folder.path, 'server', authority.issue())
   const trustedCaFile = join(folder.path, 'ca.crt')
   writeFileSync(trustedCaFile, authority.pem)
+
   const config = configFor('m1', {
     dataDir: join(folder.path, 'data'),
     listenClientUrls: `https://127.0.0.1:${port}`,
@@ -59,10 +60,12 @@ beforeAll(async () => {
     slowRequestThreshold: 1,
     bcryptCost: 4,
   })
+
   server = await despiteSpawns(async () =>
     startServer(config, { ...silent, error: (...line) => void errors.push(line) }),
   )
   await server.ready
+
   await post('auth/user/add', { name: 'root', password: 'secret' })
   await post('auth/user/grant', { user: 'root', role: 'root' })
   await post('auth/enable', {})
@@ -99,10 +102,11 @@ const requests: readonly Request[] = [
 ]
 
 /** A client's own connection fails when it gives up. */
-const expected = (): void => {}
+const ignoreError = (): void => {}
 
-class Quitter {
-  readonly tcp = connectTcp({ port, host: '127.0.0.1', noDelay: true }).on('error', expected)
+/** One connection to the member, which sends at most one request and then gives up. */
+class QuittingClient {
+  readonly tcp = connectTcp({ port, host: '127.0.0.1', noDelay: true }).on('error', ignoreError)
   readonly socket: TLSSocket
   responded: Promise<unknown> | undefined
   private readonly frontEnd: FrontEnd
@@ -112,26 +116,31 @@ class Quitter {
   constructor(frontEnd: FrontEnd) {
     this.frontEnd = frontEnd
     const ALPNProtocols = [frontEnd === 'HTTP/1.1' ? 'http/1.1' : 'h2']
-    this.socket = connectTls({ ...tls, socket: this.tcp, ALPNProtocols }).on('error', expected)
+    this.socket = connectTls({ ...tls, socket: this.tcp, ALPNProtocols }).on('error', ignoreError)
   }
 
+  /** Unless `isWhole`, the last byte of the request is withheld. */
   async send([path, body]: Request, isWhole = true): Promise<void> {
     const method = body === undefined ? 'GET' : 'POST'
     const json = body === undefined ? '' : JSON.stringify(body)
     const host = `127.0.0.1:${port}`
     const origin = path.startsWith('/console') ? { origin: `https://${host}` } : {}
+
     if (this.frontEnd === 'HTTP/1.1') {
-      const headers = Object.entries({ host, ...origin, 'content-length': json.length }).map((one) => one.join(': '))
+      const headers = Object.entries({ host, ...origin, 'content-length': json.length }).map((header) =>
+        header.join(': '),
+      )
       const text = [`${method} ${path} HTTP/1.1`, ...headers, '', json].join('\r\n')
       this.responded = new Promise((resolve) => this.socket.once('data', resolve))
       this.socket.write(isWhole ? text : text.slice(0, -1))
     } else {
-      const session = connectHttp2(`https://${host}`, { createConnection: () => this.socket }).on('error', expected)
+      const session = connectHttp2(`https://${host}`, { createConnection: () => this.socket }).on('error', ignoreError)
       await once(session, 'remoteSettings')
+
       const [headers, bytes] = this.frontEnd === 'gRPC' ? asGrpc(path, json) : [{ ':path': path }, Buffer.from(json)]
       const aborter = new AbortController()
       const options = { endStream: false, signal: aborter.signal }
-      const stream = session.request({ ':method': method, ...headers, ...origin }, options).on('error', expected)
+      const stream = session.request({ ':method': method, ...headers, ...origin }, options).on('error', ignoreError)
       this.responded = new Promise((resolve) => stream.once('response', resolve))
       this.cancel = () => aborter.abort()
       if (isWhole) stream.end(bytes)
@@ -148,11 +157,13 @@ class Quitter {
   }
 }
 
+/** Translates a request for the JSON gateway into the same request for gRPC. */
 function asGrpc(path: string, json: string): [headers: object, body: Buffer] {
   const route = present(gatewayRoutes.get(path), 'the path has a method')
   const out = new ProtoWriter()
   writeJson(out, route.request, new JsonReader(json))
   const body = Buffer.concat([Buffer.alloc(5), out.finish()])
+
   body.writeUInt32BE(body.length - 5, 1)
   return [{ ':path': route.method, 'content-type': 'application/grpc', te: 'trailers' }, body]
 }
@@ -160,6 +171,8 @@ function asGrpc(path: string, json: string): [headers: object, body: Buffer] {
 test.for(frontEnds)('%s: a write whose client leaves during consensus is audited with its user', async (frontEnd) => {
   for (const ending of endings) {
     const name = `${frontEnd} ${ending}`
+
+    // Hold the write back just before consensus, until the test calls `commit`.
     const held = Promise.withResolvers<() => void>()
     const submit = vi.spyOn(LocalMember.prototype, 'submit').mockImplementation(function (
       this: LocalMember,
@@ -170,14 +183,17 @@ test.for(frontEnds)('%s: a write whose client leaves during consensus is audited
       // A write that is already in consensus is not dropped from the queue when its caller leaves.
       held.resolve(() => this.submit(operation, overlay(context, { caller: { cancelled: false } })))
     })
-    const client = new Quitter(frontEnd)
+
+    const client = new QuittingClient(frontEnd)
     await once(client.socket, 'secureConnect')
     await client.send(['/v3/kv/put', { key: btoa(name) }])
     const commit = await held.promise
     await client.quit(ending)
+
     // The member notices the disconnection before it serves a later connection.
     await post('kv/range', { key: btoa(name) })
     commit()
+
     const record = `"user":"root","certificate":"root","method":"KV/Put","key":"${name}","outcome":"ok"`
     await expect.poll(() => readFileSync(auditLogFile, 'utf8'), { interval: 10 }).toContain(record)
   }
@@ -185,18 +201,19 @@ test.for(frontEnds)('%s: a write whose client leaves during consensus is audited
 })
 
 test.for(frontEnds)('%s: clients may disconnect at every stage', async (frontEnd) => {
-  const served = requests.filter(([path]) => frontEnd !== 'gRPC' || gatewayRoutes.has(path))
+  const servedRequests = requests.filter(([path]) => frontEnd !== 'gRPC' || gatewayRoutes.has(path))
   for (const [reached, stage] of stages.entries()) {
     const sends = reached >= stages.indexOf('partial request')
-    for (const request of sends ? served : served.slice(0, 1))
+    for (const request of sends ? servedRequests : servedRequests.slice(0, 1))
       for (const ending of endings) {
-        const client = new Quitter(frontEnd)
+        const client = new QuittingClient(frontEnd)
         await (stage === 'handshake' ? once(client.tcp, 'connect') : once(client.socket, 'secureConnect'))
         if (sends) await client.send(request, stage !== 'partial request')
         if (stage === 'partial response') await client.responded
         await client.quit(ending)
       }
   }
+
   await post('kv/put', { key: btoa('after') })
   expect(errors).toEqual([])
 })

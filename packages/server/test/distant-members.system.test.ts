@@ -14,6 +14,7 @@ const calm = { seeds: 1, faults: [] } as const
 test('a seed peer may take longer than the timeout, if each step is within it', async () => {
   await simulateCluster({ ...calm, members: 1, latency: 300 }, async (world) => {
     await world.process('frozen', async () => void createServer().listen(2380))
+
     await world.process('joining', async () => {
       const ask = async (host: string): Promise<unknown> =>
         askForIntroduction({ host, port: 2380, secure: false }, 1000)
@@ -27,17 +28,21 @@ test.each(simulatedEngines)('a %s leader that stops waits for its distant succes
   const lines: string[] = []
   const record = (line: string): void => void lines.push(line)
   const log = { debug: record, info: record, warn: record, error: record }
+
   await simulateCluster({ ...calm, members: 0, latency: 150 }, async (world) => {
     const members = memberConfigs(3, engine).map(async (config) =>
       world.process(config.name, async () => {
         const server = await startServer(config, log)
         await server.ready
         await sleep(3000)
+
+        // Only the leader stops.
         const election = lines.find((line) => line.startsWith('elected leader'))
         if (election?.startsWith(`elected leader ${config.name}`) === true) await server.stop(5000)
       }),
     )
     await Promise.all(members)
   })
+
   expect(lines.filter((line) => /successor|transferred leadership/.test(line))).toEqual(['transferred leadership'])
 })

@@ -13,11 +13,13 @@ const value = (text: string): string => Buffer.from(text).toString('base64')
 test('Multi-Paxos behind the server, and a directory that remembers its engine', async () => {
   const cluster = await new RealCluster({ engine: 'multi-paxos' }).start(3)
   try {
+    // Each member reads what the previous one wrote.
     for (const number of [1, 2, 3]) {
       await cluster.ask(number, 'KV/Put', { key, value: value(`by ${number}`) })
       const { kvs } = await cluster.ask((number % 3) + 1, 'KV/Range', { key })
       expect(kvs).toMatchObject([{ value: value(`by ${number}`) }])
     }
+
     const endpoints = [1, 2, 3].map((number) => cluster.member(number).url).join(',')
     const status = await runHere(['status', '--endpoints', endpoints])
     expect(status.stdout).toMatch(/^Synod .* with multi-paxos, /m)
@@ -47,8 +49,8 @@ test("an added member starts only with its cluster's engine", async () => {
   try {
     const added = await cluster.plan()
     const { name, peerUrl, directory } = added
-    const said = await runHere(['member', 'add', name, '--peer-urls', peerUrl, '--endpoints', cluster.member(1).url])
-    expect(said.stderr + said.stdout).toMatch(/synod start .*--engine=multi-paxos/)
+    const result = await runHere(['member', 'add', name, '--peer-urls', peerUrl, '--endpoints', cluster.member(1).url])
+    expect(result.stderr + result.stdout).toMatch(/synod start .*--engine=multi-paxos/)
 
     const initialCluster = `${name}=${peerUrl},m1=${cluster.member(1).peerUrl}`
     const flags = { initialCluster, initialClusterState: 'existing' } as const
@@ -77,22 +79,31 @@ test('PBFT behind the server: writes and reads at each member, and without the p
       const { kvs } = await cluster.ask((number % 4) + 1, 'KV/Range', { key })
       expect(kvs).toMatchObject([{ value: value(`by ${number}`) }])
     }
+
     const endpoints = cluster.members.map(({ url }) => url).join(',')
     const agreed = await runHere(['get', 'k', '--agree', '--endpoints', endpoints])
     expect(agreed).toEqual({ code: 0, stdout: 'k\nby 4\n', stderr: '4 of 4 endpoints agree\n' })
+
+    // One member alone can neither add nor remove another.
     const added = await cluster.ask(1, 'Cluster/MemberAdd', { peerURLs: ['http://127.0.0.1:1'] })
     expect(added).toMatchObject({ error: { message: expect.stringMatching(/needs a public key of its own/) } })
     const removed = await runHere(['member', 'remove', 'm4', '--endpoints', cluster.member(1).url])
     expect(removed.stderr).toMatch(/names 1 of the members, and 3 of 4 must consent to this change/)
+
+    // Leadership passes in the order of the members' IDs, so it cannot skip a member.
     const primary = await cluster.leader()
     const inTurn = cluster.members.toSorted((a, b) => (a.id < b.id ? -1 : 1))
-    const [, next, later] = [...inTurn, ...inTurn].slice(inTurn.indexOf(cluster.member(primary)))
+    const primaryPosition = inTurn.indexOf(cluster.member(primary))
+    const next = inTurn[(primaryPosition + 1) % 4]
+    const later = inTurn[(primaryPosition + 2) % 4]
     const moved = await runHere(['move-leader', later?.name ?? '', '--endpoints', endpoints])
     expect(moved.stderr).toMatch(new RegExp(`the next one is 0*${next?.id.toString(16)} \\(${next?.name}\\)`))
+
     await cluster.member(primary).stop()
     const other = (primary % 4) + 1
     await cluster.ask(other, 'KV/Put', { key, value: value('without the primary') })
     expect(await cluster.leader()).not.toBe(primary)
+
     await cluster.member(primary).start()
     const { kvs } = await cluster.ask(primary, 'KV/Range', { key })
     expect(kvs).toMatchObject([{ value: value('without the primary') }])
@@ -113,6 +124,7 @@ test('a former primary finds a leader again though no client writes', async () =
       await cluster.member(primary).start()
       await cluster.until(async () => (await fetch(`${cluster.member(primary).url}/readyz`)).ok)
     }
+
     expect(await cluster.leader()).not.toBe(primary)
   } finally {
     await cluster.stop()
@@ -126,6 +138,8 @@ test('a PBFT member with a damaged journal is repaired, and votes again', async 
   try {
     const puts = 150
     for (let i = 1; i <= puts; i++) await cluster.ask(1, 'KV/Put', { key, value: value(`number ${i}.`) })
+
+    // Overwrite part of one record in member 4's journal.
     const damaged = cluster.member(4)
     await damaged.stop()
     const [first = ''] = readdirSync(damaged.directory)
@@ -133,15 +147,19 @@ test('a PBFT member with a damaged journal is repaired, and votes again', async 
       .toSorted()
     const journal = join(damaged.directory, first)
     const bytes = readFileSync(journal)
-    const at = bytes.indexOf('number 140.')
-    writeFileSync(journal, bytes.fill(0xff, at, at + 8))
+    const offset = bytes.indexOf('number 140.')
+    writeFileSync(journal, bytes.fill(0xff, offset, offset + 8))
+
     await damaged.start()
-    const check = async (): Promise<string> => (await fetch(`${damaged.url}/readyz/data_corruption`)).text()
-    expect(await check()).toContain('being repaired')
-    await cluster.until(async () => (await check()) === 'ok\n')
+    const repairStatus = async (): Promise<string> => (await fetch(`${damaged.url}/readyz/data_corruption`)).text()
+    expect(await repairStatus()).toContain('being repaired')
+    await cluster.until(async () => (await repairStatus()) === 'ok\n')
+
+    // With member 2 down, every quorum needs the repaired member.
     await cluster.member(2).stop()
     await cluster.until(async () => 'header' in (await cluster.ask(4, 'KV/Put', { key: value('other') })))
     expect(await cluster.ask(4, 'KV/Range', { key })).toMatchObject({ kvs: [{ version: String(puts) }] })
+
     // The hole is still there.
     await damaged.stop()
     const audited = await runHere(['audit', damaged.directory, '--signers-file', damaged.flags.signersFile ?? ''])
@@ -158,11 +176,14 @@ test('a damaged PBFT member finds its peers at the addresses in --initial-cluste
   try {
     await cluster.ask(1, 'KV/Put', { key, value: key })
     for (const member of cluster.members) await member.stop()
+
     const damaged = cluster.member(4)
     const journal = join(damaged.directory, 'journal-0000000001')
     const bytes = readFileSync(journal)
-    const at = bytes.indexOf('"name":')
-    writeFileSync(journal, bytes.fill(0xff, at, at + 8))
+    const offset = bytes.indexOf('"name":')
+    writeFileSync(journal, bytes.fill(0xff, offset, offset + 8))
+
+    // Every member gets new ports.
     for (const member of cluster.members) await member.plan()
     const initialCluster = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
     await Promise.all(
@@ -175,9 +196,10 @@ test('a damaged PBFT member finds its peers at the addresses in --initial-cluste
         }),
       ),
     )
-    const check = async (): Promise<string> => (await fetch(`${damaged.url}/readyz/data_corruption`)).text()
-    expect(await check()).toContain('being repaired')
-    await cluster.until(async () => (await check()) === 'ok\n')
+
+    const repairStatus = async (): Promise<string> => (await fetch(`${damaged.url}/readyz/data_corruption`)).text()
+    expect(await repairStatus()).toContain('being repaired')
+    await cluster.until(async () => (await repairStatus()) === 'ok\n')
     expect(await cluster.ask(4, 'KV/Range', { key })).toMatchObject({ kvs: [{ value: key }] })
   } finally {
     await cluster.stop()
@@ -194,21 +216,22 @@ test('a member joins with the consent of the others and survives a restart, and 
     const { name, peerUrl } = added
     const keys = cluster.signingKeys()(added)
     const add = ['member', 'add', name, '--peer-urls', peerUrl, '--signers-file', keys.signersFile ?? '']
-    const said = await runHere([...add, ...endpoints])
-    expect(said.stderr + said.stdout).toMatch(/--engine=pbft .*--signing-key-file=/)
+    const result = await runHere([...add, ...endpoints])
+    expect(result.stderr + result.stdout).toMatch(/--engine=pbft .*--signing-key-file=/)
 
-    const initialCluster = cluster.members.map((one) => `${one.name}=${one.peerUrl}`).join(',')
+    const initialCluster = cluster.members.map((member) => `${member.name}=${member.peerUrl}`).join(',')
     await added.start({ initialCluster, initialClusterState: 'existing', ...keys })
-    const puts = async (): Promise<boolean> => 'header' in (await cluster.ask(5, 'KV/Put', { key, value: key }))
-    await cluster.until(puts)
+    const canWrite = async (): Promise<boolean> => 'header' in (await cluster.ask(5, 'KV/Put', { key, value: key }))
+    await cluster.until(canWrite)
+
     await added.stop()
     await added.start()
-    await cluster.until(puts)
+    await cluster.until(canWrite)
 
     const removed = await runHere(['member', 'remove', 'm2', ...endpoints])
     expect(removed, removed.stderr).toMatchObject({ code: 0, stdout: expect.stringMatching(/is removed/) })
     await cluster.until(async () => cluster.member(2).halted?.code === 'removed')
-    await cluster.until(puts)
+    await cluster.until(canWrite)
   } finally {
     await cluster.stop()
   }

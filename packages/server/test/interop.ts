@@ -7,6 +7,9 @@ import { printLine } from '../src/terminal/output.ts'
 import { EtcdProcess, findEtcd } from './fixtures/etcd-process.ts'
 import { RealCluster } from './fixtures/real-cluster.ts'
 
+// The program behind `npm run interop`. Each client's program gets the servers' addresses in ENDPOINTS. It prints
+// `@restart` to have the leader restarted, and reads `done` when that has happened.
+
 const usage = `Runs etcd's clients of other languages, as they come, against a cluster of three members; and Synod's own client
 against such a cluster and against an etcd.
 
@@ -73,7 +76,7 @@ const programs: Readonly<Record<string, Program>> = {
   'synod-with-etcd': { client: '@synod/client with etcd', tool: 'etcd', ...ownClient, start: startEtcd },
 }
 
-function isThere(tool: string): boolean {
+function isInstalled(tool: string): boolean {
   if (tool === 'etcd') return findEtcd() !== undefined
   return (process.env['PATH'] ?? '').split(delimiter).some((folder) => existsSync(join(folder, tool)))
 }
@@ -112,6 +115,7 @@ async function run(folder: string, command: string, target: Target): Promise<boo
     child.on('close', done)
   })
   if (child.stdout === null) throw new Error('the output of a command is a pipe')
+
   for await (const line of createInterface({ input: child.stdout })) {
     if (line !== '@restart') {
       printLine(`  ${line}`)
@@ -123,7 +127,7 @@ async function run(folder: string, command: string, target: Target): Promise<boo
   return (await ended) === 0
 }
 
-async function attempt(name: string, program: Program): Promise<boolean> {
+async function runProgram(name: string, program: Program): Promise<boolean> {
   const {
     client,
     commands,
@@ -131,6 +135,7 @@ async function attempt(name: string, program: Program): Promise<boolean> {
     start: startTarget = startSynod,
   } = program
   printLine(`${name}: ${client}`)
+
   const target = await startTarget()
   try {
     for (const command of commands) if (!(await run(folder, command, target))) return false
@@ -145,23 +150,31 @@ async function main(names: readonly string[]): Promise<number> {
     printLine(usage)
     return 0
   }
+
   const wrong = names.find((name) => !(name in programs))
   if (wrong !== undefined) {
     process.stderr.write(`there is no client ${wrong}\n\n${usage}`)
     return 2
   }
+
   const counts = { passed: 0, failed: 0, skipped: 0 }
   for (const [name, program] of Object.entries(programs)) {
     if (names.length > 0 && !names.includes(name)) continue
-    if (!isThere(program.tool)) {
+
+    if (!isInstalled(program.tool)) {
       printLine(`${name}: left out, since there is no ${program.tool}`)
       counts.skipped++
-    } else if (await attempt(name, program)) counts.passed++
-    else {
+      continue
+    }
+
+    if (await runProgram(name, program)) {
+      counts.passed++
+    } else {
       printLine(`${name}: failed`)
       counts.failed++
     }
   }
+
   printLine(`${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped`)
   return counts.failed === 0 ? 0 : 1
 }

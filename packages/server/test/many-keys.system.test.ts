@@ -14,21 +14,26 @@ test('a real member saves incremental snapshots, and recovers everything after a
   await node.start()
   const client = new EtcdClient(node.port)
   try {
-    const puts = (from: number): Json => ({
+    const putBatch = (from: number): Json => ({
       success: Array.from({ length: 128 }, (_, i) => ({
         requestPut: { key: base64(`key${from + i}`), value: base64('v'.repeat(50)) },
       })),
     })
-    const files = (): string[] => readdirSync(node.config.directory).filter((name) => name.startsWith('increment-'))
+    const incrementFiles = (): string[] =>
+      readdirSync(node.config.directory).filter((name) => name.startsWith('increment-'))
+
+    // Write until there are many keys and at least one incremental snapshot.
     let keys = 0
-    while (keys < 2100 || files().length === 0) {
-      expect(await client.call('KV/Txn', puts(keys))).not.toHaveProperty('error')
+    while (keys < 2100 || incrementFiles().length === 0) {
+      expect(await client.call('KV/Txn', putBatch(keys))).not.toHaveProperty('error')
       keys += 128
     }
     const everything = { key: base64('\0'), rangeEnd: base64('\0') }
     expect(await client.call('KV/Range', { ...everything, countOnly: true })).toMatchObject({ count: String(keys) })
+
     await node.restart()
     expect(await client.call('KV/DeleteRange', everything)).toMatchObject({ deleted: String(keys) })
+
     await node.restart()
     expect(await client.call('KV/Range', { ...everything, countOnly: true })).not.toHaveProperty('count')
   } finally {

@@ -1,4 +1,5 @@
-// Released programs that inspect the objects that Synod creates for them. They must compile and run.
+// Goal: the objects that Synod creates still have their released classes and member names, including deprecated ones.
+// Method: each test is a small program written against an earlier release, which must compile and run.
 import { expect, test } from 'vitest'
 import { AccrualDetector, initialDetection, makeDetector, PerfectDetector } from 'synod/failure-detectors'
 import { Journal } from 'synod/journal'
@@ -14,43 +15,59 @@ import { raftModel, raftSubject, TallyCluster, type MultiPaxosBounds, type RaftB
 const nothing = (): void => undefined
 
 test('`makeDetector` returns an instance of its class, and of no other', () => {
-  class Own extends PerfectDetector {}
+  class Subclass extends PerfectDetector {}
   const timers = { setTimer: nothing, clearTimer: nothing, now: () => 0 }
   const env = { self: 'a', send: nothing, sendAhead: nothing, choose: () => 0, ...timers }
   const options = { kind: 'perfect', intervalMin: 1, intervalMax: 2, delayMax: 3 } as const
   const state = initialDetection('perfect')
+
   const made = makeDetector(env, ['a'], options, () => state)
-  const own = new Own(env, ['a'], options, () => state.output)
-  const classes = [PerfectDetector, Own, AccrualDetector]
-  expect(classes.map((one) => made instanceof one)).toEqual([true, false, false])
-  expect(classes.map((one) => own instanceof one)).toEqual([true, true, false])
+  const ofSubclass = new Subclass(env, ['a'], options, () => state.output)
+
+  const classes = [PerfectDetector, Subclass, AccrualDetector]
+  expect(classes.map((detectorClass) => made instanceof detectorClass)).toEqual([true, false, false])
+  expect(classes.map((detectorClass) => ofSubclass instanceof detectorClass)).toEqual([true, true, false])
 })
 
 test('worlds, journals and faulty replicas are instances of the exported classes', () => {
   const cluster = new TallyCluster()
   cluster.start('a')
+
   expect(cluster).toBeInstanceOf(MemberWorld)
   expect(cluster.present('a').journal).toBeInstanceOf(Journal)
   expect(LyingPbft.prototype).toBeInstanceOf(Pbft)
 })
 
+/** Runs a short simulation of the subject without faults, and returns its member `a`. */
 function memberOf<Message, Durable, Node>(
   subject: Subject<Member<Message, Durable, StoreContext>, Node>,
 ): Member<Message, Durable, StoreContext> | undefined {
   let context: Parameters<typeof subject.play>[1] | undefined
-  const own: typeof subject = { ...subject, play: (plan, given) => subject.play(plan, (context = given)) }
-  const drawn = drawPlan(own, 1, { nodes: 4, duration: 500, without: 'all' })
-  expect(simulate(own, drawn).violation).toBeUndefined()
+  const spyingSubject: typeof subject = {
+    ...subject,
+    play: (plan, given) => {
+      context = given
+      return subject.play(plan, given)
+    },
+  }
+
+  const drawn = drawPlan(spyingSubject, 1, { nodes: 4, duration: 500, without: 'all' })
+  expect(simulate(spyingSubject, drawn).violation).toBeUndefined()
+
   return context?.world.node('a').member
 }
 
 test('the members of a subject have their released names', () => {
-  const [raft, multiPaxos, pbft] = [memberOf(raftSubject), memberOf(multiPaxosSubject), memberOf(pbftSubject)]
+  const raft = memberOf(raftSubject)
+  const multiPaxos = memberOf(multiPaxosSubject)
+  const pbft = memberOf(pbftSubject)
+
   for (const member of [raft, multiPaxos, pbft]) {
     expect(member).toBeInstanceOf(Member)
     expect([member?.standing.stranded, member?.departing, member?.hasRoom()]).toEqual([false, false, true])
     expect(member?.applyLoop.applied).toBeGreaterThan(0)
   }
+
   expect([raft?.engine.standing.parting, multiPaxos?.engine.standing.parting]).toEqual([[], []])
   expect(pbft?.engine.distrust?.witnesses).toBe(2)
 })
@@ -58,20 +75,25 @@ test('the members of a subject have their released names', () => {
 test('the engines of a model have their released names', () => {
   const bounds = { servers: 3, rounds: 1, alpha: 2, proposals: 1, reads: 0, change: 0, begin: 0 }
   const env = { self: 'a' } as never
+
   const raft: Raft = raftModel(bounds as unknown as RaftBounds).make(env, 'a')
   const paxos: MultiPaxos = multiPaxosModel(bounds as unknown as MultiPaxosBounds).make(env, 'a')
+
   expect([raft instanceof Raft, raft.standing.stranded, raft.state.heard]).toEqual([true, false, false])
   expect([paxos instanceof MultiPaxos, paxos.standing.stranded, paxos.state.heard]).toEqual([true, false, false])
 })
 
 test('a subclass of `Member` may read `isStopping`', () => {
-  class Own<Message, Durable, Context> extends Member<Message, Durable, Context> {
+  class Subclass<Message, Durable, Context> extends Member<Message, Durable, Context> {
     static isStopping(member: object): boolean {
-      return (member as Own<unknown, unknown, unknown>).isStopping
+      return (member as Subclass<unknown, unknown, unknown>).isStopping
     }
   }
+
   const cluster = new TallyCluster()
   cluster.startAll()
+
   cluster.present('a').stop(nothing)
-  expect(['a', 'b'].map((id) => Own.isStopping(cluster.present(id)))).toEqual([true, false])
+
+  expect(['a', 'b'].map((id) => Subclass.isStopping(cluster.present(id)))).toEqual([true, false])
 })

@@ -1,5 +1,5 @@
-// Released programs that build values of Synod's types themselves. They must compile and run, beside the programs of
-// later releases, which read the members that were added meanwhile.
+// Goal: a type that has gained members serves two kinds of programs: earlier ones that build its values without those
+// members, and later ones that read them. Method: small programs of both kinds, which must compile and run.
 import { describe, expect, expectTypeOf, test } from 'vitest'
 import type { RunningServer } from '@synod/server'
 import type { World } from '@synod/server/testing'
@@ -51,7 +51,8 @@ describe('a test double of a database', () => {
   })
 
   test('has the later members for code that reads them', () => {
-    const count = (db: Database): number => db.transaction<number[]>(() => [db.version]).map((one) => one + 1).length
+    const count = (db: Database): number =>
+      db.transaction<number[]>(() => [db.version]).map((version) => version + 1).length
     const db: Database = { ...doubleOf([]), version: 1, transaction: (work) => work() }
 
     expect(count(db)).toBe(1)

@@ -9,7 +9,7 @@ import type { RealMember } from './fixtures/real-cluster.ts'
 // Goal: an operator who restores the wrong or older files is told what to do. Method: real members, whose files are
 // copied and put back.
 
-async function started(members: number, flags: Partial<StartOptions> = {}): Promise<RealCluster> {
+async function startCluster(members: number, flags: Partial<StartOptions> = {}): Promise<RealCluster> {
   const cluster = new RealCluster({ journalSegmentBytes: 256 * 1024, ...flags })
   onTestFinished(async () => cluster.stop())
   return cluster.start(members)
@@ -19,8 +19,8 @@ async function put(cluster: RealCluster, name: string): Promise<void> {
   await cluster.until(async () => 'header' in (await cluster.ask(1, 'KV/Put', { key: btoa(name) })))
 }
 
-/** Starts the member until it stays up, as a supervisor does. It halts once, when it learns that it was reverted. */
-async function supervise(member: RealMember): Promise<void> {
+/** Does what a supervisor would do. A member halts once, when it learns that it was reverted. */
+async function restartIfHalted(member: RealMember): Promise<void> {
   if (member.halted === undefined) return
   member.halted = undefined
   await member.start()
@@ -30,13 +30,15 @@ async function supervise(member: RealMember): Promise<void> {
 async function restoreUnevenCopies(cluster: RealCluster): Promise<void> {
   const { members } = cluster
   await put(cluster, 'kept')
+
   for (const member of members) {
     await member.stop(2000)
     cpSync(member.directory, `${member.directory}.copy`, { recursive: true })
     await member.start()
     await put(cluster, 'later')
-    await cluster.until(async () => members.every((one) => one.running) && (await hasAllKeys(cluster)))
+    await cluster.until(async () => members.every((other) => other.running) && (await hasAllKeys(cluster)))
   }
+
   await Promise.all(members.map(async (member) => member.stop()))
   for (const member of members) {
     member.wipe()
@@ -47,12 +49,12 @@ async function restoreUnevenCopies(cluster: RealCluster): Promise<void> {
 }
 
 test('restored volumes need the flag, which doctor names, and then continue at a higher revision', async () => {
-  const cluster = await started(3)
+  const cluster = await startCluster(3)
   const { members } = cluster
   await restoreUnevenCopies(cluster)
 
   await cluster.until(async () => {
-    for (const member of members) await supervise(member)
+    for (const member of members) await restartIfHalted(member)
     const { stdout } = await runHere(['doctor', '--endpoints', members.map(({ url }) => url).join()])
     return stdout.includes('waiting for the operator') && stdout.includes('--accept-reverted-majority')
   })
@@ -69,13 +71,13 @@ test('restored volumes need the flag, which doctor names, and then continue at a
 })
 
 test('doctor names a disaster recovery as the way out for restored PBFT volumes', async () => {
-  const cluster = await started(4, { engine: 'pbft' })
+  const cluster = await startCluster(4, { engine: 'pbft' })
   const { members } = cluster
   await restoreUnevenCopies(cluster)
 
   let report = ''
   await cluster.until(async () => {
-    for (const member of members) await supervise(member)
+    for (const member of members) await restartIfHalted(member)
     const { stdout } = await runHere(['doctor', '--endpoints', members.map(({ url }) => url).join()])
     report = stdout
     return report.includes('too many have lost records')
@@ -96,7 +98,7 @@ async function hasAllKeys(cluster: RealCluster): Promise<boolean> {
 test('a member refuses the snapshot file of another cluster', async () => {
   const snapshotIn = ({ directory }: RealMember): string | undefined =>
     readdirSync(directory).findLast((name) => /^snapshot-\d+-\d+$/.test(name))
-  const clusters = await Promise.all([started(1, { snapshotCount: 1 }), started(1, { snapshotCount: 1 })])
+  const clusters = await Promise.all([startCluster(1, { snapshotCount: 1 }), startCluster(1, { snapshotCount: 1 })])
   for (const cluster of clusters) {
     await cluster.until(async () => snapshotIn(cluster.member(1)) !== undefined)
     await cluster.member(1).stop(2000)

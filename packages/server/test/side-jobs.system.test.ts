@@ -8,10 +8,11 @@ import { HangingMount } from './fixtures/hanging-mount.ts'
 import { freePorts } from './fixtures/ports.ts'
 import { main, Running, temporaryFolder, type RunOptions } from './fixtures/processes.ts'
 
-// Goal: no file of a side job, and no SIGHUP, keeps a member with data from starting, serving or stopping. Method: real
-// processes, with a directory that is missing or in which system calls hang.
+// Goal: a side job (logs, the audit log, backups, certificate reloads) never keeps a member with data from starting,
+// serving or stopping, and neither does SIGHUP. Method: real processes, with the jobs' files in a directory that is
+// missing or in which system calls hang.
 
-const patiently = { timeout: 30_000 }
+const longTimeout = { timeout: 30_000 }
 
 function newFolder(): string {
   const folder = temporaryFolder()
@@ -26,7 +27,7 @@ function launch(command: string, args: readonly string[], options?: RunOptions):
 }
 
 /** A cluster of one member, which can be started several times. */
-class Single {
+class SingleMember {
   readonly folder: string
   readonly port: number
 
@@ -35,8 +36,8 @@ class Single {
     this.port = port
   }
 
-  static async create(): Promise<Single> {
-    return new Single(newFolder(), await freePorts(3))
+  static async create(): Promise<SingleMember> {
+    return new SingleMember(newFolder(), await freePorts(3))
   }
 
   get command(): string[] {
@@ -66,7 +67,7 @@ class Single {
   async takesWrites(): Promise<void> {
     const body = JSON.stringify({ key: btoa('key'), value: btoa('v'.repeat(10_000)) })
     const put = async (): Promise<number> => (await askHttp(this.port, 'POST', '/v3/kv/put', body)).status
-    await vi.waitFor(async () => assert((await put()) === 200, 'the put succeeds'), patiently)
+    await vi.waitFor(async () => assert((await put()) === 200, 'the put succeeds'), longTimeout)
   }
 
   async createData(flags: readonly string[] = []): Promise<void> {
@@ -81,8 +82,8 @@ async function stop(member: Running): Promise<number | null> {
   return (await member.ended()).code
 }
 
-/** More files than libuv has threads by default. */
-function filesIn(directory: string): string[] {
+/** Puts the files of the side jobs in the directory. They are more than libuv has threads by default. */
+function sideJobFlags(directory: string): string[] {
   const logs = ['a', 'b', 'c', 'd'].map((name) => join(directory, `${name}.log`))
   return [
     `--log-outputs=stderr,${logs.join()}`,
@@ -94,11 +95,11 @@ function filesIn(directory: string): string[] {
 
 describe.runIf(canUse('gcc'))('with a mount that hangs', () => {
   test('a member serves, handles signals, and later writes the lines that have waited', async () => {
-    const single = await Single.create()
+    const single = await SingleMember.create()
     const mount = new HangingMount(single.folder)
     const tls = single.tlsFlags(writePair(mount.path, 'server', new TestAuthority().issue()))
     const output = join(mount.path, 'output')
-    const member = single.startRedirected(output, [...filesIn(mount.path), ...tls], mount)
+    const member = single.startRedirected(output, [...sideJobFlags(mount.path), ...tls], mount)
     await single.takesWrites()
 
     mount.hang('all')
@@ -110,8 +111,8 @@ describe.runIf(canUse('gcc'))('with a mount that hangs', () => {
 
     mount.recover()
     for (const file of [output, join(mount.path, 'd.log')]) {
-      await expect.poll(() => readFileSync(file, 'utf8'), patiently).toContain('history before revision 2')
-      await expect.poll(() => readFileSync(file, 'utf8'), patiently).toContain('certificates reloaded')
+      await expect.poll(() => readFileSync(file, 'utf8'), longTimeout).toContain('history before revision 2')
+      await expect.poll(() => readFileSync(file, 'utf8'), longTimeout).toContain('certificates reloaded')
     }
 
     mount.hang('all')
@@ -119,12 +120,12 @@ describe.runIf(canUse('gcc'))('with a mount that hangs', () => {
   })
 
   test('a member with data starts, serves and stops', async () => {
-    const single = await Single.create()
+    const single = await SingleMember.create()
     const mount = new HangingMount(single.folder)
     await single.createData()
     mount.hang('all')
 
-    const member = single.start(filesIn(mount.path), mount)
+    const member = single.start(sideJobFlags(mount.path), mount)
 
     await single.takesWrites()
     await member.said(/a\.log cannot be written \(a write has not finished/)
@@ -133,7 +134,7 @@ describe.runIf(canUse('gcc'))('with a mount that hangs', () => {
   })
 
   test('a start that fails ends the process', async () => {
-    const single = await Single.create()
+    const single = await SingleMember.create()
     const mount = new HangingMount(single.folder)
     single.start([])
     await single.takesWrites()
@@ -161,29 +162,29 @@ describe.runIf(canUse('gcc'))('with a mount that hangs', () => {
 })
 
 test('only a new member refuses to start without its mount, and one with data uses it once it is back', async () => {
-  const single = await Single.create()
+  const single = await SingleMember.create()
   const mount = join(single.folder, 'mount')
   const exported = join(single.folder, 'exported')
   symlinkSync(exported, mount)
-  expect(await single.start(filesIn(mount)).ended()).toMatchObject({
+  expect(await single.start(sideJobFlags(mount)).ended()).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('cannot be opened'),
   })
   await single.createData()
 
-  const member = single.start(filesIn(mount))
+  const member = single.start(sideJobFlags(mount))
   await single.takesWrites()
   await member.said(/the backup failed/)
   await member.said(/a\.log cannot be written \(ENOENT.*serves clients/)
   mkdirSync(exported)
 
   await member.said(/saved backup/)
-  await expect.poll(() => readFileSync(join(mount, 'a.log'), 'utf8'), patiently).toContain('serves clients')
-  await expect.poll(() => readFileSync(join(mount, 'audit'), 'utf8'), patiently).toContain('KV/Put')
+  await expect.poll(() => readFileSync(join(mount, 'a.log'), 'utf8'), longTimeout).toContain('serves clients')
+  await expect.poll(() => readFileSync(join(mount, 'audit'), 'utf8'), longTimeout).toContain('KV/Put')
 })
 
 test('a member with data starts with an expired certificate, and loads its renewal', async () => {
-  const single = await Single.create()
+  const single = await SingleMember.create()
   const authority = new TestAuthority()
   const tls = single.tlsFlags(writePair(single.folder, 'server', authority.issue({ from: -3, to: -1 })))
   expect((await single.start(tls).ended()).code).toBe(1)
@@ -199,7 +200,7 @@ test('a member with data starts with an expired certificate, and loads its renew
 })
 
 test('a missing token key ends a start with the code after which a supervisor tries again', async () => {
-  const single = await Single.create()
+  const single = await SingleMember.create()
 
   const ended = await single.start([`--auth-token=jwt,sign-method=HS256,priv-key=${single.folder}/key`]).ended()
 
@@ -207,7 +208,7 @@ test('a missing token key ends a start with the code after which a supervisor tr
 })
 
 test('without a terminal, SIGHUP reopens the log file, and the member keeps serving', async () => {
-  const single = await Single.create()
+  const single = await SingleMember.create()
   const log = join(single.folder, 'log')
   const member = single.start([`--log-outputs=${log}`])
   await single.takesWrites()
@@ -215,14 +216,14 @@ test('without a terminal, SIGHUP reopens the log file, and the member keeps serv
 
   member.signal('SIGHUP')
 
-  await expect.poll(() => readdirSync(single.folder), patiently).toContain('log')
+  await expect.poll(() => readdirSync(single.folder), longTimeout).toContain('log')
   await single.takesWrites()
   expect(await stop(member)).toBe(0)
   expect(readFileSync(log, 'utf8')).toContain('"stopped"')
 })
 
 test.runIf(canUse('script'))('with a terminal, SIGHUP stops the member', async () => {
-  const single = await Single.create()
+  const single = await SingleMember.create()
   const command = `echo pid $$; exec ${single.command.map((word) => `'${word}'`).join(' ')}`
   const terminal = launch('script', ['--quiet', '--return', '--command', command, '/dev/null'])
   const [, pid] = await terminal.said(/pid (\d+)\s/)

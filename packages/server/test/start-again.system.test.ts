@@ -12,7 +12,7 @@ import { RealCluster } from './fixtures/real-cluster.ts'
 const key = Buffer.from('key').toString('base64')
 const value = Buffer.from('value').toString('base64')
 
-async function startedCluster(): Promise<RealCluster> {
+async function startCluster(): Promise<RealCluster> {
   const cluster = new RealCluster()
   onTestFinished(async () => cluster.stop())
   return cluster.start(3)
@@ -20,11 +20,13 @@ async function startedCluster(): Promise<RealCluster> {
 
 describe('members with data', () => {
   test('find each other at new addresses, publish them, and never serve an empty store meanwhile', async () => {
-    const cluster = await startedCluster()
+    const cluster = await startCluster()
     const { members } = cluster
     // On a busy machine, an election can interrupt the write.
     await cluster.until(async () => 'header' in (await cluster.ask(1, 'KV/Put', { key, value })))
     const ids = members.map(({ id }) => id)
+
+    // Every member restarts on new ports.
     await Promise.all(members.map(async (member) => member.stop()))
     for (const member of members) await member.plan()
     const initialCluster = members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
@@ -34,30 +36,34 @@ describe('members with data', () => {
         return cluster.ask(i + 1, 'KV/Range', { key, serializable: true })
       }),
     )
-    for (const one of found) expect(one).toMatchObject({ kvs: [{ key, value }] })
+
+    for (const response of found) expect(response).toMatchObject({ kvs: [{ key, value }] })
     expect(members.map(({ id }) => id)).toEqual(ids)
     await cluster.until(async () => {
       const { members: listed } = await cluster.ask(1, 'Cluster/MemberList', { linearizable: true })
-      const told = JSON.stringify(listed)
-      return members.every(({ peerUrl }) => told.includes(peerUrl))
+      const memberList = JSON.stringify(listed)
+      return members.every(({ peerUrl }) => memberList.includes(peerUrl))
     })
   })
 
   test('a copy of a directory that is in use exits with advice, and the original continues', async () => {
-    const cluster = await startedCluster()
+    const cluster = await startCluster()
     await cluster.ask(1, 'KV/Put', { key, value })
     const { name, directory, flags } = cluster.member(1)
     using folder = temporaryFolder()
     cpSync(directory, folder.path, { recursive: true, filter: (path) => !path.includes('.lock') })
+
     const port = await freePorts(2)
-    const same = ['--name', name, '--data-dir', folder.path, '--initial-cluster', flags.initialCluster ?? '']
-    const own = [
+    const identityFlags = ['--name', name, '--data-dir', folder.path, '--initial-cluster', flags.initialCluster ?? '']
+    const portFlags = [
       '--listen-client-urls',
       `http://127.0.0.1:${port}`,
       '--listen-peer-urls',
       `http://127.0.0.1:${port + 1}`,
     ]
-    const { code, stderr } = await run(['start', ...same, ...own])
+
+    const { code, stderr } = await run(['start', ...identityFlags, ...portFlags])
+
     expect([code, stderr]).toEqual([
       1,
       expect.stringMatching(/is already running in another process.*stop one of them/),
@@ -67,12 +73,15 @@ describe('members with data', () => {
   })
 
   test("a member refuses another member's directory", async () => {
-    const cluster = await startedCluster()
-    const [first, second] = [cluster.member(1), cluster.member(2)]
+    const cluster = await startCluster()
+    const first = cluster.member(1)
+    const second = cluster.member(2)
     await Promise.all([first.stop(), second.stop()])
     const { initialCluster = '' } = first.flags
     const flags = ['--name', second.name, '--data-dir', first.directory, '--initial-cluster', initialCluster]
+
     const { code, stderr } = await run(['start', ...flags, '--listen-client-urls', 'http://127.0.0.1:0'])
+
     expect(code).toBe(1)
     expect(stderr).toMatch(/has the data of member m1, but --name is m2.*start each member on its own directory/)
   })
@@ -93,6 +102,7 @@ describe('a first start', () => {
         [flag]: `http://127.0.0.1:${port}`,
       }
       const advertised = ['--initial-advertise-peer-urls', `http://127.0.0.1:${port + 3}`]
+
       const { code, stderr } = await run([
         'start',
         '--data-dir',
@@ -101,6 +111,7 @@ describe('a first start', () => {
         ...advertised,
       ])
       other.close()
+
       expect([code, stderr]).toEqual([1, expect.stringContaining(`${flag}: port ${port} on 127.0.0.1 is in use`)])
       expect(existsSync(`${folder.path}/identity`)).toBe(false)
     },
@@ -116,12 +127,16 @@ describe('a first start', () => {
       await server.said(/serves clients on/)
       return server
     }
+
     const url = (offset: number): string => `http://127.0.0.1:${port + offset}`
+    // The first start has the wrong port for b.
     const mistaken = await start('a', `a=${url(0)},b=${url(2)}`)
     mistaken.signal('SIGTERM')
     await mistaken.ended()
-    const right = `a=${url(0)},b=${url(1)}`
-    const [a] = await Promise.all([start('a', right), start('b', right)])
+
+    const correctCluster = `a=${url(0)},b=${url(1)}`
+    const [a] = await Promise.all([start('a', correctCluster), start('b', correctCluster)])
+
     expect(a.stderr).toContain('the settings were corrected before this member took part')
     const [, clients = ''] = await a.said(/serves clients on (http:[0-9.:/]+)/)
     expect(await runHere(['put', 'key', 'value', '--endpoints', clients])).toMatchObject({ code: 0, stdout: 'OK\n' })

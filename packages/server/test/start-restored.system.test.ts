@@ -23,13 +23,15 @@ test('only restored members take part in a restored cluster', async () => {
   const port = await freePorts(6)
   const names = ['a', 'b', 'c']
   const initialCluster = names.map((name, i) => `${name}=http://127.0.0.1:${port + i}`).join(',')
+
   const restore = async (name: string, dataDir: string): Promise<void> => {
     const flags = ['--name', name, '--data-dir', dataDir, '--initial-cluster', initialCluster]
     const ended = await runHere(['snapshot', 'restore', file, ...flags, '--initial-cluster-token', 'test'])
     expect(ended).toMatchObject({ code: 0, stderr: '' })
   }
-  const complaints: string[] = []
-  const log = { ...silent, warn: (message: string): void => void complaints.push(message) }
+  const warnings: string[] = []
+  const log = { ...silent, warn: (message: string): void => void warnings.push(message) }
+  /** Returns a function that stops the member. */
   const start = async (name: string, dataDir: string): Promise<() => Promise<void>> => {
     const listenClientUrls = `http://127.0.0.1:${port + 3 + names.indexOf(name)}`
     const timing = { heartbeatInterval: 30, electionTimeout: 300 }
@@ -40,11 +42,15 @@ test('only restored members take part in a restored cluster', async () => {
     onTestFinished(stop)
     return stop
   }
+
+  // Member b starts without its restore, and is refused.
   await restore('a', join(folder.path, 'a'))
   await start('a', join(folder.path, 'a'))
   const stopFresh = await start('b', join(folder.path, 'b-empty'))
-  await until(() => complaints.some((text) => text.includes('cluster-mismatch')))
+  await until(() => warnings.some((text) => text.includes('cluster-mismatch')))
   await stopFresh()
+
+  // Once b and c are restored too, the cluster serves the snapshot's data.
   for (const name of ['b', 'c']) {
     await restore(name, join(folder.path, name))
     await start(name, join(folder.path, name))
@@ -52,10 +58,10 @@ test('only restored members take part in a restored cluster', async () => {
   const client = new EtcdClient(port + 3)
   onTestFinished(() => client.close())
   const key = Buffer.from('changed').toString('base64')
-  const asked = async (): Promise<string> => JSON.stringify(await client.call('KV/Range', { key }))
-  let answer = await asked()
-  while (answer.includes('error')) answer = await asked()
-  expect(JSON.parse(answer)).toMatchObject({ kvs: [{ key, version: '2', modRevision: expect.any(String) }] })
+  const readKey = async (): Promise<string> => JSON.stringify(await client.call('KV/Range', { key }))
+  let response = await readKey()
+  while (response.includes('error')) response = await readKey()
+  expect(JSON.parse(response)).toMatchObject({ kvs: [{ key, version: '2', modRevision: expect.any(String) }] })
 })
 
 // Goal: a PBFT cluster can start from a restored state too. Method: four directories from one file.
@@ -69,24 +75,25 @@ test('a PBFT cluster starts from a restored state', async () => {
   const members = await Promise.all([1, 2, 3, 4].map(async () => cluster.plan()))
   const keysOf = cluster.signingKeys()
   const initialCluster = members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
+
   for (const member of members) {
     const { signersFile = '' } = keysOf(member)
-    const flags = { name: member.name, 'data-dir': member.directory, 'initial-cluster': initialCluster }
-    const given = Object.entries({
-      ...flags,
-      'initial-cluster-token': 'test',
-      engine: 'pbft',
-      'signers-file': signersFile,
-    })
     const ended = await runHere([
       'snapshot',
       'restore',
       file,
-      ...given.flatMap(([flag, value]) => [`--${flag}`, value]),
+      ...['--name', member.name],
+      ...['--data-dir', member.directory],
+      ...['--initial-cluster', initialCluster],
+      ...['--initial-cluster-token', 'test'],
+      ...['--engine', 'pbft'],
+      ...['--signers-file', signersFile],
     ])
     expect(ended).toMatchObject({ code: 0, stderr: '' })
   }
+
   await Promise.all(members.map(async (member) => member.start({ initialCluster, ...keysOf(member) })))
+
   const key = Buffer.from('changed').toString('base64')
   await cluster.until(async () => 'header' in (await cluster.ask(1, 'KV/Put', { key, value: '' })))
   expect(await cluster.ask(2, 'KV/Range', { key })).toMatchObject({ kvs: [{ key, version: '3' }] })

@@ -6,7 +6,7 @@ import type { Running } from './fixtures/processes.ts'
 // Goal: the log of a leader that is stopped says whether another member took over. Method: members in processes.
 
 /** Returns the leader first. The election timeout is long, so that a busy machine does not cause another election. */
-async function startedMembers(): Promise<[Running, ...Running[]]> {
+async function startMembers(): Promise<[Running, ...Running[]]> {
   const folder = temporaryFolder()
   const port = await freePorts(6)
   const cluster = [0, 1, 2].map((i) => `m${i}=http://127.0.0.1:${port + 2 * i + 1}`).join(',')
@@ -25,23 +25,30 @@ async function startedMembers(): Promise<[Running, ...Running[]]> {
     folder[Symbol.dispose]()
   })
   await Promise.all(members.map(async (member) => member.said(/serves clients/)))
+
+  // Wait until all three logs name the same leader last.
   const leaderOf = ({ stderr }: Running): string | undefined =>
     [...stderr.matchAll(/elected leader m(\d)/g)].at(-1)?.[1]
   await expect.poll(() => members.map(leaderOf).join()).toMatch(/^(\d),\1,\1$/)
+
   const leader = members.find((member, i) => leaderOf(member) === String(i))
   if (leader === undefined) throw new Error('no member leads')
   return [leader, ...members.filter((member) => member !== leader)]
 }
 
 test('a leader that is stopped logs that it has transferred leadership', async () => {
-  const [leader] = await startedMembers()
+  const [leader] = await startMembers()
+
   leader.signal('SIGTERM')
+
   expect(await leader.ended()).toMatchObject({ code: 0, stderr: expect.stringContaining('transferred leadership') })
 })
 
 test('a leader that is stopped without a quorum warns that it has no successor', async () => {
-  const [leader, ...followers] = await startedMembers()
+  const [leader, ...followers] = await startMembers()
   await Promise.all(followers.map(async (member) => member.kill()))
+
   leader.signal('SIGTERM')
+
   expect(await leader.ended()).toMatchObject({ code: 0, stderr: expect.stringContaining('without a successor') })
 })

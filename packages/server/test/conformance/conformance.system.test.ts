@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { Running } from '../fixtures/processes.ts'
 import type { Ended } from '../fixtures/processes.ts'
 
-// Goal: the command that counts conformance reports what it tested, and fails when it must. Method: its process.
+// Goal: the conformance command reports what it tested, and rejects bad arguments. Method: run it as a child process.
 
 async function conformance(...args: readonly string[]): Promise<Ended> {
   const main = join(import.meta.dirname, 'conformance.ts')
@@ -12,6 +12,7 @@ async function conformance(...args: readonly string[]): Promise<Ended> {
 
 test('one scenario runs on a real member, and each of its lines is counted', async () => {
   const { code, stdout, stderr } = await conformance('kv', '--scenario', 'delete')
+
   expect(stderr).toBe('')
   expect(stdout).toBe('kv: 16 passed, 0 failed, 0 not yet\n')
   expect(code).toBe(0)
@@ -23,6 +24,9 @@ test('an unknown transcript or scenario is refused with a list of the known ones
     code: 2,
     stderr: expect.stringContaining('no scenario of kv is called none'),
   })
+})
+
+test('an unknown option is refused, and --help explains the outcomes', async () => {
   expect(await conformance('--nope')).toMatchObject({ code: 2, stderr: expect.stringContaining("'--nope'") })
   expect(await conformance('--help')).toMatchObject({ code: 0, stdout: expect.stringContaining('not yet') })
 })

@@ -6,6 +6,8 @@ import type { Verdict } from './replay.ts'
 import { scenarios, transcripts } from './transcript.ts'
 import type { Scenario } from './transcript.ts'
 
+// The program behind `npm run conformance`. It replays recorded etcd transcripts on real members, and prints a report.
+
 const usage = `Asks this server what a real etcd was asked, and compares the answers.
 
   npm run conformance [-- OPTIONS] [FILE...]
@@ -23,7 +25,7 @@ Exit codes: 0 all lines passed, 1 one did not, 2 the command is wrong.
 `
 
 /** How many scenarios run in parallel: most of their time is spent waiting. */
-const atATime = 4
+const parallelScenarios = 4
 
 interface Command {
   readonly files: readonly string[]
@@ -32,18 +34,22 @@ interface Command {
 
 class WrongCommand extends Error {}
 
+/** Parses the command line. Returns undefined for `--help`. */
 function readCommand(args: readonly string[]): Command | undefined {
   const options = { scenario: { type: 'string' }, help: { type: 'boolean' } } as const
   const { values, positionals } = parse(args, options)
   if (values.help === true) return undefined
+
   for (const file of positionals) {
-    if (!transcripts.some((one) => one === file))
+    if (!transcripts.some((candidate) => candidate === file))
       throw new WrongCommand(`there is no transcript ${file}: there are ${transcripts.join(', ')}`)
   }
+
   const { scenario = '' } = values
   const files = positionals.length === 0 ? transcripts : positionals
-  if (!files.some((file) => scenarios(file).some((one) => one.scenario.includes(scenario))))
+  if (!files.some((file) => scenarios(file).some((candidate) => candidate.scenario.includes(scenario))))
     throw new WrongCommand(`no scenario of ${files.join(', ')} is called ${scenario}`)
+
   return { files, scenario }
 }
 
@@ -75,68 +81,61 @@ async function play(file: string, scenario: Scenario): Promise<Played> {
 }
 
 async function playAll({ files, scenario }: Command): Promise<Played[]> {
-  const waiting = files.flatMap((file) =>
+  const selected = files.flatMap((file) =>
     scenarios(file)
-      .filter((one) => one.scenario.includes(scenario))
-      .map((one) => ({ file, one })),
+      .filter((candidate) => candidate.scenario.includes(scenario))
+      .map((match) => ({ file, scenario: match })),
   )
-  const played: Promise<Played>[] = []
-  let next = 0
+
+  // The workers share one iterator, so each scenario is taken once.
+  const queue = selected.entries()
+  const played: Played[] = []
   const worker = async (): Promise<void> => {
-    for (let at = next++; at < waiting.length; at = next++) {
-      const { file, one } = waiting[at] ?? {}
-      if (file === undefined || one === undefined) return
-      const under = play(file, one)
-      played[at] = under
-      await under
-    }
+    for (const [index, next] of queue) played[index] = await play(next.file, next.scenario)
   }
-  await Promise.all(Array.from({ length: atATime }, worker))
-  return Promise.all(played)
+
+  await Promise.all(Array.from({ length: parallelScenarios }, worker))
+  return played
 }
 
 /** Each name with how often it occurs. */
-function counted(names: readonly string[]): string[] {
+function countNames(names: readonly string[]): string[] {
   const counts = new Map<string, number>()
   for (const name of names) counts.set(name, (counts.get(name) ?? 0) + 1)
   return [...counts].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([name, count]) => `${count} ${name}`)
 }
 
-function section(title: string, lines: readonly string[]): void {
+function printSection(title: string, lines: readonly string[]): void {
   if (lines.length === 0) return
   printLine(`${title}\n${lines.map((line) => `  ${line}`).join('\n')}\n`)
 }
 
+/** Prints the report, and returns whether every line passed. */
 function report(played: readonly Played[], files: readonly string[]): boolean {
-  const all = played.flatMap(({ file, scenario, verdicts }) =>
+  const rows = played.flatMap(({ file, scenario, verdicts }) =>
     verdicts.map((verdict) => ({ file, place: `${file}/${scenario.scenario}`, verdict })),
   )
-  section(
-    'Not yet:',
-    counted(
-      all.flatMap(({ file, verdict }) => (verdict.outcome === 'not yet' ? [`${verdict.feature} (${file})`] : [])),
-    ),
-  )
-  section(
-    'Otherwise than recorded, as it may be:',
-    all.flatMap(({ place, verdict }) =>
-      verdict.outcome === 'passed' && verdict.unlike !== undefined
-        ? [`${place}: ${verdict.what}\n    ${verdict.unlike}`]
-        : [],
-    ),
-  )
-  section(
-    'Failed:',
-    all.flatMap(({ place, verdict }) =>
-      verdict.outcome === 'failed' ? [`${place}: ${verdict.what}\n    ${verdict.why}`] : [],
-    ),
-  )
+
+  const missing: string[] = []
+  const deviating: string[] = []
+  const failed: string[] = []
+  for (const { file, place, verdict } of rows) {
+    if (verdict.outcome === 'not yet') missing.push(`${verdict.feature} (${file})`)
+    else if (verdict.outcome === 'failed') failed.push(`${place}: ${verdict.what}\n    ${verdict.why}`)
+    else if (verdict.unlike !== undefined) deviating.push(`${place}: ${verdict.what}\n    ${verdict.unlike}`)
+  }
+
+  printSection('Not yet:', countNames(missing))
+  printSection('Otherwise than recorded, as it may be:', deviating)
+  printSection('Failed:', failed)
+
   for (const file of files) {
     const count = (outcome: Verdict['outcome']): number =>
-      all.filter((one) => one.file === file && one.verdict.outcome === outcome).length
+      rows.filter((row) => row.file === file && row.verdict.outcome === outcome).length
     printLine(`${file}: ${count('passed')} passed, ${count('failed')} failed, ${count('not yet')} not yet`)
   }
-  return all.every(({ verdict }) => verdict.outcome === 'passed')
+
+  return rows.every(({ verdict }) => verdict.outcome === 'passed')
 }
 
 async function main(): Promise<number> {

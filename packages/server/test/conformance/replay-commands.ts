@@ -3,7 +3,8 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Bindings, Line } from './transcript.ts'
 
-// Lines with etcd's own command. It is not part of this project: `apt-get install etcd-client` installs it.
+// Replays the transcript lines that run etcdctl, for replay.ts. It is not part of this project:
+// `apt-get install etcd-client` installs it.
 
 export const etcdctl: string | undefined = ['/usr/bin/etcdctl', '/usr/local/bin/etcdctl'].find(existsSync)
 
@@ -28,7 +29,8 @@ export class Together {
 
   /** One of them has printed everything. */
   printed(): void {
-    if (--this.left === 0) this.complete.resolve()
+    this.left--
+    if (this.left === 0) this.complete.resolve()
   }
 
   get over(): Promise<void> {
@@ -36,6 +38,7 @@ export class Together {
   }
 }
 
+/** Runs a command with the line's input, until it exits, times out, or its group in the background is complete. */
 async function run(
   [file = '', ...args]: readonly string[],
   { stdin = '', stdout: expected = '' }: Line,
@@ -45,6 +48,7 @@ async function run(
     const child = spawn(file, args, { env: { ...process.env, ETCDCTL_API: '3' }, stdio: 'pipe' })
     let stdout = ''
     let stderr = ''
+
     const isWhole = (): boolean => stdout.split('\n').length >= expected.split('\n').length
     child.stdout.on('data', (chunk) => {
       const wasWhole = isWhole()
@@ -53,9 +57,11 @@ async function run(
     })
     void together?.over.then(() => child.kill())
     child.stderr.on('data', (chunk) => (stderr += String(chunk)))
+
     // The command may close its input before it has read everything.
     child.stdin.on('error', () => {})
     child.stdin.end(stdin)
+
     const timer = setTimeout(() => child.kill(), together === undefined ? commandMs : backgroundMs)
     child.on('error', reject)
     child.on('close', (code) => {
@@ -70,6 +76,9 @@ type CommandOutcome =
   | { readonly missing: true }
   | { readonly differences: readonly string[]; readonly isBySynod?: true }
 
+/**
+ * Runs the line's command against the member at `url`, and compares its exit code and output with the recorded ones.
+ */
 export async function checkCommand(
   url: string,
   line: Line,
@@ -79,23 +88,25 @@ export async function checkCommand(
   const args = (line.args ?? []).map((arg) => bindings.expandText(arg))
   const ended = await run([etcdctl ?? 'etcdctl', '--endpoints', url, ...args], line, together)
   const { stdout } = ended
+
   const lease = /^lease ([0-9a-f]+) granted/.exec(stdout)?.[1]
   if (lease !== undefined) bindings.set('$lease', lease)
+
   const stderr = withoutLog(ended.stderr)
   if (/code = Unimplemented|unknown (service|method)/.test(ended.stderr)) return { missing: true }
-  // Versions of etcdctl have different flags and commands: a group of commands explains itself instead of an unknown one.
+  // An older etcdctl lacks some flags and commands. For an unknown subcommand, it prints the help of its group.
   if (/unknown flag: --/.test(ended.stderr) || stdout.startsWith('NAME:\n'))
     return { differences: await differencesOfSynod(url, args, line), isBySynod: true }
-  const says = saysElsewhere(line)
-  const differences = [
-    ...(line.background === true || ended.code === line.code
-      ? []
-      : [`exit code ${ended.code} instead of ${line.code}`]),
-    ...bindings.textDifferences(line.stdout ?? '', says && stderr !== '' ? `${stdout}${stderr}\n` : stdout, 'stdout'),
-    ...(says || line.background === true || line.stderr === undefined
-      ? []
-      : bindings.textDifferences(line.stderr, stderr, 'stderr')),
-  ]
+
+  const isBackground = line.background === true
+  const reportsOnStderr = mayReportOnStderr(line)
+  const output = reportsOnStderr && stderr !== '' ? `${stdout}${stderr}\n` : stdout
+
+  const differences: string[] = []
+  if (!isBackground && ended.code !== line.code) differences.push(`exit code ${ended.code} instead of ${line.code}`)
+  differences.push(...bindings.textDifferences(line.stdout ?? '', output, 'stdout'))
+  if (!reportsOnStderr && !isBackground && line.stderr !== undefined)
+    differences.push(...bindings.textDifferences(line.stderr, stderr, 'stderr'))
   return { differences }
 }
 
@@ -109,23 +120,25 @@ async function differencesOfSynod(url: string, args: readonly string[], line: Li
     const { stdout, stderr } = await run([...synod, ...words, '--endpoints', url], line, undefined)
     return stdout === line.stdout ? [] : [`${stdout}${stderr} instead of ${line.stdout}`]
   }
-  const own = args.filter((arg, i) => arg !== '-w' && args[i - 1] !== '-w')
-  const { stdout, stderr } = await run([...synod, ...own, '--json', '--endpoints', url], line, undefined)
+
+  const withoutFormat = args.filter((arg, i) => arg !== '-w' && args[i - 1] !== '-w')
+  const { stdout, stderr } = await run([...synod, ...withoutFormat, '--json', '--endpoints', url], line, undefined)
   if (stdout === '') return [stderr]
-  const answer = JSON.parse(stdout) as Readonly<Record<string, unknown>>
+
+  const response = JSON.parse(stdout) as Readonly<Record<string, unknown>>
   return ['Revision', 'More', 'Count'].flatMap((name) => {
     const expected = new RegExp(`^"${name}" : (.+)$`, 'm').exec(line.stdout ?? '')?.[1]
-    const actual = String(answer[name.toLowerCase()])
+    const actual = String(response[name.toLowerCase()])
     return actual === expected ? [] : [`${name}: ${actual} instead of ${expected}`]
   })
 }
 
 /** Some versions of etcdctl report a healthy endpoint on another stream. */
-function saysElsewhere({ args = [] }: Line): boolean {
+function mayReportOnStderr({ args = [] }: Line): boolean {
   return args.includes('health')
 }
 
-/** The log of its client was removed from the transcripts too. */
+/** Removes the log lines of etcdctl's client library, which were removed from the transcripts too. */
 function withoutLog(stderr: string): string {
   const isLog = (line: string): boolean => line.startsWith('{"level"') || /^\d{4}-\d\d-\d\dT/.test(line)
   return stderr

@@ -11,7 +11,7 @@ import { RealCluster } from '../fixtures/real-cluster.ts'
 import type { RealNode } from '../fixtures/real-node.ts'
 import type { Scenario } from './transcript.ts'
 
-/** The servers of one scenario, new at its beginning. Members are counted from 1. */
+/** The servers on which `Replay` runs one scenario. Each scenario gets new ones. Members are counted from 1. */
 export interface ReplayHome {
   readonly count: number
   client(member: number): EtcdClient
@@ -32,20 +32,22 @@ export interface ReplayHome {
   close(): Promise<void>
 }
 
-/** Those of etcd's flags that Synod has. Others belong to missing features. */
+/** Translates the scenario's etcd flags into Synod's settings. Flags that Synod lacks are ignored. */
 export function settingsOf({ flags = [] }: Scenario): Partial<StartOptions> {
-  const numbers: Readonly<Record<string, 'quotaBackendBytes' | 'maxRequestBytes' | 'bcryptCost'>> = {
+  const numericSettings: Readonly<Record<string, 'quotaBackendBytes' | 'maxRequestBytes' | 'bcryptCost'>> = {
     '--bcrypt-cost': 'bcryptCost',
     '--quota-backend-bytes': 'quotaBackendBytes',
     '--max-request-bytes': 'maxRequestBytes',
   }
+
   const settings: { -readonly [Name in keyof StartOptions]?: StartOptions[Name] } = {}
   for (const flag of flags) {
     const [name = ''] = flag.split('=', 1)
     const value = flag.includes('=') ? flag.slice(name.length + 1) : undefined
+
     if (name === '--auth-token' && value !== undefined) settings.authToken = withKeys(value)
-    const ours = numbers[name]
-    if (ours !== undefined) settings[ours] = Number(value)
+    const setting = numericSettings[name]
+    if (setting !== undefined) settings[setting] = Number(value)
     if (name.endsWith('watch-progress-notify-interval') && value !== undefined)
       settings.watchProgressNotifyInterval = value
   }
@@ -59,8 +61,9 @@ function withKeys(setting: string): string {
   const files = { '$rsa-public-key': join(folder, 'public.pem'), '$rsa-private-key': join(folder, 'private.pem') }
   writeFileSync(files['$rsa-public-key'], publicKey.export({ type: 'spki', format: 'pem' }))
   writeFileSync(files['$rsa-private-key'], privateKey.export({ type: 'pkcs1', format: 'pem' }))
-  const lived = setting.replace('ttl=3s', `ttl=${jwtSeconds}s`)
-  return Object.entries(files).reduce((text, [name, file]) => text.replace(name, file), lived)
+
+  const withTtl = setting.replace('ttl=3s', `ttl=${jwtSeconds}s`)
+  return Object.entries(files).reduce((text, [name, file]) => text.replace(name, file), withTtl)
 }
 
 /** One member in this process: the etcd API alone, or a durable member. */

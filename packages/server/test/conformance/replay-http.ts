@@ -3,20 +3,21 @@ import type { Bindings, Json, Line } from './transcript.ts'
 
 // Replays HTTP/1.1 lines on the client port: the JSON gateway, health, versions and metrics.
 
-interface Answer {
+interface HttpReply {
   readonly status: number
   readonly contentType: string
   readonly body: string
 }
 
 /** An endless response is read only as far as the transcript has it, and for at most this long. */
-const patienceMs = 3000
+const readTimeoutMs = 3000
 
-async function send(url: string, line: Line, bindings: Bindings): Promise<Answer | Error> {
+async function send(url: string, line: Line, bindings: Bindings): Promise<HttpReply | Error> {
   const [method = '', path = ''] = (line.op ?? '').split(' ')
   const body = line.request === undefined ? '' : bodyOf(bindings.substitute(line.request))
   const headers = bindings.substitute({ 'content-type': 'application/json', ...line.headers }) as Record<string, string>
-  const lines = Array.isArray(line.response) ? line.response.length : Infinity
+  const expectedLines = Array.isArray(line.response) ? line.response.length : Infinity
+
   return new Promise((resolve) => {
     const request = http.request(new URL(path, url), { method, headers, agent: false }, (response) => {
       let text = ''
@@ -25,11 +26,12 @@ async function send(url: string, line: Line, bindings: Bindings): Promise<Answer
         resolve({ status: response.statusCode ?? 0, contentType: response.headers['content-type'] ?? '', body: text })
         request.destroy()
       }
-      const timer = setTimeout(done, patienceMs)
+      const timer = setTimeout(done, readTimeoutMs)
+
       response.setEncoding('utf8')
       response.on('data', (chunk: string) => {
         text += chunk
-        if (text.split('\n').length > lines) done()
+        if (text.split('\n').length > expectedLines) done()
       })
       response.on('end', done)
       response.on('error', done)
@@ -53,21 +55,23 @@ export async function checkHttp(
   bindings: Bindings,
   compare: (expected: Json | undefined, actual: Json) => readonly string[],
 ): Promise<HttpOutcome> {
-  const answer = await send(url, line, bindings)
-  if (answer instanceof Error) return { differences: [`no answer: ${answer.message}`] }
+  const reply = await send(url, line, bindings)
+  if (reply instanceof Error) return { differences: [`no answer: ${reply.message}`] }
+
   const sorted = line.note?.includes('sorted here') === true
-  const body = parsed(sorted ? inOrder(answer.body) : answer.body, line.response)
-  const differences = [
-    ...(answer.status === line.status ? [] : [`status ${answer.status} instead of ${line.status}`]),
-    ...(answer.contentType === line.contentType
-      ? []
-      : [`content-type ${answer.contentType} instead of ${line.contentType}`]),
-    ...compare(line.response, body),
-  ]
-  return differences.length > 0 && isMissing(answer, body) ? { missing: true } : { differences }
+  const body = parseLike(sorted ? sortLines(reply.body) : reply.body, line.response)
+
+  const differences: string[] = []
+  if (reply.status !== line.status) differences.push(`status ${reply.status} instead of ${line.status}`)
+  if (reply.contentType !== line.contentType)
+    differences.push(`content-type ${reply.contentType} instead of ${line.contentType}`)
+  differences.push(...compare(line.response, body))
+
+  return differences.length > 0 && isMissing(reply, body) ? { missing: true } : { differences }
 }
 
-function parsed(body: string, expected: Json | undefined): Json {
+/** Parses a body into the form of the expected value: text, JSON, or a list with one JSON value for each line. */
+function parseLike(body: string, expected: Json | undefined): Json {
   if (typeof expected === 'string') return body
   try {
     const values = body.split('\n').filter((text) => text !== '')
@@ -80,12 +84,12 @@ function parsed(body: string, expected: Json | undefined): Json {
 }
 
 /** Sorts lines whose order has no meaning, as the transcript does. */
-function inOrder(text: string): string {
+function sortLines(text: string): string {
   const lines = text.trimEnd().split('\n')
   return lines.toSorted((a, b) => (a < b ? -1 : Number(a > b))).join('\n')
 }
 
-function isMissing({ status, body }: Answer, json: Json): boolean {
+function isMissing({ status, body }: HttpReply, json: Json): boolean {
   const { code } = Object(Array.isArray(json) ? json[0] : json) as { code?: number }
   if (status === 501 || code === 12) return true
   return status === 404 && (body.startsWith('404 page not found') || /"message":"Not Found"/.test(body))

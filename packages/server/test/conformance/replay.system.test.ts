@@ -9,8 +9,9 @@ import type { Line } from './transcript.ts'
 // to match the API.
 
 const put: Line = { op: 'KV/Put', request: { key: 'YQ==' }, response: { header: '$any' } }
-const another: Line = { ...put, response: { header: { revision: '77' } } }
+const putWithWrongRevision: Line = { ...put, response: { header: { revision: '77' } } }
 
+/** Replays the lines of a transcript against a new member, and describes the verdict on each line. */
 async function outcomes(lines: readonly Line[]): Promise<string[]> {
   const home = new NodeHome(await new OneNode().start())
   try {
@@ -28,13 +29,14 @@ async function outcomes(lines: readonly Line[]): Promise<string[]> {
 test('a response that differs fails, and the difference is reported', async () => {
   const [first, second, third] = await outcomes([
     put,
-    another,
+    putWithWrongRevision,
     {
       op: 'KV/Put',
       request: { key: '' },
       response: { error: { code: 5, message: 'etcdserver: key is not provided' } },
     },
   ])
+
   expect(first).toBe('passed')
   expect(second).toContain('failed: ')
   expect(second).toContain('.header.revision: "3" instead of "77"')
@@ -42,7 +44,8 @@ test('a response that differs fails, and the difference is reported', async () =
 })
 
 test('incidental differences are allowed, and reported', async () => {
-  const [only] = await outcomes([{ ...another, level: 'incidental' }])
+  const [only] = await outcomes([{ ...putWithWrongRevision, level: 'incidental' }])
+
   expect(only).toContain('passed, incidental: ')
 })
 
@@ -51,33 +54,41 @@ const refused: Line = { op: 'KV/RangeStream', request: { key: 'YQ==', sortOrder:
 
 test('an unexpected code 12 does not pass', async () => {
   const [only] = await outcomes([{ ...refused, response: { header: '$any' } }])
+
   expect(only).toBe('not yet: KV/RangeStream')
 })
 
 test('an expected code 12 passes', async () => {
   const error = { code: 12, message: 'RangeStream does not support custom sort orders' }
+
   expect(await outcomes([{ ...refused, response: { error } }])).toEqual(['passed'])
 })
 
 test('a line that the replay does not understand fails', async () => {
   const lines: Line[] = [{ fact: 'the moon is round' }, { op: '@explode' }]
-  expect((await outcomes(lines)).every((one) => one.startsWith('failed: the replay knows no'))).toBe(true)
+
+  expect((await outcomes(lines)).every((outcome) => outcome.startsWith('failed: the replay knows no'))).toBe(true)
 })
 
 test('a placeholder stands for one value, in texts and in hexadecimal too', () => {
   const bindings = new Bindings({ $clientURL1: 'http://127.0.0.1:2379' })
+
   expect(bindings.textDifferences('lease $id1(hex) granted\n', 'lease ff granted\n', 'stdout')).toEqual([])
   expect(bindings.textDifferences('"ID":"$id1", again $id1(hex)', '"ID":255, again ff', 'stdout')).toEqual([])
   expect(bindings.textDifferences('$id1(hex)', 'fe', 'stdout')).toHaveLength(1)
+
   expect(bindings.textDifferences('$clientURL1 took $any', 'http://127.0.0.1:2379 took 3ms', 'stdout')).toEqual([])
   expect(bindings.textDifferences('$clientURL1 (or so)', 'http://127.0.0.1:2380 (or so)', 'stdout')).toHaveLength(1)
+
   expect(bindings.differences(['memberID:$member1 alarm:NOSPACE '], ['memberID:77 alarm:NOSPACE '])).toEqual([])
   expect(bindings.differences({ ID: '$member1' }, { ID: '78' })).toHaveLength(1)
 })
 
 test('the term stays the same, or grows if elections are possible', () => {
-  const after = (bindings: Bindings, term: string): number => bindings.differences('$term', term).length
-  const [alone, several] = [new Bindings(), new Bindings({}, true)]
-  expect(['5', '6', '5'].map((term) => after(alone, term))).toEqual([0, 1, 0])
-  expect(['5', '6', '5'].map((term) => after(several, term))).toEqual([0, 0, 1])
+  const countDifferences = (bindings: Bindings, term: string): number => bindings.differences('$term', term).length
+  const withoutElections = new Bindings()
+  const withElections = new Bindings({}, true)
+
+  expect(['5', '6', '5'].map((term) => countDifferences(withoutElections, term))).toEqual([0, 1, 0])
+  expect(['5', '6', '5'].map((term) => countDifferences(withElections, term))).toEqual([0, 0, 1])
 })

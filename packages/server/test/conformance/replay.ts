@@ -50,23 +50,29 @@ const facts: Readonly<Record<string, (replay: Replay) => Promise<Result>>> = {
   },
 }
 
-/** Sends one scenario's requests, and compares the responses. */
+/**
+ * Sends the requests of one recorded scenario to Synod, line by line, and compares each response with etcd's.
+ * `dispatch` shows the kinds of lines: facts, actions such as `@restart`, etcdctl commands, HTTP requests, and gRPC
+ * calls and streams. testdata/etcd-api/README.md describes their format, and deviations.ts lists the intended
+ * differences.
+ */
 export class Replay {
   readonly home: ReplayHome
   private readonly scenario: Scenario
   private readonly bindings: Bindings
   private readonly folder = mkdtempSync(join(tmpdir(), 'synod-replay-'))
   private readonly streams = new Map<string, EtcdStream>()
+  /** The member that stands for `$a-follower`, or 0 before a line has named a role. */
   private follower = 0
   /** The commands in the background that run now. */
   private together: Together | undefined
   /** The revision before the last writing commands, whose changes the background commands saw. */
-  private before = 0
+  private revisionBeforeWrites = 0
   private isWriting = false
   /** Calls that were sent early, because they wait for the effect of an earlier line. */
   private readonly sentBefore = new Map<Line, Promise<Result>>()
   /** Whether a waiting or cancelled call may not have reached the server before the next request. */
-  private early = false
+  private mayHaveLateCall = false
 
   constructor(scenario: Scenario, home: ReplayHome) {
     this.scenario = scenario
@@ -77,9 +83,9 @@ export class Replay {
   async run(): Promise<Verdict[]> {
     const verdicts: Verdict[] = []
     try {
-      const all = groups(this.scenario.lines)
-      for (const [place, lines] of all.entries()) {
-        this.sendBefore(all[place + 2]?.[0])
+      const lineGroups = groups(this.scenario.lines)
+      for (const [place, lines] of lineGroups.entries()) {
+        this.sendBefore(lineGroups[place + 2]?.[0])
         this.together = lines[0]?.background === true ? new Together(lines.length) : undefined
         verdicts.push(...(await Promise.all(lines.map(async (line) => this.verdict(line)))))
       }
@@ -93,7 +99,7 @@ export class Replay {
   /** Sends the request of a later line that waits for the line before it. */
   private sendBefore(line: Line | undefined): void {
     if (line?.note?.startsWith('sent before') !== true) return
-    this.early = true
+    this.mayHaveLateCall = true
     this.sentBefore.set(line, this.unary(line, 1))
   }
 
@@ -108,30 +114,33 @@ export class Replay {
   }
 
   private async play(line: Line): Promise<Result> {
-    const result = await this.result(line)
+    const result = await this.dispatch(line)
     if (result.outcome !== 'failed') return result
     if (line.level === 'incidental') return { outcome: 'passed', unlike: `incidental: ${result.why}` }
     return result
   }
 
-  private async result(line: Line): Promise<Result> {
+  private async dispatch(line: Line): Promise<Result> {
     const { op = '', fact } = line
     const sent = this.sentBefore.get(line)
     if (sent !== undefined) return sent
+
     if (fact !== undefined)
       return (await facts[fact]?.(this)) ?? { outcome: 'failed', why: `the replay knows no "${fact}"` }
     if (op.startsWith('@')) return this.act(line)
     if (op === 'etcdctl') return this.command(line)
     if (op === 'etcdutl') return { outcome: 'passed', unlike: 'incidental: it reads the files of etcd' }
     if (/^(GET|POST) /.test(op)) return this.httpLine(line)
-    const number = await this.number(line.member)
+
+    const number = await this.resolveMember(line.member)
     if (op.startsWith('/')) return this.raw(line, number)
-    if (line.stream !== undefined || line.repeat !== undefined) return this.special(line, number)
+    if (line.stream !== undefined || line.repeat !== undefined) return this.streamOrRepeat(line, number)
     return this.unary(line, number)
   }
 
   private async act(line: Line): Promise<Result> {
     if (isNeedless(this.scenario, line)) return passed
+
     const member = Number(line.member ?? 1)
     switch (line.op ?? '') {
       case '@sleep':
@@ -152,11 +161,12 @@ export class Replay {
     }
   }
 
-  /** `$the-leader` and `$a-follower` are roles; the request may refer to the follower too. */
-  private async number(member: number | string | undefined): Promise<number> {
+  /** Returns the number of a line's member, which may be one of the roles `$the-leader` and `$a-follower`. */
+  private async resolveMember(member: number | string | undefined): Promise<number> {
     if (typeof member !== 'string') return member ?? 1
+
     const leader = await this.home.leader()
-    this.follower = [1, 2, 3].find((one) => one !== leader) ?? 0
+    this.follower = [1, 2, 3].find((candidate) => candidate !== leader) ?? 0
     this.bindings.forget('$term')
     return member === '$the-leader' ? leader : this.follower
   }
@@ -166,12 +176,13 @@ export class Replay {
   /** Repeats a request whose effect takes a moment (a learner catches up, a leader notices that it is alone). */
   private async unary(line: Line, number: number): Promise<Result> {
     const { note = '', metadata } = line
-    const several = this.home.count > 1
-    const patient =
-      (several && (number === 4 || note.startsWith('repeated until') || metadata !== undefined)) ||
-      (this.early && reads.has(line.op ?? ''))
+    const isCluster = this.home.count > 1
+    const waitsForCluster = isCluster && (number === 4 || note.startsWith('repeated until') || metadata !== undefined)
+    const waitsForLateCall = this.mayHaveLateCall && reads.has(line.op ?? '')
+    const retries = waitsForCluster || waitsForLateCall ? 500 : 0
+
     let result = await this.once(line, number)
-    for (let left = patient ? 500 : 0; left > 0 && result.outcome === 'failed'; left--) {
+    for (let left = retries; left > 0 && result.outcome === 'failed'; left--) {
       await sleep(20)
       result = await this.once(line, number)
     }
@@ -180,20 +191,23 @@ export class Replay {
 
   private async once(line: Line, number: number): Promise<Result> {
     const { op = '', metadata = {} } = line
-    const request = this.bindings.substitute(this.roles(line.request ?? {}))
+    const request = this.bindings.substitute(this.withFollowerId(line.request ?? {}))
     const sent = this.bindings.substitute(metadata) as Record<string, string>
     const isGivenUp = line.note?.includes('until the client’s deadline') === true
-    if (isGivenUp) this.early = true
-    const answer = inOrder(op, await this.home.client(number).call(op, request, sent, isGivenUp ? 500 : undefined))
-    if (isUnknown(answer) && !isUnknown(line.response)) return { outcome: 'not yet', feature: op }
+    if (isGivenUp) this.mayHaveLateCall = true
+
+    const timeoutMs = isGivenUp ? 500 : undefined
+    const response = sortLists(op, await this.home.client(number).call(op, request, sent, timeoutMs))
+    if (isUnimplemented(response) && !isUnimplemented(line.response)) return { outcome: 'not yet', feature: op }
     if (line.note?.startsWith('repeated until') === true) {
-      return 'error' in Object(answer) ? { outcome: 'failed', why: JSON.stringify(answer) } : passed
+      return 'error' in Object(response) ? { outcome: 'failed', why: JSON.stringify(response) } : passed
     }
+
     const deviation = deviationOf(this.scenario, line)
-    return judge(deviation, this.compare(line, deviation?.answer ?? line.response, answer))
+    return judge(deviation, this.compare(line, deviation?.answer ?? line.response, response))
   }
 
-  private roles(request: Json): Json {
+  private withFollowerId(request: Json): Json {
     if (this.follower === 0) return request
     const id = this.home.id(this.follower)
     return JSON.parse(JSON.stringify(request).replaceAll(/"\$(a|that)-follower"/g, `"${id}"`)) as Json
@@ -212,7 +226,7 @@ export class Replay {
     return judge(deviation, this.compare(line, deviation?.answer ?? line.response, actual))
   }
 
-  private async special(line: Line, number: number): Promise<Result> {
+  private async streamOrRepeat(line: Line, number: number): Promise<Result> {
     const client = this.home.client(number)
     if (line.op === 'Maintenance/Snapshot') return line.summary === undefined ? passed : snapshotStream(client)
     if (line.repeat !== undefined) return repeat(client, line.op ?? '', this.bindings.substitute(line.request ?? {}))
@@ -222,29 +236,35 @@ export class Replay {
   /** Sends or receives on a stream; its first line opens it. */
   private async streamLine(line: Line, client: EtcdClient): Promise<Result> {
     const { op = '', stream: name = '', metadata = {}, request, response, end, quietMs } = line
+
     const stream = this.streams.get(name) ?? client.stream(op, this.bindings.substitute(metadata) as typeof metadata)
     this.streams.set(name, stream)
     if (request !== undefined) stream.send(this.bindings.substitute(request))
     if (line.closeSend === true) stream.closeSend()
+
     if (quietMs !== undefined) {
-      const heard = await stream.next(quietMs)
-      return heard === undefined ? passed : { outcome: 'failed', why: `${JSON.stringify(heard)} instead of silence` }
+      const received = await stream.next(quietMs)
+      return received === undefined
+        ? passed
+        : { outcome: 'failed', why: `${JSON.stringify(received)} instead of silence` }
     }
+
     if (response === undefined && end === undefined) return passed
-    const heard = await stream.next()
+    const received = await stream.next()
     if (end !== undefined) this.streams.delete(name)
-    if (heard === undefined) return { outcome: 'failed', why: 'nothing arrives' }
+    if (received === undefined) return { outcome: 'failed', why: 'nothing arrives' }
+
     const deviation = deviationOf(this.scenario, line)
-    if (!(heard instanceof Ended))
-      return judge(deviation, this.compare(line, deviation?.answer ?? response ?? end, heard))
-    const { code, message } = heard
+    if (!(received instanceof Ended))
+      return judge(deviation, this.compare(line, deviation?.answer ?? response ?? end, received))
+    const { code, message } = received
     return judge(undefined, this.bindings.differences({ error: end ?? response ?? {} }, { error: { code, message } }))
   }
 
   // HTTP, and commands
 
   private async httpLine(line: Line): Promise<Result> {
-    const url = this.home.clientUrl(await this.number(line.member))
+    const url = this.home.clientUrl(await this.resolveMember(line.member))
     const deviation = deviationOf(this.scenario, line)
     // Where Synod differs over HTTP, it accepts a request that etcd refused.
     const wanted = deviation === undefined ? line : { ...line, response: deviation.answer, status: 200 }
@@ -256,22 +276,23 @@ export class Replay {
   }
 
   private async revision(): Promise<number> {
-    const answer = await this.home.client(1).call('KV/Range', { key: 'AA==' })
-    return Number(Object(Object(answer).header).revision)
+    const response = await this.home.client(1).call('KV/Range', { key: 'AA==' })
+    return Number(Object(Object(response).header).revision)
   }
 
   /** A watch that ran during the commands before it reads the history instead: nothing depends on when it began. */
   private inThePast(line: Line): Line {
     const { args = [], background } = line
     if (background !== true || args[0] !== 'watch' || args.some((arg) => arg.startsWith('--rev'))) return line
-    return { ...line, args: [...args, `--rev=${this.before + 1}`] }
+    return { ...line, args: [...args, `--rev=${this.revisionBeforeWrites + 1}`] }
   }
 
   private async command(line: Line): Promise<Result> {
     if (etcdctl === undefined) return { outcome: 'failed', why: 'there is no etcdctl: apt-get install etcd-client' }
     const isWrite = ['put', 'del'].includes(line.args?.[0] ?? '')
-    if (isWrite && !this.isWriting) this.before = await this.revision()
+    if (isWrite && !this.isWriting) this.revisionBeforeWrites = await this.revision()
     this.isWriting = isWrite
+
     const outcome = await checkCommand(this.home.clientUrl(1), this.inThePast(line), this.bindings, this.together)
     if ('missing' in outcome) return { outcome: 'not yet', feature: commandOf(line) }
     if (outcome.isBySynod === true && outcome.differences.length === 0)
@@ -285,7 +306,7 @@ function judge(deviation: Deviation | undefined, differences: readonly string[])
   return deviation === undefined ? passed : { outcome: 'passed', unlike: deviation.why }
 }
 
-/** Each line alone, but commands in the background with those beside them. */
+/** Groups the lines that run at the same time: adjacent background commands. Every other line is a group of its own. */
 function groups(lines: readonly Line[]): Line[][] {
   const found: Line[][] = []
   for (const line of lines) {
@@ -308,9 +329,9 @@ function nameOf({ op, fact, args, request, note }: Line): string {
   return `${op ?? fact} ${about}${note === undefined ? '' : ` (${note})`}`
 }
 
-/** Whether this is the response to an unknown method. */
-function isUnknown(answer: Json | undefined): boolean {
-  const { error } = Object(answer) as { error?: { code?: number } }
+/** Whether this is the gRPC error "unimplemented". */
+function isUnimplemented(response: Json | undefined): boolean {
+  const { error } = Object(response) as { error?: { code?: number } }
   return error?.code === 12
 }
 
@@ -331,15 +352,16 @@ async function receiveSnapshot(client: EtcdClient): Promise<ReceivedSnapshot> {
   const stream = client.stream('Maintenance/Snapshot')
   stream.send({})
   stream.closeSend()
+
   const pieces: Buffer[] = []
   const remaining: number[] = []
-  let heard = await stream.next()
-  for (; heard !== undefined && !(heard instanceof Ended); heard = await stream.next()) {
-    const { blob = '', remainingBytes = 0 } = Object(heard) as { blob?: string; remainingBytes?: string }
+  let received = await stream.next()
+  for (; received !== undefined && !(received instanceof Ended); received = await stream.next()) {
+    const { blob = '', remainingBytes = 0 } = Object(received) as { blob?: string; remainingBytes?: string }
     pieces.push(Buffer.from(blob, 'base64'))
     remaining.push(Number(remainingBytes))
   }
-  return { pieces, remaining, end: heard }
+  return { pieces, remaining, end: received }
 }
 
 /** Database sizes differ, so only the way the snapshot is split and counted is compared. */
@@ -347,27 +369,34 @@ async function snapshotStream(client: EtcdClient): Promise<Result> {
   const { pieces, remaining, end } = await receiveSnapshot(client)
   const lengths = pieces.map(({ length }) => length)
   const digest = lengths.pop()
+
+  // Each piece must state how many bytes follow it. The last piece is the 32-byte digest.
   let left = lengths.reduce((sum, length) => sum + length, 0)
-  const isCounted = lengths.every((length, i) => (left -= length) === remaining[i])
+  const isCounted = lengths.every((length, i) => {
+    left -= length
+    return left === remaining[i]
+  })
+
   const isOk = end instanceof Ended && end.code === 0 && digest === 32 && remaining.at(-1) === 0
   if (isOk && isCounted && Math.max(...lengths) <= 32 * 1024) return passed
   return { outcome: 'failed', why: JSON.stringify({ lengths, digest, remaining, end }) }
 }
 
 /** Servers list members by id, the transcripts by name; the keys of a lease have no guaranteed order. */
-function inOrder(op: string, answer: Json): Json {
-  const { members, keys } = Object(answer) as {
+function sortLists(op: string, response: Json): Json {
+  const { members, keys } = Object(response) as {
     members?: readonly { readonly name?: string }[]
     keys?: readonly string[]
   }
   if (op === 'Cluster/MemberList' && members !== undefined) {
     return {
-      ...Object(answer),
+      ...Object(response),
       members: members.toSorted((a, b) => ((a.name ?? '') < (b.name ?? '') ? -1 : 1)),
     } as Json
   }
-  if (op === 'Lease/LeaseTimeToLive' && keys !== undefined) return { ...Object(answer), keys: keys.toSorted() } as Json
-  return answer
+  if (op === 'Lease/LeaseTimeToLive' && keys !== undefined)
+    return { ...Object(response), keys: keys.toSorted() } as Json
+  return response
 }
 
 function without(value: Json | undefined, fields: readonly string[]): Json | undefined {

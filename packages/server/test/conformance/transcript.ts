@@ -69,6 +69,7 @@ export function scenarios(file: string): Scenario[] {
   const found: (Omit<Scenario, 'lines'> & { lines: Line[] })[] = []
   for (const text of readFileSync(join(folder, `${file}.jsonl`), 'utf8').split('\n')) {
     if (text === '') continue
+
     const line = JSON.parse(text) as Line & { scenario?: string; members?: number; flags?: string[] }
     if (line.scenario !== undefined) {
       const { scenario, members = 1, flags } = line
@@ -78,7 +79,12 @@ export function scenarios(file: string): Scenario[] {
   return found
 }
 
-/** The known values of the placeholders in one scenario. */
+/**
+ * Compares responses with recorded ones that contain placeholders, such as `$id1`, for values that differ between runs.
+ * The first value seen for a placeholder is bound to it for the rest of the scenario. Later responses must repeat that
+ * value, and later requests get it substituted. A few placeholders are patterns instead, such as `$any` and
+ * `$range:1:5`.
+ */
 export class Bindings {
   private readonly values = new Map<string, string>()
   private readonly elections: boolean
@@ -102,20 +108,23 @@ export class Bindings {
   /** Replaces the placeholders of a request by their values. */
   substitute(value: Json): Json {
     if (typeof value === 'string') return this.expand(value)
-    if (isList(value)) return value.map((one) => this.substitute(one))
+    if (isList(value)) return value.map((item) => this.substitute(item))
     if (typeof value !== 'object' || value === null) return value
     return Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, this.substitute(inner)]))
   }
 
+  /** Expands `$bytes:N` to N bytes in base64, and `$repeat:N:JSON` to a list of N values, with `<i>` as their index. */
   private expand(text: string): Json {
     const sized = /^\$bytes:(\d+)$/.exec(text)
     if (sized !== null) return Buffer.alloc(Number(sized[1]), 'v').toString('base64')
+
     const repeated = /^\$repeat:(\d+):(.*)$/s.exec(text)
     if (repeated !== null) {
       return Array.from({ length: Number(repeated[1]) }, (_, i) =>
         plainKeys(JSON.parse(repeated[2]?.replaceAll('<i>', String(i)) ?? '') as Json),
       )
     }
+
     return this.expandText(text)
   }
 
@@ -125,53 +134,62 @@ export class Bindings {
   }
 
   /** Compares texts with placeholders; numbers may have lost their quotes. */
-  textDifferences(expected: string, actual: string, at: string): string[] {
+  textDifferences(expected: string, actual: string, path: string): string[] {
     if (expected === '$any') return []
-    const met: { readonly name: string; readonly hex: boolean }[] = []
+
+    // Turn the expected text into a regular expression. Splitting on a group puts the placeholders at the odd indexes.
+    const captured: { readonly name: string; readonly hex: boolean }[] = []
     const pattern = expected
-      .split(embedded)
-      .map((part, i) => (i % 2 === 0 ? literally(part) : this.patternOf(part, met)))
+      .split(placeholderPattern)
+      .map((part, i) => (i % 2 === 0 ? escapeRegExp(part) : this.patternOf(part, captured)))
       .join('')
+
     const match = new RegExp(`^${pattern}$`).exec(actual)
-    if (match === null) return [`${at}: ${JSON.stringify(actual)} instead of ${JSON.stringify(expected)}`]
-    for (const [i, { name, hex }] of met.entries()) {
+    if (match === null) return [`${path}: ${JSON.stringify(actual)} instead of ${JSON.stringify(expected)}`]
+
+    for (const [i, { name, hex }] of captured.entries()) {
       const value = match[i + 1] ?? ''
       this.values.set(name, hex ? String(BigInt(`0x${value}`)) : value)
     }
     return []
   }
 
-  private patternOf(placeholder: string, met: { readonly name: string; readonly hex: boolean }[]): string {
+  /** Returns the pattern for one placeholder. An unbound one becomes a capturing group, and is added to `captured`. */
+  private patternOf(placeholder: string, captured: { readonly name: string; readonly hex: boolean }[]): string {
     const quotes = placeholder.startsWith('"') ? '"?' : ''
     const hex = placeholder.includes('(hex)')
     const name = placeholder.replaceAll(/"|\(hex\)/g, '')
     const known = this.values.get(name)
-    const again = met.findIndex((one) => one.name === name)
+    const earlierGroup = captured.findIndex((item) => item.name === name)
+
     if (name === '$any' || name === '$hash') return `${quotes}[^\n]*?${quotes}`
     if (name === '$version') return `${quotes}[\\w.+-]+${quotes}`
-    if (known !== undefined) return `${quotes}${hex ? `0*${BigInt(known).toString(16)}` : literally(known)}${quotes}`
-    if (again >= 0) return `${quotes}\\${again + 1}${quotes}`
-    met.push({ name, hex })
+    if (known !== undefined) return `${quotes}${hex ? `0*${BigInt(known).toString(16)}` : escapeRegExp(known)}${quotes}`
+    if (earlierGroup >= 0) return `${quotes}\\${earlierGroup + 1}${quotes}`
+    captured.push({ name, hex })
     return `${quotes}(${hex ? '[0-9a-f]+' : '[^\\s",]+'})${quotes}`
   }
 
   /** Lists where `actual` differs from the expected value. Sets placeholders that appear for the first time. */
-  differences(expected: Json | undefined, actual: Json | undefined, at = ''): string[] {
+  differences(expected: Json | undefined, actual: Json | undefined, path = ''): string[] {
     if (expected === '$any') return []
     if (typeof expected === 'string' && expected.startsWith('$'))
-      return this.matches(expected, actual) ? [] : [`${at}: ${JSON.stringify(actual)} is no ${expected}`]
+      return this.matches(expected, actual) ? [] : [`${path}: ${JSON.stringify(actual)} is no ${expected}`]
     if (typeof expected === 'string' && typeof actual === 'string' && expected.includes('$member'))
-      return this.textDifferences(expected, actual, at)
+      return this.textDifferences(expected, actual, path)
+
     if (isList(expected) && isList(actual)) {
       const lengths =
-        expected.length === actual.length ? [] : [`${at}: ${actual.length} elements instead of ${expected.length}`]
-      return [...lengths, ...expected.flatMap((one, i) => this.differences(one, actual[i], `${at}[${i}]`))]
+        expected.length === actual.length ? [] : [`${path}: ${actual.length} elements instead of ${expected.length}`]
+      return [...lengths, ...expected.flatMap((item, i) => this.differences(item, actual[i], `${path}[${i}]`))]
     }
+
     if (isRecord(expected) && isRecord(actual)) {
       const names = new Set([...Object.keys(expected), ...Object.keys(actual)])
-      return [...names].flatMap((name) => this.differences(expected[name], actual[name], `${at}.${name}`))
+      return [...names].flatMap((name) => this.differences(expected[name], actual[name], `${path}.${name}`))
     }
-    return expected === actual ? [] : [`${at}: ${JSON.stringify(actual)} instead of ${JSON.stringify(expected)}`]
+
+    return expected === actual ? [] : [`${path}: ${JSON.stringify(actual)} instead of ${JSON.stringify(expected)}`]
   }
 
   private matches(placeholder: string, actual: Json | undefined): boolean {
@@ -181,17 +199,20 @@ export class Bindings {
     const between = /^\$range:(\d+):(\d+)$/.exec(placeholder)
     if (between !== null) return Number(actual) >= Number(between[1]) && Number(actual) <= Number(between[2])
     if (placeholder.startsWith('$any') || ['$version', '$clusterVersion'].includes(placeholder)) return true
+
     const known = this.values.get(placeholder)
     const value = typeof actual === 'string' ? actual : JSON.stringify(actual)
-    const elected = this.elections && placeholder === '$term' && Number(value) > Number(known)
-    if (known === undefined || elected) this.values.set(placeholder, value)
-    return known === undefined || elected || known === value
+    const isNewTerm = this.elections && placeholder === '$term' && Number(value) > Number(known)
+    if (known !== undefined && !isNewTerm) return known === value
+
+    this.values.set(placeholder, value)
+    return true
   }
 }
 
-const embedded = /("?\$[A-Za-z]+\d*(?:\(hex\))?"?)/
+const placeholderPattern = /("?\$[A-Za-z]+\d*(?:\(hex\))?"?)/
 
-function literally(text: string): string {
+function escapeRegExp(text: string): string {
   return text.replaceAll(/[\\^$.*+?()[\]{}|]/g, String.raw`\$&`)
 }
 

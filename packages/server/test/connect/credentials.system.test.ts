@@ -13,15 +13,21 @@ import { machine, rejected } from '../fixtures/ledger.ts'
 import { despiteSpawns, freePorts } from '../fixtures/ports.ts'
 import { until } from '../fixtures/until.ts'
 
+// Goal: a `replicate()` member and a `connect()` client accept only the right certificates from each other. Method: one
+// real member on loopback, with certificates from a test CA.
+
 const authority = new TestAuthority()
+
 function credentials(wanted: Parameters<TestAuthority['issue']>[0], issuer = authority): ReplicateTls {
   const { certificate: cert, key } = issuer.issue(wanted)
   return { cert, key, ca: authority.pem }
 }
+
 const memberTls = credentials({ members: ['a'], hosts: ['a.example'] })
+/** A client's certificate. Its common name equals the member's name, but it was not issued to a member. */
 const workerTls = credentials({ name: 'a' })
 
-function folder(): string {
+function temporaryDirectory(): string {
   const data = mkdtempSync(join(tmpdir(), 'synod-connect-'))
   onTestFinished(() => rmSync(data, { recursive: true }))
   return data
@@ -29,17 +35,21 @@ function folder(): string {
 
 async function start(tls?: ReplicateTls): Promise<{ address: string; peerPort: number; warnings: string[] }> {
   const peerPort = await freePorts(2)
-  const [address, warnings] = [`127.0.0.1:${peerPort + 1}`, [] as string[]]
+  const address = `127.0.0.1:${peerPort + 1}`
+  const warnings: string[] = []
   const ignore = (): void => undefined
   const log = { debug: ignore, info: ignore, error: ignore, warn: (text: string) => void warnings.push(text) }
-  const options = { node: 'a', data: folder(), members: { a: `127.0.0.1:${peerPort}` }, machine, log }
+
+  const options = { node: 'a', data: temporaryDirectory(), members: { a: `127.0.0.1:${peerPort}` }, machine, log }
   const member = await despiteSpawns(async () =>
     replicate({ ...options, clients: { listen: address }, ...(tls && { tls }) }),
   )
   onTestFinished(async () => member.close())
+
   return { address, peerPort, warnings }
 }
 
+/** Sends one command through a new client. Returns its result, which is the entry's index, or its error. */
 async function add(address: string, tls?: ReplicateTls): Promise<unknown> {
   await using client = connect<typeof machine>([address], { tls, timeout: 30_000 })
   return await client.commands.add('entry').catch((error: unknown) => error)
@@ -50,6 +60,7 @@ const denied = (reason: string): object => ({ ...rejected('denied'), message: ex
 test("a member with TLS serves only clients with its CA's certificates", async () => {
   const { address } = await start(memberTls)
   const other = new TestAuthority('another authority')
+
   expect(await add(address)).toMatchObject(denied('requires TLS'))
   expect(await add(address, credentials({}, other))).toMatchObject(
     denied('this client: its certificate was issued by an untrusted CA'),
@@ -61,15 +72,19 @@ test("a member with TLS serves only clients with its CA's certificates", async (
 
 test("a client's certificate is not accepted as an administrator's, a peer's or a server's", async () => {
   const { address, peerPort, warnings } = await start(memberTls)
-  const [worker, admin] = [
-    await connectAdmin(address, { tls: workerTls }),
-    await connectAdmin(address, { tls: memberTls }),
-  ]
+  const worker = await connectAdmin(address, { tls: workerTls })
+  const admin = await connectAdmin(address, { tls: memberTls })
+
+  // As an administrator. No operation has this name, so `undeclared` shows that the caller was let in.
   await expect(worker.call('constructor')).rejects.toMatchObject(rejected('denied'))
   await expect(admin.call('constructor')).rejects.toMatchObject(rejected('undeclared'))
+
+  // As a peer.
   const peer = connectTls({ host: '127.0.0.1', port: peerPort, servername: 'a.example', ...workerTls })
   peer.on('error', () => peer.destroy()).resume()
   await until(() => warnings.some((text) => text.includes('its certificate names no member')))
+
+  // As a server.
   const server = createServer(workerTls, (socket) =>
     socket
       .on('error', () => socket.destroy())
@@ -88,7 +103,7 @@ test('a member without TLS serves clients only on loopback', async () => {
   expect(await add(address, workerTls)).toMatchObject(denied('it does not use TLS'))
   const options = {
     node: 'a',
-    data: folder(),
+    data: temporaryDirectory(),
     members: { a: `127.0.0.1:${await freePorts(1)}` },
     machine,
     insecure: true,
@@ -96,7 +111,9 @@ test('a member without TLS serves clients only on loopback', async () => {
   const listen = address.replace('127.0.0.1', '0.0.0.0')
   await expect(replicate({ ...options, clients: { listen } })).rejects.toThrow('is not a loopback address')
   await expect(replicate({ ...options, clients: { listen: address } })).rejects.toMatchObject({ code: 'address' })
-  await (await despiteSpawns(async () => replicate(options))).close()
+  const withoutClients = await despiteSpawns(async () => replicate(options))
+  await withoutClients.close()
+
   expect(() => connect([`http://${address}`])).toThrow('is not host:port')
   expect(() => connect([address], { tls: { ...workerTls, ca: 'ca.crt' } })).toThrow('contents of PEM files')
 })
@@ -113,5 +130,8 @@ test('a process loads neither SQLite nor TLS, and exits without closing its clie
       break
     }`
   const flags = ['-C', '@synod/source', '--input-type=module', '-e', program]
-  expect((await promisify(execFile)(process.execPath, flags, { cwd: import.meta.dirname })).stdout).toBe('entry []\n')
+
+  const { stdout } = await promisify(execFile)(process.execPath, flags, { cwd: import.meta.dirname })
+
+  expect(stdout).toBe('entry []\n')
 })

@@ -7,6 +7,10 @@ import { defaultFaultTypes } from '../../src/simulation/faults.ts'
 import type { World } from '../../src/simulation/world.ts'
 import { addresses, rejected, withLedger, type machine } from '../fixtures/ledger.ts'
 
+// Goal: a `connect()` client keeps working through failures, and applies each command once. Method: simulated members
+// of a ledger. `withLedger('abc', …)` starts members a, b and c. The command `add` appends an entry, emits it as an
+// event and returns its index, but throws for an entry that starts with "bad". The test itself runs on the host `test`.
+
 test('under random faults, commands are applied once and events are delivered once', async () => {
   const scenario = async (world: World): Promise<void> => {
     const outcomes = new Map<string, number | Error>()
@@ -14,15 +18,21 @@ test('under random faults, commands are applied once and events are delivered on
     const reader = connect<typeof machine>(addresses, { timeout: Infinity })
     const subscription = reader.subscribe()
     const reading = (async () => {
-      for await (const { event } of subscription) if (events.push(event) > 0 && event === 'last') return
+      for await (const { event } of subscription) {
+        events.push(event)
+        if (event === 'last') return
+      }
     })()
     await reader.commands.add('first')
+
+    // Two clients add entries while faults strike. One gives up soon, and the other waits long.
     const run = { count: 0, isOver: false }
     const work = async (timeout: number): Promise<void> => {
       const { commands } = connect<typeof machine>(addresses, { timeout })
       const call = async (): Promise<void> => {
         while (!run.isOver) {
-          const entry = `${++run.count % 10 === 0 ? 'bad' : 'entry'} ${run.count}`
+          run.count++
+          const entry = run.count % 10 === 0 ? `bad ${run.count}` : `entry ${run.count}`
           outcomes.set(entry, await commands.add(entry).catch((error: Error) => error))
           await sleep(500 * Math.random())
         }
@@ -34,19 +44,24 @@ test('under random faults, commands are applied once and events are delivered on
       world.process('patient', async () => work(120_000)),
     ]
     await sleep(30_000)
+
     run.isOver = true
     await world.heal()
     await Promise.all(workers)
     await reader.commands.add('last')
     await reading
+
     const all = await reader.queries.all()
     expect(all).toEqual([...new Set(all)])
     expect(events).toEqual(all.slice(0, all.indexOf('last') + 1))
+
+    // An acknowledged entry is at the index that its caller was told, and a rejected one is absent.
     const known = [...outcomes].filter(([, outcome]) => !(outcome instanceof Unknown))
     expect(known.map(([entry]) => all.indexOf(entry))).toEqual(
-      known.map(([, at]) => (at instanceof Rejected ? -1 : at)),
+      known.map(([, outcome]) => (outcome instanceof Rejected ? -1 : outcome)),
     )
   }
+
   // A member cannot start on a full disk.
   const faults = defaultFaultTypes.filter((type) => type !== 'full-disk')
   await withLedger('abc', scenario, { seeds: 3, faults, latency: 20 })
@@ -56,8 +71,10 @@ test('a command whose response is lost is applied once, and returns its result',
   await withLedger('abc', async (world, ledger) => {
     const { commands, queries } = connect<typeof machine>(addresses)
     await commands.add('one')
+
     world.inject('drop-outgoing', await ledger.leader(), { peer: 'test' })
     const bad = commands.add('bad').catch((error: unknown) => error)
+
     expect(await Promise.all([commands.add('two'), commands.add('three')])).toEqual([1, 2])
     expect(await bad).toMatchObject({ ...rejected('thrown'), cause: { name: 'RangeError', message: 'a bad entry' } })
     expect(await queries.all()).toEqual(['one', 'two', 'three'])
@@ -74,6 +91,7 @@ test('a simulated member keeps its SQLite database off the real disk, and throug
     const clients = { listen: 'a:8000', insecure: true }
     await world.process('a', async () => replicate({ ...options, clients, machine: database }))
     const { commands } = connect<typeof database>(['a:8000'])
+
     for (let id = 1; id <= 20; id++) {
       if (id === 15) world.inject('power-failure', 'a', { duration: 100 })
       expect(await commands.add()).toBe(id)
@@ -91,8 +109,13 @@ test.each(leaderFaults)('calls continue after %s of the leader', async (fault) =
     const events = client.subscribe()
     await client.commands.add('one')
     expect((await events.next()).value.event).toBe('one')
-    if (fault === 'isolation') for (const peer of 'abc'.replace(leader, '')) world.inject('partition', leader, { peer })
-    else world.inject(fault, leader)
+
+    if (fault === 'isolation') {
+      for (const peer of 'abc'.replace(leader, '')) world.inject('partition', leader, { peer })
+    } else {
+      world.inject(fault, leader)
+    }
+
     expect(await Promise.all([client.commands.add('two'), client.queries.echo(1n)])).toEqual([1, 1n])
     expect((await events.next()).value.event).toBe('two')
   })
@@ -100,6 +123,7 @@ test.each(leaderFaults)('calls continue after %s of the leader', async (fault) =
 
 test('calls do not wait for an election timeout when the leader is closed', async () => {
   await withLedger('', async (_, ledger) => {
+    // Whichever member leads closes itself after 3 seconds.
     for (const name of 'abc')
       ledger.start(name, 'abc', {
         main: async (member) => {
@@ -107,9 +131,12 @@ test('calls do not wait for an election timeout when the leader is closed', asyn
           if (member.leads) await sleep(500).then(async () => member.close())
         },
       })
+
     await sleep(2900)
     const { commands } = connect<typeof machine>(addresses, { timeout: 400 })
-    for (let i = 0, until = Date.now() + 500; Date.now() < until; i++) expect(await commands.add('')).toBe(i)
+    const end = Date.now() + 500
+    for (let i = 0; Date.now() < end; i++) expect(await commands.add('')).toBe(i)
+
     expect([...ledger.members.values()].filter(({ ready }) => ready)).toHaveLength(2)
   })
 })
@@ -119,8 +146,10 @@ test('a command is rejected with certainty while the only reachable member has n
     const { commands, queries } = connect<typeof machine>(addresses, { timeout: 5000 })
     await commands.add('one')
     await sleep(500)
+
     for (const name of 'bc') world.inject('crash', name)
     await sleep(6000)
+
     await expect(commands.add('two')).rejects.toMatchObject(rejected('no-leader'))
     expect(await queries.all(undefined, { consistency: 'local' })).toEqual(['one'])
   })
@@ -138,8 +167,10 @@ test('an idle client follows the replacement of the only member that it was give
     })
     const { commands } = connect<typeof machine>(['a:8000'])
     await commands.add('one')
+
     ledger.start('b', 'ab', { joinsAfter: 4000 })
     await sleep(90_000)
+
     expect(ledger.members.get('a')?.ready).toBe(false)
     expect(await commands.add('two')).toBe(1)
   })
@@ -151,14 +182,15 @@ test('a client works through a load balancer that hides the members', async () =
     await world.process('balancer', async () => {
       createServer((near) => {
         const far = connectSocket(8000, 'abc'[turn++ % 3])
-        near
-          .on('error', () => far.destroy())
-          .pipe(far.on('error', () => near.destroy()))
-          .pipe(near)
+        near.on('error', () => far.destroy())
+        far.on('error', () => near.destroy())
+        near.pipe(far).pipe(near)
       }).listen(80)
     })
+
     for (const name of 'abc') world.inject('partition', name, { peer: 'test' })
     const { commands } = connect<typeof machine>(['balancer:80'], { timeout: 15_000 })
+
     for (const [index, name] of ['a', 'b', 'c'].entries()) {
       const resume = world.inject('pause', name)
       expect(await commands.add(name)).toBe(index)
@@ -174,6 +206,7 @@ test('large values cross a slow link', async () => {
     await commands.add(entry)
     expect(await queries.all()).toEqual([entry])
   }
+
   await withLedger('a', async (world) => world.process('far', work), { latency: 600, bandwidth: 0.25 })
 })
 
@@ -181,12 +214,15 @@ test('addresses of different clusters are refused', async () => {
   await withLedger('a', async (world, ledger) => {
     ledger.start('b', 'b')
     await sleep(500)
+
     const mixed = connect<typeof machine>(['a:8000', 'b:8000'])
     await expect(mixed.commands.add('')).rejects.toThrow('different clusters')
     world.inject('crash', 'b')
     await expect(mixed.commands.add('')).rejects.toThrow('different clusters')
+
     const pinned = connect<typeof machine>(['a:8000'], { cluster: 'other' })
     await expect(pinned.commands.add('')).rejects.toThrow(/a:8000: it belongs to cluster \w+, not to other/)
+
     const lost = connect<typeof machine>(['a:7000', 'a:9'])
     await expect(lost.commands.add('')).rejects.toThrow(
       /^cannot connect.*a:7000: .*clients.listen.*a:9: .*ECONNREFUSED/,

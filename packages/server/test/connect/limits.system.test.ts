@@ -6,6 +6,9 @@ import { connectAdmin } from 'synod/internal/replicate/admin'
 import { expect, test } from 'vitest'
 import { rejected, withLedger, type machine } from '../fixtures/ledger.ts'
 
+// Goal: a member refuses client input that is undeclared, malformed or too large. Method: one simulated member of a
+// ledger, called through `connect()` and with raw lines of the client protocol.
+
 const hello = '{"type":"hello","version":1,"client":"raw"}\n'
 const add = '{"type":"command","id":1,"name":"add","sequence":1,"lowest":1,"since":0}\t"raw"\n'
 
@@ -19,22 +22,36 @@ async function exchange(input: string): Promise<string> {
 test('a client can call only what the machine declares for clients', async () => {
   await withLedger('a', async () => {
     const { commands, queries } = connect<typeof machine>(['a:8000'])
+
     // @ts-expect-error -- it is internal
     await expect(commands.purge()).rejects.toMatchObject(rejected('undeclared'))
     await expect(queries.constructor()).rejects.toMatchObject(rejected('undeclared'))
     // @ts-expect-error -- a misspelled key would not protect the command
     await expect(commands.add('', { idempotencyKey: 'k' })).rejects.toThrow(TypeError)
     await expect((await connectAdmin('a:8000')).call('status')).rejects.toMatchObject(rejected('denied'))
+
     await expect(commands.visit('no URL')).rejects.toMatchObject({
       detail: { code: 'invalid', issues: [{ path: [] }] },
     })
     await expect(commands.visit('http://a')).rejects.toMatchObject(rejected('malformed'))
+  })
+})
+
+test('a query returns rich values, undefined and null unchanged', async () => {
+  await withLedger('a', async () => {
+    const { queries } = connect<typeof machine>(['a:8000'])
     const value = new Map([['\t\n🙂\uD800', [new Uint8Array([10]), 1n]]])
-    expect(await Promise.all([queries.echo(value), queries.echo(), queries.echo(null)])).toEqual([
-      value,
-      undefined,
-      null,
-    ])
+
+    const echoes = await Promise.all([queries.echo(value), queries.echo(), queries.echo(null)])
+
+    expect(echoes).toEqual([value, undefined, null])
+  })
+})
+
+test('a command that two clients send with the same key is applied once', async () => {
+  await withLedger('a', async () => {
+    const { commands } = connect<typeof machine>(['a:8000'])
+
     expect(await commands.add('once', { key: 'k' })).toBe(0)
     expect(await connect<typeof machine>(['a:8000']).commands.add('once', { key: 'k' })).toBe(0)
   })
@@ -42,7 +59,7 @@ test('a client can call only what the machine declares for clients', async () =>
 
 test('an HTTP request or a malformed message ends its connection, and applies nothing', async () => {
   await withLedger('a', async () => {
-    const inputs = {
+    const inputsByReason = {
       'does not speak': `POST / HTTP/1.1\r\nContent-Type: text/plain\r\n\r\n${hello}${add}`,
       'must be a hello': add,
       'protocol version 2': hello.replace('1', '2') + add,
@@ -50,17 +67,23 @@ test('an HTTP request or a malformed message ends its connection, and applies no
       'invalid JSON': `${hello}{\n${add}`,
       'too long': '{'.repeat(70_000),
     }
-    for (const [reason, input] of Object.entries(inputs)) expect(await exchange(input)).toContain(reason)
+
+    for (const [reason, input] of Object.entries(inputsByReason)) expect(await exchange(input)).toContain(reason)
+
     expect(await connect<typeof machine>(['a:8000']).queries.all()).toEqual([])
   })
 })
 
 test('sizes and calls in flight are bounded', async () => {
   await withLedger('a', async () => {
+    // The member closes a connection that stays silent.
     expect(await exchange('')).toBe('')
+
     const { commands, queries } = connect<typeof machine>(['a:8000'])
+
     await expect(queries.text(21 * 2 ** 20)).rejects.toMatchObject(rejected('too-large'))
     await expect(commands.add('x'.repeat(21 * 2 ** 20))).rejects.toMatchObject(rejected('too-large'))
+
     const results = await Promise.all(Array.from({ length: 5000 }, async () => commands.add('')))
     expect(results).toEqual([...results.keys()])
   })
@@ -73,10 +96,15 @@ test('a subscriber that does not read holds up nothing else, and misses no event
     await client.commands.add('first')
     const { position } = (await events.next()).value
     for (let i = 0; i < 30; i++) await client.commands.add(`${i}`.padEnd(100_000))
+
+    // This raw subscriber acknowledges nothing, so it gets only the first events.
     const unread = await exchange(`${hello}{"type":"subscribe","id":1,"after":"${position}"}\n`)
     expect(unread.match(/"item"/g)).toHaveLength(11)
+
     await sleep(20_000)
     for (let i = 0; i < 30; i++) expect(Number((await events.next()).value.event)).toBe(i)
+
+    // A subscription fails at an unknown position, and ends when its client is closed.
     await expect(client.subscribe({ after: 'nowhere' }).next()).rejects.toMatchObject(rejected('position-unknown'))
     const last = events.next()
     await client.close()

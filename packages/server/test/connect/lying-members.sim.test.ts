@@ -7,9 +7,10 @@ import { Conspiracy, Liar, liarPorts, pick } from '../fixtures/liars.ts'
 import { addressesOf, hostOf, signingOf, withJournal } from '../fixtures/signed-journal.ts'
 import type { journal, JournalClient, JournalCluster, JournalEntry } from '../fixtures/signed-journal.ts'
 
-// Goal: f members that lie to clients in any way can neither mislead nor stop a client with `signing`. Method: Alice and
-// Bob append entries, count them and subscribe. At first only the liars misbehave, and every call must get its outcome.
-// Then correct members and links fail too, and callers give up. Set LIAR_SEEDS to run more seeds.
+// Goal: f Byzantine members ("liars") can neither mislead nor stop a client with `signing`. Method: Alice and Bob
+// append entries, count them and subscribe. In the calm rounds only the liars misbehave, and every call must get its
+// outcome. Then correct members and links fail too, and callers give up. Set LIAR_SEEDS to run more seeds. A set of
+// members is a string with one letter for each, such as 'abcd'.
 
 type Operation = 'append' | 'count'
 
@@ -160,7 +161,7 @@ async function scenario(world: World, cluster: JournalCluster, { members, liars,
   const conspiracy = await startMembers(cluster, members, liars)
   const observations = new Observations()
   const clients = authors.map((author) => ({ author, client: connectThroughLiars(author, conspiracy, 3000) }))
-  const callers = clients.flatMap((one) => Array.from({ length: callersPerAuthor }, () => one))
+  const callers = clients.flatMap((caller) => Array.from({ length: callersPerAuthor }, () => caller))
 
   // A client's commands wait for the position of its subscription, but those of other clients do not.
   const events: unknown[] = []
@@ -194,7 +195,7 @@ async function expectTrueResponses(seed: number, setup: Setup): Promise<void> {
   await withJournal('', async (world, cluster) => scenario(world, cluster, setup), { seed })
 }
 
-const seeds = Array.from({ length: Number(process.env['LIAR_SEEDS'] ?? 2) }, (_, at) => at + 1)
+const seeds = Array.from({ length: Number(process.env['LIAR_SEEDS'] ?? 2) }, (_, index) => index + 1)
 
 test('one liar among four members neither misleads nor stops a client', async () => {
   await expectTrueResponses(1, { members: 'abcd', liars: 'd', faultsMs: 0 })

@@ -11,7 +11,8 @@ import { rejected, withLedger } from '../fixtures/ledger.ts'
 
 const resultLength = 200_000
 
-class Scene {
+/** A machine with large results, and counts of those produced and received. Their difference is the backlog. */
+class CountingService {
   produced = 0
   received = 0
   backlogMax = 0
@@ -45,26 +46,28 @@ class Scene {
     this.received++
   }
 
-  connect(): MachineClient<Scene['machine']> {
-    return connect<Scene['machine']>(['a:8000'])
+  connect(): MachineClient<CountingService['machine']> {
+    return connect<CountingService['machine']>(['a:8000'])
   }
 }
 
-async function withSmallHeap(scenario: (scene: Scene, world: World) => Promise<void>): Promise<void> {
+async function withSmallHeap(scenario: (service: CountingService, world: World) => Promise<void>): Promise<void> {
   vi.stubEnv('NODE_OPTIONS', '--max-old-space-size=16')
   onTestFinished(() => void vi.unstubAllEnvs())
 
   const run = async (world: World): Promise<void> => {
-    const scene = new Scene()
+    const service = new CountingService()
     const ignore = (): void => undefined
-    const log = { debug: ignore, info: ignore, error: ignore, warn: (text: string) => void scene.warnings.push(text) }
+
+    const log = { debug: ignore, info: ignore, error: ignore, warn: (text: string) => void service.warnings.push(text) }
     const options = { node: 'a', members: { a: 'a:7000' }, data: 'data', insecure: true, log }
     const clients = { listen: 'a:8000', insecure: true }
-    const member = await world.process('a', async () => replicate({ ...options, clients, machine: scene.machine }))
+    const member = await world.process('a', async () => replicate({ ...options, clients, machine: service.machine }))
+
     // A client replaces its connection to a member that is not ready, and repeats the calls in flight.
     while (!member.ready) await sleep(100)
 
-    await scenario(scene, world)
+    await scenario(service, world)
   }
   await withLedger('', run, { bandwidth: 100, latency: 1 })
 }
@@ -76,58 +79,59 @@ test.each([
   { clients: 1, queries: 60, backlogMax: 8 },
   { clients: 3, queries: 20, backlogMax: 24 },
 ])('parallel queries of $clients clients run once each, as their results are read', async (load) => {
-  await withSmallHeap(async (scene) => {
-    const clients = times(load.clients, () => scene.connect())
+  await withSmallHeap(async (service) => {
+    const clients = times(load.clients, () => service.connect())
 
     await Promise.all(
-      clients.flatMap(({ queries }) => times(load.queries, async () => scene.receive(queries.document()))),
+      clients.flatMap(({ queries }) => times(load.queries, async () => service.receive(queries.document()))),
     )
 
-    expect(scene.produced).toBe(60)
-    expect(scene.backlogMax).toBeLessThan(load.backlogMax)
-    expect(scene.warnings).toEqual([])
+    expect(service.produced).toBe(60)
+    expect(service.backlogMax).toBeLessThan(load.backlogMax)
+    expect(service.warnings).toEqual([])
   })
 })
 
 test('commands with large results are applied in order, as their results are read', async () => {
-  await withSmallHeap(async (scene) => {
-    const { commands, queries } = scene.connect()
+  await withSmallHeap(async (service) => {
+    const { commands, queries } = service.connect()
 
-    await Promise.all(times(60, async (i) => (i % 2 === 0 ? scene.receive(commands.large(i)) : commands.small(i))))
+    await Promise.all(times(60, async (i) => (i % 2 === 0 ? service.receive(commands.large(i)) : commands.small(i))))
 
     expect(await queries.calls()).toEqual(times(60, (i) => i))
-    expect(scene.backlogMax).toBeLessThan(8)
-    expect(scene.warnings).toEqual([])
+    expect(service.backlogMax).toBeLessThan(8)
+    expect(service.warnings).toEqual([])
   })
 })
 
 test('an input that is too large for the heap is refused, and its connection goes on', async () => {
-  await withSmallHeap(async (scene) => {
-    const { queries } = scene.connect()
+  await withSmallHeap(async (service) => {
+    const { queries } = service.connect()
     const tooLarge = { ...rejected('too-large'), message: expect.stringContaining('--max-old-space-size') }
 
     await expect(queries.lengthOf(times(100_000, () => ({})))).rejects.toMatchObject(tooLarge)
     await expect(queries.lengthOf('x'.repeat(3_000_000))).rejects.toMatchObject(tooLarge)
 
     expect(await queries.lengthOf('{},'.repeat(100_000))).toBe(300_000)
-    expect(scene.warnings).toEqual([])
+    expect(service.warnings).toEqual([])
   })
 })
 
 test('long inputs of many clients take turns', async () => {
-  await withSmallHeap(async (scene, world) => {
+  await withSmallHeap(async (service, world) => {
     const input = 'x'.repeat(1_000_000)
-    const send = async (): Promise<number> => scene.connect().queries.lengthOf(input)
+    const send = async (): Promise<number> => service.connect().queries.lengthOf(input)
 
     const lengths = await Promise.all(times(5, async (i) => world.process(`client-${i}`, send)))
 
     expect(lengths).toEqual(times(5, () => input.length))
-    expect(scene.warnings).toEqual([])
+    expect(service.warnings).toEqual([])
   })
 })
 
 test('clients that do not read fill the budget only until it holds up another client', async () => {
-  await withSmallHeap(async (scene) => {
+  await withSmallHeap(async (service) => {
+    // Twenty raw clients ask for twenty large results each. They send pings, but never read.
     const hello = '{"type":"hello","version":1,"client":"raw"}\n'
     const queries = times(20, (i) => `{"type":"query","id":${i + 1},"name":"document","local":true}\n`)
     for (let i = 0; i < 20; i++) {
@@ -136,9 +140,9 @@ test('clients that do not read fill the budget only until it holds up another cl
       setInterval(() => socket.write('{"type":"ping"}\n'), 500).unref()
     }
     await sleep(2000)
-    expect(scene.produced).toBeLessThan(100)
+    expect(service.produced).toBeLessThan(100)
 
-    expect(await scene.connect().queries.lengthOf('abc')).toBe(3)
-    expect(scene.warnings).toContainEqual(expect.stringContaining('buffers for clients are full'))
+    expect(await service.connect().queries.lengthOf('abc')).toBe(3)
+    expect(service.warnings).toContainEqual(expect.stringContaining('buffers for clients are full'))
   })
 })

@@ -5,13 +5,24 @@ import { connect, type MachineClient } from 'synod'
 import { expect, test } from 'vitest'
 import { rejected, unknown, withLedger, type machine } from '../fixtures/ledger.ts'
 
+// Goal: a client retries when that is safe, and never confuses "rejected" with "unknown". Method: a mock member that
+// follows a script, in simulated time.
+
+/** The JSON object at the start of a line of the client protocol. */
 type Head = Readonly<Record<string, unknown>>
 
 /**
- * Runs a member that treats each attempt as the next step says: `ok`, `drop`, `hold`, `slow`, `freeze`, or the code of
- * a rejection. A connection is silent for 15 seconds before a `slow` result, and for good after `freeze`.
+ * Runs `scenario` against a mock member. Each attempt of a call consumes the next step:
+ * - `ok`: respond with the result 7.
+ * - `drop`: close the connection.
+ * - `hold`: never respond, but keep the connection alive. This is the default once the steps have run out.
+ * - `slow`: be silent for 15 seconds, and then respond with 7.
+ * - `freeze`: be silent on this connection for good.
+ * - Anything else: reject the call with that code.
+ *
+ * `statusAfter` overrides fields of the welcome message, given the number of attempts so far.
  */
-async function scripted(
+async function withScriptedMember(
   steps: readonly string[],
   scenario: (client: MachineClient<typeof machine>, attempts: readonly Head[]) => Promise<void>,
   timeout = 1000,
@@ -20,31 +31,41 @@ async function scripted(
   await withLedger('', async () => {
     const attempts: Head[] = []
     const welcome = { type: 'welcome', cluster: 'c', electionTimeout: 1000, member: 'a', leader: 'a', addresses: {} }
+
     createServer((socket) => {
       const send = (...parts: unknown[]): unknown =>
         socket.write(`${parts.map((part) => JSON.stringify(part)).join('\t')}\n`)
+
       let isSilent = false
-      const receive = (line: string): unknown => {
-        if (isSilent) return undefined
+      const receive = (line: string): void => {
+        if (isSilent) return
+
         const head = JSON.parse(line.split('\t')[0] ?? '') as Head
         const { type, id } = head
-        if (type === 'hello') return send({ ...welcome, ...statusAfter(attempts.length), commands: attempts.length })
-        const code = type === 'ping' || type === 'cancel' ? 'hold' : (steps[attempts.push(head) - 1] ?? 'hold')
+        if (type === 'hello') {
+          send({ ...welcome, ...statusAfter(attempts.length), commands: attempts.length })
+          return
+        }
+
+        const isAttempt = type !== 'ping' && type !== 'cancel'
+        if (isAttempt) attempts.push(head)
         send({ type: 'alive', commands: attempts.length })
-        isSilent = code === 'slow' || code === 'freeze'
-        if (code === 'slow') return setTimeout(() => send({ type: 'result', id }, 7), 15_000)
-        if (code === 'drop') return socket.destroy()
-        if (code === 'ok') return send({ type: 'result', id }, 7)
-        return (
-          code !== 'hold' &&
-          !isSilent &&
-          send({ type: 'error', id }, { name: 'Rejected', message: code, detail: { code } })
-        )
+        if (!isAttempt) return
+
+        const step = steps[attempts.length - 1] ?? 'hold'
+        isSilent = step === 'slow' || step === 'freeze'
+        if (step === 'hold' || step === 'freeze') return
+
+        if (step === 'slow') setTimeout(() => send({ type: 'result', id }, 7), 15_000)
+        else if (step === 'drop') socket.destroy()
+        else if (step === 'ok') send({ type: 'result', id }, 7)
+        else send({ type: 'error', id }, { name: 'Rejected', message: step, detail: { code: step } })
       }
       createInterface(socket)
         .on('line', receive)
         .on('error', () => socket.destroy())
     }).listen(8000)
+
     await scenario(connect<typeof machine>(['localhost:8000'], { timeout }), attempts)
   })
 }
@@ -58,7 +79,7 @@ test.each([
   [['drop', 'expired', 'ok'], unknown('forgotten')],
   [['hold'], unknown('timeout')],
 ])('a command is rejected only if no attempt can be applied: %j', async (steps, failure) => {
-  await scripted(steps, async ({ commands }) => {
+  await withScriptedMember(steps, async ({ commands }) => {
     await expect(commands.add('')).rejects.toMatchObject(failure)
   })
 })
@@ -84,14 +105,14 @@ test.each([
   'a call that silences or crashes members is repeated within bounds: $steps',
   async ({ steps, timeout, ...expected }) => {
     for (const kind of ['command', 'query'] as const) {
-      const scenario: Parameters<typeof scripted>[1] = async ({ commands, queries }, attempts) => {
+      const scenario: Parameters<typeof withScriptedMember>[1] = async ({ commands, queries }, attempts) => {
         const call = kind === 'command' ? commands.add('') : queries.echo()
         const outcome = await call.catch((error: unknown) => error)
 
         expect({ outcome }).toMatchObject({ outcome: expected[kind] })
         expect(attempts).toHaveLength(steps.length)
       }
-      await scripted([...steps, 'ok'], scenario, timeout)
+      await withScriptedMember([...steps, 'ok'], scenario, timeout)
     }
   },
 )
@@ -105,7 +126,7 @@ test.each([
     return { member: leader, leader, runsOnLeader: true }
   }
 
-  const scenario: Parameters<typeof scripted>[1] = async ({ commands }, attempts) => {
+  const scenario: Parameters<typeof withScriptedMember>[1] = async ({ commands }, attempts) => {
     const outcome = await commands.add('').catch((error: unknown) => error)
 
     expect({ outcome, attempts: attempts.length }).toMatchObject({
@@ -113,36 +134,42 @@ test.each([
       attempts: expected.attempts,
     })
   }
-  await scripted(['drop', 'drop', 'ok'], scenario, 30_000, statusAfter)
+  await withScriptedMember(['drop', 'drop', 'ok'], scenario, 30_000, statusAfter)
 })
 
 test('a command in doubt is repeated with the same numbers', async () => {
-  await scripted(['expired', 'drop', 'no-leader', 'ok'], async ({ commands }, attempts) => {
+  await withScriptedMember(['expired', 'drop', 'no-leader', 'ok'], async ({ commands }, attempts) => {
     expect(await commands.add('')).toBe(7)
     expect(attempts).toMatchObject([0, 1, 1, 1].map((since) => ({ sequence: 1, since })))
   })
 })
 
 test('the members keep an outcome for as long as its caller waits', async () => {
-  await scripted(['hold', 'ok', 'ok', 'ok'], async ({ commands }, attempts) => {
+  await withScriptedMember(['hold', 'ok', 'ok', 'ok'], async ({ commands }, attempts) => {
     const held = commands.add('')
     await commands.add('')
     await commands.add('')
     await expect(held).rejects.toThrow('timed out')
     await commands.add('')
+
+    // `lowest` is the sequence number of the oldest command whose caller still waits.
     expect(attempts.map(({ lowest }) => lowest)).toEqual([1, 1, 1, 4])
   })
 })
 
 test('an abort or a close leaves only the commands that were sent in doubt', async () => {
-  await scripted([], async (client, attempts) => {
+  await withScriptedMember([], async (client, attempts) => {
     const { commands, queries } = client
+
     await expect(commands.add('', { signal: AbortSignal.abort() })).rejects.toMatchObject(rejected('aborted'))
     await expect(commands.add('', { signal: AbortSignal.timeout(100) })).rejects.toMatchObject(unknown('aborted'))
     await expect(queries.text(1, { signal: AbortSignal.timeout(100) })).rejects.toMatchObject(rejected('aborted'))
+
+    // At most 1,024 calls are in flight, so the last of these is never sent.
     const calls = Array.from({ length: 1025 }, async () => commands.add('').catch((error: unknown) => error))
     await sleep(100)
     await client.close()
+
     expect(attempts).toHaveLength(2 + 1024)
     expect(await Promise.all(calls.slice(-2))).toMatchObject([unknown('stopping'), rejected('stopping')])
     await expect(queries.all()).rejects.toMatchObject(rejected('stopping'))
@@ -150,7 +177,7 @@ test('an abort or a close leaves only the commands that were sent in doubt', asy
 })
 
 test('a command waits until an earlier subscription has its position', async () => {
-  await scripted(['overloaded', 'ok', 'ok'], async (client, attempts) => {
+  await withScriptedMember(['overloaded', 'ok', 'ok'], async (client, attempts) => {
     client.subscribe()
     await client.commands.add('')
     expect(attempts.map(({ type }) => type)).toEqual(['position', 'position', 'command'])

@@ -24,7 +24,7 @@ function newFolder(): string {
 }
 
 /** A folder with certificates, and the log of the process that uses them. */
-class Holder {
+class CertificateHolder {
   readonly files: TlsFiles
   readonly lines: string[] = []
   private readonly record = (line: string): void => void this.lines.push(line)
@@ -45,6 +45,7 @@ class Holder {
   readonly text = (): string => this.lines.join('\n')
 }
 
+/** Returns the serial number of the certificate that the port presents. */
 async function certificateAt(port: number, tls: ReplicateTls): Promise<string | undefined> {
   const socket = connectTls({ host: '127.0.0.1', port, ...tls })
   await once(socket, 'secureConnect')
@@ -53,28 +54,32 @@ async function certificateAt(port: number, tls: ReplicateTls): Promise<string | 
   return certificate?.serialNumber
 }
 
-const patiently = { timeout: 30_000 }
+const longTimeout = { timeout: 30_000 }
 
 test('a member and its client switch to renewed certificates', async () => {
   const authority = new TestAuthority()
-  const own = new Holder(issue(authority, { members: ['a'], to: 2 }))
-  const worker = new Holder(issue(authority, { from: -3, to: -2 }))
+  const memberCerts = new CertificateHolder(issue(authority, { members: ['a'], to: 2 }))
+  const clientCerts = new CertificateHolder(issue(authority, { from: -3, to: -2 }))
   const port = await freePorts(2)
   const clients = { listen: `127.0.0.1:${port + 1}` }
   const options = { node: 'a', data: newFolder(), members: { a: `127.0.0.1:${port}` }, machine, clients }
-  await using member = await despiteSpawns(async () => replicate({ ...options, tlsFiles: own.files, log: own.log }))
+  await using member = await despiteSpawns(async () =>
+    replicate({ ...options, tlsFiles: memberCerts.files, log: memberCerts.log }),
+  )
   await using client = connect<typeof machine>([clients.listen], {
-    tlsFiles: worker.files,
-    log: worker.log,
-    ...patiently,
+    tlsFiles: clientCerts.files,
+    log: clientCerts.log,
+    ...longTimeout,
   })
+
+  // The client's certificate has expired.
   await expect(client.commands.add('entry')).rejects.toMatchObject(rejected('denied'))
 
   const renewed = issue(authority, { members: ['a'], to: 8 })
-  own.write(renewed)
-  worker.write(issue(authority, {}))
-  await expect.poll(own.text, patiently).toContain('certificates reloaded')
-  await expect.poll(worker.text, patiently).toContain('certificates reloaded')
+  memberCerts.write(renewed)
+  clientCerts.write(issue(authority, {}))
+  await expect.poll(memberCerts.text, longTimeout).toContain('certificates reloaded')
+  await expect.poll(clientCerts.text, longTimeout).toContain('certificates reloaded')
 
   const { serialNumber, validTo } = new X509Certificate(renewed.cert)
   expect(await certificateAt(port, renewed)).toBe(serialNumber)
@@ -87,7 +92,7 @@ test('a member keeps its certificates if the new ones are unusable, and logs why
   const authority = new TestAuthority()
   const first = issue(authority, { members: ['a'] })
   const next = issue(authority, { members: ['a'] })
-  const faulty = {
+  const faultyByReason = {
     'must be valid and in PEM format': { ...next, cert: next.cert.slice(0, 200) },
     'key values mismatch': { ...next, key: first.key },
     'is not in PEM format': { ...next, ca: '' },
@@ -96,26 +101,30 @@ test('a member keeps its certificates if the new ones are unusable, and logs why
     'was not issued to member a': issue(authority, { members: ['b'] }),
     'is not signed by a CA': { ...next, ca: new TestAuthority('another authority').pem },
   }
+
+  // Start one member for each fault, so that the waits for a reload overlap.
   const cases = []
-  for (const [reason, contents] of Object.entries(faulty)) {
-    const own = new Holder(first)
+  for (const [reason, contents] of Object.entries(faultyByReason)) {
+    const memberCerts = new CertificateHolder(first)
     const port = await freePorts(1)
     const options = { node: 'a', data: newFolder(), members: { a: `127.0.0.1:${port}` }, machine }
-    const member = await despiteSpawns(async () => replicate({ ...options, tlsFiles: own.files, log: own.log }))
+    const member = await despiteSpawns(async () =>
+      replicate({ ...options, tlsFiles: memberCerts.files, log: memberCerts.log }),
+    )
     onTestFinished(async () => member.close())
-    own.write(contents)
-    cases.push({ reason, own, port })
+    memberCerts.write(contents)
+    cases.push({ reason, memberCerts, port })
   }
 
-  for (const { reason, own, port } of cases) {
-    await expect.poll(own.text, patiently).toContain('the old ones stay in effect')
-    expect(own.text()).toContain(reason)
+  for (const { reason, memberCerts, port } of cases) {
+    await expect.poll(memberCerts.text, longTimeout).toContain('the old ones stay in effect')
+    expect(memberCerts.text()).toContain(reason)
     expect(await certificateAt(port, first)).toBe(new X509Certificate(first.cert).serialNumber)
   }
 })
 
 test('a missing file or path is reported at the start', () => {
-  const { files } = new Holder(issue(new TestAuthority(), {}))
+  const { files } = new CertificateHolder(issue(new TestAuthority(), {}))
 
   expect(() => connect(['localhost:1'], { tlsFiles: { ...files, keyFile: `${files.keyFile}.old` } })).toThrow(
     /^tlsFiles.keyFile cannot be read: ENOENT/,

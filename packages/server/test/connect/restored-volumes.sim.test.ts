@@ -24,6 +24,8 @@ test('after a recovery, a running client is denied, and a new one sees the newes
   const scenario = async (world: World): Promise<void> => {
     for (const name of names) void world.process(name, async () => supervise(name))
     const running = connect<typeof machine>(addresses, { timeout: 60_000 })
+
+    // Copy each member's volume at a different time, so that c's copy is the newest.
     const restoreCopies: (() => void)[] = []
     for (const name of names) {
       await running.commands.add(`before the copy of ${name}`)
@@ -67,6 +69,7 @@ test('after a recovery, new effects do not get the IDs of lost ones', async () =
 
   await withLedger('', async (world) => {
     for (const name of names) void world.process(name, async () => run(name))
+
     const restoreCopies: (() => void)[] = []
     for (const name of names) {
       await send(name)

@@ -7,10 +7,13 @@ import { rejected, unknown } from '../fixtures/ledger.ts'
 import { answerOf, keyOf, serveQuestions, type Asked } from '../fixtures/mock-member.ts'
 import { connectAs, hostOf, withJournal } from '../fixtures/signed-journal.ts'
 
-// Goal: the client draws the right conclusion from each combination of answers. Method: all four members are mocks.
+// Goal: a client with `signing` draws the right conclusion from each combination of signed answers. It believes an
+// answer once two of the four members have signed it. Method: all four members are mocks that follow a script.
 
+/** Says how the given mock member reacts to a question from the client. */
 type Script = (member: string, asked: Asked) => void
 
+/** An overview tells the client the cluster's voters and their keys, as of log index `index`. */
 function overviewOf(members: string, index: number, commands = 0): string {
   const voters = members.split('').map((name) => ({ name, key: keyOf(name) }))
   const overview: Overview = { cluster: 'own', index, commands, position: '0000000000000000-00000000', voters }
@@ -39,6 +42,7 @@ async function withMocks(script: Script, scenario: () => Promise<void>): Promise
         )
       await world.process(hostOf(member), serve)
     }
+
     await scenario()
   })
 }
@@ -127,11 +131,13 @@ test('answers of another cluster do not count, although its members have the sam
 })
 
 test('a client that the members have forgotten gets Unknown once, and then continues', async () => {
+  // The members have forgotten every client that began before this many commands.
   let horizon = 0
 
   const script: Script = (member, asked) => {
     if (asked.question.about === 'queries') return answerQueries(member, asked, overviewOf('abcd', horizon, horizon))
-    answer(member, asked, [readCommandBatch(asked.question.text).head.since < horizon ? missingOutcome : '7'])
+    const { since } = readCommandBatch(asked.question.text).head
+    answer(member, asked, [since < horizon ? missingOutcome : '7'])
   }
 
   await withMocks(script, async () => {

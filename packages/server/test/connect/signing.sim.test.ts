@@ -8,7 +8,8 @@ import { keyOf } from '../fixtures/mock-member.ts'
 import { addressesOf, connectAs, hostOf, privateKeyOf, publicPemOf } from '../fixtures/signed-journal.ts'
 import { signingOf, withJournal, type journal, type JournalMember } from '../fixtures/signed-journal.ts'
 
-// A client with `signing`, and correct members. See lying-members.sim.test.ts for the others.
+// Goal: a client with `signing` works with correct PBFT members. It sends its calls in signed batches, and the members
+// sign ("vouch for") the outcomes. Method: simulated members. See lying-members.sim.test.ts for Byzantine members.
 
 test('the members check each call of a batch by itself', async () => {
   await withJournal('abcd', async () => {
@@ -99,6 +100,7 @@ async function outcomesAt(member: string, batch: string, proposes: boolean): Pro
   return readAnswer(questionOf('commands', batch), text, new Set([keyOf(member)]))?.fields
 }
 
+/** Returns a batch of encoded commands that Alice has signed for this member's cluster. */
 function batchFor(member: JournalMember | undefined, commands: readonly string[]): string {
   const cluster = member?.['replica'].parts.settings.cluster ?? ''
   const head = { cluster, signer: keyOf('alice'), id: 'test', sequence: 1, lowest: 1, since: 0 }
@@ -111,6 +113,7 @@ test('members vouch for the outcomes of a batch after a restart, and after a sna
     const startD = world.inject('crash', hostOf('d'))
     const outcomes = await outcomesAt('a', batch, true)
 
+    // Member d misses enough commands to need a snapshot, and b restarts.
     const { commands, queries } = connectAs('bob')
     for (let round = 0; round < 45; round++) await commands.reflect(round)
     cluster.members.clear()

@@ -12,13 +12,13 @@ test('a backup from a directory verifies and applies the signed commands in its 
   onTestFinished(async () => rm(directory, { recursive: true, force: true }))
   const port = await freePorts(9)
   const names = ['a', 'b', 'c', 'd']
-  const members = Object.fromEntries(names.map((name, at) => [name, `127.0.0.1:${port + at}`]))
-  const addresses = names.map((_, at) => `127.0.0.1:${port + 4 + at}`)
+  const members = Object.fromEntries(names.map((name, index) => [name, `127.0.0.1:${port + index}`]))
+  const addresses = names.map((_, index) => `127.0.0.1:${port + 4 + index}`)
 
   const running = await Promise.all(
-    names.map(async (node, at) => {
+    names.map(async (node, index) => {
       const signing = signingOf(node, 'abcd')
-      const clients = { listen: addresses[at] ?? '' }
+      const clients = { listen: addresses[index] ?? '' }
       return replicate({ node, members, machine, engine: 'pbft', signing, clients, data: join(directory, node) })
     }),
   )
@@ -35,9 +35,11 @@ test('a backup from a directory verifies and applies the signed commands in its 
   await closeAll()
 
   const file = join(directory, 'backup')
+
   const alone = { node: 'a', members: { a: `127.0.0.1:${port + 8}` }, machine, data: join(directory, 'restored') }
   await backupFromDirectory({ data: join(directory, 'copy'), machine }, file)
   await restoreFromBackup(alone, file)
+
   await using restored = await replicate(alone)
   expect(await restored.queries.all()).toEqual(entries)
 })

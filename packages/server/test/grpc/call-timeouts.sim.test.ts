@@ -33,9 +33,11 @@ test('a deadline ends a stream on both sides', () =>
     const { channel, handlers } = await startStreaming()
     // Connect first, because the timeout also runs while connecting.
     await channel.unary('/t.S/Unary', new Uint8Array(1))
+
     const call = open(channel, '/t.S/Hold', { timeout: 150 })
     await eventually(() => handlers.calls.length === 1)
     expect(handlers.calls[0]?.deadline).toBe(150)
+
     expect((await call.ended()).error).toMatchObject({ code: 4 })
     await eventually(() => handlers.seen.length > 0)
     expect(handlers.seen).toEqual(['cancelled'])
@@ -47,9 +49,11 @@ test('a drain lets streams run for the grace period, and then ends them with cod
     const call = open(channel, '/t.S/Echo')
     call.stream.send(new Uint8Array(1))
     await call.until(() => call.messages.length === 1)
+
     const drained = server.drain(100)
     call.stream.send(new Uint8Array(2))
     await call.until(() => call.messages.length === 2)
+
     expect((await call.ended()).error).toMatchObject({ code: 14, message: 'the server is stopping' })
     await drained
     expect(handlers.seen).toEqual(['cancelled'])
@@ -88,7 +92,7 @@ test("a call's duration is recorded when it ends, and not before", () =>
     const held = open(channel, '/t.S/Hold')
     await eventually(() => handlers.calls.length === 1)
     const durations = server.counters.methods.find(({ path }) => path === '/t.S/Hold')?.handling
-    const count = (): number | undefined => durations?.counts.reduce((sum, one) => sum + one, 0)
+    const count = (): number | undefined => durations?.counts.reduce((sum, bucket) => sum + bucket, 0)
     expect(count()).toBe(0)
 
     await sleep(600)

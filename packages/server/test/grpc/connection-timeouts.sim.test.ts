@@ -21,13 +21,17 @@ import { simulate } from './simulate.ts'
 test('a client that does not complete its preface and SETTINGS in time is disconnected', () =>
   simulate(async () => {
     const { server, port } = await start({ handshakeTimeoutMs: 150 })
-    const [silent, dripping, settled] = [dial(port), dial(port), dial(port)]
-    settled?.socket.write(preface)
+    const silent = dial(port)
+    const dripping = dial(port)
+    const withoutSettings = dial(port)
+
+    withoutSettings.socket.write(preface)
     for (const byte of preface.subarray(0, 8)) {
-      dripping?.socket.write(Uint8Array.of(byte))
+      dripping.socket.write(Uint8Array.of(byte))
       await pause(10)
     }
-    await Promise.all([silent, dripping, settled].map(async (client) => client?.untilClosed()))
+
+    await Promise.all([silent, dripping, withoutSettings].map(async (client) => client.untilClosed()))
     expect(server.counters.limitHits.handshake_timeout).toBe(3)
   }))
 
@@ -35,28 +39,34 @@ test('trickling bytes does not extend the handshake timeout', () =>
   simulate(async () => {
     const { server, port } = await start({ handshakeTimeoutMs: 200, headerTimeoutMs: 1000 })
     const wire = dial(port)
+
     wire.socket.write(Buffer.concat([preface, settings.subarray(0, 4)]))
     for (const byte of settings.subarray(4, 8)) {
       await pause(40)
       wire.socket.write(Uint8Array.of(byte))
     }
+
     await wire.untilClosed()
     expect(server.counters.limitHits.handshake_timeout).toBe(1)
   }))
 
 const halfHeaders = open(1).subarray(0, 12)
 const openBlock = frame(FrameType.headers, 0, 1, block('/t.T/Echo'))
-const more = frame(FrameType.continuation, 0, 1, Buffer.from([0, 1, 120, 1, 121]))
+const continuation = frame(FrameType.continuation, 0, 1, Buffer.from([0, 1, 120, 1, 121]))
+
 test.each([
   ['a frame that does not end', halfHeaders, Uint8Array.of(0)],
   ['a header block that does not end', openBlock, Buffer.alloc(0)],
-  ['a header block that goes on for ever', openBlock, more],
+  ['a header block that goes on for ever', openBlock, continuation],
 ])('%s ends the connection, however steadily it grows', (_, first, drip) =>
   simulate(async () => {
     const { server, port } = await start({ headerTimeoutMs: 200 })
     const wire = dial(port)
     wire.socket.write(Buffer.concat([hello, request(1)]))
     await wire.until(isAnswer(1))
+
+    // Start stream 3, and then drip bytes that never complete it. A frame's 9-byte header has the stream ID at offset
+    // 5.
     const bytes = Buffer.from(first)
     bytes.writeUInt32BE(3, 5)
     wire.socket.write(bytes)
@@ -64,6 +74,7 @@ test.each([
     if (piece.length > 9) piece.writeUInt32BE(3, 5)
     const timer = setInterval(() => void wire.socket.write(piece), 50)
     atEnd(() => clearInterval(timer))
+
     await Promise.race([wire.untilClosed(), pause(5000)])
     const frames = split(wire.bytes)
     expect(frames.find(({ type }) => type === FrameType.goaway)?.payload.readUInt32BE(4)).toBe(
@@ -79,6 +90,8 @@ test('a request may take any time as long as its frames complete', () =>
     const { server, port } = await start({ headerTimeoutMs: 150 })
     const wire = dial(port)
     wire.socket.write(Buffer.concat([hello, open(1)]))
+
+    // Announce a message of 40 bytes, and send them one by one, in frames that each arrive in two parts.
     const message = Buffer.from([0, 0, 0, 0, 40])
     wire.socket.write(frame(FrameType.data, 0, 1, message))
     for (let i = 0; i < 40; i++) {
@@ -88,6 +101,7 @@ test('a request may take any time as long as its frames complete', () =>
       wire.socket.write(piece.subarray(5))
       await pause(5)
     }
+
     await wire.until(isAnswer(1))
     expect(server.counters.limitHits.header_timeout).toBe(0)
   }))
@@ -98,9 +112,11 @@ test('a client that reads nothing while its socket is full is disconnected', () 
     const fail = { unary: (call: Unary) => call.fail(9, 'x'.repeat(500)) }
     const { server, port } = await start(stalling, { routes: new Map([['/t.T/Fail', fail]]) })
     const wire = dial(port)
+
     wire.socket.pause()
     const flood = Array.from({ length: 10_000 }, (_, i) => request(2 * i + 1, '/t.T/Fail'))
     wire.socket.write(Buffer.concat([hello, ...flood]))
+
     await eventually(() => server.counters.limitHits.stall_timeout === 1)
     expect(server.counters.limitHits.unsent_answers).toBe(1)
     await eventually(() => server.connections === 0)
@@ -113,12 +129,15 @@ test('an idle connection is closed gracefully, without losing a call', () =>
     wire.socket.write(hello)
     const pinging = setInterval(() => void wire.socket.write(frame(FrameType.ping, 0, 0, Buffer.alloc(8))), 30)
     atEnd(() => clearInterval(pinging))
+
     const seen = await wire.until((frames) => frames.some(({ type }) => type === FrameType.goaway))
     expect(seen.find(({ type }) => type === FrameType.goaway)?.payload.readUInt32BE(0)).toBe(0x7fff_ffff)
+
     // This request was in flight when the server sent GOAWAY.
     wire.socket.write(request(1))
     await wire.until(isAnswer(1))
     wire.socket.write(frame(FrameType.ping, Flag.ack, 0, Buffer.alloc(8)))
+
     await wire.untilClosed()
     expect(server.counters.limitHits.idle_timeout).toBe(1)
   }))
@@ -128,6 +147,7 @@ test('a client that ignores GOAWAY is disconnected', () =>
     const { server, port } = await start({ idleTimeoutMs: 100, keepaliveTimeoutMs: 100 })
     const wire = dial(port)
     wire.socket.write(hello)
+
     await wire.untilClosed()
     expect(server.connections).toBe(0)
   }))
@@ -140,15 +160,19 @@ test('cancelling many long-lived calls at once is not a rapid reset', () =>
     wire.socket.write(Buffer.concat([hello, ...ids.map((id) => request(id, '/t.T/Keep'))]))
     await eventually(() => calls.length === 100)
     await pause(1100)
+
     const resets = ids.map((id) => frame(FrameType.rstStream, 0, id, number(ErrorCode.cancel)))
     wire.socket.write(Buffer.concat([...resets, request(201)]))
+
     expect(isAnswer(201)(await wire.until(isAnswer(201)))).toBe(true)
   }))
 
 test('a client that sends no preface, or half of one, is disconnected', () =>
   simulate(async () => {
     const { port } = await start({ handshakeTimeoutMs: 50 })
-    const [silent, half, whole] = [dial(port), dial(port), dial(port)]
+    const silent = dial(port)
+    const half = dial(port)
+    const whole = dial(port)
 
     half.socket.write(preface.subarray(0, 10))
     whole.socket.write(preface)
@@ -160,7 +184,8 @@ test('a client that sends no preface, or half of one, is disconnected', () =>
 test('a silent client is disconnected unless it acknowledges a PING', () =>
   simulate(async () => {
     const { server, port } = await start({ keepaliveIntervalMs: 50, keepaliveTimeoutMs: 50 })
-    const [alive, silent] = [dial(port), dial(port)]
+    const alive = dial(port)
+    const silent = dial(port)
     const pong = frame(FrameType.ping, Flag.ack, 0, Buffer.alloc(8))
     alive.socket.on('data', () => alive.socket.write(pong))
 

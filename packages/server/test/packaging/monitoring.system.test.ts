@@ -32,6 +32,8 @@ test('a member exports every metric in the alerts and the dashboard', async () =
   const settings = { certFile: cert, keyFile: key, listenMetricsUrls: 'https://127.0.0.1:0' }
   const cluster = await new RealCluster({ ...settings, backupDir: join(folder.path, 'backups') }).start(1)
   onTestFinished(async () => cluster.stop())
+
+  // A histogram is queried by its buckets.
   const { text } = await askHttp(Number(new URL(cluster.member(1).url).port), 'GET', '/metrics')
   const exported = new Set(
     [...readMetrics(text).types].map(([name, type]) => (type === 'histogram' ? `${name}_bucket` : name)),
@@ -40,6 +42,7 @@ test('a member exports every metric in the alerts and the dashboard', async () =
   // Every selector has a job label, so each metric name is followed by a brace.
   const expressions = [...rules, ...panels.flatMap(({ targets = [] }) => targets)].map(({ expr }) => expr)
   const named = new Set(expressions.join('\n').match(/\w+(?=\{)/g))
+
   expect(named.size).toBeGreaterThan(30)
   // Prometheus itself records `up`.
   expect([...named].filter((name) => !exported.has(name))).toEqual(['up'])
@@ -49,6 +52,8 @@ test('every alert links to a section of the manual', () => {
   const links = rules.map(({ annotations }) => annotations.runbook_url)
   const pages = links.map((link) => link.replace(/#.*/, '')).map((path) => ({ path, text: read(path) }))
   const alerts = { path: 'alerts.md', text: links.map((link) => `[runbook](${link})`).join('\n') }
+
   const dead = deadLinks([alerts, ...pages], (path) => existsSync(join(root, path)))
+
   expect(dead).toEqual([])
 })

@@ -5,29 +5,35 @@ import { parseAllDocuments } from 'yaml'
 import { run, temporaryFolder } from '../fixtures/processes.ts'
 import type { Ended } from '../fixtures/processes.ts'
 
-// Goal: the pods of a Job divide its work between them, and share one volume. Method: two processes at once in one folder,
-// with the Job's own arguments. Later flags replace earlier ones, and make the shares small.
+// Goal: the pods of a Kubernetes Job in packaging/ divide its work between them, and share one volume. Method: run two
+// processes at once in one folder, with the Job's own arguments. Later flags override these to keep the work small.
 
 interface Job {
   readonly kind: string
   readonly spec: { readonly template: { readonly spec: { readonly containers: readonly { args: string[] }[] } } }
 }
 
+/** Returns the command-line arguments of the Job in a manifest. */
 function argumentsOf(file: string): string[] {
   const text = readFileSync(join(import.meta.dirname, '../../../../packaging', file), 'utf8')
   const documents = parseAllDocuments(text).map((document) => document.toJS() as Job)
   return documents.find(({ kind }) => kind === 'Job')?.spec.template.spec.containers[0]?.args ?? []
 }
 
-async function twoPods(args: readonly string[], directory: string): Promise<Ended[]> {
+async function runTwoPods(args: readonly string[], directory: string): Promise<Ended[]> {
   const pods = ['0', '1'].map((index) => args.map((arg) => arg.replaceAll('$(JOB_COMPLETION_INDEX)', index)))
-  return Promise.all(pods.map(async (own) => run([...own, '--json'], { directory })))
+  return Promise.all(pods.map(async (podArgs) => run([...podArgs, '--json'], { directory })))
 }
 
 test("a campaign's pods together run every seed exactly once", async () => {
   using volume = temporaryFolder()
   writeFileSync(join(volume.path, 'short.json'), JSON.stringify({ nodes: 3, duration: 200, faults: [] }))
-  const pods = await twoPods([...argumentsOf('campaign.yaml'), '--seed-count=3', '--scenario=short.json'], volume.path)
+
+  const pods = await runTwoPods(
+    [...argumentsOf('campaign.yaml'), '--seed-count=3', '--scenario=short.json'],
+    volume.path,
+  )
+
   expect(pods).toMatchObject([{ code: 0 }, { code: 0 }])
   expect(pods.map(({ stdout }): unknown => JSON.parse(stdout).seeds)).toEqual([
     { run: 3, first: 1, last: 3 },
@@ -38,7 +44,9 @@ test("a campaign's pods together run every seed exactly once", async () => {
 
 test('the pods take different random walks, as many as configured', async () => {
   using volume = temporaryFolder()
-  const pods = await twoPods([...argumentsOf('walks.yaml'), '--walks=3'], volume.path)
+
+  const pods = await runTwoPods([...argumentsOf('walks.yaml'), '--walks=3'], volume.path)
+
   expect(pods).toMatchObject([{ code: 0 }, { code: 0 }])
   const [first, second] = pods.map(({ stdout }) => JSON.parse(stdout) as { generated: number; ends: number })
   expect(first?.generated).not.toBe(second?.generated)
@@ -48,7 +56,9 @@ test('the pods take different random walks, as many as configured', async () => 
 test('each pod keeps the violation that its walks have found', async () => {
   using volume = temporaryFolder()
   const flags = argumentsOf('walks.yaml').filter((arg) => /^--(order|seed|walks|artefact)=/.test(arg))
-  const pods = await twoPods(['explore', 'single-copy-register', '--servers=2', ...flags], volume.path)
+
+  const pods = await runTwoPods(['explore', 'single-copy-register', '--servers=2', ...flags], volume.path)
+
   expect(pods).toMatchObject([{ code: 1 }, { code: 1 }])
   expect(readdirSync(volume.path)).toHaveLength(2)
 })

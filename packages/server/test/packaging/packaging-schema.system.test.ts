@@ -15,6 +15,7 @@ const models = fileURLToPath(new URL('.', import.meta.resolve('kubernetes-models
 const read = (name: string): string => readFileSync(join(root, 'packaging', name), 'utf8')
 const files = readdirSync(join(root, 'packaging')).filter((name) => name.endsWith('.yaml'))
 
+/** Pairs of a correct text in campaign.yaml and a typo for it. */
 const typos = [
   ['completionMode:', 'completionMod:'],
   ['completionMode: Indexed', 'completionMode: Index'],
@@ -25,6 +26,7 @@ const typos = [
   ['apiVersion: batch/v1', 'apiVersion: batch/v2'],
 ] as const
 
+/** Returns TypeScript that compiles only if each document of the manifest matches the schema for its kind. */
 function programOf(yaml: string): string {
   const statements = parseAllDocuments(yaml).map((document) => {
     if (document.errors.length > 0) throw new AggregateError(document.errors)
@@ -35,9 +37,9 @@ function programOf(yaml: string): string {
   return statements.join('\n')
 }
 
-let complaints: string[]
+let compilerErrors: string[]
 
-// One run of the compiler for all.
+// Run the compiler once for all tests. Each error line starts with the name of its file.
 beforeAll(async () => {
   using folder = temporaryFolder()
   const texts = [
@@ -45,16 +47,17 @@ beforeAll(async () => {
     ...typos.map(([right, wrong], i) => [`typo-${i}`, read('campaign.yaml').replace(right, wrong)] as const),
   ]
   for (const [name, yaml] of texts) writeFileSync(join(folder.path, `${name}.mts`), programOf(yaml))
+
   const options = ['--noEmit', '--strict', '--skipLibCheck', '--module', 'nodenext', '--lib', 'es2022']
   const args = [...options, ...texts.map(([name]) => `${name}.mts`)]
   const { stdout } = await new Running(join(root, 'node_modules/.bin/tsc'), args, { directory: folder.path }).ended()
-  complaints = stdout.split('\n').filter((line) => /^\S/.test(line))
+  compilerErrors = stdout.split('\n').filter((line) => /^\S/.test(line))
 })
 
 test(`the schema of Kubernetes accepts ${files.join(', ')}`, () => {
-  expect(complaints.filter((line) => !line.startsWith('typo-'))).toEqual([])
+  expect(compilerErrors.filter((line) => !line.startsWith('typo-'))).toEqual([])
 })
 
 test.each(typos.map(([, wrong], i) => [wrong, i] as const))('it refuses %s', (_, i) => {
-  expect(complaints.filter((line) => line.startsWith(`typo-${i}.`))).toHaveLength(1)
+  expect(compilerErrors.filter((line) => line.startsWith(`typo-${i}.`))).toHaveLength(1)
 })

@@ -14,7 +14,7 @@ function read(name: string): string {
   return readFileSync(join(packaging, name), 'utf8')
 }
 
-describe('the unit', () => {
+describe('the systemd unit', () => {
   const unit = read('synod.service')
 
   test('gets readiness from the member, and does not restart after errors that a restart cannot fix', () => {
@@ -32,7 +32,9 @@ describe('the unit', () => {
       .replace('=/usr/bin/synod', `="${process.execPath}"`)
       .replace(/^(User|Group)=synod$/gm, '$1=root')
     writeFileSync(file, installed)
+
     const { stderr, status } = spawnSync('systemd-analyze', ['verify', file], { encoding: 'utf8' })
+
     expect(stderr.split('\n').filter((line) => line.includes('synod.service'))).toEqual([])
     expect(status).toBe(0)
   })
@@ -44,6 +46,7 @@ test('the container image runs the single executable', () => {
 
 test('the container is unprivileged, and is built from the lock file', () => {
   const file = read('Containerfile')
+
   expect(file).toMatch(/^USER 65532:65532$/m)
   expect(file).toContain('npm ci --ignore-scripts')
   expect(file).toMatch(/^VOLUME \/var\/lib\/synod$/m)

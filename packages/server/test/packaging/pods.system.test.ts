@@ -9,6 +9,7 @@ import { StatefulSet } from '../fixtures/stateful-set.ts'
 
 // Goal: pods join and leave without member commands, never form a second cluster, and never return without their data
 // under an old ID. Method: `synod kubernetes start` in local processes, which are stopped, killed and wiped.
+// `StatefulSet` stands in for Kubernetes. Its `record` is where the pods note that their cluster exists.
 
 type Fields = Readonly<Record<string, unknown>>
 
@@ -22,30 +23,31 @@ async function call(set: StatefulSet, ordinal: number, path: string, request: ob
 }
 
 /** Waits until each pod serves and the members are exactly the pods, all voters. Returns their IDs by ordinal. */
-async function settled(set: StatefulSet): Promise<string[]> {
+async function waitUntilSettled(set: StatefulSet): Promise<string[]> {
   const ordinals = Array.from({ length: set.replicas }, (_, ordinal) => ordinal)
   let members: { ID: string; name?: string; isLearner?: boolean }[] = []
   for (const ordinal of ordinals) {
     const voters = async (): Promise<unknown> => {
       const response = await call(set, ordinal, 'cluster/member/list', { linearizable: true })
-      members = ((response['members'] ?? []) as typeof members).toSorted((a, b) =>
-        String(a.name).localeCompare(String(b.name)),
-      )
+      const listed = (response['members'] ?? []) as typeof members
+      members = listed.toSorted((a, b) => String(a.name).localeCompare(String(b.name)))
       return members.map(({ name, isLearner = false }) => (isLearner ? 'learner' : name))
     }
-    await expect.poll(voters, longWait).toEqual(ordinals.map((one) => `synod-${one}`))
+    await expect.poll(voters, longWait).toEqual(ordinals.map((pod) => `synod-${pod}`))
   }
+
   return members.map(({ ID }) => ID)
 }
 
-const pair = { key: btoa('key'), value: btoa('kept') }
+const storedEntry = { key: btoa('key'), value: btoa('kept') }
 
-async function cluster(replicas: number): Promise<StatefulSet> {
+/** Starts this many pods, and stores one key. */
+async function startCluster(replicas: number): Promise<StatefulSet> {
   const set = await new StatefulSet().listen()
   try {
     await set.scale(replicas)
-    await settled(set)
-    await expect.poll(async () => call(set, 0, 'kv/put', pair), longWait).toHaveProperty('header')
+    await waitUntilSettled(set)
+    await expect.poll(async () => call(set, 0, 'kv/put', storedEntry), longWait).toHaveProperty('header')
     return set
   } catch (error) {
     await set[Symbol.asyncDispose]()
@@ -55,19 +57,20 @@ async function cluster(replicas: number): Promise<StatefulSet> {
 
 async function expectData(set: StatefulSet, ordinal: number): Promise<void> {
   await expect
-    .poll(async () => call(set, ordinal, 'kv/range', { key: pair.key }), longWait)
-    .toMatchObject({ kvs: [pair] })
+    .poll(async () => call(set, ordinal, 'kv/range', { key: storedEntry.key }), longWait)
+    .toMatchObject({ kvs: [storedEntry] })
 }
 
-const waiting = /waiting to join: no other pod has confirmed a quorum/
+const waitingToJoin = /waiting to join: no other pod has confirmed a quorum/
 
 test('the only pod does not form a second cluster after it has lost its volume', async () => {
-  await using set = await cluster(1)
+  await using set = await startCluster(1)
   await set.loseVolume(0)
   // The pod may be lost before it has recorded that the cluster exists.
   const { cluster: _, ...claims } = set.record.data
   set.record = { metadata: { resourceVersion: 100 }, data: claims }
-  await set.start(0).said(waiting)
+
+  await set.start(0).said(waitingToJoin)
   expect(existsSync(join(set.directory(0), 'identity'))).toBe(false)
   expect(await set.stop(0)).toMatchObject({ code: 0 })
 })
@@ -76,13 +79,16 @@ test('a first installation with pending pods starts when the replicas are reduce
   await using set = await new StatefulSet().listen()
   set.replicas = 3
   await set.start(0).said(/needs 2 of its 3 pods/)
+
   set.replicas = 1
-  expect(await settled(set)).toHaveLength(1)
+  expect(await waitUntilSettled(set)).toHaveLength(1)
 })
 
 test('kubernetes restore changes nothing if the file is not a snapshot', async () => {
   await using set = await new StatefulSet().listen()
+
   const { code, stderr } = await runHere(['kubernetes', 'restore', import.meta.filename, ...set.args(0).slice(2)])
+
   expect([code, stderr, set.record.data]).toEqual([
     1,
     expect.stringMatching(/nothing was changed: .*pods\.system\.test\.ts/),
@@ -91,65 +97,78 @@ test('kubernetes restore changes nothing if the file is not a snapshot', async (
 })
 
 test('a pod that has lost its volume joins under a new ID, but not without a quorum', async () => {
-  await using set = await cluster(3)
-  const [first, second, third] = await settled(set)
+  await using set = await startCluster(3)
+  const [first, second, third] = await waitUntilSettled(set)
+
   await set.loseVolume(0)
   await set.stop(1, 'SIGKILL')
-  await set.start(0).said(waiting)
+  await set.start(0).said(waitingToJoin)
+
   // A pod with data needs no API server.
   set.isApiDown = true
   await set.start(1).said(/serves clients/)
   set.isApiDown = false
-  const [replaced, ...others] = await settled(set)
+
+  const [replaced, ...others] = await waitUntilSettled(set)
   expect(replaced).not.toBe(first)
   expect(others).toEqual([second, third])
   await expectData(set, 0)
 })
 
 test('scaling from 3 to 1 keeps the quorum, and scaling up replaces the old volumes', async () => {
-  await using set = await cluster(3)
-  const before = await settled(set)
+  await using set = await startCluster(3)
+  const before = await waitUntilSettled(set)
+
   await set.scale(1)
-  await settled(set)
+  await waitUntilSettled(set)
   await set.scale(3)
-  const after = await settled(set)
+  const after = await waitUntilSettled(set)
+
   expect(after.filter((id) => before.includes(id))).toEqual([before[0]])
   await expectData(set, 2)
 })
 
 test('scaling to 0 keeps all members, and a pod that was killed is removed after a scale-down', async () => {
-  await using set = await cluster(3)
-  const before = await settled(set)
+  await using set = await startCluster(3)
+  const before = await waitUntilSettled(set)
+
   await set.scale(0)
   await set.scale(3)
-  expect(await settled(set)).toEqual(before)
+  expect(await waitUntilSettled(set)).toEqual(before)
+
   await set.stop(2, 'SIGKILL')
   await set.scale(2)
-  expect(await settled(set)).toEqual(before.slice(0, 2))
+  expect(await waitUntilSettled(set)).toEqual(before.slice(0, 2))
 })
 
 test('a backup is restored into a waiting pod, and its cluster is recorded', async () => {
-  await using set = await cluster(1)
+  await using set = await startCluster(1)
   const backup = join(set.directory(0), '../../backup.db')
   expect(await set.ask(0, 'snapshot', 'save', backup)).toMatchObject({ code: 0 })
+
   await set.loseVolume(0)
-  await set.start(0).said(waiting)
+  await set.start(0).said(waitingToJoin)
+
   const member = ['--name=synod-0', `--initial-advertise-peer-urls=${set.url('peer', 0)}`]
   const restored = await run(['snapshot', 'restore', backup, ...member, '--data-dir', set.directory(0)])
   expect(restored).toMatchObject({ code: 0 })
   await expectData(set, 0)
+
+  // The pod writes the record again if it is lost.
   set.record = { metadata: { resourceVersion: 100 }, data: {} }
   await expect.poll(() => Object.keys(set.record.data), longWait).toEqual(['cluster'])
 })
 
 test('a new cluster is forced from one pod on request, but not beside a quorum', async () => {
-  await using set = await cluster(3)
+  await using set = await startCluster(3)
   const request = join(set.directory(1), 'force-new-cluster')
-  const before = await settled(set)
+  const before = await waitUntilSettled(set)
+
+  // Beside a quorum, the request is ignored and removed.
   writeFileSync(request, '')
   await set.stop(1)
   await set.start(1).said(/request to force a new cluster is ignored/)
-  expect(await settled(set)).toEqual(before)
+  expect(await waitUntilSettled(set)).toEqual(before)
   expect(existsSync(request)).toBe(false)
 
   // Pod 2 returns with the data of the old cluster.
@@ -157,10 +176,11 @@ test('a new cluster is forced from one pod on request, but not beside a quorum',
   writeFileSync(request, '')
   await set.stop(1, 'SIGKILL')
   for (const ordinal of [0, 1, 2]) set.start(ordinal)
-  expect((await settled(set)).filter((id) => before.includes(id))).toEqual([])
+  expect((await waitUntilSettled(set)).filter((id) => before.includes(id))).toEqual([])
   await expectData(set, 2)
   expect(existsSync(request)).toBe(false)
 
+  // A number in the request raises the revision.
   await Promise.all([set.loseVolume(0), set.loseVolume(2)])
   writeFileSync(request, '1000\n')
   await set.stop(1, 'SIGKILL')
@@ -168,10 +188,11 @@ test('a new cluster is forced from one pod on request, but not beside a quorum',
 })
 
 test('data without an identity file is neither deleted nor used', async () => {
-  await using set = await cluster(1)
+  await using set = await startCluster(1)
   await set.stop(0)
   rmSync(join(set.directory(0), 'identity'))
   const files = readdirSync(set.directory(0))
+
   await set.start(0).said(/waiting to join: .* no identity file/)
   expect(readdirSync(set.directory(0))).toEqual(files)
 })
@@ -218,24 +239,30 @@ test('kubernetes users grants exactly the described permissions, and can be repe
   ])
   onTestFinished(async () => member.kill())
   await member.said(/serves clients/)
-  const as = async (user: string, ...args: string[]): Promise<number | null> => {
+
+  const runAs = async (user: string, ...args: string[]): Promise<number | null> => {
     const { cert, key } = pairOf(user)
     const connection = [`--endpoints=${url}`, `--cacert=${ca}`, `--cert=${cert}`, `--key=${key}`]
     return (await runHere([...args, ...connection, '--command-timeout=80s'])).code
   }
-  const writes = async (user: string): Promise<unknown> => [
-    await as(user, 'put', 'a/key', 'value'),
-    await as(user, 'put', 'b/key', 'value'),
+  /** Returns the exit codes of a put under `a/` and of one under `b/`. */
+  const tryWrites = async (user: string): Promise<unknown> => [
+    await runAs(user, 'put', 'a/key', 'value'),
+    await runAs(user, 'put', 'b/key', 'value'),
   ]
-  expect(await as('root', 'kubernetes', 'users', '{"app": {"a/": "write"}, "all": {"": "readwrite"}}')).toBe(0)
-  expect([await writes('app'), await writes('all')]).toEqual([
+
+  expect(await runAs('root', 'kubernetes', 'users', '{"app": {"a/": "write"}, "all": {"": "readwrite"}}')).toBe(0)
+  expect([await tryWrites('app'), await tryWrites('all')]).toEqual([
     [0, 1],
     [0, 0],
   ])
-  expect(await as('root', 'kubernetes', 'users', '{"app": {"b/": "write"}}')).toBe(0)
-  expect([await writes('app'), await writes('all')]).toEqual([
+
+  // A second description replaces the first.
+  expect(await runAs('root', 'kubernetes', 'users', '{"app": {"b/": "write"}}')).toBe(0)
+  expect([await tryWrites('app'), await tryWrites('all')]).toEqual([
     [1, 0],
     [1, 1],
   ])
+
   await member.kill()
 })

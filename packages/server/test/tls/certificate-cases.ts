@@ -1,7 +1,11 @@
 import { bundle, ca, Certificate, type Profile } from '../fixtures/company-pki.ts'
 
+// The cases of company-certificates.system.test.ts: hierarchies of CAs, and whether a leaf from each must be accepted.
+
 interface Hierarchy {
+  /** The certificates in the verifier's CA file. */
   readonly trusted: readonly Certificate[]
+  /** The CA that issues the leaf. */
   readonly issuer: Certificate
   /** The certificates that follow the leaf in its file. */
   readonly sent?: readonly Certificate[]
@@ -13,7 +17,10 @@ interface Hierarchy {
 type Verdict = 'accepted' | 'refused' | 'revoked'
 type Row = readonly [name: string, hierarchy: Hierarchy, synod: Verdict, etcd?: Verdict]
 
-/** A root, an intermediate and an issuing CA. By default, the root is trusted and the other two are sent. */
+/**
+ * A root, an intermediate and an issuing CA. By default, the root is trusted and the other two are sent. `change` gets
+ * the three in that order, and returns the fields that differ from the default.
+ */
 function tiers(
   change: (root: Certificate, middle: Certificate, issuer: Certificate) => Partial<Hierarchy> = () => ({}),
   profiles: { readonly root?: Profile; readonly middle?: Profile } = {},
@@ -26,6 +33,7 @@ function tiers(
 
 const withLeaf = (leaf: Profile): Hierarchy => tiers(() => ({ leaf }))
 const withMiddle = (middle: Profile): Hierarchy => tiers(undefined, { middle })
+/** The intermediate is trusted in place of the root. */
 const withAnchor = (middle: Profile): Hierarchy => tiers((_, anchor) => ({ trusted: [anchor] }), { middle })
 const expired: Profile = { days: [-2, -1] }
 const namesake: Profile = { commonNames: ['etcd-ca'] }
@@ -139,6 +147,7 @@ export interface Pair {
   readonly key: string
 }
 
+/** Issues a leaf in the hierarchy, and returns its key and its chain. */
 export function issued({ issuer, sent = [], leaf }: Hierarchy, changes: Profile = {}, uris: string[] = []): Pair {
   const profile: Profile = {
     commonNames: ['member'],

@@ -22,7 +22,9 @@ interface Cluster {
   readonly endpoints: string
   /** The flags of a client with its certificate. */
   readonly client: readonly string[]
+  /** A member's client port. Its peer port is the next one. */
   readonly port: (member: Name) => number
+  /** Sends SIGHUP to each member, and waits until it has reloaded its peer certificate. */
   readonly reload: () => Promise<void>
 }
 
@@ -30,15 +32,17 @@ async function startCluster(): Promise<Cluster> {
   const folder = temporaryFolder()
   onTestFinished(() => folder[Symbol.dispose]())
   const { path } = folder
-  const made = await runHere([
+  const created = await runHere([
     'certificates',
     'create',
     `--directory=${path}/made`,
     `--members=${names.map((name) => `${name}=127.0.0.1`).join(',')}`,
   ])
-  expect(made.code).toBe(0)
-  // As on their machines.
+  expect(created.code).toBe(0)
+
+  // Each member gets a copy of its own files, as on separate machines.
   for (const name of names) cpSync(`${path}/made/members/${name}`, `${path}/certs/${name}`, { recursive: true })
+
   const first = await freePorts(8)
   const port = (member: Name): number => first + 2 * 'abcd'.indexOf(member)
   const initialCluster = names.map((name) => `${name}=https://127.0.0.1:${port(name) + 1}`).join(',')
@@ -58,8 +62,14 @@ async function startCluster(): Promise<Cluster> {
     members.set(name, member)
   }
   await Promise.all([...members.values()].map(async (member) => member.said(/serves clients on/)))
-  const place = `${path}/made/clients/client`
-  const client = [`--cacert=${place}/ca.crt`, `--cert=${place}/client.crt`, `--key=${place}/client.key`]
+
+  const clientFolder = `${path}/made/clients/client`
+  const client = [
+    `--cacert=${clientFolder}/ca.crt`,
+    `--cert=${clientFolder}/client.crt`,
+    `--key=${clientFolder}/client.key`,
+  ]
+
   const reload = async (): Promise<void> => {
     for (const member of members.values()) {
       const before = [...member.stderr.matchAll(/certificates reloaded \(--peer-cert-file/g)].length
@@ -67,12 +77,13 @@ async function startCluster(): Promise<Cluster> {
       await member.said(new RegExp(`(?:certificates reloaded \\(--peer-cert-file[^]*){${before + 1}}`))
     }
   }
+
   const endpoints = names.map((name) => `127.0.0.1:${port(name)}`).join(',')
   return { path, members, endpoints, client, port, reload }
 }
 
 /** The certificate that a port presents. */
-async function shownAt(port: number): Promise<X509Certificate> {
+async function certificateAt(port: number): Promise<X509Certificate> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host: '127.0.0.1', port, rejectUnauthorized: false })
     socket.on('error', () => undefined)
@@ -85,7 +96,7 @@ async function shownAt(port: number): Promise<X509Certificate> {
   })
 }
 
-async function etcd(args: readonly string[]): Promise<{ readonly failed: boolean; readonly output: string }> {
+async function etcdctl(args: readonly string[]): Promise<{ readonly failed: boolean; readonly output: string }> {
   return new Promise((resolve) => {
     execFile('etcdctl', args, { env: { PATH: process.env['PATH'], ETCDCTL_API: '3' } }, (error, stdout, stderr) => {
       resolve({ failed: error !== null, output: stdout + stderr })
@@ -96,20 +107,24 @@ async function etcd(args: readonly string[]): Promise<{ readonly failed: boolean
 test('three members over TLS: writes, a new member, renewal and CA rotation, with no secret in a log', async () => {
   const { path, members, endpoints, client, port, reload } = await startCluster()
   const secret = 'marker-4f1c9e'
-  const put = async (key: string, flags: readonly string[] = client, at = endpoints): Promise<number | null> =>
-    (await runHere(['put', key, secret, `--endpoints=${at}`, ...flags])).code
+  const put = async (key: string, flags: readonly string[] = client, endpoint = endpoints): Promise<number | null> =>
+    (await runHere(['put', key, secret, `--endpoints=${endpoint}`, ...flags])).code
+
   expect(await put('first')).toBe(0)
-  // Until each member has published its client URLs.
+  // Repeat until each member has published its client URLs.
   let status = { code: 1 as number | null, stdout: '' }
   while (status.code !== 0) status = await runHere(['status', '--cluster', `--endpoints=${endpoints}`, ...client])
   expect(status.stdout.match(/https:\/\/127.0.0.1/g)).toHaveLength(3)
 
   // etcd's client uses another language and another TLS library.
   if (canUse('etcdctl')) {
-    const at = `--endpoints=https://127.0.0.1:${port('a')}`
-    expect(await etcd([at, ...client, 'get', 'first'])).toEqual({ failed: false, output: `first\n${secret}\n` })
+    const endpoint = `--endpoints=https://127.0.0.1:${port('a')}`
+    expect(await etcdctl([endpoint, ...client, 'get', 'first'])).toEqual({
+      failed: false,
+      output: `first\n${secret}\n`,
+    })
     const short = ['--command-timeout=1s', '--dial-timeout=1s']
-    expect(await etcd([at, ...client.slice(0, 1), ...short, 'get', 'first'])).toMatchObject({ failed: true })
+    expect(await etcdctl([endpoint, ...client.slice(0, 1), ...short, 'get', 'first'])).toMatchObject({ failed: true })
   }
 
   // A member's data directory is private.
@@ -124,24 +139,26 @@ test('three members over TLS: writes, a new member, renewal and CA rotation, wit
   const [, command = ''] = /npx synod (start .*)/.exec(added.stdout) ?? []
   expect(command).not.toContain('insecure')
   const flags = command.replaceAll("'", '').split(' ')
+
   // The certificate of another member is not enough, and the message says what is missing.
   const wrong = await run([...flags, `--data-dir=${path}/data/d`], { directory: `${path}/certs/c` })
   expect(wrong).toMatchObject({
     code: 1,
     stderr: expect.stringMatching(/belongs to member c, but --name is d/) as string,
   })
+
   const fourth = synod([...flags, `--data-dir=${path}/data/d`, '--log-level=debug'], { directory: `${path}/certs/d` })
   onTestFinished(() => fourth.kill())
   members.set('d', fourth)
   await fourth.said(/serves clients on/)
 
   // Renewed certificates are copied over the old files: new connections get them, and old ones are not interrupted.
-  const before = await shownAt(port('b'))
+  const before = await certificateAt(port('b'))
   await runHere(['certificates', 'create', `--directory=${path}/made`, '--renew'])
   for (const name of [...names, 'd'])
     cpSync(`${path}/made/members/${name}`, `${path}/certs/${name}`, { recursive: true })
   await reload()
-  expect((await shownAt(port('b'))).serialNumber).not.toBe(before.serialNumber)
+  expect((await certificateAt(port('b'))).serialNumber).not.toBe(before.serialNumber)
   expect(await put('renewed')).toBe(0)
 
   // Rotate the CA: trust the new one, then use it, then drop the old one.
@@ -151,6 +168,7 @@ test('three members over TLS: writes, a new member, renewal and CA rotation, wit
   for (const name of [...names, 'd']) writeFileSync(`${path}/certs/${name}/ca.crt`, both)
   await reload()
   expect(await put('both are believed')).toBe(0)
+
   const next = `${path}/next/clients/client`
   const nextClient = [`--cacert=${next}/ca.crt`, `--cert=${next}/client.crt`, `--key=${next}/client.key`]
   for (const name of [...names, 'd']) {
@@ -159,13 +177,14 @@ test('three members over TLS: writes, a new member, renewal and CA rotation, wit
   }
   await reload()
   expect(await put('certificates of the next one', nextClient)).toBe(0)
+
   for (const name of [...names, 'd']) copyFileSync(`${path}/next/ca.crt`, `${path}/certs/${name}/ca.crt`)
   await reload()
   expect(await put('the next one alone', nextClient)).toBe(0)
   const old = [`--cacert=${next}/ca.crt`, ...client.slice(1)]
   expect(await put('by a certificate of the old one', old)).not.toBe(0)
 
-  // A restarted member connects to the others with the new CA.
+  // Stop the members, and search their debug logs for secrets.
   members.get('a')?.signal('SIGTERM')
   expect((await members.get('a')?.ended())?.code).toBe(0)
   for (const [name, member] of members) {
@@ -188,7 +207,9 @@ test('a start with a certificate that cannot be used fails at once, names the fl
     '--listen-client-urls=https://127.0.0.1:0',
     '--initial-cluster=default=http://127.0.0.1:1',
   ]
+
   const { code, stderr } = await run([...flags, `--cert-file=${expired.cert}`, `--key-file=${expired.key}`])
+
   expect(stderr).toMatch(/^synod: --cert-file .*expired.crt expired on .*: renew it/m)
   expect(code).toBe(1)
   expect(existsSync(`${folder.path}/data`)).toBe(false)
@@ -201,6 +222,7 @@ test('the client commands say what is wrong with their files and their URLs', as
   const other = writePair(folder.path, 'b', authority.issue())
   writeFileSync(`${folder.path}/ca.crt`, authority.pem)
   const failure = async (...args: string[]): Promise<string> => (await runHere(['get', 'a', ...args])).stderr
+
   expect(await failure(`--cert=${pair.cert}`)).toContain('--cert is given without --key')
   expect(await failure(`--cacert=${folder.path}/none`)).toMatch(/--cacert .*none cannot be read: ENOENT/)
   expect(await failure(`--cert=${pair.cert}`, `--key=${other.key}`)).toMatch(
@@ -210,6 +232,7 @@ test('the client commands say what is wrong with their files and their URLs', as
   expect(await failure(`--cacert=${folder.path}/ca.crt`, '--endpoints=127.0.0.1:1')).toContain(
     'https://127.0.0.1:1: connect ECONNREFUSED',
   )
+
   const env = { SYNOD_CACERT: `${folder.path}/none` }
   expect((await run(['get', 'a'], { env })).stderr).toMatch(/--cacert .*none cannot be read/)
 })
@@ -217,18 +240,21 @@ test('the client commands say what is wrong with their files and their URLs', as
 test('cluster dev --tls creates its certificates, and the commands that it prints work', async () => {
   using folder = temporaryFolder()
   const port = await freePorts(2)
-  const shape = ['--nodes=1', `--base-port=${port}`, `--data-dir=${folder.path}/dev`]
-  const cluster = synod(['cluster', 'dev', '--tls', ...shape])
+  const layoutFlags = ['--nodes=1', `--base-port=${port}`, `--data-dir=${folder.path}/dev`]
+  const cluster = synod(['cluster', 'dev', '--tls', ...layoutFlags])
   onTestFinished(() => cluster.kill())
   await cluster.said(/Ctrl-C stops the cluster/)
+
   const exported = [...cluster.stdout.matchAll(/export (SYNOD_\w+)=(.*)/g)].map(([, name = '', value = '']) => [
     name,
     value,
   ])
   const [, put = ''] = /npx synod (put .*)/.exec(cluster.stdout) ?? []
   const env = Object.fromEntries(exported) as Record<string, string>
+
   expect(await run(put.split(' '), { env })).toMatchObject({ code: 0, stdout: 'OK\n' })
+
   cluster.signal('SIGTERM')
   await cluster.ended()
-  expect((await runHere(['cluster', 'dev', ...shape])).stderr).toContain('--tls: start it with these')
+  expect((await runHere(['cluster', 'dev', ...layoutFlags])).stderr).toContain('--tls: start it with these')
 })

@@ -25,9 +25,10 @@ import { cases, issued, ownHierarchy, revokedCertificates, trustedPem, type Pair
 
 // Goal: every side of every connection judges certificates as etcd does, except where a case says otherwise. Method:
 // real handshakes. With ETCD=/path/to/etcd (3.7), the same cases check what they claim about etcd.
+// Each case in certificate-cases.ts is a hierarchy of CAs, with the verdicts that Synod and etcd are expected to give.
 
 const host = '127.0.0.1'
-const own = issued(ownHierarchy, { names: [host, '*.etcd'] })
+const ownPair = issued(ownHierarchy, { names: [host, '*.etcd'] })
 const ownCa = bundle(ownHierarchy.trusted)
 const timeoutMs = 20_000
 const urlOf = (port: number): string => `https://${host}:${port}`
@@ -37,16 +38,23 @@ const succeeds = async (call: Promise<unknown>): Promise<boolean> =>
     () => false,
   )
 
-/** Returns the names of the cases that get another verdict than they state. */
-async function surprises(
+/**
+ * Asks `accepts` about a certificate of each case, and returns the names of the cases that get an unexpected verdict.
+ * Without a revocation list, a revoked certificate is expected to be accepted.
+ */
+async function findWrongVerdicts(
   accepts: (pair: Pair, ca: string) => Promise<boolean>,
-  { of = 'synod', hasList = true, uris }: { of?: 'synod' | 'etcd'; hasList?: boolean; uris?: string[] } = {},
+  {
+    of = 'synod',
+    hasRevocationList = true,
+    uris,
+  }: { of?: 'synod' | 'etcd'; hasRevocationList?: boolean; uris?: string[] } = {},
 ): Promise<string[]> {
   const found: string[] = []
-  for (const one of cases) {
-    const isExpected = one[of] === 'accepted' || (one[of] === 'revoked' && !hasList)
-    const pair = issued(one.hierarchy, {}, uris)
-    if ((await accepts(pair, ownCa + bundle(one.hierarchy.trusted))) !== isExpected) found.push(one.name)
+  for (const testCase of cases) {
+    const isExpected = testCase[of] === 'accepted' || (testCase[of] === 'revoked' && !hasRevocationList)
+    const pair = issued(testCase.hierarchy, {}, uris)
+    if ((await accepts(pair, ownCa + bundle(testCase.hierarchy.trusted))) !== isExpected) found.push(testCase.name)
   }
   return found
 }
@@ -54,10 +62,15 @@ async function surprises(
 /** The settings of a member that has the client port `port`, and the next one for peers. */
 function settings(port: number) {
   const lists = revokedCertificates.map(
-    (one) => `-----BEGIN X509 CRL-----\n${one.revocation().toString('base64')}\n-----END X509 CRL-----\n`,
+    (certificate) =>
+      `-----BEGIN X509 CRL-----\n${certificate.revocation().toString('base64')}\n-----END X509 CRL-----\n`,
   )
-  const folder = folderWith({ ...own, ca: trustedPem, crl: lists.join('') })
-  const [cert, key, ca, crl] = [join(folder, 'cert'), join(folder, 'key'), join(folder, 'ca'), join(folder, 'crl')]
+  const folder = folderWith({ ...ownPair, ca: trustedPem, crl: lists.join('') })
+  const cert = join(folder, 'cert')
+  const key = join(folder, 'key')
+  const ca = join(folder, 'ca')
+  const crl = join(folder, 'crl')
+
   return {
     dataDir: join(folder, 'data'),
     listenClientUrls: urlOf(port),
@@ -78,36 +91,41 @@ function settings(port: number) {
   }
 }
 
-async function startSynod(more: TlsOptions = {}): Promise<number> {
+async function startSynod(tlsOptions: TlsOptions = {}): Promise<number> {
   const port = await freePorts(2)
-  const server = await startServer(configFor('a', { ...settings(port), ...more }), silent)
+  const server = await startServer(configFor('a', { ...settings(port), ...tlsOptions }), silent)
   onTestFinished(async () => server.stop(0))
   return port
 }
 
 const etcd = process.env['ETCD'] ?? ''
 
-async function startEtcd(more: TlsOptions = {}, peers: readonly string[] = []): Promise<number> {
+async function startEtcd(tlsOptions: TlsOptions = {}, peers: readonly string[] = []): Promise<number> {
   const port = await freePorts(2)
-  const all = { name: 'a', ...settings(port), ...more }
-  all.initialCluster += peers.map((url, i) => `,peer${i}=${url}`).join('')
+  const options = { name: 'a', ...settings(port), ...tlsOptions }
+  options.initialCluster += peers.map((url, i) => `,peer${i}=${url}`).join('')
+
   // etcd reads a single list, in DER, and ignores its issuer.
-  writeFileSync(all.clientCrlFile, revokedCertificates[0]?.revocation(...revokedCertificates) ?? '')
-  const flags = Object.entries(all).map(
+  writeFileSync(options.clientCrlFile, revokedCertificates[0]?.revocation(...revokedCertificates) ?? '')
+
+  const flags = Object.entries(options).map(
     ([name, value]) => `--${name.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}=${value}`,
   )
+
   const running = new Running(etcd, flags)
   onTestFinished(async () => running.kill())
   await running.said(peers.length > 0 ? /serving peer traffic/ : /serving client traffic/)
   return port
 }
 
+/** Whether an HTTPS request gets a response. The TLS sessions that the server offers are added to `sessions`. */
 async function getsPage(port: number, options: ConnectionOptions, sessions: Buffer[] = []): Promise<boolean> {
   const request = get(`${urlOf(port)}/version`, { ...options, agent: false, rejectUnauthorized: false })
   request.on('socket', (socket) => socket.on('session', (session: Buffer) => sessions.push(session)))
   return succeeds(once(request, 'response')).finally(() => request.destroy())
 }
 
+/** Whether a peer with this certificate can ask a peer port for the membership. */
 async function getsMembers(port: number, pair: Pair, name = host): Promise<boolean> {
   const context = secureContextOf({ ...pair, ca: ownCa })
   const tls: PeerTls = {
@@ -145,21 +163,24 @@ describe.for([
 ] as const)('$of', ({ of, start, asPeer }) => {
   test('judges the certificates of clients', async () => {
     const port = await start()
-    expect(await surprises(async (pair) => getsPage(port, pair), { of })).toEqual([])
+    expect(await findWrongVerdicts(async (pair) => getsPage(port, pair), { of })).toEqual([])
   })
 
   test('judges the certificates of peers that connect', async () => {
     const port = await start()
-    expect(await surprises(async (pair) => asPeer(port + 1, pair), { of })).toEqual([])
+    expect(await findWrongVerdicts(async (pair) => asPeer(port + 1, pair), { of })).toEqual([])
   })
 
   test('gives the same verdict to a client that offers its earlier session', async () => {
     const port = await start()
     for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
-      for (const one of cases.filter(({ name }) => /revoked|complete/.test(name))) {
-        const [options, sessions]: [ConnectionOptions, Buffer[]] = [{ ...issued(one.hierarchy), maxVersion }, []]
+      for (const testCase of cases.filter(({ name }) => /revoked|complete/.test(name))) {
+        const options: ConnectionOptions = { ...issued(testCase.hierarchy), maxVersion }
+        const sessions: Buffer[] = []
         await getsPage(port, options, sessions)
-        expect(await getsPage(port, { ...options, session: sessions[0] }), one.name).toBe(one[of] === 'accepted')
+        expect(await getsPage(port, { ...options, session: sessions[0] }), testCase.name).toBe(
+          testCase[of] === 'accepted',
+        )
       }
     }
   })
@@ -177,27 +198,32 @@ describe.for([
       'a*.etcd': false,
       '*.a.etcd': false,
     }
-    for (const [name, isAccepted] of Object.entries(names))
-      expect(await getsPage(port, issued(ownHierarchy, { names: [name], commonNames: ['a.etcd'] })), name).toBe(
-        isAccepted,
-      )
+
+    for (const [name, isAccepted] of Object.entries(names)) {
+      const pair = issued(ownHierarchy, { names: [name], commonNames: ['a.etcd'] })
+      expect(await getsPage(port, pair), name).toBe(isAccepted)
+    }
+
     const subjects = { 'Hosts,member': true, 'member,other': of === 'synod', 'Hosts,other': false }
-    for (const [subject, isAccepted] of Object.entries(subjects))
-      expect(await asPeer(port + 1, issued(ownHierarchy, { commonNames: subject.split(',') })), subject).toBe(
-        isAccepted,
-      )
+    for (const [subject, isAccepted] of Object.entries(subjects)) {
+      const pair = issued(ownHierarchy, { commonNames: subject.split(',') })
+      expect(await asPeer(port + 1, pair), subject).toBe(isAccepted)
+    }
   })
 })
 
 test.runIf(etcd !== '')('etcd judges the peers that it dials, without its revocation list', async () => {
   const peers: Awaited<ReturnType<typeof listen>>[] = []
   for (const { hierarchy } of cases) peers.push(await listen(issued(hierarchy)))
+
   await startEtcd(
     {},
     peers.map(({ port }) => urlOf(port)),
   )
   await until(() => peers.every(({ connections }) => connections >= 3), timeoutMs)
-  expect(cases.filter((one, i) => peers[i]?.isTrusted !== (one.etcd !== 'refused')).map(({ name }) => name)).toEqual([])
+
+  const wrongVerdicts = cases.filter((testCase, i) => peers[i]?.isTrusted !== (testCase.etcd !== 'refused'))
+  expect(wrongVerdicts.map(({ name }) => name)).toEqual([])
 })
 
 test('a member judges the peers that it dials', async () => {
@@ -208,7 +234,8 @@ test('a member judges the peers that it dials', async () => {
     await succeeds(askForIntroduction({ host, port: peer.port, secure: true }, timeoutMs, credentials.peers))
     return peer.isTrusted
   }
-  expect(await surprises(trusts)).toEqual([])
+
+  expect(await findWrongVerdicts(trusts)).toEqual([])
 })
 
 test('the client library judges the certificates of members', async () => {
@@ -221,7 +248,8 @@ test('the client library judges the certificates of members', async () => {
     await call
     return member.isTrusted
   }
-  expect(await surprises(trusts, { hasList: false })).toEqual([])
+
+  expect(await findWrongVerdicts(trusts, { hasRevocationList: false })).toEqual([])
 })
 
 test('replicate() judges the certificates of peers and clients', async () => {
@@ -238,14 +266,20 @@ test('replicate() judges the certificates of peers and clients', async () => {
     log: silent,
   })
   onTestFinished(async () => member.close())
-  expect(await surprises(async (pair) => getsMembers(port, pair), { hasList: false, uris })).toEqual([])
+
+  expect(await findWrongVerdicts(async (pair) => getsMembers(port, pair), { hasRevocationList: false, uris })).toEqual(
+    [],
+  )
+
   const connects = async (pair: Pair): Promise<boolean> =>
     succeeds(connectAdmin(address, { tls: { ...pair, ca: ownCa }, timeout: timeoutMs }).then((admin) => admin.close()))
-  expect(await surprises(connects, { hasList: false, uris })).toEqual([])
+  expect(await findWrongVerdicts(connects, { hasRevocationList: false, uris })).toEqual([])
 })
 
 test('a certificate for *.etcd serves the hosts one level below it', async () => {
   const port = await startSynod()
+
+  // Every host name resolves to loopback.
   const { lookup } = dns
   const spy = vi.spyOn(dns, 'lookup').mockImplementation((_, ...rest) => lookup(host, ...rest))
   syncBuiltinESMExports()
@@ -253,9 +287,10 @@ test('a certificate for *.etcd serves the hosts one level below it', async () =>
     spy.mockRestore()
     syncBuiltinESMExports()
   })
-  expect(await getsKey(`https://a.etcd:${port}`, { ...own, ca: ownCa })).toBe(true)
+
+  expect(await getsKey(`https://a.etcd:${port}`, { ...ownPair, ca: ownCa })).toBe(true)
   for (const name of ['a.etcd', 'a.etcd.', 'etcd', 'b.a.etcd', 'a.other']) {
-    const verdicts = [await getsMembers(port + 1, own, name), namesHost(new X509Certificate(own.cert), name)]
+    const verdicts = [await getsMembers(port + 1, ownPair, name), namesHost(new X509Certificate(ownPair.cert), name)]
     expect(verdicts, name).toEqual([name.startsWith('a.etcd'), name.startsWith('a.etcd')])
   }
 })

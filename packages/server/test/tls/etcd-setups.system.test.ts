@@ -23,7 +23,7 @@ function folderOfTest(): string {
   return folder.path
 }
 
-async function member(name: string, options: Partial<StartOptions>): Promise<RunningServer> {
+async function startMember(name: string, options: Partial<StartOptions>): Promise<RunningServer> {
   const config = configFor(name, { dataDir: join(folderOfTest(), name), journalSegmentBytes: 2 ** 20, ...options })
   const server = await despiteSpawns(async () => startServer(config, silent))
   onTestFinished(async () => server.stop(0))
@@ -31,11 +31,11 @@ async function member(name: string, options: Partial<StartOptions>): Promise<Run
 }
 
 /** Starts two members, which both are needed for a quorum, and waits until they are ready. */
-async function pair(options: Partial<StartOptions>): Promise<readonly [RunningServer, RunningServer]> {
+async function startPair(options: Partial<StartOptions>): Promise<readonly [RunningServer, RunningServer]> {
   const port = await freePorts(2)
   const initialCluster = `a=https://127.0.0.1:${port},b=https://127.0.0.1:${port + 1}`
-  const a = await member('a', { ...options, initialCluster })
-  const b = await member('b', { ...options, initialCluster })
+  const a = await startMember('a', { ...options, initialCluster })
+  const b = await startMember('b', { ...options, initialCluster })
   await Promise.all([a.ready, b.ready])
   return [a, b]
 }
@@ -51,23 +51,27 @@ function clientAt(port: number): EtcdClient {
 }
 
 test('members form a cluster with peer certificates that name only their host', async () => {
-  const [authority, folder] = [new TestAuthority(), folderOfTest()]
+  const authority = new TestAuthority()
+  const folder = folderOfTest()
   const { cert, key } = writePair(folder, 'peer', authority.issue())
   writeFileSync(join(folder, 'ca.crt'), authority.pem)
-  const [, b] = await pair({ peerCertFile: cert, peerKeyFile: key, peerTrustedCaFile: join(folder, 'ca.crt') })
+
+  const [, b] = await startPair({ peerCertFile: cert, peerKeyFile: key, peerTrustedCaFile: join(folder, 'ca.crt') })
+
   expect(await clientOf(b).call('Cluster/MemberList', {})).toMatchObject({ members: [{}, {}] })
 })
 
 test('--auto-tls and --peer-auto-tls need no files', async () => {
-  const [a] = await pair({ autoTls: true, peerAutoTls: true, listenClientUrls: 'https://127.0.0.1:0' })
+  const [a] = await startPair({ autoTls: true, peerAutoTls: true, listenClientUrls: 'https://127.0.0.1:0' })
   const status = async (rejectUnauthorized: boolean): Promise<unknown> =>
     new Promise((resolve, reject) => {
-      request(`${a.clientUrls[0]}/version`, { rejectUnauthorized, agent: false }, (got) =>
-        resolve(got.resume().statusCode),
+      request(`${a.clientUrls[0]}/version`, { rejectUnauthorized, agent: false }, (response) =>
+        resolve(response.resume().statusCode),
       )
         .on('error', reject)
         .end()
     })
+
   expect(await status(false)).toBe(200)
   await expect(status(true)).rejects.toThrow('certificate')
 })
@@ -75,22 +79,24 @@ test('--auto-tls and --peer-auto-tls need no files', async () => {
 test('--listen-client-http-urls separates HTTP from gRPC', async () => {
   const port = await freePorts(2)
   const http = `http://127.0.0.1:${port}`
-  const a = await member('a', { listenClientHttpUrls: http, initialCluster: `a=http://127.0.0.1:${port + 1}` })
+  const a = await startMember('a', { listenClientHttpUrls: http, initialCluster: `a=http://127.0.0.1:${port + 1}` })
   await a.ready
   const range = async (url = ''): Promise<Response> =>
     fetch(`${url}/v3/kv/range`, { method: 'POST', body: '{"key":"aw=="}' })
+
   expect(await clientOf(a).call('KV/Put', { key: 'aw==' })).toHaveProperty('header')
   expect(await (await range(http)).json()).toMatchObject({ count: '1' })
   expect((await range(a.clientUrls[0])).ok).toBe(false)
   expect(await clientAt(port).call('KV/Range', { key: 'aw==' })).toMatchObject({ error: { code: 12 } })
 })
 
-async function alone(options: Partial<StartOptions>): Promise<RunningServer> {
-  return member('a', { initialCluster: `a=http://127.0.0.1:${await freePorts(1)}`, ...options })
+async function startAlone(options: Partial<StartOptions>): Promise<RunningServer> {
+  return startMember('a', { initialCluster: `a=http://127.0.0.1:${await freePorts(1)}`, ...options })
 }
 
 test('peers may have separate certificates for each direction, unless clients could then pass for them', async () => {
-  const [authority, folder] = [new TestAuthority(), folderOfTest()]
+  const authority = new TestAuthority()
+  const folder = folderOfTest()
   const server = writePair(folder, 'server', authority.issue({ purposes: ['server'] }))
   const client = writePair(folder, 'client', authority.issue({ purposes: ['client'] }))
   const ca = join(folder, 'ca.crt')
@@ -102,8 +108,11 @@ test('peers may have separate certificates for each direction, unless clients co
     peerClientKeyFile: client.key,
     peerTrustedCaFile: ca,
   }
-  const [, b] = await pair(peers)
+
+  const [, b] = await startPair(peers)
   expect(await clientOf(b).call('Cluster/MemberList', {})).toMatchObject({ members: [{}, {}] })
+
+  // Now the client port trusts the peers' CA too.
   const sameCa = {
     ...peers,
     initialCluster: `a=https://127.0.0.1:${await freePorts(1)}`,
@@ -112,31 +121,38 @@ test('peers may have separate certificates for each direction, unless clients co
     keyFile: server.key,
     trustedCaFile: ca,
   }
-  await expect(member('a', sameCa)).rejects.toThrow('a client could pass for a member')
-  await expect(member('a', { ...sameCa, peerCertAllowedCn: 'x' })).resolves.toBeDefined()
+  await expect(startMember('a', sameCa)).rejects.toThrow('a client could pass for a member')
+  await expect(startMember('a', { ...sameCa, peerCertAllowedCn: 'x' })).resolves.toBeDefined()
 })
 
 test('a member may have several peer URLs, in any order, and is reached at the one that works', async () => {
   const port = await freePorts(5)
   const [a1, a2, b1, b2, unlisted] = [0, 1, 2, 3, 4].map((i) => `http://127.0.0.1:${port + i}`)
+
   const [a, b] = await Promise.all([
-    member('a', {
+    startMember('a', {
       initialCluster: `a=${a1},a=${a2},b=${b1},b=${b2}`,
       initialAdvertisePeerUrls: `${a2},${a1}`,
       listenPeerUrls: `${unlisted},${a2}`,
     }),
-    member('b', { initialCluster: `b=${b2},a=${a2},b=${b1},a=${a1}`, initialAdvertisePeerUrls: `${b1},${b2}` }),
+    startMember('b', { initialCluster: `b=${b2},a=${a2},b=${b1},a=${a1}`, initialAdvertisePeerUrls: `${b1},${b2}` }),
   ])
   await Promise.all([a.ready, b.ready])
+
   expect(await clientOf(b).call('Cluster/MemberList', {})).toMatchObject({
     members: expect.arrayContaining([expect.objectContaining({ name: 'a', peerURLs: [a1, a2] })]),
   })
 })
 
 test('clients connect through Unix domain sockets, with and without TLS', async () => {
-  const [plain, secure] = [join(folderOfTest(), 'plain'), join(folderOfTest(), 'tls')]
-  const a = await alone({ autoTls: true, listenClientUrls: `unix://${plain},unixs://${secure},http://127.0.0.1:0` })
+  const plain = join(folderOfTest(), 'plain')
+  const secure = join(folderOfTest(), 'tls')
+  const a = await startAlone({
+    autoTls: true,
+    listenClientUrls: `unix://${plain},unixs://${secure},http://127.0.0.1:0`,
+  })
   await a.ready
+
   const members = await clientAt(Number(new URL(a.clientUrls[2] ?? '').port)).call('Cluster/MemberList', {})
   expect(members).toMatchObject({ members: [{ clientURLs: [a.clientUrls[2]] }] })
 
@@ -147,7 +163,8 @@ test('clients connect through Unix domain sockets, with and without TLS', async 
   expect(trailers).toMatchObject({ 'grpc-status': '0' })
 
   // The refusal of a plaintext client must not go to another one, although neither has an address.
-  const [mistaken, idle] = [connect(secure), connect(secure)]
+  const mistaken = connect(secure)
+  const idle = connect(secure)
   const [overTls] = await once(
     request({ socketPath: secure, path: '/version', rejectUnauthorized: false }).end(),
     'response',
@@ -160,29 +177,37 @@ test('clients connect through Unix domain sockets, with and without TLS', async 
 
 test('a socket that was left behind is replaced, but neither one in use nor another file', async () => {
   const folder = folderOfTest()
-  const [used, stale, file] = [join(folder, 'used'), join(folder, 'stale'), join(folder, 'file')]
+  const used = join(folder, 'used')
+  const stale = join(folder, 'stale')
+  const file = join(folder, 'file')
+
   writeFileSync(file, '')
-  await expect(alone({ listenClientUrls: `unix://${file}` })).rejects.toThrow('is not a socket')
+  await expect(startAlone({ listenClientUrls: `unix://${file}` })).rejects.toThrow('is not a socket')
+
   const other = createServer((socket) => socket.destroy()).listen(used)
   await once(other, 'listening')
-  await expect(alone({ listenClientUrls: `unix://${used}` })).rejects.toThrow('the socket is in use')
+  await expect(startAlone({ listenClientUrls: `unix://${used}` })).rejects.toThrow('the socket is in use')
+
+  // A second link to the socket outlives its server.
   linkSync(used, stale)
   await once(other.close(), 'close')
-  const a = await alone({ listenClientUrls: `unix://${stale}` })
+  const a = await startAlone({ listenClientUrls: `unix://${stale}` })
   await a.ready
   await a.stop(0)
   expect([stale, file].map((path) => existsSync(path))).toEqual([false, true])
 })
 
 test('--cors opens the gateway to the listed origins, but never the console', async () => {
-  const a = await alone({ cors: 'https://App.example:443/' })
+  const a = await startAlone({ cors: 'https://App.example:443/' })
   await a.ready
   const ask = async (origin: string, path: string, method = 'POST'): Promise<unknown[]> => {
     const response = await fetch(`${a.clientUrls[0]}${path}`, { method, headers: { origin } })
     await response.body?.cancel()
     return [response.status, response.headers.get('access-control-allow-origin')]
   }
+
   const origin = 'https://app.example'
+
   expect(await ask(origin, '/v3/maintenance/status', 'OPTIONS')).toEqual([200, origin])
   expect(await ask(origin, '/v3/maintenance/status')).toEqual([200, origin])
   expect(await ask(origin, '/version', 'GET')).toEqual([200, origin])

@@ -10,8 +10,9 @@ import { temporaryFolder } from '../fixtures/processes.ts'
 // Goal: with TLS, a node joins a chain only with a certificate for its own name from the members' CA. Method: one
 // member and several joiners in this process, with certificates from `synod certificates create`.
 
-const patience = { timeout: 60_000 }
+const longTimeout = { timeout: 60_000 }
 
+/** Creates a CA and a certificate for each name. Returns a function that reads a node's files. */
 function certificatesIn(directory: string, names: readonly string[]): (name: string) => MemberTls {
   const members = new Map(names.map((name) => [name, ['127.0.0.1']]))
   const { folder } = createCertificates({ directory, members, clients: [], days: 1, authorityDays: 2, renew: false })
@@ -24,7 +25,7 @@ function certificatesIn(directory: string, names: readonly string[]): (name: str
 
 test('only a node with a certificate for its name joins', async () => {
   using folder = temporaryFolder()
-  const own = certificatesIn(join(folder.path, 'own'), ['a', 'e', 'spare'])
+  const trusted = certificatesIn(join(folder.path, 'own'), ['a', 'e', 'spare'])
   const foreign = certificatesIn(join(folder.path, 'foreign'), ['g'])
   const firstPort = await freePorts(5)
   const running: RunningParticipant<ProofOfWork>[] = []
@@ -53,15 +54,16 @@ test('only a node with a certificate for its name joins', async () => {
   }
 
   try {
-    const member = await start('a', own('a'))
-    await start('e', own('e'))
-    await start('f', own('spare'))
-    await start('g', { ...foreign('g'), ca: own('a').ca })
+    const member = await start('a', trusted('a'))
+    await start('e', trusted('e'))
+    // These three have the wrong name, the wrong CA, and no certificate.
+    await start('f', trusted('spare'))
+    await start('g', { ...foreign('g'), ca: trusted('a').ca })
     await start('h')
 
-    await expect.poll(() => warnings.get('f'), patience).toContain('issued to member spare, but it claims to be f')
-    await expect.poll(() => warnings.has('g') && warnings.has('h'), patience).toBe(true)
-    await expect.poll(() => member.call(({ nodes }) => nodes), patience).toEqual(['a', 'e'])
+    await expect.poll(() => warnings.get('f'), longTimeout).toContain('issued to member spare, but it claims to be f')
+    await expect.poll(() => warnings.has('g') && warnings.has('h'), longTimeout).toBe(true)
+    await expect.poll(() => member.call(({ nodes }) => nodes), longTimeout).toEqual(['a', 'e'])
   } finally {
     await Promise.all(running.map(async (participant) => participant.close()))
   }

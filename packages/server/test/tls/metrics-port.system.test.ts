@@ -21,14 +21,14 @@ let member: RunningServer
 let clientPort: number
 const metricsPort = (): number => clientPort + 2
 
-interface Answer {
+interface Reply {
   readonly status: number | undefined
   readonly text: string
   readonly serial: string | undefined
 }
 
 /** One request on a connection of its own. */
-async function get(port: number, path: string, tls: RequestOptions): Promise<Answer> {
+async function get(port: number, path: string, tls: RequestOptions): Promise<Reply> {
   return new Promise((resolve, reject) => {
     request({ host: '127.0.0.1', port, path, ca: authority.pem, agent: false, ...tls }, (response) => {
       const serial = (response.socket as TLSSocket).getPeerX509Certificate()?.serialNumber
@@ -41,7 +41,7 @@ async function get(port: number, path: string, tls: RequestOptions): Promise<Ans
   })
 }
 
-const shown = { cert: client.certificate, key: client.key }
+const clientPem = { cert: client.certificate, key: client.key }
 
 function writeServerPair(): { cert: string; key: string } {
   return writePair(folder.path, 'server', authority.issue({ name: 'server', purposes: ['server'] }))
@@ -72,7 +72,8 @@ afterAll(async () => {
 })
 
 test('with a client certificate, the metrics port serves the member’s status but no stored data', async () => {
-  const metrics = await get(metricsPort(), '/metrics', shown)
+  const metrics = await get(metricsPort(), '/metrics', clientPem)
+
   expect(metrics.status).toBe(200)
   expect(metrics.text).toContain('synod_http_connections{port="metrics"} 1')
   for (const flag of ['cert-file', 'trusted-ca-file']) {
@@ -80,28 +81,35 @@ test('with a client certificate, the metrics port serves the member’s status b
     expect(expiry * 1000).toBeGreaterThan(Date.now())
     expect(expiry * 1000).toBeLessThan(Date.UTC(3000))
   }
-  expect(await get(metricsPort(), '/livez', shown)).toMatchObject({ status: 200, text: 'ok\n' })
-  expect(await get(metricsPort(), '/v3/kv/range', shown)).toMatchObject({ status: 404 })
-  expect(metrics.serial).toBe((await get(clientPort, '/livez', shown)).serial)
+
+  expect(await get(metricsPort(), '/livez', clientPem)).toMatchObject({ status: 200, text: 'ok\n' })
+  expect(await get(metricsPort(), '/v3/kv/range', clientPem)).toMatchObject({ status: 404 })
+  expect(metrics.serial).toBe((await get(clientPort, '/livez', clientPem)).serial)
 })
 
 test('clients without a certificate, with the wrong CA or name, or with old TLS are refused and counted', async () => {
   const other = authority.issue({ name: 'other', purposes: ['client'] })
+
   await expect(get(metricsPort(), '/metrics', {})).rejects.toThrow('certificate required')
   for (const pair of [stranger, other]) {
     const pem = { cert: pair.certificate, key: pair.key }
     await expect(get(metricsPort(), '/metrics', pem)).rejects.toThrow(/ECONNRESET|socket hang up|alert/)
   }
-  await expect(get(metricsPort(), '/metrics', { ...shown, maxVersion: 'TLSv1.2' })).rejects.toThrow('protocol version')
-  const { text } = await get(metricsPort(), '/metrics', shown)
+  await expect(get(metricsPort(), '/metrics', { ...clientPem, maxVersion: 'TLSv1.2' })).rejects.toThrow(
+    'protocol version',
+  )
+
+  const { text } = await get(metricsPort(), '/metrics', clientPem)
   expect(text).toContain('synod_tls_handshakes_failed_total 4')
 })
 
 test('a renewed certificate is presented without a restart', async () => {
-  const { serial } = await get(metricsPort(), '/livez', shown)
+  const { serial } = await get(metricsPort(), '/livez', clientPem)
+
   writeServerPair()
   member.reloadCertificates()
-  const renewed = await get(metricsPort(), '/livez', shown)
+
+  const renewed = await get(metricsPort(), '/livez', clientPem)
   expect(renewed).toMatchObject({ status: 200 })
   expect(renewed.serial).not.toBe(serial)
 })

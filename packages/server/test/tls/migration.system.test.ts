@@ -24,30 +24,36 @@ test('a cluster moves from plaintext to TLS member by member', async () => {
     const { cert, key } = writePair(folder.path, name, authority.issue({ name, members: [name] }))
     return { peerCertFile: cert, peerKeyFile: key, peerTrustedCaFile: `${folder.path}/ca.crt`, insecurePeers: true }
   }
+
   let count = 0
   const put = async (number: number): Promise<void> => {
     const request = { key: Buffer.from('a').toString('base64'), value: Buffer.from(`${++count}`).toString('base64') }
     await cluster.until(async () => 'header' in (await cluster.ask(number, 'KV/Put', request)))
   }
-  const plain = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
-  // All have certificates before the first one asks for them.
+
+  const plainCluster = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
+  // Step 1: every member gets certificates, before any of them requires them.
   await Promise.all(cluster.members.map(async (member) => member.stop()))
   await Promise.all(
-    cluster.members.map(async (member) => member.start({ initialCluster: plain, ...certificates(member.name) })),
+    cluster.members.map(async (member) => member.start({ initialCluster: plainCluster, ...certificates(member.name) })),
   )
   await put(1)
+
+  // Step 2: the first member's peer URL changes to https.
   const first = cluster.member(1)
   const url = first.peerUrl.replace('http:', 'https:')
   const update = { ID: String(first.id), peerURLs: [url] }
   await cluster.until(async () => 'header' in (await cluster.ask(2, 'Cluster/MemberUpdate', update)))
   await first.stop()
   first.peerUrl = url
-  const moved = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
-  await first.start({ initialCluster: moved, initialClusterState: 'existing', ...certificates(first.name) })
+  const movedCluster = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
+  await first.start({ initialCluster: movedCluster, initialClusterState: 'existing', ...certificates(first.name) })
   await put(1)
+
   // Without the third member, the other two must form the quorum.
   await cluster.member(3).stop()
   await put(2)
+
   const { members } = await cluster.ask(1, 'Cluster/MemberList', { linearizable: true })
   expect(JSON.stringify(members).match(/"peerURLs":\["https:/g)).toHaveLength(1)
 })

@@ -16,12 +16,13 @@ import { until } from '../fixtures/until.ts'
 
 const cluster = '0123456789abcdef'
 const authority = new TestAuthority()
-const endings: (() => Promise<void>)[] = []
+const cleanups: (() => Promise<void>)[] = []
 
 afterEach(async () => {
-  for (const end of endings.splice(0)) await end()
+  for (const cleanup of cleanups.splice(0)) await cleanup()
 })
 
+/** Stands in for a member: it accepts every greeting, and records what its transport reports. */
 class Listener implements Host {
   readonly greetings: Hello[] = []
   readonly refusals: Refusal[] = []
@@ -53,10 +54,10 @@ interface Peer {
   readonly transport: Transport
   readonly port: number
   /** Warnings, and messages at debug level. */
-  readonly told: string[]
+  readonly logLines: string[]
 }
 
-/** Starts a member `id` with this member metadata. */
+/** Starts the transport of member `id`. It dials the members in `contacts`, which holds their metadata by ID. */
 async function start(
   id: string,
   tls: PeerTls | undefined,
@@ -66,40 +67,46 @@ async function start(
   given: AddressBook = {},
 ): Promise<Peer> {
   const listener = new Listener()
-  const told: string[] = []
-  const tell = (message: string): void => void told.push(message)
+  const logLines: string[] = []
+  const record = (message: string): void => void logLines.push(message)
+
   const host = new GuardedHost(() => undefined)
   host.bind(listener)
   const transport = new Transport({
     host,
-    log: { ...silent, debug: tell, warn: tell },
+    log: { ...silent, debug: record, warn: record },
     random: () => 0.5,
     listen: { host: '127.0.0.1', port: 0, secure },
     tls,
     given,
     limits: { backoffMin: 5, backoffMax: 20, handshakeTimeout },
   })
-  endings.push(async () => transport.close())
+
+  cleanups.push(async () => transport.close())
   transport.reconfigure(contacts)
   const port = await transport.start({ cluster, id, diskId: `disk-${id}`, protocol: 'raft' })
-  return { listener, transport, port, told }
+  return { listener, transport, port, logLines }
 }
 
+/** Returns a member's metadata. Port 1 stands for a member that nobody needs to reach. */
 function contact(name: string, port: number, host = '127.0.0.1'): string {
   return writeContact({ name, peerUrls: [`https://${host}:${port}`] })
 }
 
-/** `a` connects to `b`, and presents `speaker`'s certificate. */
-async function dials(
-  speaker: PeerTls | undefined,
+/**
+ * Starts `a` with a valid certificate, and `b` with `tlsOfB`. Then `b` dials `a`.
+ * `knownAs` is the metadata that `a` has for `b` ('' for none), and `claims` is what `b` says about itself.
+ */
+async function dial(
+  tlsOfB: PeerTls | undefined,
   {
     knownAs = contact('b', 1),
-    own = contact('b', 1),
-  }: { readonly knownAs?: string | undefined; readonly own?: string } = {},
+    claims = contact('b', 1),
+  }: { readonly knownAs?: string | undefined; readonly claims?: string } = {},
 ): Promise<{ a: Peer; b: Peer }> {
   const known: Record<string, string> = knownAs === '' ? {} : { b: knownAs }
   const a = await start('a', authority.peer(['a']), { a: contact('a', 1), c: contact('c', 1), ...known })
-  const b = await start('b', speaker, { a: contact('a', a.port), b: own })
+  const b = await start('b', tlsOfB, { a: contact('a', a.port), b: claims })
   return { a, b }
 }
 
@@ -111,33 +118,35 @@ async function expectWelcome({ listener }: Peer): Promise<void> {
 
 /** No greeting gets through, and one of the sides logs the reason. */
 async function expectRefusal({ a, b }: { a: Peer; b: Peer }, reason: RegExp): Promise<void> {
-  await until(() => [...a.told, ...b.told].some((message) => reason.test(message)))
+  await until(() => [...a.logLines, ...b.logLines].some((message) => reason.test(message)))
   expect(a.listener.greetings).toEqual([])
   expect(b.listener.connections).toEqual([])
 }
 
 describe('a member with its certificate', () => {
   test('is accepted, and receives frames', async () => {
-    const { a, b } = await dials(authority.peer(['b']))
+    const { a, b } = await dial(authority.peer(['b']))
     await until(() => b.listener.connections.length === 1 && a.listener.greetings.length === 3)
+
     expect(a.listener.greetings).toMatchObject([{ from: 'b' }, { from: 'b' }, { from: 'b' }])
+
     expect(b.transport.send('a', 'urgent', [Uint8Array.of(1)])).toBe(true)
     await until(() => a.listener.frames.length === 1)
     expect(a.listener.frames).toEqual(['b'])
   })
 
   test('is accepted with both names in it during a rename', async () => {
-    const { b } = await dials(authority.peer(['b2', 'b']))
+    const { b } = await dial(authority.peer(['b2', 'b']))
     await expectWelcome(b)
   })
 
   test('is identified by the address that it was added with, until it publishes its name', async () => {
-    const { b } = await dials(authority.peer(['b']), { knownAs: contact('', 1) })
+    const { b } = await dial(authority.peer(['b']), { knownAs: contact('', 1) })
     await expectWelcome(b)
   })
 
   test('gets responses although the local membership does not list it yet, because it may be the leader', async () => {
-    const { b } = await dials(authority.peer(['b']), { knownAs: '' })
+    const { b } = await dial(authority.peer(['b']), { knownAs: '' })
     await expectWelcome(b)
   })
 
@@ -146,7 +155,9 @@ describe('a member with its certificate', () => {
     const membership = simpleMembership(['a'], { a: contact('a', a.port) })
     a.listener.introduction = { cluster, protocol: 'raft', decided: 1, membership }
     const address = { host: '127.0.0.1', port: a.port, secure: true }
+
     expect(await askForIntroduction(address, 2000, authority.peer(['d']))).toMatchObject({ cluster })
+
     // The responding side must present a member's certificate too.
     const stranger = askForIntroduction(address, 2000, new TestAuthority('another').peer(['d']))
     await expect(stranger).rejects.toThrow('its certificate was issued by an untrusted CA')
@@ -158,7 +169,7 @@ describe('a member with its certificate', () => {
 
 describe('a process that is not that member is refused', () => {
   test('another member', async () => {
-    const both = await dials(authority.peer(['c']))
+    const both = await dial(authority.peer(['c']))
     await expectRefusal(both, /\(wrong-certificate\): its certificate was issued to member c, but member b is named b/)
     // The refused side gets the reason itself.
     await until(() => both.b.listener.refusals.length > 0)
@@ -166,50 +177,52 @@ describe('a process that is not that member is refused', () => {
   })
 
   test('a client of the cluster', async () => {
-    const both = await dials(authority.peer([], { purposes: ['client'] }))
+    const both = await dial(authority.peer([], { purposes: ['client'] }))
     await expectRefusal(both, /its certificate names no member/)
   })
 
   test('a process whose host name equals a member name', async () => {
     await expectRefusal(
-      await dials(authority.peer([], { hosts: ['127.0.0.1', 'b'] })),
+      await dial(authority.peer([], { hosts: ['127.0.0.1', 'b'] })),
       /its certificate names no member/,
     )
   })
 
   test('a member of a cluster with another CA', async () => {
     const other = new TestAuthority('another')
-    const shown = other.issue({ members: ['b'] })
+    const pair = other.issue({ members: ['b'] })
     // It trusts this cluster's CA, which any process can do.
-    await expectRefusal(await dials(peerTls(shown, authority.pem)), /issued by an untrusted CA/)
+    await expectRefusal(await dial(peerTls(pair, authority.pem)), /issued by an untrusted CA/)
   })
 
   test('a member whose certificate has expired, or is valid only for servers', async () => {
-    await expectRefusal(await dials(authority.peer(['b'], { to: -0.1 })), /its certificate has expired/)
+    await expectRefusal(await dial(authority.peer(['b'], { to: -0.1 })), /its certificate has expired/)
     await expectRefusal(
-      await dials(authority.peer(['b'], { purposes: ['server'] })),
+      await dial(authority.peer(['b'], { purposes: ['server'] })),
       /not made for this side of a connection/,
     )
   })
 
   test('a member that presents no certificate, and one that uses plaintext', async () => {
-    const { a } = await dials(undefined)
+    const { a } = await dial(undefined)
+
     const bare = connect({ host: '127.0.0.1', port: a.port, ca: authority.pem })
     bare.on('error', () => undefined)
     const plain = connectPlain(a.port, '127.0.0.1')
     plain.write('SYNP\x03\0\0\0\x03\0\0\0')
     plain.on('error', () => undefined)
-    const told = (what: string): boolean => a.told.some((message) => message.includes(what))
-    await until(() => told('it presented no certificate') && told('plaintext'))
+
+    const hasLogged = (text: string): boolean => a.logLines.some((message) => message.includes(text))
+    await until(() => hasLogged('it presented no certificate') && hasLogged('plaintext'))
     expect(a.listener.greetings).toEqual([])
     bare.destroy()
     plain.destroy()
   })
 
   test('another member that poses as one that has not published its name yet', async () => {
-    const pending = { knownAs: contact('', 1), own: contact('', 1) }
-    await expectRefusal(await dials(authority.peer(['c']), pending), /issued to member c, whose ID is c, not b/)
-    const elsewhere = await dials(authority.peer(['b'], { hosts: ['localhost'] }), pending)
+    const pending = { knownAs: contact('', 1), claims: contact('', 1) }
+    await expectRefusal(await dial(authority.peer(['c']), pending), /issued to member c, whose ID is c, not b/)
+    const elsewhere = await dial(authority.peer(['b'], { hosts: ['localhost'] }), pending)
     await expectRefusal(elsewhere, /is not valid for 127.0.0.1, where member b is/)
   })
 
@@ -221,15 +234,16 @@ describe('a process that is not that member is refused', () => {
   })
 
   test('an unknown peer at an address with a zone, which certificates cannot express', async () => {
-    const own = writeContact({ name: 'b', peerUrls: ['https://[fe80::1%eth0]:1'] })
-    const both = await dials(authority.peer(['b'], { hosts: ['fe80::2'] }), { knownAs: '', own })
+    const claims = writeContact({ name: 'b', peerUrls: ['https://[fe80::1%eth0]:1'] })
+    const both = await dial(authority.peer(['b'], { hosts: ['fe80::2'] }), { knownAs: '', claims })
     await expectRefusal(both, /is not valid for fe80::1%eth0, where member b is/)
-    const { b } = await dials(authority.peer(['b'], { hosts: ['fe80::1'] }), { knownAs: '', own })
+
+    const { b } = await dial(authority.peer(['b'], { hosts: ['fe80::1'] }), { knownAs: '', claims })
     await expectWelcome(b)
   })
 
   test('an unknown peer whose certificate does not match the name that it claims', async () => {
-    const both = await dials(authority.peer(['c']), { knownAs: '' })
+    const both = await dial(authority.peer(['c']), { knownAs: '' })
     await expectRefusal(both, /it claims to be b/)
   })
 })
@@ -243,18 +257,21 @@ describe('certificates that name hosts and no member, as for etcd', () => {
   const onLocalhost = contact('b', 1, 'localhost')
 
   /** `b` connects to `a`, and claims to be on localhost. */
-  async function connects(
-    speaker: PeerTls,
+  async function connectByHost(
+    tlsOfB: PeerTls,
     known: Readonly<Record<string, string>>,
     given: AddressBook = {},
   ): Promise<{ a: Peer; b: Peer }> {
     const a = await start('a', byHost(), { a: contact('a', 1), ...known }, true, 20_000, given)
-    const b = await start('b', { ...speaker, identifiesByHost: true }, { a: contact('a', a.port), b: onLocalhost })
+    const b = await start('b', { ...tlsOfB, identifiesByHost: true }, { a: contact('a', a.port), b: onLocalhost })
     return { a, b }
   }
 
   /** A member that reports `b` on localhost. Returns its contact. */
-  async function witness(tls: PeerTls | undefined, ofCluster = cluster): Promise<{ c: string; asked: () => number }> {
+  async function startWitness(
+    tls: PeerTls | undefined,
+    ofCluster = cluster,
+  ): Promise<{ c: string; asked: () => number }> {
     const { listener, port } = await start('c', tls, {})
     let asked = 0
     listener.introduce = () => {
@@ -271,29 +288,31 @@ describe('certificates that name hosts and no member, as for etcd', () => {
   }
 
   test('are accepted for the member on that host, beside certificates with names', async () => {
-    await expectWelcome((await connects(byHost(localhost), { b: onLocalhost })).b)
-    await expectWelcome((await connects(authority.peer(['b']), { b: onLocalhost })).b)
-    await expectRefusal(await connects(authority.peer(['c'], localhost), { b: onLocalhost }), /issued to member c/)
+    await expectWelcome((await connectByHost(byHost(localhost), { b: onLocalhost })).b)
+    await expectWelcome((await connectByHost(authority.peer(['b']), { b: onLocalhost })).b)
+
+    await expectRefusal(await connectByHost(authority.peer(['c'], localhost), { b: onLocalhost }), /issued to member c/)
   })
 
   test('a client certificate is refused, even if it names the host of a member', async () => {
     const client = byHost({ ...localhost, purposes: ['client'] })
-    await expectRefusal(await connects(client, { b: onLocalhost }), /is not a peer certificate/)
+    await expectRefusal(await connectByHost(client, { b: onLocalhost }), /is not a peer certificate/)
+
     const hostless = byHost({ name: 'localhost', hosts: [] })
-    await expectRefusal(await connects(hostless, { b: onLocalhost }), /names neither a member nor a host/)
+    await expectRefusal(await connectByHost(hostless, { b: onLocalhost }), /names neither a member nor a host/)
   })
 
   test('a certificate for another host is refused, whatever address the peer claims', async () => {
-    const both = await connects(byHost(localhost), { b: contact('b', 1) })
+    const both = await connectByHost(byHost(localhost), { b: contact('b', 1) })
     await expectRefusal(both, /is not valid for 127.0.0.1, where member b is/)
-    await expectRefusal(await connects(byHost(localhost), {}), /no known member has confirmed the address of b/)
+    await expectRefusal(await connectByHost(byHost(localhost), {}), /no known member has confirmed the address of b/)
   })
 
   test('an added or moved member is accepted once a known member or the operator confirms its host', async () => {
-    const { c } = await witness(byHost())
-    await expectWelcome((await connects(byHost(localhost), { c })).b)
-    await expectWelcome((await connects(byHost(localhost), { c, b: contact('b', 1) })).b)
-    await expectWelcome((await connects(byHost(localhost), {}, { b: ['https://localhost:1'] })).b)
+    const { c } = await startWitness(byHost())
+    await expectWelcome((await connectByHost(byHost(localhost), { c })).b)
+    await expectWelcome((await connectByHost(byHost(localhost), { c, b: contact('b', 1) })).b)
+    await expectWelcome((await connectByHost(byHost(localhost), {}, { b: ['https://localhost:1'] })).b)
   })
 
   test('the common name does not identify the host of a member that is asked', async () => {
@@ -303,8 +322,9 @@ describe('certificates that name hosts and no member, as for etcd', () => {
   })
 
   test('a member of another cluster, or one in plaintext, cannot confirm a host', async () => {
-    const [foreign, plain] = [await witness(byHost(), 'fedcba9876543210'), await witness(undefined)]
-    const both = await connects(byHost(localhost), { c: foreign.c, d: plain.c })
+    const foreign = await startWitness(byHost(), 'fedcba9876543210')
+    const plain = await startWitness(undefined)
+    const both = await connectByHost(byHost(localhost), { c: foreign.c, d: plain.c })
     // A second round starts only after the first has ended and the peer was refused again.
     await until(() => foreign.asked() >= 2, 20_000)
     await expectRefusal(both, /no known member has confirmed/)
@@ -317,6 +337,7 @@ describe('the side that dials', () => {
     const a = await start('a', authority.peer(['a'], { hosts: ['localhost'] }), { b: contact('b', 1) })
     const b = await start('b', authority.peer(['b']), { a: contact('a', a.port), b: contact('b', 1) })
     await expectRefusal({ a, b }, /its certificate was issued for a different host: /)
+
     // With the host name in the certificate, the connection succeeds.
     const again = await start('c', authority.peer(['c']), { a: contact('a', a.port, 'localhost'), c: contact('c', 1) })
     await expectWelcome(again)
@@ -331,8 +352,9 @@ describe('the side that dials', () => {
   test('explains the failure if it has no certificate, or the other side uses plaintext', async () => {
     const bare = await start('b', undefined, { a: contact('a', 1) })
     await until(() =>
-      bare.told.some((message) => message.includes('this member has no certificate (--peer-cert-file)')),
+      bare.logLines.some((message) => message.includes('this member has no certificate (--peer-cert-file)')),
     )
+
     const a = await start('a', undefined, {})
     const b = await start('b', authority.peer(['b']), { a: contact('a', a.port) })
     await expectRefusal({ a, b }, /it uses TLS, but this member listens on http:/)
@@ -356,12 +378,15 @@ test('unfinished handshakes block neither a member nor closing the port', async 
       return socket
     }),
   )
+
   const b = await start('b', authority.peer(['b']), { a: contact('a', a.port), b: contact('b', 1) })
   await expectWelcome(b)
+
   // There are more than the limit allows, so the oldest were closed.
   await until(() => idle.filter((socket) => socket.destroyed || socket.closed || socket.readableEnded).length >= 8)
   const held = idle.filter((socket) => !(socket.destroyed || socket.closed || socket.readableEnded))
   expect(held.length).toBeGreaterThan(0)
+
   // The handshake timeout is longer than this test's timeout, so it cannot be what closes them.
   await b.transport.close()
   await a.transport.close()

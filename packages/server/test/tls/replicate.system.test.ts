@@ -18,7 +18,7 @@ function certificateOf(member: string): ReplicateTls {
   return { cert: certificate, key, ca: authority.pem }
 }
 
-test('replicate over TLS', async () => {
+test('members connect over TLS, and refuse one that presents the certificate of another', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'synod-replicate-'))
   const first = await freePorts(3)
   const members = { a: `127.0.0.1:${first}`, b: `127.0.0.1:${first + 1}`, c: `127.0.0.1:${first + 2}` }
@@ -26,19 +26,22 @@ test('replicate over TLS', async () => {
   const nothing = (): void => undefined
   const log = { debug: nothing, info: nothing, warn: (text: string) => warnings.push(text), error: nothing }
   const machine = { initial: () => 0, apply: (sum: number, add: number) => sum + add }
-  const start = async (node: string, shown = node): ReturnType<typeof replicate<number, number, number>> =>
-    replicate({ node, data: join(folder, node), members, machine, tls: certificateOf(shown), log })
+  const start = async (node: string, certifiedAs = node): ReturnType<typeof replicate<number, number, number>> =>
+    replicate({ node, data: join(folder, node), members, machine, tls: certificateOf(certifiedAs), log })
+
   const running = await Promise.all([start('a'), start('b'), start('c', 'x')])
   try {
     const [a, b, c] = running
     await expect.poll(() => warnings.join('\n')).toMatch(/certificate was issued to member x/)
+
+    // Member c restarts with its own certificate.
     const early = b.propose(1)
     await c.close()
     running[2] = await start('c')
     expect(await early).toBe(1)
     expect(await a.read()).toBe(1)
   } finally {
-    await Promise.all(running.map(async (one) => one.close()))
+    await Promise.all(running.map(async (member) => member.close()))
     rmSync(folder, { recursive: true })
   }
 })
@@ -53,6 +56,7 @@ test.each([
   const { certificate: cert, key } = authority.issue({ members: names, from: -2, to })
   const lines: string[] = []
   const record = (text: string): number => lines.push(text)
+
   await using member = await replicate({
     node: 'a',
     data: folder.path,
@@ -61,6 +65,7 @@ test.each([
     tls: { cert, key, ca: authority.pem },
     log: { debug: record, info: record, warn: record, error: record },
   })
+
   expect(lines.filter((line) => line.startsWith('tls.'))).toEqual(expected.map((text) => expect.stringMatching(text)))
   const expiry = Date.parse(new X509Certificate(cert).validTo) / 1000
   expect(member.prometheusMetrics()).toContain(`certificate_expiry_timestamp_seconds ${expiry}\n`)

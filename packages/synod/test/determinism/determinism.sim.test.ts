@@ -12,6 +12,7 @@ const runs = tracedRuns(seeds)
 
 test('the same plan produces the same events', () => {
   const second = tracedRuns(seeds)
+
   for (const [i, { name, nodes, steps, hash, violation }] of runs.entries()) {
     expect(firstDifference(steps, second[i]?.steps ?? [], nodes), name).toBe(undefined)
     expect({ name, hash, violation }).toEqual({ name, hash: second[i]?.hash, violation: second[i]?.violation })
@@ -25,6 +26,7 @@ test('the compared runs are distinct and nontrivial, and include a violation', (
 })
 
 test('nondeterminism is traced to the node where it occurred', () => {
+  // Once `leaky` is set, node b lets Math.random() influence its retry timer.
   let leaky = false
   class Leaky extends MendedPaxos {
     override timeout(): void {
@@ -43,9 +45,11 @@ test('nondeterminism is traced to the node where it occurred', () => {
     // None of b's messages arrive, so b retries.
     faults: [{ type: 'partition', shape: 'mute', at: 100, for: 4000, links: ['b>a', 'b>c'] }],
   }
+
   const orderly = tracedRun(subject, plan)
   leaky = true
   const difference = firstDifference(orderly.steps, tracedRun(subject, plan).steps, plan.nodes)
+
   expect(difference).toMatch(
     /^event \d+ differs: in the first run a timer fires at b at [\d.]+ ms, in the second a timer fires at b at [\d.]+ ms$/,
   )

@@ -1,6 +1,8 @@
 import { catalogue, search } from 'synod/explorer'
 import { explorableRaft } from 'synod/testing'
 
+// Runs the model checker for page.chromium.test.ts, both in a web worker and, for comparison, in Node.js.
+
 /** Smaller bounds for Raft. The other models are small enough with their defaults. */
 const bounds: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   raft: { servers: 2, rounds: 2, proposals: 0, 'pre-vote': 1, 'check-quorum': 1 },
@@ -14,10 +16,11 @@ export interface Explored {
 }
 
 export function explored(name: string): Explored {
-  const model = [explorableRaft, ...catalogue].find((one) => one.name === name)
+  const model = [explorableRaft, ...catalogue].find((candidate) => candidate.name === name)
   if (model === undefined) throw new Error(`there is no model ${name}`)
-  const usual = Object.fromEntries(model.parameters.map(({ name: of, fallback }) => [of, fallback]))
-  const { states, generated } = search(model.space({ ...usual, ...bounds[name] }), { stop: 'never' })
+
+  const defaults = Object.fromEntries(model.parameters.map((parameter) => [parameter.name, parameter.fallback]))
+  const { states, generated } = search(model.space({ ...defaults, ...bounds[name] }), { stop: 'never' })
   return { model: name, states, generated }
 }
 
@@ -27,4 +30,5 @@ declare const postMessage: ((answer: readonly Explored[]) => void) | undefined
 /** The worker's name: the models that it explores, separated by commas. */
 declare const name: string
 
-if (typeof document === 'undefined' && typeof postMessage === 'function') postMessage(name.split(',').map(explored))
+const isWorker = typeof document === 'undefined' && typeof postMessage === 'function'
+if (isWorker) postMessage(name.split(',').map(explored))

@@ -15,13 +15,13 @@ import { tracedRuns, type TracedRun } from './runs.ts'
 const seeds = 8
 
 /** The public modules that need Node.js. */
-const ofNode = new Set(['index', 'runtime', 'grpc', 'sqlite', 'drizzle', 'kysely', 'jest'])
+const nodeOnlyEntries = new Set(['index', 'runtime', 'grpc', 'sqlite', 'drizzle', 'kysely', 'jest'])
 
 const folder = join(import.meta.dirname, '../..')
 const api = join(folder, 'src/api')
 const entries = globSync('*.ts', { cwd: api })
   .map((file) => basename(file, '.ts'))
-  .filter((entry) => !ofNode.has(entry))
+  .filter((entry) => !nodeOnlyEntries.has(entry))
 const nameOf = (entry: string): string => join('synod', entry)
 
 const origin = 'http://synod.test'
@@ -29,11 +29,13 @@ let browser: Browser
 let page: Page
 
 beforeAll(async () => {
-  const files = await bundled({
+  const files = await bundle({
     ...Object.fromEntries(entries.map((entry) => [nameOf(entry), join(api, `${entry}.ts`)])),
     runs: join(import.meta.dirname, 'runs.ts'),
     worker: join(import.meta.dirname, 'explorer-worker.ts'),
   })
+
+  // The bundle is served from memory. Every other path gets an empty page.
   browser = await chromium.launch(chromiumOptions())
   const context = await browser.newContext()
   await context.route(`${origin}/**`, async (route) => {
@@ -42,6 +44,7 @@ beforeAll(async () => {
       code === undefined ? { contentType: 'text/html' } : { contentType: 'text/javascript', body: code },
     )
   })
+
   page = await context.newPage()
   await page.goto(origin)
 })
@@ -49,20 +52,21 @@ beforeAll(async () => {
 afterAll(async () => browser.close())
 
 /** Returns the bundled code by path. Importing a Node.js built-in is an error, instead of being stubbed. */
-async function bundled(input: Readonly<Record<string, string>>): Promise<ReadonlyMap<string, string>> {
-  const pure = {
+async function bundle(input: Readonly<Record<string, string>>): Promise<ReadonlyMap<string, string>> {
+  const forbidBuiltins = {
     name: 'pure',
     enforce: 'pre' as const,
     resolveId(source: string, importer: string | undefined) {
       if (isBuiltin(source)) throw new Error(`${importer} imports ${source}`)
     },
   }
+
   const { output } = (await build({
     configFile: false,
     logLevel: 'warn',
     root: folder,
     resolve: { conditions: ['@synod/source', 'browser'] },
-    plugins: [pure],
+    plugins: [forbidBuiltins],
     build: {
       write: false,
       minify: false,
@@ -75,6 +79,7 @@ async function bundled(input: Readonly<Record<string, string>>): Promise<Readonl
       },
     },
   })) as Rolldown.RolldownOutput
+
   return new Map(output.flatMap((file) => (file.type === 'chunk' ? [[`/${file.fileName}`, file.code]] : [])))
 }
 
@@ -83,24 +88,30 @@ test.each(entries.map(nameOf))('%s loads', async (name) => {
 })
 
 test('a plan produces the same events in Chromium and Node.js', async () => {
-  const there = `import('/runs.js').then(({ tracedRuns }) => tracedRuns(${seeds}))`
-  const results = await page.evaluate<TracedRun[]>(`${there}.then((runs) => runs.map(({ steps, ...rest }) => rest))`)
-  const here = tracedRuns(seeds)
-  expect(results.map(({ name }) => name)).toEqual(here.map(({ name }) => name))
-  for (const [i, run] of here.entries()) {
-    if (results[i]?.hash === run.hash) continue
-    const steps = await page.evaluate<TraceStep[]>(`${there}.then((runs) => runs[${i}].steps)`)
+  const runInPage = `import('/runs.js').then(({ tracedRuns }) => tracedRuns(${seeds}))`
+  const inBrowser = await page.evaluate<TracedRun[]>(
+    `${runInPage}.then((runs) => runs.map(({ steps, ...rest }) => rest))`,
+  )
+  const inNode = tracedRuns(seeds)
+
+  expect(inBrowser.map(({ name }) => name)).toEqual(inNode.map(({ name }) => name))
+  // The events are fetched only for a run whose hash differs, to report the first difference.
+  for (const [i, run] of inNode.entries()) {
+    if (inBrowser[i]?.hash === run.hash) continue
+    const steps = await page.evaluate<TraceStep[]>(`${runInPage}.then((runs) => runs[${i}].steps)`)
     expect(firstDifference(run.steps, steps, run.nodes), run.name).toBe(undefined)
   }
-  expect(results.map(({ violation }) => violation)).toEqual(here.map(({ violation }) => violation))
+
+  expect(inBrowser.map(({ violation }) => violation)).toEqual(inNode.map(({ violation }) => violation))
 })
 
 test('the model checker finds the same states in a web worker', async () => {
   const models = ['paxos-register', 'raft']
-  const asked = `new Promise((resolve, reject) => {
+  const runInWorker = `new Promise((resolve, reject) => {
     const worker = new Worker('/worker.js', { type: 'module', name: '${models.join()}' })
     worker.onmessage = ({ data }) => resolve(data)
     worker.onerror = ({ message }) => reject(new Error(message))
   })`
-  expect(await page.evaluate<Explored[]>(asked)).toEqual(models.map(explored))
+
+  expect(await page.evaluate<Explored[]>(runInWorker)).toEqual(models.map(explored))
 })

@@ -33,11 +33,12 @@ export function tracedRun<Simulated extends SimulatedNode, Node>(
  * all faults.
  */
 export function tracedRuns(seeds: number): TracedRun[] {
-  const first = Array.from({ length: seeds }, (_, i) => i + 1)
-  const raft = first.map((seed) => tracedRun(raftSubject, drawPlan(raftSubject, seed, { duration: 10_000 })))
+  const firstSeeds = Array.from({ length: seeds }, (_, i) => i + 1)
+  const raft = firstSeeds.map((seed) => tracedRun(raftSubject, drawPlan(raftSubject, seed, { duration: 10_000 })))
   const bare = [paxos, mendedPaxos].flatMap((subject) =>
-    first.map((seed) => tracedRun(subject, drawPlan(subject, seed))),
+    firstSeeds.map((seed) => tracedRun(subject, drawPlan(subject, seed))),
   )
+
   // Two of these seeds use φ, with both distributions: arithmetic in which two JavaScript engines might differ.
   const detectors = [1, 2, 5].map((seed) =>
     tracedRun(detectorSubject, drawPlan(detectorSubject, seed, { duration: 5000 })),
@@ -45,5 +46,6 @@ export function tracedRuns(seeds: number): TracedRun[] {
   const consensus = [1, 2].map((seed) =>
     tracedRun(chandraTouegSubject, drawPlan(chandraTouegSubject, seed, { duration: 5000 })),
   )
+
   return [...raft, ...bare, ...detectors, ...consensus]
 }

@@ -5,6 +5,7 @@ import { explorableChandraToueg } from '../../src/lab/chandra-toueg/chandra-toue
 import { explorablePaxos } from '../../src/lab/paxos/paxos-model.ts'
 import { explorableRaft } from '../../src/lab/raft/raft-model.ts'
 
+// Sleep sets prune transitions that only reorder independent events, so they must not change the states reached.
 // Goal: a search with sleep sets misses nothing. Method: search each actor model with small bounds that make events
 // interact: crashes, delayed syncs, random choices, bounded timers and duplicates. A search takes only real
 // transitions, so an equal number of states implies the same states. Violations are compared by name.
@@ -45,16 +46,19 @@ const models: readonly Explorable[] = [
   ...catalogue,
 ]
 
-function explored(
+/** Searches a model completely. `decided` names the properties with a finding, and `situations` holds statistics. */
+function searchModel(
   name: string,
   chosen: Readonly<Record<string, number>>,
-  by: typeof searchWithSleepSets,
+  searchFunction: typeof searchWithSleepSets,
 ): SearchReport & { situations: unknown; decided: readonly string[] } {
-  const model = models.find((one) => one.name === name)
+  const model = models.find((candidate) => candidate.name === name)
   if (model === undefined) throw new Error(`there is no model ${name}`)
-  const usual = model.parameters.map((one) => [one.name, one.fallback] as const)
-  const space = model.space({ ...Object.fromEntries(usual), ...chosen })
-  const report = by(space, { stop: 'never' })
+
+  const defaults = model.parameters.map((parameter) => [parameter.name, parameter.fallback] as const)
+  const space = model.space({ ...Object.fromEntries(defaults), ...chosen })
+
+  const report = searchFunction(space, { stop: 'never' })
   const { 'node states': nodes, messages, histories, situations } = space.statistics()
   const decided = report.findings.map(({ property }) => property).toSorted()
   return { ...report, situations: { nodes, messages, histories, situations }, decided }
@@ -62,20 +66,23 @@ function explored(
 
 describe('sleep sets reach the same states and violations with fewer transitions', () => {
   test.each(bounds)('%s %j', (name, chosen) => {
-    const [all, fewer] = [explored(name, chosen, search), explored(name, chosen, searchWithSleepSets)]
-    expect(fewer.states).toBe(all.states)
-    expect(fewer.ends).toBe(all.ends)
-    expect(fewer.situations).toEqual(all.situations)
-    expect(fewer.decided).toEqual(all.decided)
-    expect(fewer.complete && all.complete).toBe(true)
-    expect(fewer.generated).toBeLessThanOrEqual(all.generated)
+    const full = searchModel(name, chosen, search)
+    const reduced = searchModel(name, chosen, searchWithSleepSets)
+
+    expect(reduced.states).toBe(full.states)
+    expect(reduced.ends).toBe(full.ends)
+    expect(reduced.situations).toEqual(full.situations)
+    expect(reduced.decided).toEqual(full.decided)
+    expect(reduced.complete && full.complete).toBe(true)
+    expect(reduced.generated).toBeLessThanOrEqual(full.generated)
   })
 
   test('every model that supports them is covered', () => {
-    const ofNodes = models.filter(({ parameters, space }) => {
-      const usual = parameters.map((one) => [one.name, one.fallback] as const)
-      return space(Object.fromEntries(usual)).independence !== undefined
+    const withIndependence = models.filter(({ parameters, space }) => {
+      const defaults = parameters.map((parameter) => [parameter.name, parameter.fallback] as const)
+      return space(Object.fromEntries(defaults)).independence !== undefined
     })
-    expect(new Set(bounds.map(([name]) => name))).toEqual(new Set(ofNodes.map(({ name }) => name)))
+
+    expect(new Set(bounds.map(([name]) => name))).toEqual(new Set(withIndependence.map(({ name }) => name)))
   })
 })

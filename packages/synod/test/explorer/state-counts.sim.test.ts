@@ -22,18 +22,20 @@ const statesMaxOf: Readonly<Record<string, number>> = {
 }
 
 test('every row of the page belongs to a registered model', () => {
-  const own = page.slice(page.indexOf('## Our own'), page.indexOf('## With a bug'))
+  const ownSection = page.slice(page.indexOf('## Our own'), page.indexOf('## With a bug'))
   const rows = ownModels.flatMap((model) => publishedCounts(page, model))
-  expect(rows.map(({ bounds }) => bounds).toSorted()).toEqual(own.match(/^--.+?(?=  )/gm)?.toSorted())
+
+  expect(rows.map(({ bounds }) => bounds).toSorted()).toEqual(ownSection.match(/^--.+?(?=  )/gm)?.toSorted())
 })
 
 for (const model of ownModels) {
-  const most = statesMaxOf[model.name] ?? statesMax
+  const limit = statesMaxOf[model.name] ?? statesMax
   // With symmetry reduction, each state costs one evaluation per permutation.
-  const quick = publishedCounts(page, model).filter(
-    ({ bounds, states }) => states < (bounds.includes('--symmetry') ? most / 6 : most),
+  const smallRows = publishedCounts(page, model).filter(
+    ({ bounds, states }) => states < (bounds.includes('--symmetry') ? limit / 6 : limit),
   )
-  test.each(quick)(`${model.name} $bounds`, ({ chosen, ...published }) => {
+
+  test.each(smallRows)(`${model.name} $bounds`, ({ chosen, ...published }) => {
     const { states, generated, depth } = search(model.space(chosen))
     expect([states, generated, depth]).toEqual([published.states, published.transitions, published.levels])
   })
@@ -52,6 +54,7 @@ test('each prepared search on the page finds a planted bug within the same bound
   const withPlantedBug = new Set(commands)
 
   const rows = ownModels.flatMap((model) => publishedCounts(page, model).map(({ bounds }) => `${model.name} ${bounds}`))
+  // `--begin` starts a search from a prepared state, and not from the initial one.
   const prepared = rows.filter((row) => row.includes('--begin'))
 
   expect(prepared).not.toEqual([])

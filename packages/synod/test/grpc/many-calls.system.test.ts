@@ -13,7 +13,9 @@ test('two thousand open calls do not block another one', async () => {
   const { port, calls } = await start()
   const channel = channelTo(port)
   const open = Array.from({ length: 2000 }, () => channel.unary('/t.T/Keep', empty))
+
   expect(await channel.unary('/t.T/Echo', Uint8Array.of(7))).toHaveLength(1)
+
   for (const call of calls) call.respond(empty)
   expect(await Promise.all(open)).toHaveLength(2000)
 })
@@ -26,9 +28,12 @@ test('streams beyond the memory for open calls are refused, while unary calls an
   const { port, server } = await listening({ routes, limits: { openCallBytesMax: 200_000 } })
   const channel = channelTo(port)
   const codes: (number | undefined)[] = []
-  for (let i = 0; i < 30; i++) channel.stream('/t.T/Open', { message: () => {}, ended: (e) => codes.push(e?.code) })
+
+  for (let i = 0; i < 30; i++)
+    channel.stream('/t.T/Open', { message: () => {}, ended: (error) => codes.push(error?.code) })
   await channel.unary('/t.T/Echo', empty)
   await channelTo(port).unary('/t.T/Echo', empty)
+
   expect(new Set(codes)).toEqual(new Set([Code.resourceExhausted]))
   expect(server.counters).toMatchObject({ streamsOpen: 30 - codes.length, limitHits: { open_calls: codes.length } })
   expect(server.counters.streamsOpen).toBeGreaterThan(15)
@@ -39,7 +44,9 @@ test('large requests that together exceed the limit for partial requests wait fo
   const { port, server } = await start({ partialBytesMax: 4_000_000 }, { budget })
   const channel = channelTo(port)
   const sent = new Uint8Array(400_000)
+
   const echoes = await Promise.all(Array.from({ length: 20 }, () => channel.unary('/t.T/Echo', sent)))
+
   expect(new Set(echoes.map(({ length }) => length))).toEqual(new Set([sent.length]))
   expect([server.counters.limitHits.partial_requests, budget.usedBytes]).toEqual([0, 0])
 })
@@ -50,14 +57,18 @@ test('a copy of a request stays intact when its frame was split between two read
   const { port, server } = await listening({ routes })
   const wire = dial(port)
   wire.socket.write(hello)
-  for (const mark of [1, 3]) {
-    const bytes = Buffer.concat([request(mark).subarray(0, -1), Uint8Array.of(mark)])
+
+  // Each request ends in its own stream ID, and that last byte arrives in a read of its own.
+  for (const [i, streamId] of [1, 3].entries()) {
+    const bytes = Buffer.concat([request(streamId).subarray(0, -1), Uint8Array.of(streamId)])
     await eventually(() => server.connections === 1)
     const before = server.counters.bytesReceived
+
     wire.socket.write(bytes.subarray(0, -1))
     await eventually(() => server.counters.bytesReceived >= before + bytes.length - 1)
     wire.socket.write(bytes.subarray(-1))
-    await eventually(() => kept.length === (mark + 1) / 2)
+    await eventually(() => kept.length === i + 1)
   }
+
   expect(kept.map((bytes) => bytes.at(-1))).toEqual([1, 3])
 })

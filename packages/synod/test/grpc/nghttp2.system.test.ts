@@ -12,22 +12,25 @@ import { canUse } from '../../../../scripts/programs.ts'
 const run = promisify(execFile)
 const folder = mkdtempSync(join(tmpdir(), 'synod-nghttp2-'))
 const body = join(folder, 'body')
-const grpc = ['-H', 'content-type: application/grpc', '-H', 'te: trailers', '-d', body]
+const grpcFlags = ['-H', 'content-type: application/grpc', '-H', 'te: trailers', '-d', body]
 
 let server: GrpcServer | undefined
 let url = ''
 
 beforeAll(async () => {
+  // One gRPC message: a 5-byte prefix that ends in the length, and then the payload.
   writeFileSync(body, Buffer.concat([Buffer.from([0, 0, 0, 0, 5]), Buffer.from('hello')]))
+
   const echo = (call: Unary, request: Uint8Array): void => call.respond(request)
   const large = (call: Unary): void => call.respond(new Uint8Array(1_000_000))
   const routes = new Map([
     ['/t.T/Echo', { unary: echo }],
     ['/t.T/Large', { unary: large }],
   ])
-  const listens = await listening({ routes })
-  server = listens.server
-  url = `http://127.0.0.1:${listens.port}`
+
+  const started = await listening({ routes })
+  server = started.server
+  url = `http://127.0.0.1:${started.port}`
 })
 
 afterAll(async () => {
@@ -35,19 +38,21 @@ afterAll(async () => {
   rmSync(folder, { recursive: true })
 })
 
-/** They are part of nghttp2-client, which CI installs. */
-const isHere = canUse('nghttp')
+/** nghttp and h2load are part of nghttp2-client, which CI installs. */
+const hasNghttp = canUse('nghttp')
 
-test.runIf(isHere)(
+test.runIf(hasNghttp)(
   'nghttp receives headers, message and trailers when it uses Huffman codes, CONTINUATION and padding',
   async () => {
-    const { stdout } = await run('nghttp', ['-v', '-n', '--no-dep', ...grpc, `${url}/t.T/Echo`])
+    const { stdout } = await run('nghttp', ['-v', '-n', '--no-dep', ...grpcFlags, `${url}/t.T/Echo`])
     expect(stdout).toMatch(/:status: 200/)
     expect(stdout).toMatch(/grpc-status: 0/)
-    const padded = await run('nghttp', ['-v', '-n', '--no-dep', '-b', '100', ...grpc, `${url}/t.T/Echo`])
+
+    const padded = await run('nghttp', ['-v', '-n', '--no-dep', '-b', '100', ...grpcFlags, `${url}/t.T/Echo`])
     expect(padded.stdout).toMatch(/grpc-status: 0/)
+
     // These 32 KiB of headers are read to the end, so that the connection survives, and then refused.
-    const continued = await run('nghttp', ['-v', '-n', '--no-dep', '--continuation', ...grpc, `${url}/t.T/Echo`])
+    const continued = await run('nghttp', ['-v', '-n', '--no-dep', '--continuation', ...grpcFlags, `${url}/t.T/Echo`])
     expect(continued.stdout).toMatch(/grpc-status: 8/)
     expect(continued.stdout).toMatch(/the header list is larger than 16384 bytes/)
     expect(continued.stdout).not.toMatch(
@@ -56,29 +61,31 @@ test.runIf(isHere)(
   },
 )
 
-test.runIf(isHere)(
+test.runIf(hasNghttp)(
   'nghttp with the smallest windows, frames and table receives a complete large response',
   async () => {
     const small = ['-w', '10', '-W', '10', '--header-table-size=0', '-s']
-    const { stdout } = await run('nghttp', ['-n', '--no-dep', ...small, ...grpc, `${url}/t.T/Large`])
+    const { stdout } = await run('nghttp', ['-n', '--no-dep', ...small, ...grpcFlags, `${url}/t.T/Large`])
     expect(stdout).toMatch(/\b(976K|1000005)\b.*\/t\.T\/Large/)
   },
 )
 
-test.runIf(isHere)(
+test.runIf(hasNghttp)(
   'every h2load request succeeds with many streams, many connections, and more than may be open at once',
   async () => {
-    const answered = (): number => server?.counters.methods[0]?.handled[0] ?? 0
-    const before = answered()
+    const okResponses = (): number => server?.counters.methods[0]?.handled[0] ?? 0
+    const before = okResponses()
+
     for (const [connections, streams] of [
       ['8', '32'],
       ['50', '1'],
       ['2', '1000'],
     ] as const) {
       const load = ['-n', '4000', '-c', connections, '-m', streams]
-      const { stdout } = await run('h2load', [...load, ...grpc, `${url}/t.T/Echo`])
+      const { stdout } = await run('h2load', [...load, ...grpcFlags, `${url}/t.T/Echo`])
       expect(stdout).toMatch(/4000 succeeded, 0 failed, 0 errored/)
     }
-    expect(answered() - before).toBe(12_000)
+
+    expect(okResponses() - before).toBe(12_000)
   },
 )

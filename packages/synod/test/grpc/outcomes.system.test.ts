@@ -1,6 +1,6 @@
 /** Tests of the status codes under which calls are counted, because alerts depend on them. */
 import { afterEach, expect, test } from 'vitest'
-import type { GrpcChannel, GrpcServer, MethodCounters } from '../../src/grpc/index.ts'
+import { Code, type GrpcChannel, type GrpcServer, type MethodCounters } from '../../src/grpc/index.ts'
 import { channelTo, closeAll, listening } from '../fixtures/grpc/sample-servers.ts'
 import { eventually, Handlers, open } from '../fixtures/grpc/stream-samples.ts'
 
@@ -12,30 +12,33 @@ async function start(): Promise<{ server: GrpcServer; handlers: Handlers; channe
   return { server, handlers, channel: channelTo(port) }
 }
 
-function of(server: GrpcServer, path: string): MethodCounters | undefined {
-  return server.counters.methods.find((one) => one.path === path)
+function countersOf(server: GrpcServer, path: string): MethodCounters | undefined {
+  return server.counters.methods.find((method) => method.path === path)
 }
 
 /** How often each status code occurred. */
 function outcomes(server: GrpcServer, path: string): Record<number, number> {
-  const counted = (of(server, path)?.handled ?? []).map((count, code) => [code, count] as const)
+  const counted = (countersOf(server, path)?.handled ?? []).map((count, code) => [code, count] as const)
   return Object.fromEntries(counted.filter(([, count]) => count > 0))
 }
 
 test('pitfall W9: a stream whose client ends, cancels or disconnects never counts as unavailable', async () => {
   const { server, handlers, channel } = await start()
+
   const ended = open(channel, '/t.S/Echo')
   ended.stream.end()
   await ended.ended()
-  expect(outcomes(server, '/t.S/Echo')).toEqual({ 0: 1 })
+  expect(outcomes(server, '/t.S/Echo')).toEqual({ [Code.ok]: 1 })
 
-  const givenUp = open(channel, '/t.S/Hold')
-  const left = open(channel, '/t.S/Hold')
+  const cancelled = open(channel, '/t.S/Hold')
+  const disconnected = open(channel, '/t.S/Hold')
   await eventually(() => handlers.calls.length === 2)
-  givenUp.stream.cancel()
+
+  cancelled.stream.cancel()
   await eventually(() => handlers.seen.length === 1)
   channel.close()
-  await left.ended()
+  await disconnected.ended()
   await eventually(() => server.counters.streamsOpen === 0)
-  expect(outcomes(server, '/t.S/Hold')).toEqual({ 1: 2 })
+
+  expect(outcomes(server, '/t.S/Hold')).toEqual({ [Code.cancelled]: 2 })
 })

@@ -1,4 +1,4 @@
-/** A server whose handlers take all of its time. They move the clock instead of working. */
+/** Tests of a gRPC server whose handlers take all of its time. They advance a mock clock instead of working. */
 import { afterEach, expect, test, vi } from 'vitest'
 import { Code, type GrpcError, type Route, type Unary } from '../../src/grpc/index.ts'
 import { hello, request } from '../fixtures/grpc/raw-client.ts'
@@ -23,7 +23,10 @@ test('a flood of requests leaves time for other work', async () => {
   let callsInTick = 0
   const unary = (): void => {
     spend(1)
-    if (callsInTick++ > 0) return
+    callsInTick++
+    if (callsInTick > 1) return
+
+    // The first call of a tick arranges for that tick's total to be recorded.
     setImmediate(() => {
       callsByTick.push(callsInTick)
       callsInTick = 0
@@ -75,6 +78,7 @@ test('once clients give up, excess calls are refused, while other methods and ot
   expect(refusals.at(-1)?.message).toContain('busy')
   expect(refusals.at(-1)?.trailers.get('outcome')).toBe('rejected')
 
+  // Another client's call is still admitted.
   const single = channelTo(port).unary('/t.T/Keep', empty)
   await eventually(() => kept.length + refusals.length === 1501)
   kept.at(-1)?.respond(empty)

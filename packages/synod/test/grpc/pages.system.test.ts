@@ -1,4 +1,4 @@
-/** Tests of HTTP/2 requests that are not gRPC calls, sent by Node's own client. */
+/** Tests of "pages": HTTP/2 requests to the gRPC server that are not gRPC calls. Node's own client sends them. */
 import { connect as connectHttp2, constants, type ClientHttp2Session } from 'node:http2'
 import { afterEach, expect, test } from 'vitest'
 import type { Pages, PageRequest } from '../../src/grpc/index.ts'
@@ -7,31 +7,38 @@ import { eventually } from '../fixtures/grpc/stream-samples.ts'
 
 afterEach(closeAll)
 
-interface Answer {
+interface PageResponse {
   readonly status: number
   readonly headers: Readonly<Record<string, unknown>>
   readonly body: Buffer
 }
 
-function session(port: number): ClientHttp2Session {
+function connectTo(port: number): ClientHttp2Session {
   const client = connectHttp2(`http://127.0.0.1:${port}`)
   atEnd(() => client.destroy())
   return client
 }
 
-async function ask(client: ClientHttp2Session, headers: Record<string, string>, body?: Buffer): Promise<Answer> {
+async function fetchPage(
+  client: ClientHttp2Session,
+  headers: Record<string, string>,
+  body?: Buffer,
+): Promise<PageResponse> {
   return new Promise((resolve, reject) => {
     const stream = client.request(headers, { endStream: body === undefined })
     const chunks: Buffer[] = []
-    let said: Record<string, unknown> = {}
-    stream.on('response', (fields) => (said = fields))
+    let received: Record<string, unknown> = {}
+    stream.on('response', (fields) => (received = fields))
     stream.on('data', (chunk: Buffer) => chunks.push(chunk))
     stream.on('error', reject)
-    stream.on('end', () => resolve({ status: Number(said[':status']), headers: said, body: Buffer.concat(chunks) }))
+    stream.on('end', () =>
+      resolve({ status: Number(received[':status']), headers: received, body: Buffer.concat(chunks) }),
+    )
     if (body !== undefined) stream.end(body)
   })
 }
 
+/** Responds with the request's body, and names its method and path in a header. */
 const echo: Pages = {
   bodyBytesMax: 3_000_000,
   answer: (request) => request.respond(201, { 'x-asked': `${request.method} ${request.path}` }, request.body),
@@ -39,17 +46,20 @@ const echo: Pages = {
 
 test('pages of any length are served alongside calls on one connection', async () => {
   const { port, server } = await start({}, { pages: echo })
-  const client = session(port)
+  const client = connectTo(port)
   const post = { ':method': 'POST', ':path': '/a/b?c=d', 'content-type': 'application/json' }
+
   for (const length of [0, 3, 100_000, 2_500_000]) {
     const body = Buffer.alloc(length, 'x')
-    const answer = await ask(client, post, body)
-    expect(answer).toMatchObject({ status: 201, headers: { 'x-asked': 'POST /a/b?c=d' } })
-    expect(answer.body.equals(body)).toBe(true)
+    const response = await fetchPage(client, post, body)
+    expect(response).toMatchObject({ status: 201, headers: { 'x-asked': 'POST /a/b?c=d' } })
+    expect(response.body.equals(body)).toBe(true)
   }
-  expect(await ask(client, { ':path': '/' })).toMatchObject({ status: 201, headers: { 'x-asked': 'GET /' } })
+  expect(await fetchPage(client, { ':path': '/' })).toMatchObject({ status: 201, headers: { 'x-asked': 'GET /' } })
+
   const call = { ':method': 'POST', ':path': '/t.T/Echo', 'content-type': 'application/grpc', te: 'trailers' }
-  expect((await ask(client, call, Buffer.from([0, 0, 0, 0, 1, 7]))).body).toEqual(Buffer.from([0, 0, 0, 0, 1, 7]))
+  expect((await fetchPage(client, call, Buffer.from([0, 0, 0, 0, 1, 7]))).body).toEqual(Buffer.from([0, 0, 0, 0, 1, 7]))
+
   // Pages are not counted as gRPC calls.
   expect(server.counters.methods.reduce((sum, { started }) => sum + started, 0)).toBe(1)
   expect(server.counters.streamsOpen).toBe(0)
@@ -57,16 +67,17 @@ test('pages of any length are served alongside calls on one connection', async (
 
 test('a server without pages refuses a GET with status 405', async () => {
   const { port } = await start()
-  expect(await ask(session(port), { ':path': '/' })).toMatchObject({ status: 405 })
+  expect(await fetchPage(connectTo(port), { ':path': '/' })).toMatchObject({ status: 405 })
 })
 
 test('a body or header list that is too large is refused with an HTTP status', async () => {
   const { port, server } = await start({}, { pages: { ...echo, bodyBytesMax: 1000 } })
-  const client = session(port)
-  expect(await ask(client, { ':method': 'POST' }, Buffer.alloc(1001))).toMatchObject({ status: 413 })
-  expect(await ask(client, { 'x-long': 'y'.repeat(20_000) })).toMatchObject({ status: 431 })
+  const client = connectTo(port)
+
+  expect(await fetchPage(client, { ':method': 'POST' }, Buffer.alloc(1001))).toMatchObject({ status: 413 })
+  expect(await fetchPage(client, { 'x-long': 'y'.repeat(20_000) })).toMatchObject({ status: 431 })
   expect(server.counters.limitHits).toMatchObject({ message_size: 1, header_list: 1 })
-  expect(await ask(client, { ':method': 'POST' }, Buffer.alloc(1000))).toMatchObject({ status: 201 })
+  expect(await fetchPage(client, { ':method': 'POST' }, Buffer.alloc(1000))).toMatchObject({ status: 201 })
 })
 
 test('an error in a page handler is logged and returns status 500', async () => {
@@ -76,7 +87,8 @@ test('an error in a page handler is logged and returns status 500', async () => 
     throw new Error('on purpose')
   }
   const { port } = await start({}, { pages: { ...echo, answer }, log: silent })
-  expect(await ask(session(port), { ':path': '/' })).toMatchObject({ status: 500 })
+
+  expect(await fetchPage(connectTo(port), { ':path': '/' })).toMatchObject({ status: 500 })
   expect(errors).toEqual(['a handler failed'])
 })
 
@@ -88,13 +100,16 @@ test('a page handler is notified when its client cancels, and its response is dr
     request.onClose(() => closed++)
   }
   const { port } = await start({}, { pages: { ...echo, answer } })
-  const client = session(port)
+  const client = connectTo(port)
   const stream = client.request({ ':path': '/' })
   stream.on('error', () => {})
   await eventually(() => kept.length === 1)
+
   stream.close(constants.NGHTTP2_CANCEL)
   await eventually(() => closed === 1)
   expect(kept[0]?.isOver).toBe(true)
+
+  // A late response does no harm.
   kept[0]?.respond(200, {}, Buffer.from('late'))
   const channel = channelTo(port)
   expect(await channel.unary('/t.T/Echo', Uint8Array.of(1))).toEqual(Buffer.from([1]))

@@ -1,4 +1,7 @@
-/** Tests of streaming calls between our client and our server. */
+/**
+ * Tests of streaming calls between our client and our server. `Handlers` describes the sample methods, such as
+ * /t.S/Count. A call of /t.S/Unary serves as a round trip: once it returns, the server has read all earlier frames.
+ */
 import { afterEach, describe, expect, test } from 'vitest'
 import type { Logger } from '../../src/core/index.ts'
 import type { GrpcChannel, GrpcServer, Limits } from '../../src/grpc/index.ts'
@@ -26,8 +29,10 @@ describe('our client and our server', () => {
   test('one request may have many responses', async () => {
     const { channel, server } = await start()
     const call = open(channel, '/t.S/Count')
+
     call.stream.send(number(1000))
     const { error, trailers } = await call.ended()
+
     expect(error).toBeUndefined()
     expect(trailers.get('counted')).toBe('yes')
     expect(call.messages.map(numberIn)).toEqual(Array.from({ length: 1000 }, (_, i) => i))
@@ -42,8 +47,10 @@ describe('our client and our server', () => {
   test('many requests may have one response', async () => {
     const { channel } = await start()
     const call = open(channel, '/t.S/Sum')
+
     for (let i = 1; i <= 1000; i++) call.stream.send(number(i))
     call.stream.end()
+
     expect((await call.ended()).error).toBeUndefined()
     expect(call.messages.map(numberIn)).toEqual([500_500])
   })
@@ -51,12 +58,14 @@ describe('our client and our server', () => {
   test('messages alternate in both directions', async () => {
     const { channel } = await start()
     const call = open(channel, '/t.S/Echo')
+
     for (const length of [0, 1, 20_000, 2 * mebibyte, 5]) {
       const before = call.messages.length
       call.stream.send(new Uint8Array(length))
       await call.until(() => call.messages.length > before)
     }
     call.stream.end()
+
     expect((await call.ended()).error).toBeUndefined()
     expect(call.messages.map(({ length }) => length)).toEqual([0, 1, 20_000, 2 * mebibyte, 5])
   })
@@ -67,10 +76,12 @@ describe('our client and our server', () => {
       const { channel } = await start()
       const call = open(channel, '/t.S/Tail')
       const tail = Buffer.from(Array.from({ length }, (_, i) => i % 251))
+
       call.stream.pause()
       call.stream.send(tail)
       await channel.unary('/t.S/Unary', new Uint8Array(1))
       call.stream.resume()
+
       expect((await call.ended()).error).toBeUndefined()
       const whole = Array.from({ length: 10 }, (_, i) => Buffer.concat([number(i), tail]))
       expect(call.messages.map((message, i) => message.equals(whole[i] ?? tail))).toEqual(whole.map(() => true))
@@ -80,14 +91,18 @@ describe('our client and our server', () => {
   test('a stream without messages ends normally', async () => {
     const { channel } = await start()
     const call = open(channel, '/t.S/Echo')
+
     call.stream.end()
+
     expect((await call.ended()).error).toBeUndefined()
   })
 
   test('a status follows the earlier messages, and ends the stream immediately', async () => {
     const { channel } = await start()
     const call = open(channel, '/t.S/Echo')
+
     for (const length of [1, 2, 3, 4]) call.stream.send(new Uint8Array(length))
+
     expect((await call.ended()).error).toMatchObject({ code: 9, message: 'three bytes', mayHaveBeenSent: true })
     expect(call.messages.map(({ length }) => length)).toEqual([1, 2])
     expect(call.stream.send(new Uint8Array(1))).toBe(false)
@@ -98,15 +113,19 @@ describe('our client and our server', () => {
     await channel.unary('/t.S/Unary', new Uint8Array(1))
     const call = open(channel, '/t.S/Hold')
     let sent = 0
-    for (; sent < 4096; sent++) if (!call.stream.send(new Uint8Array(16 * 1024))) break
+    while (sent < 4096 && call.stream.send(new Uint8Array(16 * 1024))) sent++
+
     await eventually(() => handlers.calls.length === 1)
     await channel.unary('/t.S/Unary', new Uint8Array(1))
     expect(call.stream.unsentBytes).toBeGreaterThan(200 * 1024)
     expect(handlers.taken).toEqual([])
+
     handlers.calls[0]?.resume()
     await call.until(() => call.writable() > 0)
     call.stream.end()
     await eventually(() => handlers.seen.length > 0)
+
+    // The send that returned false has queued its message too.
     expect(handlers.taken.length).toBe(sent + 1)
     expect(handlers.seen).toEqual(['half closed'])
   })
@@ -114,11 +133,14 @@ describe('our client and our server', () => {
   test('a paused handler later receives the remaining messages in order, and then the end', async () => {
     const { channel, handlers } = await start()
     const call = open(channel, '/t.S/Hold')
+
     for (let i = 1; i <= 100; i++) call.stream.send(new Uint8Array(i))
     call.stream.end()
     await eventually(() => handlers.calls.length === 1)
     await channel.unary('/t.S/Unary', new Uint8Array(1))
+
     handlers.calls[0]?.resume()
+
     expect(handlers.taken).toEqual(Array.from({ length: 100 }, (_, i) => i + 1))
     expect(handlers.seen).toEqual(['half closed'])
   })
@@ -126,10 +148,12 @@ describe('our client and our server', () => {
   test('a handler that waits for writable keeps little unsent data for a slow client', async () => {
     const { channel, handlers } = await start()
     const call = open(channel, '/t.S/Megabytes')
+
     call.stream.pause()
     call.stream.send(number(20))
     await channel.unary('/t.S/Unary', new Uint8Array(1))
     expect(call.messages.length).toBe(0)
+
     call.stream.resume()
     expect((await call.ended()).error).toBeUndefined()
     expect(call.messages.length).toBe(20)
@@ -140,7 +164,9 @@ describe('our client and our server', () => {
     const { channel, handlers, server } = await start()
     const call = open(channel, '/t.S/Hold')
     await eventually(() => handlers.calls.length === 1)
+
     call.stream.cancel()
+
     expect((await call.ended()).error).toMatchObject({ code: 1, mayHaveBeenSent: true })
     await eventually(() => handlers.seen.length > 0)
     expect(handlers.seen).toEqual(['cancelled'])
@@ -152,7 +178,9 @@ describe('our client and our server', () => {
   test('an error in a handler is logged and returns code 13, without affecting other calls', async () => {
     const { channel } = await start()
     const call = open(channel, '/t.S/Throw')
+
     call.stream.send(new Uint8Array(1))
+
     expect((await call.ended()).error).toMatchObject({ code: 13, message: 'internal error' })
     expect(errors).toEqual(['a handler failed'])
     expect((await channel.unary('/t.S/Unary', new Uint8Array(7))).length).toBe(7)
@@ -161,7 +189,9 @@ describe('our client and our server', () => {
   test('a message that is too large fails with code 8', async () => {
     const { channel, server } = await start({ messageBytesMax: 1000 })
     const call = open(channel, '/t.S/Echo')
+
     call.stream.send(new Uint8Array(1001))
+
     expect((await call.ended()).error).toMatchObject({
       code: 8,
       message: 'grpc: received message larger than max (1001 vs. 1000)',
@@ -172,8 +202,10 @@ describe('our client and our server', () => {
   test('the bytes that paused handlers hold back are limited per connection', async () => {
     const { channel, handlers, server } = await start({ partialBytesMax: 200_000 })
     const calls = Array.from({ length: 8 }, () => open(channel, '/t.S/Hold'))
+
     for (const { stream } of calls) stream.send(new Uint8Array(900_000))
     await eventually(() => server.counters.limitHits.partial_requests > 2)
+
     expect(handlers.seen.length).toBeGreaterThan(2)
     expect((await channel.unary('/t.S/Unary', new Uint8Array(7))).length).toBe(7)
   })
@@ -181,26 +213,30 @@ describe('our client and our server', () => {
   test('streams above the concurrency limit are queued along with their messages', async () => {
     const { channel, handlers } = await start({ concurrentStreamsMax: 2 })
     await channel.unary('/t.S/Unary', new Uint8Array(1))
-    const first = [open(channel, '/t.S/Hold'), open(channel, '/t.S/Hold')]
-    const waits = open(channel, '/t.S/Sum')
-    const gives = open(channel, '/t.S/Sum')
+    const holding = [open(channel, '/t.S/Hold'), open(channel, '/t.S/Hold')]
+    const queued = open(channel, '/t.S/Sum')
+    const cancelled = open(channel, '/t.S/Sum')
     const late = open(channel, '/t.S/Sum', { timeout: 30 })
-    for (let i = 1; i <= 10; i++) waits.stream.send(number(i))
-    waits.stream.end()
-    gives.stream.cancel()
-    expect((await gives.ended()).error).toMatchObject({ code: 1, mayHaveBeenSent: false })
+
+    for (let i = 1; i <= 10; i++) queued.stream.send(number(i))
+    queued.stream.end()
+    cancelled.stream.cancel()
+    expect((await cancelled.ended()).error).toMatchObject({ code: 1, mayHaveBeenSent: false })
     expect((await late.ended()).error).toMatchObject({ code: 4, mayHaveBeenSent: false })
+
     await eventually(() => handlers.calls.length === 2)
-    first[0]?.stream.cancel()
-    expect((await waits.ended()).error).toBeUndefined()
-    expect(waits.messages.map(numberIn)).toEqual([55])
+    holding[0]?.stream.cancel()
+    expect((await queued.ended()).error).toBeUndefined()
+    expect(queued.messages.map(numberIn)).toEqual([55])
   })
 
   test('a stream on a channel that is closed, or lost, ends with an error', async () => {
     const { channel, server } = await start()
     const call = open(channel, '/t.S/Echo')
     await channel.unary('/t.S/Unary', new Uint8Array(1))
+
     await server.close()
+
     expect((await call.ended()).error).toMatchObject({ code: 14, mayHaveBeenSent: true })
     expect((await open(channel, '/t.S/Echo').ended()).error).toMatchObject({ code: 14, mayHaveBeenSent: false })
     expect((await open(channelTo(1), '/t.S/Echo').ended()).error).toMatchObject({ code: 14, mayHaveBeenSent: false })

@@ -12,30 +12,38 @@ afterEach(closeAll)
 test('requests are deferred while 4 MiB of responses wait for a window, and all run when it opens', async () => {
   const { port, server } = await start()
   const wire = dial(port)
+  // The client gives the server no flow-control window. The PING's acknowledgement shows that all calls were read.
   const noWindow = frame(FrameType.settings, 0, 0, setting(Setting.initialWindowSize, 0))
   const calls = Array.from({ length: 50 }, (_, i) => request(2 * i + 1, '/t.T/Megabyte'))
   const ping = frame(FrameType.ping, 0, 0, Buffer.alloc(8))
+
   wire.socket.write(Buffer.concat([hello, noWindow, ...calls, ping]))
   await wire.until((seen) => seen.some(({ type }) => type === FrameType.ping))
-  const answered = (): number => server.counters.methods.find(({ path }) => path === '/t.T/Megabyte')?.messagesSent ?? 0
-  expect(answered()).toBe(4)
+
+  const responsesSent = (): number =>
+    server.counters.methods.find(({ path }) => path === '/t.T/Megabyte')?.messagesSent ?? 0
+  expect(responsesSent()).toBe(4)
   expect(server.counters.limitHits.unsent_answers).toBe(1)
-  const open = Buffer.concat([
+
+  const openWindows = Buffer.concat([
     frame(FrameType.windowUpdate, 0, 0, number(0x7000_0000)),
     frame(FrameType.settings, 0, 0, setting(Setting.initialWindowSize, 2 ** 30)),
   ])
+
   let received = 0
   wire.socket.removeAllListeners('data')
   wire.socket.on('data', (piece: Buffer) => (received += piece.length))
-  wire.socket.write(open)
+  wire.socket.write(openWindows)
   await expect.poll(() => received).toBeGreaterThanOrEqual(50 * 1024 * 1024)
-  expect(answered()).toBe(50)
+  expect(responsesSent()).toBe(50)
 })
 
 test('deferred requests run even if the socket never fills and the client sends nothing more', async () => {
   const { port, server } = await start({ unsentBytesMax: 200 })
   const wire = dial(port)
+
   wire.socket.write(Buffer.concat([hello, ...Array.from({ length: 50 }, (_, i) => request(2 * i + 1))]))
+
   await expect.poll(() => isAnswer(99)(split(wire.bytes))).toBe(true)
   expect(server.counters.limitHits.unsent_answers).toBe(1)
 })
@@ -48,7 +56,9 @@ test('a connection is closed if too many responses are never read', async () => 
     Buffer.concat([hello, noWindow, ...Array.from({ length: 20 }, (_, i) => request(2 * i + 1, '/t.T/Keep'))]),
   )
   await expect.poll(() => calls.length).toBeGreaterThanOrEqual(20)
+
   for (const call of calls) call.respond(new Uint8Array(1024 * 1024))
+
   const frames = await wire.untilClosed()
   expect(frames.find(({ type }) => type === FrameType.goaway)?.payload.toString('latin1')).toContain(
     'too many responses are waiting for this client to read them',
@@ -59,14 +69,16 @@ test('a connection is closed if too many responses are never read', async () => 
 test('at the total limit, the client with the most unread responses is disconnected and the others are not', async () => {
   const { port, server, calls } = await start({ unreadBytesInAllMax: 8 * 1024 * 1024 })
   const noWindow = frame(FrameType.settings, 0, 0, setting(Setting.initialWindowSize, 0))
-  const clients = [6, 3, 3].map((asked) => {
+  const clients = [6, 3, 3].map((count) => {
     const wire = dial(port)
-    const asks = Array.from({ length: asked }, (_, i) => request(2 * i + 1, '/t.T/Keep'))
-    wire.socket.write(Buffer.concat([hello, noWindow, ...asks]))
+    const requests = Array.from({ length: count }, (_, i) => request(2 * i + 1, '/t.T/Keep'))
+    wire.socket.write(Buffer.concat([hello, noWindow, ...requests]))
     return wire
   })
   await expect.poll(() => calls.length).toBeGreaterThanOrEqual(12)
+
   for (const call of calls) call.respond(new Uint8Array(1024 * 1024))
+
   const [greedy] = clients
   await eventually(() => server.connections === 2)
   expect((await greedy?.untilClosed())?.some(({ type }) => type === FrameType.goaway)).toBe(true)
@@ -74,10 +86,10 @@ test('at the total limit, the client with the most unread responses is disconnec
 })
 
 test('the server stops reading from a client until that client reads', async () => {
-  const answered: string[] = []
+  const handled: string[] = []
   const long = 'x'.repeat(1000)
   const unary = (call: Unary): void => {
-    answered.push(call.path)
+    handled.push(call.path)
     call.fail(9, long)
   }
   const routes = new Map([['/t.T/Fail', { unary }]])
@@ -85,16 +97,20 @@ test('the server stops reading from a client until that client reads', async () 
   const socket = net.connect(port, '127.0.0.1')
   atEnd(() => void socket.destroy())
   socket.pause()
+
   const total = 30_000
   socket.write(Buffer.concat([hello, ...Array.from({ length: total }, (_, i) => request(2 * i + 1, '/t.T/Fail'))]))
-  for (let before = -1; before < answered.length || before === 0;) {
-    before = answered.length
+  // Wait until the server has begun, and then makes no more progress.
+  for (let before = -1; before < handled.length || before === 0;) {
+    before = handled.length
     await pause(100)
   }
-  expect(answered.length).toBeLessThan(total)
+
+  expect(handled.length).toBeLessThan(total)
+
   let received = 0
   socket.on('data', (piece: Buffer) => (received += piece.length))
   socket.resume()
   await expect.poll(() => received).toBeGreaterThanOrEqual(total * long.length)
-  expect(answered.length).toBe(total)
+  expect(handled.length).toBe(total)
 })

@@ -1,4 +1,4 @@
-/** Tests the server with bytes that no library would send. */
+/** Tests the gRPC server with HTTP/2 frames that no library would send. The frames are built by raw-client.ts. */
 import fc from 'fast-check'
 import { afterEach, describe, expect, test } from 'vitest'
 import { ErrorCode, Flag, FrameType, preface, readUint32, Setting } from '../../src/grpc/http2/frames.ts'
@@ -29,9 +29,12 @@ const {
   enhanceYourCalm,
   refusedStream,
 } = ErrorCode
-const manyBlocks = (count: number, size: number): Buffer =>
+
+const continuationFrames = (count: number, size: number): Buffer =>
   Buffer.concat(Array.from({ length: count }, () => frame(FrameType.continuation, 0, 1, Buffer.alloc(size, 0x82))))
 
+// Each row has a name, the client's bytes, the error code of the server's GOAWAY, and the limit that is counted, if
+// any.
 describe('connection errors', () => {
   test.each<[string, Uint8Array[], number, LimitName?]>([
     ['a first frame that is not SETTINGS', [preface, open(1)], protocolError],
@@ -78,7 +81,7 @@ describe('connection errors', () => {
     ['SETTINGS of seven bytes', [hello, frame(FrameType.settings, 0, 0, Buffer.alloc(7))], frameSizeError],
     ['SETTINGS on a stream', [hello, frame(FrameType.settings, 0, 1)], protocolError],
     [
-      'an acknowledgement that says something',
+      'a SETTINGS acknowledgement with a payload',
       [hello, frame(FrameType.settings, Flag.ack, 0, setting(1, 1))],
       frameSizeError,
     ],
@@ -93,7 +96,7 @@ describe('connection errors', () => {
       [hello, frame(FrameType.settings, 0, 0, setting(Setting.maxFrameSize, 1))],
       protocolError,
     ],
-    ['WINDOW_UPDATE by nothing', [hello, frame(FrameType.windowUpdate, 0, 0, number(0))], protocolError],
+    ['WINDOW_UPDATE with an increment of 0', [hello, frame(FrameType.windowUpdate, 0, 0, number(0))], protocolError],
     ['WINDOW_UPDATE of three bytes', [hello, frame(FrameType.windowUpdate, 0, 0, Buffer.alloc(3))], frameSizeError],
     [
       'WINDOW_UPDATE of a stream that was not opened',
@@ -110,13 +113,13 @@ describe('connection errors', () => {
     ['GOAWAY of seven bytes', [hello, frame(FrameType.goaway, 0, 0, Buffer.alloc(7))], frameSizeError],
     [
       'a header block without end',
-      [hello, frame(FrameType.headers, 0, 1), manyBlocks(3, 16_000)],
+      [hello, frame(FrameType.headers, 0, 1), continuationFrames(3, 16_000)],
       enhanceYourCalm,
       'header_block',
     ],
     [
       'empty CONTINUATION without end',
-      [hello, frame(FrameType.headers, 0, 1), manyBlocks(3000, 0)],
+      [hello, frame(FrameType.headers, 0, 1), continuationFrames(3000, 0)],
       enhanceYourCalm,
       'empty_frames',
     ],
@@ -164,7 +167,7 @@ describe('connection errors', () => {
       'resets',
     ],
     [
-      'a flood of frames that are neither',
+      'a flood of PRIORITY',
       [hello, ...Array.from({ length: 3000 }, () => frame(FrameType.priority, 0, 3, Buffer.alloc(5)))],
       enhanceYourCalm,
       'control_frames',
@@ -172,31 +175,37 @@ describe('connection errors', () => {
   ])('%s', async (_, bytes, code, limit) => {
     const { port, server } = await start({ controlFramesPerSecondMax: 2000, pingsPerSecondMax: 2000 })
     const wire = dial(port)
-    const still = frame(FrameType.ping, 0, 0, Buffer.from('not gone'))
-    wire.socket.write(Buffer.concat([...bytes, still]))
+
+    // A PING follows the bytes, so that the test fails instead of hanging if the server tolerates them.
+    const probe = frame(FrameType.ping, 0, 0, Buffer.from('not gone'))
+    wire.socket.write(Buffer.concat([...bytes, probe]))
     const frames = await wire.until((seen) =>
       seen.some(({ type, payload }) => type === FrameType.goaway || payload.toString('latin1') === 'not gone'),
     )
+
     const goaway = frames.find(({ type }) => type === FrameType.goaway)
     expect(goaway?.payload.readUInt32BE(4)).toBe(code)
     const hits = Object.entries(server.counters.limitHits).filter(([, count]) => count > 0)
     expect(hits).toEqual(limit === undefined ? [] : [[limit, 1]])
+
     await wire.untilClosed()
     await expectServed(port)
   })
 })
 
+// Each row has a name, the client's bytes, and the error code of the server's RST_STREAM. The connection survives.
 describe('stream errors', () => {
   const headers = (streamId: number, fields: readonly (readonly [string, string])[], flags = 0): Buffer =>
     frame(FrameType.headers, Flag.endHeaders | flags, streamId, block('/t.T/Echo', fields))
+
   test.each<[string, Uint8Array, number]>([
     ['a name with capitals', headers(1, [['Token', 'x']]), protocolError],
     ['a header of HTTP/1', headers(1, [['connection', 'close']]), protocolError],
     ['te that is not trailers', headers(1, [['te', 'gzip']]), protocolError],
     ['an unknown pseudo-header', headers(1, [[':status', '200']]), protocolError],
-    ['a content-length that is none', headers(1, [['content-length', 'x']]), protocolError],
+    ['a content-length that is not a number', headers(1, [['content-length', 'x']]), protocolError],
     [
-      'a content-length that is not kept',
+      'a content-length that differs from the body',
       Buffer.concat([headers(1, [['content-length', '8']]), frame(FrameType.data, Flag.endStream, 1, message)]),
       protocolError,
     ],
@@ -217,7 +226,7 @@ describe('stream errors', () => {
       streamClosed,
     ],
     [
-      'WINDOW_UPDATE of a stream by nothing',
+      'WINDOW_UPDATE of a stream with an increment of 0',
       Buffer.concat([open(1), frame(FrameType.windowUpdate, 0, 1, number(0))]),
       protocolError,
     ],
@@ -234,13 +243,14 @@ describe('stream errors', () => {
   ])('%s', async (_, bytes, code) => {
     const { port } = await start({ concurrentStreamsMax: 2 })
     const wire = dial(port)
+
     wire.socket.write(
       Buffer.concat([hello, bytes, request(9, '/t.T/Keep'), frame(FrameType.ping, 0, 0, Buffer.alloc(8))]),
     )
     const frames = await wire.until((seen) => seen.some(({ type }) => type === FrameType.ping))
-    expect(
-      frames.filter(({ type }) => type === FrameType.rstStream).map(({ payload }) => readUint32(payload, 0))[0],
-    ).toBe(code)
+
+    const resets = frames.filter(({ type }) => type === FrameType.rstStream)
+    expect(resets.map(({ payload }) => readUint32(payload, 0))[0]).toBe(code)
     expect(frames.some(({ type }) => type === FrameType.goaway)).toBe(false)
   })
 })
@@ -254,8 +264,10 @@ test('a header list that is too large fails with code 8, and the connection surv
     1,
     block('/t.T/Echo', [['x', 'y'.repeat(1000)]]),
   )
+
   wire.socket.write(Buffer.concat([hello, large, request(3)]))
   const frames = await wire.until(isAnswer(3))
+
   expect(frames.find(({ streamId }) => streamId === 1)?.payload.toString('latin1')).toContain(
     'the header list is larger than 1000 bytes',
   )
@@ -264,9 +276,11 @@ test('a header list that is too large fails with code 8, and the connection surv
 test('an error that quotes a long request header is split into frames of the allowed size', async () => {
   const { port } = await start()
   const wire = dial(port)
-  const strange = block('/t.T/Echo', [['content-type', '"'.repeat(12_000)]])
-  wire.socket.write(Buffer.concat([hello, frame(FrameType.headers, Flag.endHeaders | Flag.endStream, 1, strange)]))
+  const longHeader = block('/t.T/Echo', [['content-type', '"'.repeat(12_000)]])
+
+  wire.socket.write(Buffer.concat([hello, frame(FrameType.headers, Flag.endHeaders | Flag.endStream, 1, longHeader)]))
   const frames = await wire.until((seen) => seen.some(({ type, flags }) => type === FrameType.data && flags === 1))
+
   expect(frames.filter(({ streamId }) => streamId === 1).map(({ type, flags }) => [type, flags])).toEqual([
     [FrameType.headers, 0],
     [FrameType.continuation, Flag.endHeaders],
@@ -294,6 +308,7 @@ test('random bytes never harm the process or another client', async () => {
     ),
     { maxLength: 12 },
   )
+
   await fc.assert(
     fc.asyncProperty(mixture, fc.boolean(), async (pieces, greets) => {
       const wire = dial(port)
@@ -302,6 +317,7 @@ test('random bytes never harm the process or another client', async () => {
     }),
     { numRuns: 300 },
   )
+
   await expectServed(port)
 })
 
@@ -309,10 +325,13 @@ test('incomplete requests use a bounded amount of memory', async () => {
   const { port } = await start({ partialBytesMax: 1024 * 1024 })
   const wire = dial(port)
   wire.socket.write(hello)
-  const begun = Buffer.concat([Buffer.from([0]), number(1024 * 1024), Buffer.alloc(16_000)])
+
+  // Each of 100 requests announces a message of 1 MiB, and sends only its start.
+  const messageStart = Buffer.concat([Buffer.from([0]), number(1024 * 1024), Buffer.alloc(16_000)])
   for (let i = 0; i < 100; i++)
-    wire.socket.write(Buffer.concat([open(2 * i + 1), frame(FrameType.data, 0, 2 * i + 1, begun)]))
+    wire.socket.write(Buffer.concat([open(2 * i + 1), frame(FrameType.data, 0, 2 * i + 1, messageStart)]))
   const frames = await wire.until(isAnswer(199))
+
   const refused = frames.filter(({ type }) => type === FrameType.headers)
   expect(refused.length).toBeGreaterThan(30)
   expect(refused[0]?.payload.toString('latin1')).toContain('are incomplete')
@@ -320,6 +339,8 @@ test('incomplete requests use a bounded amount of memory', async () => {
 
 test('the same bytes have the same effect wherever they are split', async () => {
   const { port } = await start()
+
+  // Two requests. The second uses padding, a priority, CONTINUATION and trailers, among frames that must be ignored.
   const padded = frame(
     FrameType.headers,
     Flag.padded | Flag.priority,
@@ -339,10 +360,13 @@ test('the same bytes have the same effect wherever they are split', async () => 
     frame(FrameType.headers, Flag.endHeaders | Flag.endStream, 3, Buffer.from([0, 1, 120, 1, 121])),
     frame(FrameType.ping, 0, 0, Buffer.from('12345678')),
   ])
+
+  // The responses to the unsplit bytes are the reference.
   const isDone = (frames: Seen[]): boolean => frames.some(({ type }) => type === FrameType.ping)
   const whole = dial(port)
   whole.socket.write(script)
   const expected = (await whole.until(isDone)).filter(({ type }) => type !== FrameType.windowUpdate)
+
   expect(
     expected.filter(({ type }) => type === FrameType.data).map(({ streamId, payload }) => [streamId, payload]),
   ).toEqual([
@@ -350,20 +374,22 @@ test('the same bytes have the same effect wherever they are split', async () => 
     [3, message],
   ])
 
-  const cutAt = async (at: number): Promise<void> => {
+  // Split them in two at every offset, with 32 connections at a time.
+  const cutAt = async (offset: number): Promise<void> => {
     const wire = dial(port)
-    wire.socket.write(script.subarray(0, at))
+    wire.socket.write(script.subarray(0, offset))
     await pause(2)
-    wire.socket.write(script.subarray(at))
+    wire.socket.write(script.subarray(offset))
     expect(
       (await wire.until(isDone)).filter(({ type }) => type !== FrameType.windowUpdate),
-      `cut at ${at}`,
+      `cut at ${offset}`,
     ).toEqual(expected)
     wire.socket.destroy()
   }
-  for (let at = 1; at < script.length; at += 32) {
-    await Promise.all(Array.from({ length: Math.min(32, script.length - at) }, (_, i) => cutAt(at + i)))
+  for (let offset = 1; offset < script.length; offset += 32) {
+    await Promise.all(Array.from({ length: Math.min(32, script.length - offset) }, (_, i) => cutAt(offset + i)))
   }
+
   // And byte by byte.
   const wire = dial(port)
   for (const byte of script) {

@@ -20,35 +20,45 @@ test('segments released before a restart stay released, and their files are reus
       },
     },
   })
+
   cluster.startAll()
   const victim = cluster.followers()[0] ?? 'b'
   const segments = (): RaftMember<TallyContext>['journal']['segments'] => cluster.present(victim).journal.segments
+
   let value = 0
-  const putUntil = (isSo: () => boolean): void => {
-    for (const end = value + 5000; !isSo();) {
-      expect(value).toBeLessThan(end)
-      cluster.puts(++value, value)
+  const putUntil = (isDone: () => boolean): void => {
+    const limit = value + 5000
+    while (!isDone()) {
+      expect(value).toBeLessThan(limit)
+      value++
+      cluster.puts(value, value)
     }
     cluster.run(100)
   }
-  const files = (): number =>
+
+  const countFiles = (): number =>
     [...cluster.node(victim).disk.files.keys()].filter((name) => /^journal-\d/.test(name)).length
+
+  // Write until several snapshots have released all but two segments.
   const snapshots = new Set<number>()
   putUntil(() => {
     const index = cluster.present(victim).status.snapshot?.index
     if (index !== undefined) snapshots.add(index)
     return snapshots.size > 4 && segments().inUse.length === 2
   })
-  const before = files()
+  const before = countFiles()
   expect(before).toBeGreaterThan(3)
 
   cluster.kill(victim)
   cluster.start(victim)
   cluster.run(1000)
   expect(segments().inUse).toHaveLength(2)
-  const made = vi.spyOn(cluster.node(victim).disk, 'allocate')
+
+  // Up to the next snapshot, the journal needs no new file.
+  const allocate = vi.spyOn(cluster.node(victim).disk, 'allocate')
   const { snapshot } = cluster.present(victim).status
   putUntil(() => cluster.present(victim).status.snapshot?.index !== snapshot?.index)
-  expect(made).not.toHaveBeenCalled()
-  expect(files()).toBe(before)
+
+  expect(allocate).not.toHaveBeenCalled()
+  expect(countFiles()).toBe(before)
 })

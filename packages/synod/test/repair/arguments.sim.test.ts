@@ -3,8 +3,9 @@ import { ModelSpace, search, type Model } from '../../src/explorer/index.ts'
 import { multiPaxosRepair, type Bounds as PaxosBounds } from './multi-paxos-specification.ts'
 import { raftRepair, type Bounds as RaftBounds } from './raft-specification.ts'
 
-// Goal: the arguments for the engines' repairs hold with up to five voters, and need each of their rules. Method: search
-// their specifications completely, and again with each rule left out.
+// Goal: the way in which each engine repairs a member that has lost records is safe with up to five voters, and each of
+// its rules is needed. Method: model-check the specifications in this folder, and again with one rule left out (a
+// `mistake`), which must violate an invariant.
 
 function outcomeOf<Process, Shared>(model: Model<Process, Shared, never>): object {
   const { complete, findings } = search(new ModelSpace(model))

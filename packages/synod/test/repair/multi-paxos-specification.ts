@@ -2,9 +2,13 @@ import { majority, present } from '../../src/core/index.ts'
 import type { Model, ModelState, Take } from '../../src/explorer/index.ts'
 import { interchangeable } from './interchangeable.ts'
 
-// The argument for the repair of Multi-Paxos (protocols/multi-paxos/README.md), for one slot. A request stays available
-// forever, and a response counts forever, even if its sender has forgotten it. A candidate may be only one round ahead
-// of a quorum here, which stands for the margin of the real code.
+// A model of how Multi-Paxos repairs a member that has lost records (see protocols/multi-paxos/README.md), for one
+// slot. arguments.sim.test.ts checks it. Member 0 may lose its promises and its value at any time. It then asks its
+// peers for reports, learns the chosen value if there may be one, and is repaired.
+//
+// There are no messages: a request stays available forever, and a response counts forever, even if its sender has
+// forgotten it. A candidate may be only one round ahead of a quorum here, which stands for the margin of the real code.
+// Each function that takes a `Step` is an action, and calls `take` for every transition that it allows.
 
 /** A rule that can be left out, to show that it is needed. */
 export type Mistake =
@@ -82,14 +86,20 @@ function takeActions(step: Step): void {
   const { stage } = step.shared.repair
 
   // Once the reports have served their purpose, dropping them before anything else saves most of the states.
-  if (stage !== 'asking' && step.processes.some(({ hasReported }) => hasReported)) return dropReports(step)
+  if (stage !== 'asking' && step.processes.some(({ hasReported }) => hasReported)) {
+    dropReports(step)
+    return
+  }
 
   for (const [id, member] of step.processes.entries()) {
-    if (id !== damaged || stage === 'intact' || stage === 'repaired') {
+    const isAsking = id === damaged && stage === 'asking'
+    const isRepairing = isAsking || (id === damaged && stage === 'learning')
+
+    if (!isRepairing) {
       campaign(step, id, member)
       promise(step, id, member)
     }
-    if (id !== damaged || stage !== 'asking') accept(step, id, member)
+    if (!isAsking) accept(step, id, member)
     if (id !== damaged) report(step, id, member)
   }
 
@@ -260,7 +270,9 @@ function roundOf({ shared }: State, ballot: BallotNumber): number {
 }
 
 /** Undefined is lower than any ballot. */
-function isLower(state: State, one: BallotNumber | undefined, other: BallotNumber | undefined): boolean {
-  if (one === undefined || other === undefined) return other !== undefined
-  return (roundOf(state, one) - roundOf(state, other) || one - other) < 0
+function isLower(state: State, left: BallotNumber | undefined, right: BallotNumber | undefined): boolean {
+  if (left === undefined || right === undefined) return right !== undefined
+
+  const roundsAhead = roundOf(state, left) - roundOf(state, right)
+  return roundsAhead < 0 || (roundsAhead === 0 && left < right)
 }

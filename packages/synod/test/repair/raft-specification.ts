@@ -2,9 +2,13 @@ import { majority, present } from '../../src/core/index.ts'
 import type { Model, ModelState, Take } from '../../src/explorer/index.ts'
 import { interchangeable } from './interchangeable.ts'
 
-// The argument for Raft's repair (protocols/raft/README.md), without anything that it does not depend on. That is small
-// enough to search five voters completely. A request stays available forever, so it may arrive at any later time, and
-// a response counts forever, even if its sender has forgotten it.
+// A model of how Raft repairs a member that has lost records (see protocols/raft/README.md). arguments.sim.test.ts
+// checks it. Member 0 may lose its vote and the end of its log at any time. It then asks its peers for reports, fetches
+// the entries that it may have acknowledged, and is repaired.
+//
+// The model omits everything else, so that five voters can be searched completely. There are no messages: a request
+// stays available forever, and a response counts forever, even if its sender has forgotten it. Each function that takes
+// a `Step` is an action, and calls `take` for every transition that it allows.
 
 /** A rule that can be left out, to show that it is needed. */
 export type Mistake =
@@ -53,6 +57,7 @@ interface Election {
   readonly candidate: 'damaged' | 'removed' | 'other'
 }
 
+/** `through` is the index up to which the member must get its log back. */
 type Repair =
   | { readonly stage: 'intact' | 'repaired' }
   | { readonly stage: 'asking'; readonly through: number; readonly leader?: { election: number; lastIndex: number } }
@@ -117,8 +122,10 @@ function afterFirstElection({ elections }: Bounds, isLeader: boolean): Member {
 
 function takeActions(step: Step): void {
   // Once the reports have served their purpose, dropping them before anything else saves most of the states.
-  if (step.shared.repair.stage !== 'asking' && step.processes.some(({ hasReported }) => hasReported))
-    return dropReports(step)
+  if (step.shared.repair.stage !== 'asking' && step.processes.some(({ hasReported }) => hasReported)) {
+    dropReports(step)
+    return
+  }
 
   for (const [id, member] of step.processes.entries()) {
     const { stage } = step.shared.repair
@@ -163,10 +170,13 @@ function vote({ shared, bounds, take }: Step, id: number, member: Member): void 
     if (isWon || !isFree || isRefused || !isUpToDate(log, member.log)) continue
 
     const sentVotes = [...new Set([...member.sentVotes, number])].toSorted((a, b) => a - b)
-    take(`${id} votes in term ${term}`, { process: [id, { ...member, term, vote: number, own: undefined, sentVotes }] })
+    take(`${id} votes in term ${term}`, {
+      process: [id, { ...member, term, vote: number, own: undefined, sentVotes }],
+    })
   }
 }
 
+/** A candidate with a quorum of votes wins. A leader appends an entry. */
 function lead(step: Step, id: number, member: Member): void {
   const { shared, bounds, take } = step
   const { own } = member
@@ -176,14 +186,19 @@ function lead(step: Step, id: number, member: Member): void {
   if (!election.isWon) {
     if (!isQuorum(step, bounds, ({ sentVotes }) => sentVotes.includes(own))) return
     const elections = shared.elections.with(own, { ...election, isWon: true })
-    return take(`${id} wins term ${election.term}`, { shared: { ...shared, elections } })
+    take(`${id} wins term ${election.term}`, { shared: { ...shared, elections } })
+    return
   }
 
   if (shared.entries === bounds.entries) return
   const log = [...election.log, election.term]
   take(`${id} appends entry ${log.length}`, {
     process: [id, { ...member, log, acknowledged: member.acknowledged.with(own, log.length) }],
-    shared: { ...shared, elections: shared.elections.with(own, { ...election, log }), entries: shared.entries + 1 },
+    shared: {
+      ...shared,
+      elections: shared.elections.with(own, { ...election, log }),
+      entries: shared.entries + 1,
+    },
   })
 }
 
@@ -194,8 +209,8 @@ function follow({ shared, take }: Step, id: number, member: Member): void {
     const isCounted = candidate !== 'damaged' || shared.repair.stage === 'intact'
     const follower = { ...member, term, vote: term === member.term ? member.vote : undefined, own: undefined }
 
-    for (let length = matchOf(member.log, log); length <= log.length; length++) {
-      const merged = length > matchOf(member.log, log) ? log.slice(0, length) : member.log
+    for (let length = commonPrefixLength(member.log, log); length <= log.length; length++) {
+      const merged = length > commonPrefixLength(member.log, log) ? log.slice(0, length) : member.log
       const isProgress = isCounted && length > present(member.acknowledged[number], 'the election')
       const acknowledged = isProgress ? member.acknowledged.with(number, length) : member.acknowledged
       take(`${id} accepts ${length} entries in term ${term}`, {
@@ -291,7 +306,7 @@ function endRepair({ processes, shared, bounds, take }: Step): void {
   const leader = elections[number]
   if (leader === undefined || leader.candidate === 'damaged') return
 
-  const verified = matchOf(member.log, leader.log)
+  const verified = commonPrefixLength(member.log, leader.log)
   const reachesEnd = verified >= repair.through || bounds.mistake === 'ends without the reported entries'
   const hasLaterLeader = leader.term > repair.term && member.log[verified - 1] === leader.term
   if (!reachesEnd && !hasLaterLeader) return
@@ -315,7 +330,7 @@ function incompleteLeader(state: State, bounds: Bounds): string | undefined {
   for (const [number, earlier] of elections.entries()) {
     const committed = commitIndexOf(state, bounds, number)
     const later = elections.filter(({ term, isWon }) => isWon && term > earlier.term)
-    const incomplete = later.find(({ log }) => matchOf(log, earlier.log) < committed)
+    const incomplete = later.find(({ log }) => commonPrefixLength(log, earlier.log) < committed)
     if (incomplete !== undefined) return `the leader of term ${incomplete.term} lacks the committed entry ${committed}`
   }
   return undefined
@@ -334,10 +349,9 @@ function isQuorum({ processes }: State, { voters }: Bounds, counts: (member: Mem
   return processes.slice(0, voters).filter(counts).length >= majority(voters)
 }
 
-/** The length of the common prefix. */
-function matchOf(one: Log, other: Log): number {
-  const difference = one.findIndex((term, position) => term !== other[position])
-  return difference < 0 ? one.length : difference
+function commonPrefixLength(first: Log, second: Log): number {
+  const difference = first.findIndex((term, position) => term !== second[position])
+  return difference < 0 ? first.length : difference
 }
 
 function isUpToDate(candidate: Log, voter: Log): boolean {

@@ -29,6 +29,7 @@ const inDatabase = sqlite({
 
 type Counter = Machine<number, number, number> | StorageMachine<unknown, number, unknown>
 
+/** Returns the contents of a data directory's files, except for the journal and hidden files. */
 function contentsOf(directory: string): Record<string, string> {
   const names = readdirSync(directory).filter((name) => !name.startsWith('.') && !name.startsWith('journal-'))
   return Object.fromEntries(names.map((name) => [name, readFileSync(join(directory, name), 'base64')]))
@@ -42,9 +43,11 @@ const kinds: [string, Counter][] = [
 
 test.each(kinds)('%s can be restored from a backup, and recovered from a directory', async (_, machine) => {
   const cluster = await LocalCluster.create()
-  const [saved, recovered] = [join(cluster.root, 'saved'), join(cluster.root, 'recovered')]
+  const saved = join(cluster.root, 'saved')
+  const recovered = join(cluster.root, 'recovered')
   const optionsIn = (folder: string) => ({ ...cluster.options('a', 'a', folder), machine, snapshotEntries: 8 })
   const start = async (folder: string) => cluster.start<unknown, number, unknown, unknown>(optionsIn(folder))
+
   // The old member's session has a higher number of starts than the restored member's will.
   await (await start('old')).close()
   const old = await start('old')
@@ -58,6 +61,7 @@ test.each(kinds)('%s can be restored from a backup, and recovered from a directo
   const before = contentsOf(optionsIn('old').data)
   expect(await backupFromDirectory(optionsIn('old'), recovered)).toMatchObject({ commands: 14, damage: [] })
   expect(contentsOf(optionsIn('old').data)).toEqual(before)
+
   for (const [file, total] of [
     [saved, 12],
     [recovered, 112],
@@ -69,6 +73,7 @@ test.each(kinds)('%s can be restored from a backup, and recovered from a directo
       await restored.close()
     }
   }
+
   expect(readdirSync(cluster.root).filter((name) => name.includes('partial'))).toEqual([])
 })
 
@@ -79,15 +84,19 @@ test('a recovery keeps a rejected command rejected, and pending effects are perf
     ...counter,
     apply: (total: number, add: number) => reply(apply(total, add), null, [add]),
   })
+
   const old = await cluster.start({ ...cluster.options('a', 'a', 'old'), machine: machineWith(counter.apply) })
   await old.propose(5)
   await expect(old.propose(-1)).rejects.toThrow('only grows')
   await crash(old, cluster.options('a', 'a', 'old').data)
+
   const lenient = machineWith((total, add) => total + add)
   await backupFromDirectory({ data: cluster.options('a', 'a', 'old').data, machine: lenient }, file)
+
   const perform = vi.fn<(effect: number) => void>()
   const options = { ...cluster.options('b', 'b'), machine: lenient, perform }
   await restoreFromBackup(options, file)
+
   expect(await (await cluster.start(options)).read()).toBe(5)
   await expect.poll(() => perform.mock.calls).toMatchObject([[5, { id: 1 }]])
 })
@@ -121,16 +130,20 @@ test('each restore of a backup from a lower level gives new effects unused IDs',
 
 test('a recovery ends if `apply` throws at a command whose outcome the member has not recorded', async () => {
   const cluster = await LocalCluster.create()
-  const [options, file] = [cluster.options('a', 'a'), join(cluster.root, 'backup')]
+  const options = cluster.options('a', 'a')
+  const file = join(cluster.root, 'backup')
   const outcomes = join(options.data, 'outcomes')
+
   const a = await cluster.start(options)
   await a.propose(1)
   const earlier = readFileSync(outcomes)
   await a.propose(2)
   await expect(a.propose(-1)).rejects.toThrow('only grows')
   await crash(a, options.data)
+
   // As after a power loss.
   writeFileSync(outcomes, earlier)
+
   const stricter = { ...counter, apply: (total: number, add: number) => counter.apply(total, add > 1 ? -1 : add) }
   await expect(backupFromDirectory({ ...options, machine: stricter }, file)).rejects.toThrow(
     '`apply` has changed, and throws at command 2',
@@ -142,12 +155,12 @@ test('a recovery ends if `apply` throws at a command whose outcome the member ha
 test('a backup that fails leaves the previous file and the member intact', async () => {
   const cluster = await LocalCluster.create()
   const file = join(cluster.root, 'backup')
-  let midway = (): void => undefined
+  let duringSnapshot = (): void => undefined
   const machine = {
     ...counter,
     *snapshot(total: number) {
       yield 'x'.repeat(300_000)
-      midway()
+      duringSnapshot()
       yield total
     },
     restore: (pieces: readonly unknown[]) => Number(pieces[1]),
@@ -155,36 +168,42 @@ test('a backup that fails leaves the previous file and the member intact', async
   const a = await cluster.start({ ...cluster.options('a', 'a'), machine })
   await a.backup(file)
   const good = readFileSync(file)
+
   const abort = new AbortController()
-  midway = () => abort.abort(new Error('enough'))
+  duringSnapshot = () => abort.abort(new Error('enough'))
   await expect(a.backup(file, abort)).rejects.toThrow('enough')
-  midway = () => JSON.parse('a bug')
+  duringSnapshot = () => JSON.parse('a bug')
   await expect(a.backup(file)).rejects.toThrow(SyntaxError)
+
   await expect(a.backup(join(cluster.root, 'missing', 'backup'))).rejects.toThrow('missing does not exist')
   await expect(a.backup(join(cluster.options('a', 'a').data, 'identity'))).rejects.toThrow(
     "replace a member's own file",
   )
-  expect([await a.read(), readFileSync(file).equals(good), readdirSync(cluster.root)]).toEqual([
-    0,
-    true,
-    ['backup', 'data'],
-  ])
+
+  expect(await a.read()).toBe(0)
+  expect(readFileSync(file).equals(good)).toBe(true)
+  expect(readdirSync(cluster.root)).toEqual(['backup', 'data'])
 })
 
 test('a restore refuses a damaged file and a directory in use, and a recovery refuses damage', async () => {
   const cluster = await LocalCluster.create()
-  const [file, cut] = [join(cluster.root, 'backup'), join(cluster.root, 'cut')]
-  const [old, fresh] = [{ ...cluster.options('a', 'a', 'old'), snapshotEntries: 4 }, cluster.options('a', 'a')]
+  const file = join(cluster.root, 'backup')
+  const truncated = join(cluster.root, 'cut')
+  const old = { ...cluster.options('a', 'a', 'old'), snapshotEntries: 4 }
+  const fresh = cluster.options('a', 'a')
   const a = await cluster.start(old)
   const snapshots = (): string[] => readdirSync(old.data).filter((name) => /^snapshot-\d/.test(name))
   while (snapshots().length === 0) await a.propose(1)
   await a.backup(file)
   await a.close()
-  writeFileSync(cut, readFileSync(file).subarray(0, -1))
-  await expect(restoreFromBackup(fresh, cut)).rejects.toThrow('is damaged, or is not a backup: the file is truncated')
+
+  writeFileSync(truncated, readFileSync(file).subarray(0, -1))
+  await expect(restoreFromBackup(fresh, truncated)).rejects.toThrow(
+    'is damaged, or is not a backup: the file is truncated',
+  )
   await expect(restoreFromBackup(fresh, join(old.data, snapshots()[0] ?? ''))).rejects.toThrow("a member's snapshot")
   await expect(restoreFromBackup(fresh, `${file}-missing`)).rejects.toThrow('cannot read the backup')
-  await expect(backupFromDirectory(fresh, cut)).rejects.toThrow('is not the directory of a member')
+  await expect(backupFromDirectory(fresh, truncated)).rejects.toThrow('is not the directory of a member')
   expect(existsSync(fresh.data)).toBe(false)
   chmodSync(file, 0o400)
   await expect(restoreFromBackup(old, file)).rejects.toThrow('a restore needs an empty directory')
@@ -202,6 +221,7 @@ test('a recovery names the damaged database, and not its temporary copy', async 
   const options = { ...cluster.options('a', 'a'), machine: inDatabase }
   await (await cluster.start(options)).close()
   writeFileSync(join(options.data, 'state.sqlite'), 'damaged'.repeat(1000))
+
   await expect(backupFromDirectory(options, join(cluster.root, 'backup'))).rejects.toMatchObject({
     code: 'corrupt',
     message: expect.stringContaining(`state.sqlite in ${options.data}:`),
@@ -219,6 +239,8 @@ test('a cluster is recovered from one PBFT member, and restored with the same en
     return { name, key: privateKey, publicKey }
   })
   const publicKeys = Object.fromEntries(pairs.map(({ name, publicKey }) => [name, publicKey]))
+
+  // Run a PBFT cluster, recover a backup from member d, and do the same with a cluster restored from that backup.
   let total = 0
   for (const folder of ['old', 'new']) {
     const startOne = async ({ name, key }: (typeof pairs)[number]) => {
@@ -228,10 +250,14 @@ test('a cluster is recovered from one PBFT member, and restored with the same en
       return cluster.start(options)
     }
     const members = await Promise.all(pairs.map(startOne))
-    for (const member of members) expect(await member.propose(1)).toBe(++total)
+    for (const member of members) {
+      total++
+      expect(await member.propose(1)).toBe(total)
+    }
     await Promise.all(members.map(async (member) => member.close()))
     await backupFromDirectory({ data: join(cluster.root, folder, 'd'), machine: inTables }, file)
   }
+
   const options = { ...cluster.options('a', 'a'), machine: inTables, engine: 'multi-paxos' } as const
   await restoreFromBackup(options, file)
   expect(await (await cluster.start(options)).propose(1)).toBe(9)
@@ -247,7 +273,9 @@ test('a sync of the machine’s files that ends after `close` is ignored', async
   }
   const machine = { versions: inDatabase.versions, open }
   const a = await cluster.start({ ...cluster.options('a', 'a'), machine, snapshotEntries: 4 })
+
   while (pending.length === 0) await a.propose(1)
   await a.close()
+
   expect(() => pending[0]?.(undefined)).not.toThrow()
 })

@@ -17,7 +17,9 @@ import type { Commands } from '../../src/replicate/calls/calls.ts'
 import type { Database, ReadonlyDatabase } from '../../src/sqlite/index.ts'
 import { standaloneMachine } from '../fixtures/replicate/standalone-machine.ts'
 
-// The compiler checks these tests. The functions that start members are never called.
+// Goal: TypeScript infers the types of a machine's commands and queries from its definition, and refuses wrong calls.
+// Method: the compiler checks these tests. The functions that start members are never called.
+
 const options = { node: 'a', data: '', members: {} }
 
 test('sqlite infers the input and the result of each command and query', () => {
@@ -45,8 +47,10 @@ test('sqlite infers the input and the result of each command and query', () => {
     },
     internal: ['purge'],
   })
+
   expectTypeOf<ClientApi<typeof machine>['event']>().toEqualTypeOf<'sent'>()
   expectTypeOf<keyof Commands<ClientApi<typeof machine>>>().toEqualTypeOf<'add' | 'mail'>()
+
   expectTypeOf(async () => {
     const member = await replicate({
       ...options,
@@ -55,6 +59,7 @@ test('sqlite infers the input and the result of each command and query', () => {
     })
     const { commands, queries } = member
     expectTypeOf(member).toExtend<Replicated<ReadonlyDatabase, never, unknown>>()
+
     // @ts-expect-error -- the input is required
     await commands.add()
     // @ts-expect-error -- the input belongs to another command
@@ -63,11 +68,12 @@ test('sqlite infers the input and the result of each command and query', () => {
     await commands.purge({ signal: AbortSignal.abort() })
     // @ts-expect-error -- `propose` checks the input too
     await member.propose(['mail', 1])
+
     return Promise.all([commands.add({ name: '' }), commands.purge(), queries.find('1'), queries.page()])
   }).returns.resolves.toEqualTypeOf<[{ id: number }, number, number[], string]>()
 })
 
-test('collections infer them, and include the results of the previous version', () => {
+test('collections infer inputs and results, including the results of the previous version', () => {
   const schema = { hits: table<string, number>() }
   const previous = collections(schema, { commands: { visit: ({ hits }, page: string) => hits.has(page) } })
   const machine = collections(schema, {
@@ -80,15 +86,17 @@ test('collections infer them, and include the results of the previous version', 
     queries: { pages: ({ hits }) => Array.from(hits, ([page]) => page) },
     inputs: { visit: z.string() },
   })
+
   expectTypeOf<ClientApi<typeof machine>['event']>().toBeUnknown()
   expectTypeOf<keyof ClientApi<typeof previous>['queries']>().toBeNever()
+
   expectTypeOf(async () => {
     const { commands, queries } = await replicate({ ...options, machine })
     return Promise.all([commands.visit('/'), commands.echo(''), queries.pages()])
   }).returns.resolves.toEqualTypeOf<[number | boolean, string, string[]]>()
 })
 
-test('an immutable state infers them, also inside the call of replicate', () => {
+test('an immutable state infers inputs and results, also inside the call of replicate', () => {
   expectTypeOf(async () => {
     const { commands, queries } = await replicate({
       ...options,
@@ -121,6 +129,7 @@ test('mistakes in a definition are type errors', () => {
 
 test('a test can build the context for a function that declares `ApplyContext`', () => {
   const apply = (_: unknown, __: null, { now }: ApplyContext<string>): number => now
+
   expect(apply(undefined, null, { now: 1, random: () => 0, effect: () => undefined })).toBe(1)
   expectTypeOf(sqlite({ migrations: [''], apply })).toEqualTypeOf<SqliteMachine<null, number, string>>()
 })

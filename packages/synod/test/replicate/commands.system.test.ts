@@ -7,6 +7,9 @@ import { simulateReplicas } from '../../src/api/testing.ts'
 import { smallMemberOptions } from '../../src/testing/member-world.ts'
 import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
+// Goal: a machine's declared commands and queries are called by name, with validated inputs and faithful errors.
+// Method: simulated members without faults, and real ones where the test needs `replicate()` itself.
+
 const calm = { seeds: 1, disturbances: false }
 const schema = { names: table<string, number>() }
 const migrations = ['CREATE TABLE names (name TEXT)']
@@ -19,6 +22,7 @@ test('SQLite runs commands and queries by name', async () => {
     commands: { add: (db, name: string) => db.prepare('INSERT INTO names VALUES (?)').run(name).changes },
     queries: { all: (db) => db.prepare('SELECT name FROM names').all(), broken: (db) => db.prepare('SELECT x').get() },
   })
+
   await simulateReplicas({ machine, ...calm }, async (replicas) => {
     const { commands, queries } = replicas.replica()
     expect(await commands.add('ada')).toBe(1)
@@ -29,11 +33,13 @@ test('SQLite runs commands and queries by name', async () => {
 
 test('a misspelled option is refused, because the caller would lose its guarantee', async () => {
   const machine = collections(schema, { commands: { add: () => 1 } })
+
   await simulateReplicas({ machine, ...calm }, async (replicas) => {
     const member = replicas.replica()
     await expect(member.commands.add(undefined, { idempotencyKey: 'k' } as never)).rejects.toThrow('expected key')
     expect(() => member.subscribe({ from: '' } as never)).toThrow('expected after')
   })
+
   const cluster = await LocalCluster.create()
   const options = { ...cluster.options('a', 'a'), holdUpgrades: true }
   await expect(cluster.start(options)).rejects.toThrow('did you mean `holdUpgrade`?')
@@ -49,13 +55,16 @@ test('a rejection keeps its code and data through a retry, a restart and a snaps
       },
     },
   })
+
   await simulateReplicas({ machine, ...calm, members: ['a'] }, async (replicas) => {
-    for (const commands of [1, 2 * Number(smallMemberOptions.snapshots?.entries), 0]) {
+    // The first restart replays the log, and the second follows a snapshot.
+    for (const fillCount of [1, 2 * Number(smallMemberOptions.snapshots?.entries), 0]) {
       await expect(replicas.replica().commands.pay(undefined, { key: 'k' })).rejects.toMatchObject({
         detail: { code: 'thrown', errorCode: 'funds', data },
         cause: { name: 'RangeError', code: 'funds', data },
       })
-      for (let i = 0; i < commands; i++) await replicas.replica().commands.fill(`${i}`)
+
+      for (let i = 0; i < fillCount; i++) await replicas.replica().commands.fill(`${i}`)
       replicas.crash('a', false)
       replicas.start('a')
     }
@@ -73,13 +82,16 @@ test('a subscription from the position of a query gets exactly the later events'
     },
     queries: { all: (names, _, { position }) => ({ names, position }) },
   })
+
   await simulateReplicas({ machine, ...calm }, async (replicas) => {
     const member = replicas.replica()
     await member.commands.add('before')
     const { names, position } = await member.queries.all()
     await member.commands.add('after')
+
     expect(names).toEqual(['before'])
     expect(await member.subscribe({ after: position }).next()).toMatchObject({ value: { event: 'after' } })
+
     const local = member.queries.all(undefined, { consistency: 'local', signal: AbortSignal.abort() })
     await expect(local).rejects.toMatchObject(rejected('aborted'))
   })
@@ -104,18 +116,22 @@ test('inputs are validated once, before the proposal, and commands keep their or
     },
     queries: { first: (names, count) => names.slice(0, Number(count)) },
   })
+
   await simulateReplicas({ machine, ...calm }, async (replicas) => {
     const member = replicas.replica()
     await Promise.all([member.commands.zod({ tags: [] }), member.commands.unchecked()])
     expect(await member.queries.first('2')).toEqual(['zod 1', 'unchecked'])
     expect(validations).toBe(1)
+
     expect(await member.commands.valibot({ tags: [' a '] })).toEqual(['a'])
+
     for (const name of ['zod', 'valibot'])
       await expect(member.calls.command(name, { tags: ['', 1] }, {}, 'client')).rejects.toMatchObject({
         message: expect.stringContaining(`invalid input for ${name}: tags.1: `),
         detail: { code: 'invalid', issues: [{ path: ['tags', 1] }] },
       })
     await expect(member.queries.first('the schema throws')).rejects.toMatchObject(rejected('invalid'))
+
     expect(member.metrics().commands).toBe(3)
   })
 })
@@ -126,12 +142,14 @@ test('only declared names can be called, and internal ones not by clients', asyn
     queries: { size: ({ names }) => names.size },
     internal: ['purge', 'size'],
   })
+
   await simulateReplicas({ machine, ...calm }, async (replicas) => {
     const member = replicas.replica()
     for (const name of ['constructor', 'then', 'toString', 'purge', 'size']) {
       await expect(member.calls.command(name, 1, {}, 'client')).rejects.toMatchObject(rejected('undeclared'))
       await expect(member.calls.query(name, 1, {}, 'client')).rejects.toMatchObject(rejected('undeclared'))
     }
+
     expect(await member.commands['__proto__']()).toBe('declared')
     expect(await member.commands.purge()).toBe('purged')
     expect(await member.queries.size()).toBe(0)
@@ -145,29 +163,35 @@ test.each([
 ])('the simulator reports the undeclared command %j as a bug', async (command, message) => {
   const machine = collections(schema, { commands: { purge: () => undefined } })
   const run = simulateReplicas({ machine, ...calm }, async (replicas) => replicas.replica().propose(command as never))
+
   await expect(run).rejects.toThrow(message)
 })
 
 test('a machine moves from apply to commands, and its apply never gets a named command', async () => {
   const previous = { initial, apply: (names: string[], name: string) => [...names, name] }
   const machine = versioned({ previous, initial, commands: { add: (names, name: string) => [...names, name] } })
+
   await simulateReplicas({ machine, upgradeFrom: previous, ...calm }, async (replicas) => {
     await replicas.replica().propose('old')
+
     const [first = ''] = replicas.members
     replicas.deploy(first)
     const early = replicas.replica(first).commands.add('new')
     await replicas.sleep(1000)
     for (const other of replicas.members.slice(1)) replicas.deploy(other)
+
     expect(await early).toEqual(['old', 'new'])
   })
 })
 
 test('the source of a version changes with its commands, but not with their order', () => {
-  const [one, two] = [(): string[] => ['one'], (): string[] => ['two']]
+  const one = (): string[] => ['one']
+  const two = (): string[] => ['two']
   const sources = (commands: Record<string, () => string[]>): unknown[] =>
     [sqlite({ migrations, commands }), collections(schema, { commands }), versioned({ initial, commands })].map(
       (machine) => machine.sourceOf?.(1),
     )
+
   const original = sources({ a: one, b: two })
   expect(sources({ b: two, a: one })).toEqual(original)
   for (const changed of [...sources({ a: one, b: one }), ...sources({ a: one, c: two })])
@@ -200,7 +224,9 @@ test('a command carries 14 MiB of binary data once the upgrade is finalized', as
     cluster.start({ ...cluster.options(node, 'ab'), machine, holdUpgrade: true, electionTimeout: 2000 })
   const [a] = await Promise.all([start('a'), start('b')])
   const blob = new Uint8Array(14 * 2 ** 20)
+
   await expect(a.commands.measure(blob)).rejects.toMatchObject(rejected('too-large'))
+
   await a.finalizeUpgrade()
   expect(await a.commands.measure(blob)).toBe(blob.length)
 })
@@ -212,7 +238,9 @@ test('a rejection has no code until the upgrade is finalized, because earlier re
   }
   const machine = collections(schema, { commands: { fail } })
   const member = await cluster.start({ ...cluster.options('a', 'a'), machine, holdUpgrade: true })
+
   await expect(member.commands.fail()).rejects.toHaveProperty('detail', { code: 'thrown' })
+
   await member.finalizeUpgrade()
   await expect(member.commands.fail()).rejects.toHaveProperty('detail', { code: 'thrown', errorCode: 7 })
 })

@@ -3,7 +3,8 @@ import { silent } from '../../src/replicate/options.ts'
 import { simulateReplicas } from '../../src/testing/replicas/simulate-replicas.ts'
 import { counter, LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
-// Goal: an upgrade stays reversible for as long as the operator holds it. Method: simulations, and one real member.
+// Goal: an upgrade of Synod stays reversible for as long as the operator holds it. Method: simulations, in which the
+// members in `holding` start with `holdUpgrade`, and one real member. A command with a `key` needs a finalized upgrade.
 
 const calm = { machine: counter, seed: 1, disturbances: false }
 
@@ -18,6 +19,8 @@ test('one member holds the upgrade, and so does one that is down', async () => {
     await a.propose(1)
     await replicas.sleep(1000)
     await expect(a.propose(1, { key: 'k' })).rejects.toThrow('finalized')
+
+    // Member c stops holding the upgrade while b is down.
     replicas.crash('b')
     await replicas.sleep(2000)
     replicas.crash('c')
@@ -25,6 +28,7 @@ test('one member holds the upgrade, and so does one that is down', async () => {
     replicas.start('c')
     await replicas.sleep(2000)
     expect([await a.propose(1), isFinalized(a)]).toEqual([2, false])
+
     replicas.start('b')
     await replicas.sleep(2000)
     expect(await a.propose(1, { key: 'k' })).toBe(3)
@@ -36,9 +40,11 @@ test('a lost member no longer holds the upgrade once it is removed', async () =>
     const a = replicas.replica('a')
     await a.propose(1)
     await replicas.sleep(1000)
+
     replicas.crash('c')
     await replicas.sleep(2000)
     expect(isFinalized(a)).toBe(false)
+
     await a.removeMember('c')
     await replicas.sleep(2000)
     expect(isFinalized(a)).toBe(true)
@@ -49,9 +55,11 @@ test('with PBFT, a held upgrade is finalized only if most voters ask', async () 
   const members = ['a', 'b', 'c', 'd']
   await simulateReplicas({ ...calm, engine: 'pbft', members, holding: new Set(members) }, async (replicas) => {
     await replicas.replica('a').propose(1)
+
     const calls = ['a', 'b'].map(async (name) => replicas.replica(name).finalizeUpgrade())
     await replicas.sleep(3000)
     expect(isFinalized(replicas.replica('a'))).toBe(false)
+
     await Promise.all([...calls, replicas.replica('c').finalizeUpgrade()])
     expect(await replicas.replica('d').propose(1, { key: 'k' })).toBe(2)
   })
@@ -60,27 +68,33 @@ test('with PBFT, a held upgrade is finalized only if most voters ask', async () 
 test('a member logs the state of the upgrade, and the finalization has its own command number', async () => {
   const cluster = await LocalCluster.create()
   const lines: string[] = []
-  const add = (line: string): void => void lines.push(line)
+  const record = (line: string): void => void lines.push(line)
+  // The command 0 makes `apply` read the clock.
   const machine = { initial: () => 0, apply: (_: number, time: number) => time || Date.now() }
-  const log = { ...silent, info: add, warn: add }
+  const log = { ...silent, info: record, warn: record }
   const member = await cluster.start({ ...cluster.options('a', 'a'), machine, holdUpgrade: true, log })
-  const logged = (text: string): number => lines.filter((line) => line.includes(text)).length
+  const countLogged = (text: string): number => lines.filter((line) => line.includes(text)).length
+
   await member.propose(1)
-  await expect.poll(() => logged('not finalized: `holdUpgrade` is set on a'), { timeout: 20_000 }).toBe(1)
-  expect(logged('cannot go back')).toBe(0)
+  await expect.poll(() => countLogged('not finalized: `holdUpgrade` is set on a'), { timeout: 20_000 }).toBe(1)
+  expect(countLogged('cannot go back')).toBe(0)
+
   await Promise.all([member.propose(0), member.propose(0)])
-  expect(logged('cannot go back')).toBe(1)
+  expect(countLogged('cannot go back')).toBe(1)
+
   await Promise.all([member.finalizeUpgrade(), member.finalizeUpgrade()])
-  expect([logged('upgrade is finalized'), member.metrics().commands]).toEqual([1, 4])
+  expect([countLogged('upgrade is finalized'), member.metrics().commands]).toEqual([1, 4])
 })
 
 test('a command waits for a finalization that is about to happen', async () => {
   const holding = new Set(['a'])
   await simulateReplicas({ ...calm, members: ['a'], holding }, async (replicas) => {
     await replicas.replica('a').propose(1)
+
     replicas.crash('a')
     holding.clear()
     replicas.start('a')
+
     expect(await replicas.replica('a').propose(1, { key: 'k' })).toBe(2)
   })
 })

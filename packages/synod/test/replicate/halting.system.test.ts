@@ -7,10 +7,10 @@ import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 // Goal: a member that halts because `apply` has changed leaves its database as the right code needs it. Method: one
 // member on real files, which rebuilds its database from the log.
 
-const count = 'SELECT count(*) AS count FROM t'
+const countRows = 'SELECT count(*) AS count FROM t'
 
 /** Each command blocks for `delay` milliseconds, so that an entry is applied over several ticks. */
-function numbers(limit: number, delay = 0) {
+function machineWithLimit(limit: number, delay = 0) {
   return sqlite({
     migrations: ['CREATE TABLE t (n INTEGER)'],
     apply(db, number: number) {
@@ -24,18 +24,18 @@ function numbers(limit: number, delay = 0) {
 test('a member that halts in the middle of an entry does not save the commands that it has skipped', async () => {
   const cluster = await LocalCluster.create()
   const options = cluster.options('a', 'a')
-  const first = await cluster.start({ ...options, machine: numbers(Infinity) })
+  const first = await cluster.start({ ...options, machine: machineWithLimit(Infinity) })
   await Promise.all([1, 2, 3, 4, 5, 6, 7, 8].map(async (number) => first.propose(number)))
   await first.propose(0)
   await first.close()
   rmSync(join(options.data, 'state.sqlite'))
 
   const runStricter = async (): Promise<never> => {
-    const stricter = await cluster.start({ ...options, machine: numbers(7, 20) })
+    const stricter = await cluster.start({ ...options, machine: machineWithLimit(7, 20) })
     throw new Error((await stricter.closed)?.message)
   }
   await expect(runStricter()).rejects.toThrow('command 8 was applied before this restart')
 
-  const fixed = await cluster.start({ ...options, machine: numbers(Infinity) })
-  expect(await fixed.read((db) => db.prepare(count).get())).toEqual({ count: 9 })
+  const fixed = await cluster.start({ ...options, machine: machineWithLimit(Infinity) })
+  expect(await fixed.read((db) => db.prepare(countRows).get())).toEqual({ count: 9 })
 })

@@ -15,7 +15,7 @@ interface Kind<State> {
   numbers(state: State): number[]
 }
 
-function check(number: number, limit: number): void {
+function throwIfOver(number: number, limit: number): void {
   if (number > limit) throw new RangeError('over the limit')
 }
 
@@ -26,7 +26,7 @@ const tables: Kind<ReadonlyTables<typeof schema>> = {
   first: (limit) =>
     collections(schema, ({ numbers }, number: number) => {
       numbers.set(number, true)
-      check(number, limit)
+      throwIfOver(number, limit)
     }),
   second: (isBroken) =>
     collections(schema, ({ numbers }, number: number) => numbers.set(number + 1000, true), {
@@ -50,7 +50,7 @@ function firstDatabase(limit: number) {
     migrations: [create],
     apply(db, number: number) {
       db.prepare('INSERT INTO t VALUES (?)').run(number)
-      check(number, limit)
+      throwIfOver(number, limit)
     },
   })
 }
@@ -87,9 +87,11 @@ test.each(kinds)('a rejected command stays rejected after a kill and a fix: $nam
   await simulateReplicas({ machine: kind.first(50), upgradeFrom: kind.first(10), ...calm }, async (replicas) => {
     await replicas.replica().propose(1)
     await expect(replicas.replica().propose(30)).rejects.toBeInstanceOf(Rejected)
+
     await replicas.heal()
     for (const member of replicas.members) replicas.deploy(member)
     await replicas.replica().propose(40)
+
     await expectNumbers(kind, replicas, [1, 40])
   })
 })
@@ -98,9 +100,11 @@ for (const kind of kinds) {
   test(`a migration that throws changes nothing, and its fix runs once: ${kind.name}`, async () => {
     await simulateReplicas({ machine: kind.second(true), upgradeFrom: kind.first(50), ...calm }, async (replicas) => {
       await replicas.replica().propose(1)
+
       await expect(replicas.upgrade()).rejects.toThrow('the migration to version 2 has failed')
       await replicas.replica().propose(2)
       await expectNumbers(kind, replicas, [1, 2])
+
       for (const member of replicas.members) replicas.deploy(member, kind.second(false))
       await replicas.sleep(4000)
       await expectNumbers(kind, replicas, [1001, 1002])
@@ -124,8 +128,10 @@ test('collections are upgraded under faults, and each acknowledged command is mi
           await replicas.sleep(replicas.choose(150))
         }
       }
+
       await Promise.all([client(), replicas.upgrade()])
       await replicas.heal()
+
       const numbers = await replicas.replica().read((state) => tables.numbers(state))
       expect(numbers).toEqual(expect.arrayContaining(acknowledged))
       await expectNumbers(tables, replicas, numbers)

@@ -19,8 +19,8 @@ const settings: readonly Omit<Plan, 'seed'>[] = [
   { engine: 'multi-paxos', kind: 'sqlite', changes: 'option' },
 ]
 
-const plans = settings.flatMap((setting, at) =>
-  Array.from({ length: seedsPerSetting }, (_, round) => ({ ...setting, seed: 1 + at + round * settings.length })),
+const plans = settings.flatMap((setting, index) =>
+  Array.from({ length: seedsPerSetting }, (_, round) => ({ ...setting, seed: 1 + index + round * settings.length })),
 )
 
 test.each(plans)('$kind on $engine stay linearizable while the $changes changes: seed $seed', async (plan) => {

@@ -7,6 +7,7 @@ import { expect, test } from 'vitest'
 
 const source = join(import.meta.dirname, '../../src')
 
+/** Returns the entry and every file that it loads. The loop also visits the files that are added while it runs. */
 function filesLoadedBy(entry: string): string[] {
   const files = new Set([entry])
   for (const file of files) {
@@ -19,6 +20,7 @@ function filesLoadedBy(entry: string): string[] {
 
 test('synod/simulate-replicas loads only the replica, its engines and the simulator', () => {
   const modules = filesLoadedBy('api/simulate-replicas.ts').map((file) => /^(protocols\/|api\/)?[^/]+/.exec(file)?.[0])
+
   expect(new Set(modules)).toEqual(
     new Set([
       'api/simulate-replicas.ts',

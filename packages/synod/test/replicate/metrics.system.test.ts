@@ -4,6 +4,7 @@ import type { CommandContext } from '../../src/machine/index.ts'
 import { simulateReplicas } from '../../src/testing/replicas/simulate-replicas.ts'
 import { counter } from '../fixtures/replicate/local-cluster.ts'
 
+/** Parses a member's Prometheus metrics. The keys keep their labels, and lose the prefix `synod_replicate_`. */
 function samplesOf(member: { prometheusMetrics(): string }): Record<string, number> {
   const samples = member.prometheusMetrics().matchAll(/^synod_replicate_(\S+) (.*)$/gm)
   return Object.fromEntries([...samples].map(([, name = '', value]) => [name, Number(value)]))
@@ -18,9 +19,12 @@ test('the metrics count each call once, and follow the state and the peers', asy
       return counter.apply(total, add)
     },
   })
+
   await simulateReplicas({ machine, seed: 1, disturbances: false }, async (replicas) => {
     const a = replicas.replica('a')
     expect(samplesOf(a)).toMatchObject({ ready: 0, last_comparison_timestamp_seconds: 0 })
+
+    // One command succeeds, one is rejected, and one has an unknown outcome. Then come a read and a crash.
     await a.propose(1, { key: 'k' })
     await expect(a.propose(-1)).rejects.toThrow('only grows')
     const controller = new AbortController()
@@ -31,6 +35,7 @@ test('the metrics count each call once, and follow the state and the peers', asy
     await a.read()
     replicas.crash('c')
     await replicas.sleep(3000)
+
     const samples = samplesOf(a)
     expect(samples).toMatchObject({
       ready: 1,

@@ -23,7 +23,6 @@ const calm = { seeds: 1, disturbances: false }
 const schema = { sales: table<number, string>() }
 const createSales = 'CREATE TABLE sales (receipt TEXT)'
 
-/** `receipt` describes a sale. Each call of `sell` stores one, and returns it. */
 let pool = ''
 
 /** Hands out random bytes that it has drawn earlier, as nanoid does, so no wrapper can make it repeatable. */
@@ -35,6 +34,9 @@ function pooledId(): string {
   return id
 }
 
+/**
+ * Each call of `sell` stores a receipt and returns it. `receipt` supplies its first word, which identifies the code.
+ */
 function inTables(execution: 'leader' | 'all', receipt: () => string) {
   return collections(schema, {
     execution,
@@ -77,6 +79,8 @@ function inDatabase(receipt: string) {
 async function deployUnderLoad(replicas: Replicas, machines: readonly AnyMachine[]): Promise<string[]> {
   const calls: Promise<unknown>[] = []
   const load = { isOver: false, drained: '' }
+
+  // Keep calling every member that is ready, except the one being replaced.
   const callers = (async () => {
     while (!load.isOver) {
       const serving = replicas.members.filter((member) => member !== load.drained && replicas.replica(member).ready)
@@ -105,7 +109,7 @@ async function deployUnderLoad(replicas: Replicas, machines: readonly AnyMachine
   expect(results.map(String).toSorted()).toEqual(stored.toSorted())
 
   const words = stored.map((receipt) => receipt.split(' ')[0] ?? '')
-  return words.filter((word, at) => word !== words[at - 1])
+  return words.filter((word, index) => word !== words[index - 1])
 }
 
 test.each([
@@ -131,7 +135,7 @@ async function runsOfOneCall(replicas: Replicas, counter: { runs: number }): Pro
   return counter.runs
 }
 
-function counted(execution: 'leader' | 'all', counter: { runs: number }) {
+function countingMachine(execution: 'leader' | 'all', counter: { runs: number }) {
   return inTables(execution, () => {
     counter.runs++
     return 'sale'
@@ -147,8 +151,8 @@ test.each([
 ] as const)('a rolling deployment turns the option %s', async (_, before, after, runs) => {
   const counter = { runs: 0 }
 
-  await simulateReplicas({ ...calm, machine: counted(before, counter) }, async (replicas) => {
-    await deployUnderLoad(replicas, [counted(after, counter)])
+  await simulateReplicas({ ...calm, machine: countingMachine(before, counter) }, async (replicas) => {
+    await deployUnderLoad(replicas, [countingMachine(after, counter)])
 
     expect(await runsOfOneCall(replicas, counter)).toBe(runs)
   })
@@ -157,9 +161,9 @@ test.each([
 test('one member with the option is enough', async () => {
   const counter = { runs: 0 }
 
-  await simulateReplicas({ ...calm, machine: counted('all', counter) }, async (replicas) => {
+  await simulateReplicas({ ...calm, machine: countingMachine('all', counter) }, async (replicas) => {
     await replicas.replica('a').commands.sell({ item: 'tea' })
-    replicas.deploy('c', counted('leader', counter))
+    replicas.deploy('c', countingMachine('leader', counter))
     await elect(replicas, 'b')
 
     expect(await runsOfOneCall(replicas, counter)).toBe(1)
@@ -170,10 +174,10 @@ test('a deployment that also raises the cluster level fails no call', async () =
   const counter = { runs: 0 }
   const holding = new Set(['a', 'b', 'c'])
 
-  await simulateReplicas({ ...calm, holding, machine: counted('all', counter) }, async (replicas) => {
+  await simulateReplicas({ ...calm, holding, machine: countingMachine('all', counter) }, async (replicas) => {
     await replicas.replica('a').read()
     holding.clear()
-    await deployUnderLoad(replicas, [counted('leader', counter)])
+    await deployUnderLoad(replicas, [countingMachine('leader', counter)])
 
     expect(await runsOfOneCall(replicas, counter)).toBe(1)
   })
@@ -182,12 +186,15 @@ test('a deployment that also raises the cluster level fails no call', async () =
 test('until the cluster level is raised, an existing cluster runs commands on every member', async () => {
   const counter = { runs: 0 }
 
-  await simulateReplicas({ ...calm, holding: new Set('c'), machine: counted('all', counter) }, async (replicas) => {
-    await replicas.replica('a').commands.sell({ item: 'tea' })
-    replicas.deploy('a', counted('leader', counter))
+  await simulateReplicas(
+    { ...calm, holding: new Set('c'), machine: countingMachine('all', counter) },
+    async (replicas) => {
+      await replicas.replica('a').commands.sell({ item: 'tea' })
+      replicas.deploy('a', countingMachine('leader', counter))
 
-    expect(await runsOfOneCall(replicas, counter)).toBe(runsOnAll)
-  })
+      expect(await runsOfOneCall(replicas, counter)).toBe(runsOnAll)
+    },
+  )
 })
 
 test.each(['a', 'c'])('in a new cluster in which a holds the upgrade, a call on %s waits for it', async (member) => {
@@ -230,7 +237,7 @@ test('a machine with an immutable state is converted to collections that run on 
     previous,
     rollout: { from: 1, to: 2, commands: { sell: true } },
     migrate({ sales }, old) {
-      for (const [at, item] of old.entries()) sales.set(at, item)
+      for (const [index, item] of old.entries()) sales.set(index, item)
     },
     commands: { sell: ({ sales }, item: string) => sales.set(sales.size, `${item} ${pooledId()}`) },
     queries: { sales: ({ sales }) => Array.from(sales, ([, text]) => text) },

@@ -5,12 +5,14 @@ import { simulateReplicas } from '../../src/testing/replicas/simulate-replicas.t
 import type { SimulatedReplicas } from '../../src/testing/replicas/simulated-replicas.ts'
 import { elect } from '../fixtures/replicate/leadership.ts'
 
-// Goal: what a caller sees of `execution: 'leader'`, on the leader and on a follower.
+// Goal: with `execution: 'leader'`, only the leader runs a command, and callers on any member still get one outcome.
+// Method: simulated members, where `elect` chooses the leader and `poison` makes a command kill it.
 
 const calm = { seeds: 1, disturbances: false }
 const schema = { notes: table<number, string>() }
 
 interface Hooks {
+  /** Called whenever the command `add` runs. */
   running: (note: string) => void
 }
 
@@ -228,7 +230,7 @@ test('a timer that kills three leaders is kept as failed, and its neighbors fire
 })
 
 test('timers fire once, by their time and then in the order in which they were set', async () => {
-  const timers = Array.from({ length: 40 }, (_, at): [string, number] => [`timer ${at}`, 500 + ((at * 7) % 5)])
+  const timers = Array.from({ length: 40 }, (_, index): [string, number] => [`timer ${index}`, 500 + ((index * 7) % 5)])
 
   await simulateReplicas({ ...calm, machine: machineWith() }, async (replicas) => {
     await replicas.replica().commands.plan(timers)

@@ -44,6 +44,7 @@ test.each([
     machine: machineWith(idOf),
     snapshotEntries: 8,
   })
+
   const old = await cluster.start(optionsIn('old', randomUUID))
   const ids = []
   for (let count = 0; count < 12; count++) ids.push(await old.commands.add(undefined, { key: `${count}` }))
@@ -75,6 +76,7 @@ test('the option is refused where it would be ignored', async () => {
   await expect(inPlainMachine).rejects.toThrow('belongs beside `commands`')
 })
 
+/** The most bytes that the writes and the result of one command may have. */
 const limit = 19 * 2 ** 20
 
 test('a command that exceeds a log entry is rejected, and one just below the limit works', async () => {

@@ -10,6 +10,7 @@ import { counter, LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
 const calm = { machine: counter, seed: 1, disturbances: false }
 
+/** Returns an array that keeps growing as the items arrive. */
 function collect<Item>(items: AsyncIterable<Item>): Item[] {
   const seen: Item[] = []
   void (async () => {
@@ -23,6 +24,7 @@ test.each(engineNames)('%s: events report a failover and a lost quorum', async (
   await simulateReplicas({ ...calm, engine, members }, async (replicas) => {
     const leader = (): string =>
       members.find((name) => replicas.replica(name).ready && replicas.replica(name).leads) ?? ''
+
     expect(replicas.replica('a').ready).toBe(false)
     await replicas.sleep(2000)
     const first = leader()
@@ -37,14 +39,17 @@ test.each(engineNames)('%s: events report a failover and a lost quorum', async (
     expect(events.findLast(({ type }) => type === 'leader')).toEqual({ type: 'leader', leader: leader() })
     expect([replicas.replica(first).ready, replicas.replica(watcher).ready]).toEqual([false, true])
 
-    const conditions = (): string[] => events.splice(0).flatMap(({ type }) => (type === 'leader' ? [] : [type]))
-    conditions()
+    /** Takes the events so far, and returns their types, except for changes of leader. */
+    const takeConditions = (): string[] => events.splice(0).flatMap(({ type }) => (type === 'leader' ? [] : [type]))
+    takeConditions()
+
     replicas.crash(other)
     await replicas.sleep(3000)
-    expect([conditions(), replicas.replica(watcher).ready]).toEqual([['quorum-lost'], false])
+    expect([takeConditions(), replicas.replica(watcher).ready]).toEqual([['quorum-lost'], false])
+
     await replicas.heal()
     await replicas.sleep(1000)
-    expect(conditions()).toEqual(['ready'])
+    expect(takeConditions()).toEqual(['ready'])
   })
 })
 
@@ -53,11 +58,14 @@ test('on request, events report how many failures the cluster tolerates, and why
     await replicas.sleep(2000)
     const events = collect(replicas.replica('a').events({ all: true }))
     await replicas.sleep(100)
+
     replicas.crash('c')
     await replicas.sleep(2000)
     await replicas.heal()
     await replicas.sleep(1000)
-    expect(events.flatMap((event) => (event.type === 'tolerance' ? [[event.failures, event.unhealthy]] : []))).toEqual([
+
+    const reports = events.flatMap((event) => (event.type === 'tolerance' ? [[event.failures, event.unhealthy]] : []))
+    expect(reports).toEqual([
       [1, {}],
       [0, { c: 'unreachable' }],
       [1, {}],
@@ -71,17 +79,22 @@ test('leadership moves to the named voter, and a transfer to one that is down fa
     const leader = replicas.members.find((name) => replicas.replica(name).leads) ?? ''
     const [next = '', last = ''] = replicas.members.filter((name) => name !== leader)
     await replicas.sleep(100)
-    const failure = async (at: string, to: string): Promise<unknown> =>
-      replicas.replica(at).transferLeadership(to).catch(String)
-    expect(await failure(next, last)).toBe(
+    const tryTransfer = async (caller: string, to: string): Promise<unknown> =>
+      replicas.replica(caller).transferLeadership(to).catch(String)
+
+    expect(await tryTransfer(next, last)).toBe(
       `Rejected: only the leader can transfer leadership: call this on member ${leader}`,
     )
-    expect(await failure(leader, 'z')).toBe('Rejected: member z does not exist')
+    expect(await tryTransfer(leader, 'z')).toBe('Rejected: member z does not exist')
+
     await replicas.replica(leader).transferLeadership(next)
     expect(replicas.replica(next).leads).toBe(true)
+
     replicas.crash(last)
-    expect(await failure(next, last)).toBe('Unknown: the successor has not taken over in time')
-    expect(await failure(next, last)).toContain(`Rejected: member ${last} cannot take over, because it is unreachable`)
+    expect(await tryTransfer(next, last)).toBe('Unknown: the successor has not taken over in time')
+    expect(await tryTransfer(next, last)).toContain(
+      `Rejected: member ${last} cannot take over, because it is unreachable`,
+    )
   })
 })
 
@@ -91,12 +104,14 @@ test('after a restart, `changes` skips the history and yields every new state', 
     for (let i = 0; i < 10; i++) await replicas.replica('c').propose(1)
     await replicas.sleep(500)
     expect(fresh).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10])
+
     replicas.crash('c', false)
     for (let i = 0; i < 10; i++) await replicas.replica('a').propose(1)
     replicas.start('c')
     const seen = collect(replicas.replica('c').changes())
     for (let i = 0; i < 3; i++) await replicas.replica('c').propose(1)
     await replicas.sleep(100)
+
     // The first state may be its own from before the restart.
     expect(seen.length).toBeLessThanOrEqual(5)
     expect(seen[0]).toBeGreaterThanOrEqual(10)
@@ -105,14 +120,17 @@ test('after a restart, `changes` skips the history and yields every new state', 
 })
 
 test('a state that is changed in place is yielded once for all changes since the last turn', async () => {
-  const [feed, state] = [new Feed<number[]>(), [0]]
+  const feed = new Feed<number[]>()
+  const state = [0]
   const states = feed.from(() => [state], undefined)
   await states.next()
+
   for (const item of [1, 2, 3]) {
     state.push(item)
     feed.add(state)
   }
   feed.end(undefined)
+
   expect([await states.next(), await states.next()]).toMatchObject([{ value: [0, 1, 2, 3] }, { done: true }])
 })
 
@@ -121,13 +139,16 @@ test('non-voting members serve calls, do not count toward the quorum, and can be
   const a = await cluster.start(cluster.options('a', 'a'))
   for (let i = 0; i < 3; i++) await a.propose(1)
   for (const name of ['b', 'c']) await a.addMember(name, cluster.addressOf(name), { votes: false })
+
   await expect(a.promoteMember('c')).rejects.toMatchObject({ name: 'Rejected', detail: { code: 'not-caught-up' } })
   await expect(a.transferLeadership('b')).rejects.toThrow('member b does not vote')
+
   const b = await cluster.start({ ...cluster.options('b', 'ab'), join: true })
   const seen = collect(b.changes())
   expect([await b.propose(1), await b.read()]).toEqual([4, 4])
   await expect.poll(() => [b.ready, seen]).toEqual([true, [3, 4]])
   expect(a.members.map(({ votes }) => votes)).toEqual([true, false, false])
+
   await expect.poll(async () => a.promoteMember('b').then(() => true)).toBe(true)
   expect(a.members.filter(({ votes }) => votes).map(({ name }) => name)).toEqual(['a', 'b'])
 })
@@ -139,12 +160,16 @@ test('a switch waits for a non-voting member, unless it stays unreachable', asyn
   const b = await cluster.start({ ...cluster.options('b', 'ab'), join: true })
   await b.propose(1)
   await expect.poll(() => b.ready).toBe(true)
+
+  // Member a restarts with version 1 of the machine, while b keeps version 0.
   await old.close()
   const machine = versioned({ ...counter, version: 1, previous: counter })
   const a = await cluster.start({ ...cluster.options('a', 'a'), machine, electionTimeout: 500 })
   const events = collect(a.events({ all: true }))
+
   await expect.poll(() => events).toContainEqual(expect.objectContaining({ type: 'switch-blocked', members: ['b'] }))
   expect([await b.propose(1), a.version]).toEqual([2, 0])
+
   await b.close()
   await expect.poll(() => events).toContainEqual({ type: 'version', version: 1 })
 })
@@ -153,6 +178,7 @@ test('a new cluster says that it waits for an initial member', async () => {
   const cluster = await LocalCluster.create()
   const machine = collections({ seen: table<string, number>() }, () => undefined)
   const a = await cluster.start({ ...cluster.options('a', 'abc'), machine, timeout: 50 })
+
   await expect(a.propose(null)).rejects.toThrow('once all of its initial members (a, b, c) have connected')
 })
 
@@ -160,6 +186,7 @@ test('a read without a quorum says why it has timed out', async () => {
   await simulateReplicas(calm, async (replicas) => {
     await replicas.replica('a').read()
     for (const name of ['b', 'c']) replicas.crash(name)
+
     await expect(replicas.replica('a').read()).rejects.toThrow('timed out: this member reaches no quorum')
   })
 })
@@ -169,6 +196,7 @@ test('a rejected promotion names the member as its caller does', async () => {
     await replicas.sleep(2000)
     const a = replicas.replica('a')
     await a.addMember('d', 'localhost:7004', { votes: false })
+
     await expect(a.promoteMember('d')).rejects.toThrow(/^d is unreachable/)
   })
 })

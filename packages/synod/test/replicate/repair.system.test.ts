@@ -38,10 +38,12 @@ const pairs = ['a', 'b', 'c', 'd'].map((name) => ({
 }))
 const publicKeys = Object.fromEntries(pairs.map(({ name, keys }) => [name, keys.publicKey]))
 
+/** Prepares a cluster. In its helpers, `local` is the number that the command `local` adds on that member. */
 async function setUp(kind: keyof typeof kinds, engine: NonNullable<Options['engine']>, snapshotEntries = 1000) {
   const cluster = await LocalCluster.create()
   const among = engine === 'pbft' ? 'abcd' : 'abc'
   const machine = (local: number) => kinds[kind]((command) => (command === 'local' ? local : command))
+
   const options = (node: string, local: number): Options => ({
     ...cluster.options(node, among),
     machine: machine(local),
@@ -49,8 +51,10 @@ async function setUp(kind: keyof typeof kinds, engine: NonNullable<Options['engi
     snapshotEntries,
     ...(engine === 'pbft' && { signing: { key: pairs[among.indexOf(node)]?.keys.privateKey ?? '', publicKeys } }),
   })
-  const start = async (node: string, local: number, more: Partial<Options> = {}) =>
-    cluster.start({ ...options(node, local), ...more })
+
+  const start = async (node: string, local: number, overrides: Partial<Options> = {}) =>
+    cluster.start({ ...options(node, local), ...overrides })
+
   /** Restores a directory as a cluster of one, in which a replay of `local` would add nothing. */
   const totalIn = async (data: string): Promise<unknown> => {
     const alone = { ...(await LocalCluster.create()).options('a', 'a'), machine: machine(0) }
@@ -59,6 +63,7 @@ async function setUp(kind: keyof typeof kinds, engine: NonNullable<Options['engi
     await using restored = await cluster.start(alone)
     return await restored.propose(0)
   }
+
   return { options, start, totalIn, file: join(cluster.root, 'scheduled') }
 }
 
@@ -79,6 +84,8 @@ test.each(repairs)(
       start('b', 10),
       engine === 'pbft' && start('d', 10),
     ])
+
+    // Member c adds 20 where the others add 10.
     await c.propose(1)
     await c.propose('local')
     expect(await c.closed).toMatchObject({ code: 'diverged' })
@@ -89,7 +96,8 @@ test.each(repairs)(
     await a.propose(100)
 
     const kept = await repairFromPeers(options('c', 10))
-    const [error, ignore] = [vi.fn<() => void>(), () => undefined]
+    const error = vi.fn<() => void>()
+    const ignore = (): undefined => undefined
     const log = { debug: ignore, info: ignore, warn: ignore, error }
     // The member gets a snapshot, so it need not reproduce the command. PBFT takes snapshots only at its checkpoints.
     const repaired = await start('c', engine === 'pbft' ? 10 : 20, { log })
@@ -97,8 +105,11 @@ test.each(repairs)(
     expect(await repaired.propose(0)).toBe(111)
     await repaired.close()
     expect(readdirSync(options('c', 10).data)).not.toContain('repairing')
+
     const restarted = await start('c', 10)
     expect(await restarted.propose(0)).toBe(111)
+
+    // The repair has kept the diverged state aside.
     expect(await totalIn(kept)).toBe(21)
   },
 )
@@ -107,8 +118,10 @@ for (const kind of ['collections', 'sqlite'] as const) {
   test(`${kind}: without a majority, a repair is refused and one state can be chosen`, async () => {
     const { options, start, totalIn } = await setUp(kind, 'raft')
     const all = await Promise.all([start('a', 10), start('b', 20), start('c', 30)])
+
     await all[0].propose('local')
     for (const member of all) expect((await member.closed)?.message).toContain('no majority')
+
     const { data } = options('b', 0)
     const before = readdirSync(data)
     await expect(repairFromPeers(options('b', 0))).rejects.toThrow('a repair needs a quorum')
@@ -135,9 +148,11 @@ test('a member that has just diverged does not replace a good backup', async () 
   for (let i = 0; i < 4; i++) await c.propose(1)
   await c.backup(file)
   const good = readFileSync(file)
+
   await c.propose('local')
   await expect(c.backup(file)).rejects.toThrow(/this member has stopped/)
   expect(readFileSync(file)).toEqual(good)
+
   await a.backup(file)
   expect(readFileSync(file)).not.toEqual(good)
 })
@@ -145,13 +160,16 @@ test('a member that has just diverged does not replace a good backup', async () 
 test('a restore resets a time that has run ahead', async () => {
   const cluster = await LocalCluster.create()
   const machine = collections({ unused: table() }, (_tables, _command: null, { now }) => now)
-  const [future, file] = [Date.UTC(2200, 0), join(cluster.root, 'backup')]
+  const future = Date.UTC(2200, 0)
+  const file = join(cluster.root, 'backup')
   const first = await cluster.start({ ...cluster.options('a', 'a'), machine })
+
   const clock = vi.spyOn(Date, 'now').mockReturnValue(future)
   onTestFinished(() => clock.mockRestore())
   expect(await first.propose(null)).toBe(future)
   clock.mockRestore()
   await first.backup(file)
+
   const options = { ...cluster.options('b', 'b'), machine }
   await restoreFromBackup(options, file)
   expect(await (await cluster.start(options)).propose(null)).toBeLessThan(future)

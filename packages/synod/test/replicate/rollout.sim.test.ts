@@ -29,6 +29,7 @@ const machine = sqlite({
     clear: (db) => drizzle(db).delete(jobs).run().changes,
   },
   queries: { all: (db) => drizzle(db).select().from(jobs).orderBy(desc(jobs.priority), jobs.id).all() },
+  // While version 1 is still in force, only an `add` without the new field may run.
   rollout: { from: 1, to: 2, commands: { add: (job) => job.priority === undefined } },
 })
 
@@ -36,17 +37,20 @@ test('a call with a new field waits for the switch, while other calls continue',
   await simulateReplicas({ machine, upgradeFrom: deployed, seeds: 1, disturbances: false }, async (replicas) => {
     await replicas.replica('a').commands.add({ title: 'before' })
     await replicas.sleep(500)
+
     for (const member of ['a', 'b']) replicas.deploy(member)
     const { commands, queries } = replicas.replica('a')
     await expect(commands.clear()).rejects.toMatchObject({
       detail: { code: 'version-pending' },
       message: expect.stringContaining('not deployed on c'),
     })
+
     const urgent = commands.add({ title: 'urgent', priority: 9 })
     await commands.add({ title: 'during' })
     await replicas.sleep(500)
     expect((await queries.all()).map(({ priority }) => priority)).toEqual([3, 3])
     for (const member of ['a', 'c']) expect(replicas.replica(member).prometheusMetrics()).toMatch(/switch_blocked 1$/m)
+
     replicas.deploy('c')
     expect(await urgent).toMatchObject({ id: 3, priority: 9 })
     expect(replicas.replica('a').prometheusMetrics()).toMatch(/switch_blocked 0$/m)
@@ -63,12 +67,14 @@ test('a member that diverges during a rollout names the deployment', async () =>
     rollout: { from: 1, to: 2, commands: {} },
   })
   const options = { machine: mistaken, upgradeFrom: deployed, seeds: 1, disturbances: false }
+
   const run = simulateReplicas(options, async (replicas) => {
     await replicas.replica('a').commands.add({ title: 'before' })
     replicas.deploy('c')
     await replicas.replica('a').commands.add({ title: 'during' })
     await replicas.sleep(5000)
   })
+
   await expect(run).rejects.toThrow('A likely cause is the deployment of version 2')
 })
 
@@ -83,6 +89,7 @@ test('a rollout under faults keeps every acknowledged field', async () => {
         if (!(error instanceof Rejected || error instanceof Unknown)) throw error
       }
     }
+
     await add('a', { title: 'first' })
     const calls = [replicas.upgrade()]
     for (let i = 0; i < 20; i++) {
@@ -91,6 +98,7 @@ test('a rollout under faults keeps every acknowledged field', async () => {
     }
     await Promise.all(calls)
     await replicas.heal()
+
     expect(added).not.toEqual([])
     expect(await replicas.replica().queries.all()).toEqual(expect.arrayContaining(added))
   })
@@ -104,11 +112,14 @@ test('before the switch, Drizzle reads a new column as its default, and neither 
     commands: {
       work(db) {
         const orm = drizzle(db, { schema: { jobs, up }, casing: 'snake_case' })
+
+        // An upsert, an insert from a select, and an update all try to write the new column.
         const upsert = { target: jobs.id, set: { title: 'b', priority: sql`excluded.priority` } }
         for (let i = 0; i < 2; i++) orm.insert(jobs).values({ id: 1, title: 'a' }).onConflictDoUpdate(upsert).run()
         const child = { id: sql`2`.as('id'), title: jobs.title, parent: jobs.id, priority: jobs.priority }
         orm.insert(jobs).select(orm.select(child).from(jobs)).run()
         orm.update(jobs).set({ priority: 5 }).run()
+
         const other = alias(jobs, 'other')
         const inner = orm.select().from(jobs).where(gt(jobs.priority, 2)).as('inner')
         return [
@@ -120,15 +131,15 @@ test('before the switch, Drizzle reads a new column as its default, and neither 
       },
     },
   })
+
   const store = tried.open({ directory: undefined, isByzantine: false, checksum: () => 0 })
-  const [one, two] = [
-    { id: 1, title: 'b', parent: null },
-    { id: 2, title: 'b', parent: 1 },
-  ]
+  const one = { id: 1, title: 'b', parent: null }
+  const two = { id: 2, title: 'b', parent: 1 }
   const joined = [
     { jobs: one, other: null },
     { jobs: two, other: one },
   ]
+
   expect(store.apply(['work'], context)).toEqual([1, 3, joined, { ...two, up: one }])
   store.close()
 })
@@ -141,5 +152,6 @@ test.each([
 ])('a rollout that cannot work is refused: %j %s', (given, migration, message) => {
   const rollout = { from: 1, to: 2, commands: {}, ...given }
   const definition = { migrations: [...deployed.migrations, migration], commands: { add: () => 0 }, rollout }
+
   expect(() => open(undefined, sqlite(definition as never))).toThrow(message)
 })

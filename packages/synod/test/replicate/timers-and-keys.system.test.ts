@@ -24,6 +24,7 @@ test.each(kinds)('keys, timers and events are restored with %s', async (_kind, m
   const cluster = await LocalCluster.create()
   const optionsIn = (folder: string) => ({ ...cluster.options('a', 'a', folder), machine, snapshotEntries: 4 })
   const fileOf = (folder: string) => join(cluster.root, `${folder}.backup`)
+
   const old = await cluster.start(optionsIn('old'))
   const start = await old.read((_, { position }) => position)
   const result = await old.propose('first', { key: 'k' })
@@ -31,16 +32,21 @@ test.each(kinds)('keys, timers and events are restored with %s', async (_kind, m
   await old.backup(fileOf('saved'))
   await old.propose('later')
   const later = await old.read((_, { position }) => position)
+
   await crash(old, optionsIn('old').data)
   await backupFromDirectory(optionsIn('old'), fileOf('recovered'))
   for (const folder of ['saved', 'recovered']) await restoreFromBackup(optionsIn(folder), fileOf(folder))
 
   for (const folder of ['old', 'saved', 'saved', 'recovered']) {
     const member = await cluster.start(optionsIn(folder))
-    const next = async (after?: string) => (await member.subscribe({ after }).next()).value.event
+    const nextEvent = async (after?: string) => (await member.subscribe({ after }).next()).value.event
+
     expect(await member.propose('first', { key: 'k' })).toEqual(result)
-    expect([await next(start), await next()]).toEqual(['first', 'tick'])
-    expect(await next(later).catch(({ detail }) => detail.code)).toBe(folder === 'saved' ? 'position-unknown' : 'tick')
+    expect([await nextEvent(start), await nextEvent()]).toEqual(['first', 'tick'])
+    // The saved backup was made before the position `later`.
+    expect(await nextEvent(later).catch(({ detail }) => detail.code)).toBe(
+      folder === 'saved' ? 'position-unknown' : 'tick',
+    )
     await member.close()
   }
 })

@@ -4,25 +4,33 @@ import { expect, vi, test } from 'vitest'
 import { sqlite } from '../../src/sqlite/index.ts'
 import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
+// Goal: a member whose virtual table differs from the others' is still found out after an earlier release has written
+// its database. Method: three members on real files. One restarts with code that appends a suffix to each text.
+
 test('a busy cluster compares virtual tables again after an earlier release has written a database', async () => {
   const cluster = await LocalCluster.create()
-  const start = async (node: string, local: string) =>
+  const start = async (node: string, suffix: string) =>
     cluster.start({
       ...cluster.options(node, 'abc'),
       machine: sqlite({
         migrations: ['CREATE VIRTUAL TABLE t USING fts5 (v)'],
-        apply: (db, text: string) => db.prepare('INSERT INTO t VALUES (?)').run(text + local),
+        apply: (db, text: string) => db.prepare('INSERT INTO t VALUES (?)').run(text + suffix),
       }),
     })
-  const [a, before] = await Promise.all([start('a', ''), start('c', ''), start('b', '')])
-  await before.propose('word')
-  await before.close()
+
+  const [a, earlierC] = await Promise.all([start('a', ''), start('c', ''), start('b', '')])
+  await earlierC.propose('word')
+  await earlierC.close()
+
+  // Remove the trailing space with which this release marks its page checksum as valid.
   const file = new DatabaseSync(join(cluster.options('c', 'abc').data, 'state.sqlite'))
   file.exec('UPDATE synod_state SET migrations = trim(migrations)')
   file.close()
+
   const c = await start('c', 's')
   let reason: unknown
   void c.closed.then((given) => (reason = given))
+
   const diverges = async (): Promise<void> => {
     await a.propose('word')
     expect(reason).toMatchObject({ code: 'diverged' })

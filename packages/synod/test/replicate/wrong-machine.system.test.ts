@@ -19,13 +19,13 @@ const databaseWith = (...migrations: string[]): Counter =>
 const create = 'CREATE TABLE adds (n INTEGER)'
 const inDatabase = databaseWith(create)
 
-function sumsOf(directory: string): Record<string, number> {
+function checksumsOf(directory: string): Record<string, number> {
   const names = readdirSync(directory).filter((name) => !name.startsWith('.'))
   return Object.fromEntries(names.map((name) => [name, crc32(readFileSync(join(directory, name)))]))
 }
 
 /** Runs a cluster until it has cut its log, saves a backup, and stops it. */
-async function stopped(members: string, machine: Counter) {
+async function runAndStop(members: string, machine: Counter) {
   const cluster = await LocalCluster.create()
   const options = (node: string, given: Counter, folder = node) => ({
     ...cluster.options(node, members, folder),
@@ -34,10 +34,12 @@ async function stopped(members: string, machine: Counter) {
   })
   const start = async (node: string, given: Counter, folder?: string) =>
     cluster.start<unknown, number, unknown, unknown>(options(node, given, folder))
+
   const [first, others] = await Promise.all([
     start('a', machine),
     Promise.all(Array.from(members.slice(1), async (node) => start(node, machine))),
   ])
+
   for (let i = 0; i < 20; i++) await first.propose(i)
   const backup = join(cluster.root, 'backup')
   await first.backup(backup)
@@ -46,24 +48,30 @@ async function stopped(members: string, machine: Counter) {
 }
 
 test('a start with another kind of machine, or without the database, fails and changes nothing', async () => {
-  const { start, data, options, backup } = await stopped('a', inDatabase)
-  const before = sumsOf(data)
+  const { start, data, options, backup } = await runAndStop('a', inDatabase)
+  const before = checksumsOf(data)
+
   await expect(start('a', inTables)).rejects.toThrow('a sqlite machine, but `machine` is a collections machine')
   await expect(start('a', counter)).rejects.toThrow('a sqlite machine, but `machine` is a plain machine')
   await expect(backupFromDirectory(options('a', inTables), backup)).rejects.toThrow('state of a sqlite machine')
-  const [file, away] = [join(data, 'state.sqlite'), join(data, '..', 'away')]
+
+  const file = join(data, 'state.sqlite')
+  const away = join(data, '..', 'away')
   renameSync(file, away)
   await expect(start('a', inDatabase)).rejects.toThrow('are missing or empty')
-  expect(sumsOf(data)).toEqual({ ...before, 'state.sqlite': undefined })
+  expect(checksumsOf(data)).toEqual({ ...before, 'state.sqlite': undefined })
+
   writeFileSync(`${file}-wal`, 'commits')
   await expect(start('a', inDatabase)).rejects.toThrow('its -wal file is there')
+
   renameSync(away, file)
   expect(await (await start('a', inDatabase)).propose(1)).toBe(21)
 })
 
 test('a cluster survives starts with another kind of machine, and without the database', async () => {
-  const { start, options } = await stopped('abc', inDatabase)
+  const { start, options } = await runAndStop('abc', inDatabase)
   const nodes = ['a', 'b', 'c']
+
   for (const node of nodes) {
     const file = join(options(node, inDatabase).data, 'state.sqlite')
     renameSync(file, `${file}.away`)
@@ -72,14 +80,16 @@ test('a cluster survives starts with another kind of machine, and without the da
     await expect(start(node, inTables)).rejects.toThrow('state of a sqlite machine')
     renameSync(`${file}.away`, file)
   }
+
   const [a] = await Promise.all(nodes.map(async (node) => start(node, inDatabase)))
   expect(await a?.propose(1)).toBe(21)
 })
 
 test('a restore refuses a machine that cannot load the backup, and a member refuses such a snapshot', async () => {
   const machine = databaseWith(create, '')
-  const { options, start, backup } = await stopped('a', machine)
+  const { options, start, backup } = await runAndStop('a', machine)
   const edited = databaseWith('CREATE TABLE adds (n TEXT)', '')
+
   for (const [wrong, message] of [
     [inTables, 'a sqlite machine, but `machine` is a collections machine'],
     [counter, 'a sqlite machine, but `machine` is a plain machine'],
@@ -87,6 +97,7 @@ test('a restore refuses a machine that cannot load the backup, and a member refu
     [edited, 'migration 1 differs'],
   ] as const)
     await expect(restoreFromBackup(options('a', wrong, 'new'), backup)).rejects.toThrow(message)
+
   await restoreFromBackup(options('a', machine, 'new'), backup)
   await expect(start('a', inTables, 'new')).rejects.toThrow('the snapshot holds the state of a sqlite machine')
   expect(await (await start('a', machine, 'new')).propose(1)).toBe(21)
@@ -97,7 +108,9 @@ test('one member with another kind of machine stops, and runs again with the rig
   const start = async (node: string, machine: Counter) =>
     cluster.start<unknown, number, unknown, unknown>({ ...cluster.options(node, 'abc'), machine })
   const [a, , c] = await Promise.all([start('a', inDatabase), start('b', inDatabase), start('c', inTables)])
+
   expect(await a.propose(1)).toBe(1)
   expect(await c.closed).toMatchObject({ code: 'incompatible', message: expect.stringContaining('a sqlite machine') })
+
   expect(await (await start('c', inDatabase)).propose(2)).toBe(2)
 })
