@@ -1,0 +1,115 @@
+import { describe, expect, test } from 'vitest'
+import { ballotOf, commandOf, OneMember } from '../../../../test/fixtures/multi-paxos/one-member.ts'
+
+// Goal: a new leader proposes the reported value with the highest ballot, not the most frequent one (P2c). Method: in a
+// cluster of five, a, b and c have accepted one value in round 1, and d another one in round 2. The candidate a needs
+// only two promises besides its own, so d's value wins exactly if d's promise is among the first two.
+describe('pitfall C2: the highest ballot wins, not the majority', () => {
+  const frequent = { round: 1, id: 'e', value: commandOf('frequent', 1) }
+  const newest = { round: 2, id: 'd', value: commandOf('newest', 2) }
+
+  test.each([
+    { order: ['b', 'c', 'd'], proposed: 'frequent' },
+    { order: ['d', 'c', 'b'], proposed: 'newest' },
+  ])('with promises in the order $order, the leader proposes the $proposed value', ({ order, proposed }) => {
+    const member = new OneMember(['a', 'b', 'c', 'd', 'e'])
+    member.accept('e', 1, { 1: frequent.value })
+
+    // a wins the canvass, and begins phase 1.
+    member.timeout('lease')
+    member.timeout('election')
+    const round = member.take('canvass')[0]?.round ?? 0
+    for (const id of ['b', 'c']) {
+      member.receive(id, { type: 'support', round, granted: true, promised: { round: 2, id: 'd' }, decided: 0 })
+    }
+
+    for (const id of order) member.promise(id, { 1: id === 'd' ? newest : frequent })
+
+    expect(member.proposed()[1]?.command?.origin).toBe(proposed)
+  })
+})
+
+// Goal: phase 1 covers every slot from the first one that is not decided, and holes are filled with no-ops before
+// anything new is proposed ("Paxos Made Simple", §3). Method: reports with a hole between them.
+describe('pitfall C3: holes are filled', () => {
+  test("reported slots are proposed again, holes are filled, and the leader's own no-op follows them", () => {
+    const member = new OneMember()
+    member.campaign()
+
+    const reported = { round: 0, id: 'c', value: commandOf('x') }
+    member.promise('b', { 1: reported, 4: reported })
+
+    const values = member.proposed()
+    expect(Object.keys(values)).toEqual(['1', '2', '3', '4', '5'])
+    expect([2, 3].map((slot) => values[slot])).toEqual([{ term: 0 }, { term: 0 }])
+    expect(values[5]).toMatchObject({ term: member.state.promised.round })
+    expect(member.state.termStart).toBe(5)
+  })
+
+  test('an acceptor reports every slot, including those after a hole', () => {
+    const member = new OneMember()
+    member.accept('b', 1, { 1: commandOf('x'), 2: commandOf('y'), 5: commandOf('z') })
+    member.timeout('lease')
+
+    member.prepare('c', 2)
+
+    expect(member.take('promise')[0]?.accepted.map(({ slot }) => slot)).toEqual([1, 2, 5])
+  })
+})
+
+// Goal: a ballot consists of round and server id, and is never used again, not even after a restart ("Paxos Made
+// Live"). Method: a candidate that loses power before and after its ballot is durable.
+describe('pitfall C4: ballots survive restarts', () => {
+  test('a ballot is sent only once it is durable, and the next one after a restart is higher', () => {
+    const member = new OneMember()
+    member.quick = false
+
+    const first = member.campaign()
+    expect(member.take('prepare')).toEqual([])
+
+    member.sync()
+    expect(member.take('prepare')).toHaveLength(2)
+
+    member.quick = true
+    member.restart()
+    const second = member.campaign()
+    expect(second.round).toBeGreaterThan(first.round)
+    expect(second.id).toBe('a')
+  })
+})
+
+// Goal: two candidates do not preempt each other forever. Each waits for a random time, a live leader is protected, and
+// a candidate that hears of a higher ballot gives up. Method: check one member's timers and responses.
+describe('pitfall C5: duels end', () => {
+  test('a candidate waits for a time drawn from [T, 2T)', () => {
+    const member = new OneMember()
+    const { electionTimeoutMin } = member.options
+
+    member.campaign()
+
+    expect(member.timers.get('election')).toEqual([electionTimeoutMin, 2 * electionTimeoutMin])
+  })
+
+  test('a member ignores candidates while it hears from a leader', () => {
+    const member = new OneMember()
+    member.accept('b', 1, {})
+
+    member.prepare('c', 2)
+    member.receive('c', { type: 'canvass', round: 2, decided: 0 })
+    expect([...member.take('promise'), ...member.take('support')]).toEqual([])
+
+    member.timeout('lease')
+    member.prepare('c', 2)
+    expect(member.take('promise')).toHaveLength(1)
+  })
+
+  test("a refused candidate gives up, and next uses a higher round than the refusal's", () => {
+    const member = new OneMember()
+    member.campaign()
+
+    member.receive('b', { type: 'refused', promised: ballotOf(7, 'c') })
+
+    expect(member.state.role).toBe('follower')
+    expect(member.campaign().round).toBe(8)
+  })
+})

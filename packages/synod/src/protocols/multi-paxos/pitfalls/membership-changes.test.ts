@@ -1,0 +1,85 @@
+import { describe, expect, test } from 'vitest'
+import { commandOf, OneMember } from '../../../../test/fixtures/multi-paxos/one-member.ts'
+import { present, simpleMembership } from '../../../core/index.ts'
+import { electorateAt, membershipAt } from '../configuration.ts'
+
+// Goal: a member that installs a snapshot needs at least the same voters for each later slot as one that has the log.
+// Method: slot 10 holds a change, which governs the slots from 14 on. Snapshots are taken before, during and after
+// that.
+describe('pitfall C8: snapshots carry their membership', () => {
+  const alpha = 4
+  const before = simpleMembership(['a', 'b', 'c'])
+  const after = simpleMembership(['c', 'd', 'e'])
+  const memberships = [
+    { index: 0, membership: before },
+    { index: 10, membership: after },
+  ]
+
+  test.each([10, 11, 12])('a snapshot at slot %i, before the change takes effect, has both sets of voters', (index) => {
+    const membership = membershipAt({ memberships, decided: index }, index, alpha)
+    expect(membership).toMatchObject({ voters: after.voters, outgoing: before.voters })
+
+    const installed = { memberships: [{ index, membership }], decided: index }
+    for (let slot = index + 1; slot < 20; slot++) {
+      const { voters, outgoing } = electorateAt(installed, slot, alpha)
+      const needed = electorateAt({ memberships, decided: index }, slot, alpha).voters
+      expect([voters, outgoing]).toContainEqual(needed)
+    }
+  })
+
+  test.each([9, 13, 20])('a snapshot at slot %i has only one set of voters', (index) => {
+    const membership = membershipAt({ memberships, decided: index }, index, alpha)
+    expect(membership).toEqual(index < 10 ? before : after)
+  })
+})
+
+// Goal: a membership chosen in slot i governs the slots from i + α on, and a leader never proposes so far ahead that it
+// does not know a slot's voters. Method: check the voters of each slot, and a leader whose proposals stay undecided.
+describe('pitfall C9: a change takes effect α slots later', () => {
+  const alpha = 4
+
+  test('the membership of slot i is in force from slot i + α on', () => {
+    const memberships = [
+      { index: 0, membership: simpleMembership(['a', 'b', 'c']) },
+      { index: 10, membership: simpleMembership(['d']) },
+    ]
+    const voters = (slot: number): string => electorateAt({ memberships, decided: 10 }, slot, alpha).voters.join('')
+
+    expect([11, 12, 13, 14, 15].map(voters)).toEqual(['abc', 'abc', 'abc', 'd', 'd'])
+  })
+
+  test('a leader proposes at most α slots ahead of what is decided', () => {
+    const member = new OneMember(['a', 'b', 'c'], { alpha })
+    member.campaign()
+    member.promise('b')
+    const propose = (name: string): boolean => member.paxos.propose(present(commandOf(name).command, 'it is a command'))
+
+    // The leader's no-op takes the first of the four slots.
+    expect(['v', 'w', 'x', 'y', 'z'].map(propose)).toEqual([true, true, true, false, false])
+
+    member.settle()
+    member.accepted('b', [1])
+    expect(propose('y')).toBe(true)
+  })
+
+  test('the leader fills slots with no-ops until a change takes effect, and the old voters decide those', () => {
+    const member = new OneMember(['a', 'b'], { alpha })
+    member.campaign()
+    member.promise('b')
+    member.accepted('b', [1])
+
+    expect(member.paxos.change([{ type: 'remove', id: 'b' }])).toEqual({ index: 2 })
+
+    member.settle()
+    expect(member.state.decided).toBe(1)
+
+    member.accepted('b', [2])
+    // Up to slot 5 b is needed; from slot 6 on a is alone.
+    expect(member.state.activeMembership.membership).toMatchObject({ voters: ['a'], outgoing: ['a', 'b'] })
+    expect(member.state.decided).toBe(2)
+
+    member.accepted('b', [3, 4, 5])
+    expect(member.state.decided).toBeGreaterThan(5)
+    expect(member.state.activeMembership.membership).toMatchObject({ voters: ['a'], outgoing: [] })
+  })
+})

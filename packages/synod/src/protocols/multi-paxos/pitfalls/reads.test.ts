@@ -1,0 +1,86 @@
+import { describe, expect, test } from 'vitest'
+import { commandOf, OneMember } from '../../../../test/fixtures/multi-paxos/one-member.ts'
+
+// Goal: reads never rely on a lease, which could outlive the leadership (unlike in "Paxos Made Live", §5.2). Method: a
+// leader that was confirmed a moment ago gets another read, which must wait for a new round of heartbeats.
+describe('pitfall C7: no leases', () => {
+  test('each read needs a round of its own, however recently the leader was confirmed', () => {
+    const member = new OneMember()
+    member.campaign()
+    member.promise('b')
+    member.accepted('b', [1])
+
+    member.paxos.read(1)
+    member.accepted('b', [], member.state.promised, member.state.round)
+    expect(member.readable.has(1)).toBe(true)
+
+    member.paxos.read(2)
+    expect(member.readable.has(2)).toBe(false)
+
+    member.accepted('b', [], member.state.promised, member.state.round)
+    expect(member.readable.has(2)).toBe(true)
+  })
+})
+
+// Goal: a read waits until every value that phase 1 found is decided, because another leader may already have shown it
+// to a client. Method: b reports a value in slot 2, and accepts that slot last. It responds to the read's round before
+// that.
+describe('pitfall D1: reads wait for what phase 1 reported', () => {
+  test('no read is answered before all that phase 1 reported is decided', () => {
+    const member = new OneMember()
+    member.campaign()
+    member.promise('b', { 2: { round: 0, id: 'c', value: commandOf('x') } })
+
+    expect(member.paxos.read(1)).toBe(true)
+
+    member.accepted('b', [1, 3], member.state.promised, 9)
+    expect(member.readable.size).toBe(0)
+
+    member.accepted('b', [2], member.state.promised, 9)
+    member.accepted('b', [], member.state.promised, 10)
+    expect(member.decided).toEqual([undefined, 'x', undefined])
+    expect(member.readable.get(1)).toBe(3)
+  })
+})
+
+// Goal: a read is answered when a quorum has answered a round that began after it.
+// Method: a leader whose followers answer an older round, then the newest one.
+describe('pitfall D2: leadership is confirmed after the read arrives', () => {
+  test('a response to an older round does not confirm a read', () => {
+    const member = new OneMember()
+    member.campaign()
+    member.promise('b')
+    member.accepted('b', [1], member.state.promised, 1)
+    expect(member.state.decided).toBe(1)
+
+    const { round } = member.state
+    expect(member.paxos.read(1)).toBe(true)
+
+    member.accepted('b', [], member.state.promised, round)
+    expect(member.readable.size).toBe(0)
+
+    member.accepted('b', [], member.state.promised, member.state.round)
+    expect(member.readable.get(1)).toBe(1)
+  })
+
+  test('a read that new voters confirm includes the last slots of the old ones, which a later leader may have decided', () => {
+    const member = new OneMember(['a', 'b', 'c', 'd', 'e'], { alpha: 4 })
+    member.campaign()
+    member.receive('c', { type: 'support', round: 1, granted: true, promised: member.state.promised, decided: 0 })
+    for (const peer of ['b', 'c']) member.promise(peer)
+    for (const peer of ['b', 'c']) member.accepted(peer, [1])
+    member.paxos.change([
+      { type: 'remove', id: 'd' },
+      { type: 'remove', id: 'e' },
+    ])
+    member.settle()
+    for (const peer of ['b', 'c']) member.accepted(peer, [2])
+
+    // The acceptances of slots 3 to 5 were sent before the read. Since then, c, d and e may have elected another leader.
+    member.paxos.read(1)
+    member.accepted('b', [], member.state.promised, member.state.round)
+    for (const peer of ['c', 'd']) member.accepted(peer, [3, 4, 5])
+
+    expect(member.readable.get(1)).toBe(5)
+  })
+})

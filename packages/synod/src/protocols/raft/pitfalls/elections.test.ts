@@ -1,0 +1,182 @@
+import { describe, expect, test } from 'vitest'
+import { World } from '../../../../test/fixtures/raft/world.ts'
+import { present } from '../../../core/index.ts'
+
+// Goal: the log with the later last term is more up to date, and length decides only between equal terms (§5.4.1).
+// Method: candidates with different logs ask a voter whose three entries have the terms 1, 1 and 3.
+describe('pitfall B2: the last term decides which log is up to date', () => {
+  test.each([
+    { lastLogTerm: 2, lastLogIndex: 100, granted: false },
+    { lastLogTerm: 3, lastLogIndex: 2, granted: false },
+    { lastLogTerm: 3, lastLogIndex: 3, granted: true },
+    { lastLogTerm: 3, lastLogIndex: 4, granted: true },
+    { lastLogTerm: 4, lastLogIndex: 1, granted: true },
+  ])('a candidate whose log ends at index $lastLogIndex in term $lastLogTerm gets the vote: $granted', (row) => {
+    for (const preVote of [true, false]) {
+      const world = new World({ members: ['a', 'b', 'c'] })
+      const entries = [{ term: 1 }, { term: 1 }, { term: 3 }]
+      const voter = world.member('a')
+      voter.journal.push({ type: 'entries', currentTerm: 4, votedFor: undefined, prevIndex: 0, prevTerm: 0, entries })
+      voter.synced = 2
+      world.startAll()
+
+      const { lastLogIndex, lastLogTerm, granted } = row
+      world
+        .raft('a')
+        .receive({ type: 'requestVote', term: 5, lastLogIndex, lastLogTerm, preVote, transfer: false }, 'b')
+      world.deliver()
+
+      expect(world.sent('vote')).toMatchObject([{ granted, preVote }])
+    }
+  })
+})
+
+// Goal: an isolated member does not raise its term, and does not depose the leader when it returns (Ongaro §9.6).
+// Method: isolate a follower for five minutes. The second test checks that simultaneous elections still produce a
+// leader.
+describe('pitfall B7: terms do not inflate', () => {
+  test('a member that was cut off for minutes comes back without an election', () => {
+    const world = new World({ members: ['a', 'b', 'c'] })
+    world.elect('a')
+    const { currentTerm } = world.state('a')
+
+    world.partition(['a', 'b'], ['c'])
+    world.run(300_000)
+    expect(world.state('c').currentTerm).toBe(currentTerm)
+
+    world.heal()
+    world.run(5000)
+    expect(world.state('a')).toMatchObject({ role: 'leader', currentTerm })
+    expect(world.state('c').leader).toBe('a')
+  })
+
+  test('simultaneous elections end with a leader', () => {
+    for (let seed = 1; seed <= 20; seed++) {
+      const world = new World({ members: ['a', 'b', 'c', 'd', 'e'], seed, delay: [1, 5], sync: [1, 5] })
+      world.startAll()
+
+      for (const id of ['a', 'b', 'c', 'd', 'e']) world.fire(id, 'election')
+      world.run(10_000)
+
+      expect(world.leader()).toBeDefined()
+    }
+  })
+})
+
+// Goal: a leader that sends but does not receive steps down, and a follower that does not receive does not disturb the
+// others (Cloudflare 2020-11-02). Method: links are cut in one direction for a minute; the cluster must decide
+// commands, with few leaders.
+describe('pitfall B9: one-way links', () => {
+  test('a leader that receives no messages is replaced', () => {
+    const world = new World({ members: ['a', 'b', 'c'] })
+    world.elect('a')
+
+    world.cut.add('b>a').add('c>a')
+    world.run(60_000)
+
+    const leader = present(world.leader(), 'there is a leader')
+    expect(['b', 'c']).toContain(leader)
+    expect(world.propose(leader, 1)).toBe(true)
+
+    world.run(1000)
+    expect(world.member(leader).machine.commands).toEqual([`${leader}1`])
+    expect(world.state('a').role).not.toBe('leader')
+  })
+
+  test('a follower that does not hear its leader does not depose it', () => {
+    const world = new World({ members: ['a', 'b', 'c'] })
+    world.elect('a')
+
+    world.cut.add('a>c')
+    world.run(60_000)
+
+    expect(world.leader()).toBe('a')
+    expect(world.state('a').currentTerm).toBe(1)
+  })
+})
+
+// Goal: with Pre-Vote and CheckQuorum, Raft decides commands under partial connectivity if some up-to-date member
+// reaches a quorum. Method: the three scenarios of the OmniPaxos paper (EuroSys 2023), each for a minute of virtual
+// time.
+describe('pitfall B10: partial connectivity', () => {
+  /** Cuts all links except these. `'ab'` is the link between a and b, in both directions. */
+  function keepOnlyLinks(world: World, links: readonly string[]): void {
+    for (const from of world.members.keys()) {
+      for (const to of world.members.keys()) {
+        const linked = links.includes(`${from}${to}`) || links.includes(`${to}${from}`)
+        if (from !== to && !linked) world.cut.add(`${from}>${to}`)
+      }
+    }
+  }
+
+  function highestApplied(world: World): number {
+    return Math.max(...[...world.members.values()].map(({ machine }) => machine.applied))
+  }
+
+  /** Proposes commands for ten seconds, and returns whether some were decided. */
+  function makesProgress(world: World): boolean {
+    const before = highestApplied(world)
+    for (let i = 1; i <= 50; i++) {
+      const leader = world.leader()
+      if (leader !== undefined) world.propose(leader, i)
+      world.run(200)
+    }
+    return highestApplied(world) > before + 1
+  }
+
+  describe('commands are decided when', () => {
+    test('all members, including the leader, reach only one follower', () => {
+      const world = new World({ members: ['a', 'b', 'c', 'd', 'e'] })
+      world.elect('e')
+
+      keepOnlyLinks(world, ['ae', 'ab', 'ac', 'ad'])
+      world.run(60_000)
+
+      expect(makesProgress(world)).toBe(true)
+      expect(world.state('a').role).toBe('leader')
+    })
+
+    test('three members form a chain, and the leader is at one end', () => {
+      const world = new World({ members: ['a', 'b', 'c'] })
+      world.elect('c')
+
+      keepOnlyLinks(world, ['ab', 'bc'])
+      world.run(60_000)
+
+      expect(makesProgress(world)).toBe(true)
+    })
+  })
+
+  test('if the only member that reaches a quorum has an old log, Raft waits until the network heals', () => {
+    const world = new World({ members: ['a', 'b', 'c', 'd', 'e'] })
+    world.elect('e')
+    world.partition(['e', 'b', 'c', 'd'], ['a'])
+    world.propose('e', 1)
+    world.deliver()
+
+    world.cut.clear()
+    keepOnlyLinks(world, ['ab', 'ac', 'ad'])
+    world.run(60_000)
+    expect(world.state('a').role).not.toBe('leader')
+
+    world.heal()
+    world.run(10_000)
+    expect(makesProgress(world)).toBe(true)
+  })
+})
+
+// Goal: a candidate that is cut off after its pre-vote does not keep raising its term (canonical/raft#196). Method: its
+// links are cut as soon as it has won the pre-vote. Two minutes later, it must still be in term 1.
+describe('pitfall B11: a candidate that is cut off', () => {
+  test('a candidate that gets no votes returns to the pre-vote', () => {
+    const world = new World({ members: ['a', 'b', 'c'] })
+    world.startAll()
+    world.fire('a', 'election')
+    world.reach(() => world.state('a').role === 'candidate')
+
+    world.partition(['a'], ['b', 'c'])
+    world.run(120_000)
+
+    expect(world.state('a')).toMatchObject({ role: 'preCandidate', currentTerm: 1 })
+  })
+})

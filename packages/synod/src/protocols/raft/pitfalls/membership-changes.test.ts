@@ -1,0 +1,248 @@
+import { describe, expect, test } from 'vitest'
+import { World } from '../../../../test/fixtures/raft/world.ts'
+import { isJoint, simpleMembership } from '../../../core/index.ts'
+
+// Goal: two leaders never change one membership into two with disjoint quorums (Ongaro's correction of his §4.1,
+// raft-dev, July 2015). Method: play his counterexample step by step.
+describe("pitfall E1: no change before an entry of the leader's term", () => {
+  test('a leader changes nothing before it has committed an entry of its term', () => {
+    const world = new World({ members: ['s1', 's2', 's3', 's4'] })
+    world.elect('s1')
+    world.add('s5')
+    world.start('s5')
+    expect(world.change('s1', { type: 'addLearner', id: 's5', contact: '' })).toEqual({ index: 2 })
+
+    world.run(300)
+
+    // s1 makes s5 a voter, and only s5 learns of it.
+    world.partition(['s1', 's5'], ['s2', 's3', 's4'])
+    expect(world.change('s1', { type: 'promote', id: 's5' })).toEqual({ index: 3 })
+
+    world.deliver()
+    expect(world.raft('s5').status.membership.voters).toEqual(['s1', 's2', 's3', 's4', 's5'])
+
+    // s2 is elected by s3 and s4, and from then on reaches s3 alone.
+    world.fire('s2', 'lease')
+    world.fire('s3', 'lease')
+    world.fire('s4', 'lease')
+    world.fire('s2', 'election')
+    world.reach(() => world.state('s2').role === 'leader')
+    world.partition(['s1', 's5', 's4'], ['s2', 's3'])
+    const removal = world.change('s2', { type: 'remove', id: 's1' })
+    world.deliver()
+    expect(removal).toMatchObject({
+      code: 'too-early',
+      message: 'the leader of term 2 has not committed its first entry (3) yet',
+    })
+
+    // s1 comes back with s4 and s5, a quorum of five. Had s2 and s3 decided the removal, two leaders would decide
+    // differently.
+    world.run(10_000)
+    expect(world.leader()).toBe('s1')
+
+    world.heal()
+    world.run(5000)
+    for (const id of world.members.keys()) {
+      expect(world.raft(id).status.committedMembership.voters).toEqual(['s1', 's2', 's3', 's4', 's5'])
+    }
+  })
+})
+
+// Goal: a membership takes effect as soon as it is appended, so no member campaigns with an outdated one while a change
+// is "not applied yet" (etcd#7625, raft#456). Only one change is in progress at a time. Method: check the members'
+// status after each step of a change.
+describe('pitfall E2: a change takes effect when it is appended', () => {
+  describe('a membership', () => {
+    test('takes effect when it is appended, and is undone if its entry is lost', () => {
+      const world = new World({ members: ['a', 'b', 'c', 'd'] })
+      world.elect('a')
+      world.partition(['a', 'b'], ['c', 'd'])
+
+      expect(world.change('a', { type: 'remove', id: 'd' })).toEqual({ index: 2 })
+      expect(world.raft('a').status.membership.voters).toEqual(['a', 'b', 'c'])
+
+      world.deliver()
+      expect(world.raft('b').status).toMatchObject({ decided: 2, membership: { voters: ['a', 'b', 'c'] } })
+
+      // The next change reaches no quorum. a uses it anyway, until it loses the entry in a power failure.
+      world.partition(['a'], ['b', 'c', 'd'])
+      expect(world.change('a', { type: 'remove', id: 'c' })).toEqual({ index: 3 })
+      expect(world.raft('a').status).toMatchObject({
+        membership: simpleMembership(['a', 'b']),
+        committedMembership: simpleMembership(['a', 'b', 'c']),
+      })
+
+      world.crash('a')
+      world.start('a')
+      expect(world.raft('a').status.membership.voters).toEqual(['a', 'b', 'c'])
+
+      world.run(5000)
+      world.heal()
+      world.run(5000)
+      expect(world.raft('a').status).toMatchObject({ membership: simpleMembership(['a', 'b', 'c']), leading: false })
+    })
+
+    test('is kept over a restart, decided or not', () => {
+      const world = new World({ members: ['a', 'b', 'c'] })
+      world.elect('a')
+      world.partition(['a'], ['b', 'c'])
+      world.change('a', { type: 'remove', id: 'c' })
+      world.deliver()
+
+      world.crash('a')
+      world.start('a')
+      expect(world.raft('a').status).toMatchObject({
+        membership: simpleMembership(['a', 'b']),
+        committedMembership: simpleMembership(['a', 'b', 'c']),
+      })
+
+      // b becomes the leader, and truncates the change on a, also on its disk.
+      world.heal()
+      world.fire('c', 'lease')
+      world.elect('b')
+      expect(world.raft('a').status.membership).toEqual(simpleMembership(['a', 'b', 'c']))
+
+      world.crash('a')
+      world.start('a')
+      expect(world.raft('a').status.membership).toEqual(simpleMembership(['a', 'b', 'c']))
+    })
+  })
+
+  test('a second change waits until the first one is decided', () => {
+    const world = new World({ members: ['a', 'b', 'c', 'd', 'e'] })
+    world.elect('a')
+
+    expect(world.change('a', { type: 'remove', id: 'e' })).toEqual({ index: 2 })
+    expect(world.change('a', { type: 'remove', id: 'd' })).toMatchObject({
+      code: 'pending',
+      message: 'the membership change at index 2 is not committed yet',
+    })
+
+    world.deliver()
+    expect(world.change('a', { type: 'remove', id: 'd' })).toEqual({ index: 3 })
+  })
+})
+
+// Goal: in a joint phase, elections and commits need both majorities, and the leader ends the phase even if an earlier
+// one began it (Ongaro §4.3). Method: change the voters from {a, b, c} to {a, d, e}, and stop in the joint phase.
+describe('pitfall E3: the joint phase', () => {
+  /** A cluster in which all members have the joint membership, C_old,new, but it is not committed. */
+  function inJointPhase(): World {
+    const world = new World({ members: ['a', 'b', 'c'] })
+    world.elect('a')
+    for (const id of ['d', 'e']) {
+      world.add(id)
+      world.start(id)
+      world.change('a', { type: 'addLearner', id, contact: '' })
+      world.run(300)
+    }
+
+    const outcome = world.change(
+      'a',
+      { type: 'promote', id: 'd' },
+      { type: 'promote', id: 'e' },
+      { type: 'remove', id: 'b' },
+      { type: 'remove', id: 'c' },
+    )
+    expect(outcome).toEqual({ index: 4 })
+    expect(world.raft('a').status.membership).toMatchObject({
+      voters: ['a', 'd', 'e'],
+      outgoing: ['a', 'b', 'c'],
+      autoLeave: true,
+    })
+
+    // The followers get the entry, but their acknowledgements are lost.
+    world.cut.add('b>a').add('c>a').add('d>a').add('e>a')
+    world.deliver()
+    for (const id of ['b', 'c', 'd', 'e']) expect(isJoint(world.raft(id).status.membership)).toBe(true)
+    expect(world.raft('a').status.decided).toBe(3)
+
+    world.heal()
+    return world
+  }
+
+  describe('C_old,new', () => {
+    test.each([
+      ['the new', ['a', 'd', 'e']],
+      ['the old', ['a', 'b', 'c']],
+    ])('is not committed by a majority of %s voters alone', (_, reachable) => {
+      const world = inJointPhase()
+
+      world.partition(reachable)
+      world.run(900)
+
+      expect(world.raft('a').status.decided).toBe(3)
+    })
+
+    test.each([
+      ['the new', 'd', ['a', 'd', 'e'], false],
+      ['the old', 'b', ['a', 'b', 'c'], false],
+      ['both the old and the new', 'd', ['b', 'c', 'd', 'e'], true],
+    ])('needs both majorities for an election: with %s voters', (_, candidate, reachable, elected) => {
+      const world = inJointPhase()
+      world.crash('a')
+      if (reachable.includes('a')) world.start('a')
+      world.partition(reachable)
+
+      for (const id of reachable) world.fire(id, 'lease')
+      world.fire(candidate, 'election')
+      world.deliver()
+
+      expect(world.state(candidate).role === 'leader').toBe(elected)
+    })
+
+    test('is ended by the next leader, even an outgoing voter, which then steps down', () => {
+      const world = inJointPhase()
+      world.crash('a')
+
+      world.fire('b', 'lease')
+      for (const id of ['c', 'd', 'e']) world.fire(id, 'lease')
+      world.fire('b', 'election')
+      world.reach(() => world.state('b').role === 'leader')
+      world.run(5000)
+
+      for (const id of ['b', 'c', 'd', 'e']) {
+        expect(world.raft(id).status.committedMembership).toMatchObject({ voters: ['a', 'd', 'e'], outgoing: [] })
+      }
+      expect(['d', 'e']).toContain(world.leader())
+    })
+  })
+})
+
+// Goal: a voter that becomes a learner in a joint change counts as an outgoing voter until the phase is over (etcd's
+// learners_next). Method: promote d and demote b in one change, which can only be committed with b's acknowledgement.
+describe('pitfall E9: demotion is staged', () => {
+  test('a voter that is demoted in a joint phase counts until the phase ends', () => {
+    const world = new World({ members: ['a', 'b', 'c'] })
+    world.elect('a')
+    world.add('d')
+    world.start('d')
+    world.change('a', { type: 'addLearner', id: 'd', contact: '' })
+    world.run(300)
+
+    expect(world.change('a', { type: 'promote', id: 'd' }, { type: 'demote', id: 'b' })).toEqual({ index: 3 })
+    expect(world.raft('a').status.membership).toMatchObject({
+      voters: ['a', 'c', 'd'],
+      outgoing: ['a', 'b', 'c'],
+      learners: [],
+      learnersNext: ['b'],
+    })
+
+    // Without c, the old voters' majority is a and b, and the new voters' majority is a and d.
+    world.partition(['a', 'b', 'd'], ['c'])
+    world.deliver()
+    expect(world.raft('a').status.committedMembership).toMatchObject({
+      voters: ['a', 'c', 'd'],
+      outgoing: [],
+      learners: ['b'],
+      learnersNext: [],
+    })
+
+    // After the joint phase, b no longer counts.
+    world.partition(['a', 'b'], ['c', 'd'])
+    const { decided } = world.raft('a').status
+    world.propose('a', 1)
+    world.run(500)
+    expect(world.raft('a').status.decided).toBe(decided)
+  })
+})
