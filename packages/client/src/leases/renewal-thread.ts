@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { dirname, extname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { Worker } from 'node:worker_threads'
-import { isError } from 'synod/internal/core'
+import { messageOf } from 'synod/internal/core'
 import { Code, withResolvers } from 'synod/internal/grpc'
 import type { ClusterOptions } from '../cluster/cluster.ts'
 import { Rejected } from '../errors.ts'
@@ -70,7 +70,7 @@ export class RenewalThread {
     })
 
     worker.on('error', (error) => {
-      reason = isError(error) ? error.message : String(error)
+      reason = messageOf(error)
     })
 
     worker.on('exit', () => {

@@ -1,4 +1,4 @@
-import { isError } from 'synod/internal/core'
+export { messageOf } from 'synod/internal/core'
 
 /** The exit codes of the process. Documented in `synod --help`. */
 export const exitCodes = {
@@ -31,9 +31,4 @@ export class UsageError extends CommandError {
   constructor(message: string, options?: ErrorOptions) {
     super(message, exitCodes.usage, options)
   }
-}
-
-/** The message of whatever was thrown. */
-export function messageOf(error: unknown): string {
-  return isError(error) ? error.message : String(error)
 }

@@ -364,3 +364,12 @@ function decodedAt(bytes: Uint8Array, from: number, to: number): string {
   }
   return String.fromCharCode(...codes)
 }
+
+/** Whether both arrays have the same length and contents. */
+export function isSameBytes(a: Uint8Array, b: Uint8Array): boolean {
+  if (a.length !== b.length) return false
+
+  // A loop, because `every` calls a function for each byte.
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false
+  return true
+}

@@ -6,7 +6,16 @@
 export { assert, AssertionFailed, present } from './assert.ts'
 export { crc32 } from './checksum.ts'
 export { joinBytes } from './bytes.ts'
-export { decodeUtf8, encodeUtf8, formatVersions, Incompatible, Malformed, Reader, Writer } from './codec.ts'
+export {
+  decodeUtf8,
+  encodeUtf8,
+  formatVersions,
+  Incompatible,
+  isSameBytes,
+  Malformed,
+  Reader,
+  Writer,
+} from './codec.ts'
 export { readList, readOptional, writeList, writeOptional } from './codec-parts.ts'
 export { readLogEntry, readPlacedMembers, readPlacedMemberships, readSnapshotId } from './codec-parts.ts'
 export { writeLogEntry, writePlacedMembers, writePlacedMemberships, writeSnapshotId } from './codec-parts.ts'
@@ -95,7 +104,7 @@ export { committedIndex, majority, voteResult } from './quorum.ts'
 export type { Electorate, VoteResult } from './quorum.ts'
 export { awaitedPeers } from './repair-reports.ts'
 export { printable } from './printable.ts'
-export { isDirectInstance, isError, isInstance, isPlainObject, isPrototypeOf } from './realms.ts'
+export { isDirectInstance, isError, isInstance, isPlainObject, isPrototypeOf, messageOf } from './realms.ts'
 export { choose, random, seeded } from './random.ts'
 export type { RandomState } from './random.ts'
 export type { Signature, Signs } from './signatures.ts'

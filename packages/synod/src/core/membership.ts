@@ -1,4 +1,4 @@
-import { Malformed, Writer, type Reader } from './codec.ts'
+import { isSameBytes, Malformed, Writer, type Reader } from './codec.ts'
 import type { Membership, NodeId } from './contract.ts'
 
 // Creating, validating and encoding a `Membership`, which contract.ts describes.
@@ -59,13 +59,6 @@ export function isSameMembership(a: Membership | undefined, b: Membership | unde
   if (a === b) return true
   if (a === undefined || b === undefined) return false
   return isSameBytes(bytesOf(a), bytesOf(b))
-}
-
-/** A loop, because `every` calls a function for each byte. */
-function isSameBytes(a: Uint8Array, b: Uint8Array): boolean {
-  if (a.length !== b.length) return false
-  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false
-  return true
 }
 
 function encode(membership: Membership, out: Writer): void {

@@ -19,6 +19,11 @@ export function isError(value: unknown): value is Error {
   return isInstance(value, Error)
 }
 
+/** The message of whatever was thrown. */
+export function messageOf(error: unknown): string {
+  return isError(error) ? error.message : String(error)
+}
+
 /** Whether the value is an object without a class, like an object literal or the result of `Object.create(null)`. */
 export function isPlainObject(value: unknown): value is Record<string, unknown> {
   if (typeof value !== 'object' || value === null) return false

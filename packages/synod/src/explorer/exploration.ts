@@ -1,4 +1,4 @@
-import { isError } from '../core/index.ts'
+import { messageOf } from '../core/index.ts'
 import type { Step } from './search/path.ts'
 
 /** The replay file format's version. Increase it whenever an older reader would misread a file. */
@@ -103,7 +103,7 @@ function parseJson(text: string): Partial<Written> {
   try {
     return JSON.parse(text) as Partial<Written>
   } catch (error) {
-    throw new ExplorationUnreadable(`not JSON: ${isError(error) ? error.message : String(error)}`)
+    throw new ExplorationUnreadable(`not JSON: ${messageOf(error)}`)
   }
 }
 

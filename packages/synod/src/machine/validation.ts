@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { isError, Rejected } from '../core/index.ts'
+import { messageOf, Rejected } from '../core/index.ts'
 import type { InputSchema, SchemaIssue, Validation } from './handler-types.ts'
 
 /** A long array can have an issue for each element. */
@@ -40,7 +40,7 @@ export function validOutput(name: string, result: Validation): Valid {
 
 /** The error for a call whose schema has thrown. */
 export function validationFailure(name: string, error: unknown): Rejected {
-  return invalidInput(name, [{ message: isError(error) ? error.message : String(error) }], error)
+  return invalidInput(name, [{ message: messageOf(error) }], error)
 }
 
 export function isThenable(value: unknown): value is PromiseLike<unknown> {

@@ -4,7 +4,7 @@
  * @module
  */
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto'
-import { isError } from '../core/index.ts'
+import { messageOf } from '../core/index.ts'
 
 export function readPrivateKey(pem: string): KeyObject {
   return readKey('signing.key', () => createPrivateKey(pem))
@@ -32,7 +32,7 @@ function readKey(option: string, read: () => KeyObject): KeyObject {
   try {
     return read()
   } catch (error) {
-    const reason = isError(error) ? error.message : String(error)
+    const reason = messageOf(error)
     throw new TypeError(`${option} is not a valid key in PEM format: ${reason}`, { cause: error })
   }
 }

@@ -1,5 +1,5 @@
 import { createPublicKey, type KeyObject } from 'node:crypto'
-import { isError } from '../core/index.ts'
+import { messageOf } from '../core/index.ts'
 import type { NodeId, Signature, Signs } from '../core/index.ts'
 import { signerIn } from '../member/index.ts'
 import { Ed25519Verifier } from './signatures.ts'
@@ -58,7 +58,7 @@ export function addedKeyProblem(
     const isTaken = keysInUse.some((other) => other.equals(publicKey))
     return isTaken ? 'another member already uses this key: each member needs its own' : undefined
   } catch (error) {
-    const reason = isError(error) ? error.message : String(error)
+    const reason = messageOf(error)
     return `the key of the new member is not an Ed25519 public key in base64: ${reason}`
   }
 }

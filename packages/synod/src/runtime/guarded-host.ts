@@ -1,6 +1,6 @@
 import {
   AssertionFailed,
-  isError,
+  messageOf,
   type Halt,
   type Hello,
   type Host,
@@ -115,6 +115,6 @@ export class GuardedHost implements Host {
 
 function haltReasonOf(cause: unknown): Halt {
   const what = cause instanceof AssertionFailed ? 'assertion failed' : 'unexpected error'
-  const message = isError(cause) ? cause.message : String(cause)
+  const message = messageOf(cause)
   return { code: 'assertion', message: `${what}: ${message}`, cause }
 }

@@ -1,5 +1,5 @@
 import { DoubleSha256 } from '../chain/double-sha256.ts'
-import { assert, present, type Milliseconds, type Mines, type TimerName } from '../core/index.ts'
+import { assert, isSameBytes, present, type Milliseconds, type Mines, type TimerName } from '../core/index.ts'
 import { startTimeout } from '../platform/index.ts'
 
 export interface HashSearchOptions {
@@ -56,7 +56,7 @@ export class HashSearch implements Mines {
   mine(timer: TimerName, header: Uint8Array, target: bigint): void {
     const { search } = this
     // The nonces that were tried need not be tried again.
-    if (search !== undefined && search.target === target && isSame(search.header, header)) return
+    if (search !== undefined && search.target === target && isSameBytes(search.header, header)) return
 
     this.search = { timer, header: header.slice(), target, limit: wordsOf(target), nonce: 0, solved: false }
     this.hasher.header(header)
@@ -65,7 +65,10 @@ export class HashSearch implements Mines {
 
   minedNonce(header: Uint8Array, target: bigint): number {
     const search = present(this.search, 'a search has found a nonce')
-    assert(search.solved && search.target === target && isSame(search.header, header), 'the nonce is for this header')
+    assert(
+      search.solved && search.target === target && isSameBytes(search.header, header),
+      'the nonce is for this header',
+    )
     return search.nonce
   }
 
@@ -121,10 +124,6 @@ export class HashSearch implements Mines {
     }
     return false
   }
-}
-
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, i) => byte === b[i])
 }
 
 /** Splits a 256-bit target into eight words of 32 bits. The highest comes first, as in the hash. */

@@ -1,4 +1,4 @@
-import type { Command, Index, Invariant, NodeId } from '../core/index.ts'
+import { isSameBytes, type Command, type Index, type Invariant, type NodeId } from '../core/index.ts'
 import { jsonOf } from './json-codec.ts'
 import type { Decision, ParticipantNode } from './observed-participant.ts'
 
@@ -90,7 +90,7 @@ export const consensusInvariants: readonly Invariant<AnyNode>[] = [agreement, in
 
 function isSameCommand(a: Command | undefined, b: Command | undefined): boolean {
   if (a === undefined || b === undefined) return a === b
-  return a.bytes.length === b.bytes.length && a.bytes.every((byte, i) => byte === b.bytes[i])
+  return isSameBytes(a.bytes, b.bytes)
 }
 
 function commandText(command: Command | undefined): string {

@@ -3,9 +3,9 @@ import {
   crc32,
   decodeUtf8,
   encodeUtf8,
-  isError,
   isPlainObject,
   Malformed,
+  messageOf,
   type Codec,
   type Command,
 } from '../core/index.ts'
@@ -48,7 +48,7 @@ function parseJson(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch (error) {
-    throw new Malformed(`not JSON: ${isError(error) ? error.message : String(error)}`)
+    throw new Malformed(`not JSON: ${messageOf(error)}`)
   }
 }
 

@@ -1,5 +1,5 @@
 import {
-  isError,
+  messageOf,
   notPromise,
   present,
   violationOf,
@@ -417,7 +417,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
         return
       }
 
-      const message = isError(error) ? error.message : String(error)
+      const message = messageOf(error)
       // Run-specific details follow a colon or begin with a digit. Dropping them gives a name that survives shrinking.
       const [claim = message] = message.split(/[:\d]/, 1)
       this.fail(`assertion: ${claim.trim()}`, message)

@@ -5,7 +5,7 @@
  * @module
  */
 import type * as NodeSqlite from 'node:sqlite'
-import { isError } from '../core/index.ts'
+import { isError, messageOf } from '../core/index.ts'
 import { StorageFailure } from '../machine/index.ts'
 
 /** Loads `node:sqlite` on first use, so that an old Node.js gets an explanation instead of a failed import. */
@@ -70,7 +70,7 @@ export function isCorruption(error: unknown): boolean {
 /** Converts any error to a failure of the storage. */
 export function failureOf(error: unknown): StorageFailure {
   if (error instanceof StorageFailure) return error
-  const message = isError(error) ? error.message : String(error)
+  const message = messageOf(error)
   if (isCorruption(error)) return damaged(message, error)
   return new StorageFailure(`the SQLite database failed: ${message}`, { cause: error })
 }

@@ -1,8 +1,7 @@
-import { isError } from 'synod/internal/core'
 import { noBytes } from 'synod/internal/wire'
 import { compareTargets } from 'synod/internal/store'
 import type { Compare, CompareOperand, RequestOp, TxnRequest } from 'synod/internal/store'
-import { UsageError } from '../../base/exit.ts'
+import { messageOf, UsageError } from '../../base/exit.ts'
 import { getRequest, putRequest } from './kv-requests.ts'
 import { leaseId } from '../lease/lease-id.ts'
 import { deletionOf, parseOperation } from './txn-operation.ts'
@@ -124,7 +123,7 @@ function parseJson(text: string): TxnRequest {
     JSON.parse(text)
     value = JSON.parse(withNumbersAsText(text))
   } catch (error) {
-    throw new UsageError(`the transaction is not JSON: ${isError(error) ? error.message : String(error)}`)
+    throw new UsageError(`the transaction is not JSON: ${messageOf(error)}`)
   }
 
   const repeated = repeatedName(text)

@@ -1,5 +1,5 @@
 import { judgeVote, ownSigner, laterVote, tellOthers, type Link, type TreeEntry } from '../../chain/index.ts'
-import type { NodeId } from '../../core/index.ts'
+import { isSameBytes, type NodeId } from '../../core/index.ts'
 import type { Block } from './block.ts'
 import { branchIn, hasStake, latestJustified, type Branch } from './branch.ts'
 import { isPlausible } from './clock.ts'
@@ -100,12 +100,7 @@ export function acceptVote(node: Validator, received: Vote): boolean {
 export function isKnown({ state }: Validator, received: Vote): boolean {
   const votes = state.votes[received.validator] ?? []
   const known = votes[positionOf(votes, received.target.epoch)]
-  return (
-    known !== undefined &&
-    isSameVote(known, received) &&
-    known.signature.length === received.signature.length &&
-    known.signature.every((byte, i) => byte === received.signature[i])
-  )
+  return known !== undefined && isSameVote(known, received) && isSameBytes(known.signature, received.signature)
 }
 
 /** Records a vote, and slashing evidence if it conflicts with an earlier one. Returns false for a duplicate. */

@@ -1,4 +1,4 @@
-import { isError, type Halt, type Index } from '../../core/index.ts'
+import { isError, messageOf, type Halt, type Index } from '../../core/index.ts'
 import { StorageFailure, type CountedDigest, type ReplicatedMachine } from '../../machine/index.ts'
 import type { Alarm } from '../alarm.ts'
 import type { LocalMember } from '../local-member.ts'
@@ -115,7 +115,7 @@ export class Reporter {
 }
 
 function haltFor(cause: unknown): Halt {
-  const why = isError(cause) ? cause.message : String(cause)
+  const why = messageOf(cause)
   if (cause instanceof StorageFailure) return { code: cause.code, message: why, cause }
   return { code: 'diverged', message: `the state cannot be serialized: ${why}` }
 }

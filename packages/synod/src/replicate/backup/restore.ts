@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { engines } from '../../assembly/index.ts'
 import { defaultEngine } from '../../assembly/names/index.ts'
-import { encodeUtf8, isError, present, sha256, type DiskError, type Halt } from '../../core/index.ts'
+import { encodeUtf8, messageOf, present, sha256, type DiskError, type Halt } from '../../core/index.ts'
 import { MachineCode, ReplicatedMachine } from '../../machine/index.ts'
 import { defaultMemberOptions, formatRestored, restoredSnapshot } from '../../member/index.ts'
 import { snapshotName, SnapshotWriter } from '../../member/index.ts'
@@ -60,8 +60,7 @@ async function checkLoadable(file: string, code: MachineCode, directory: string,
   const halt = ({ cause }: Halt): never => {
     throw cause
   }
-  const explain = (error: unknown): string =>
-    `${file} cannot be restored with this machine: ${isError(error) ? error.message : String(error)}`
+  const explain = (error: unknown): string => `${file} cannot be restored with this machine: ${messageOf(error)}`
 
   let machine: ReplicatedMachine | undefined
   await mkdir(directory)

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { isError, Malformed, Rejected, Unknown, type Failure } from '../../core/index.ts'
+import { Malformed, messageOf, Rejected, Unknown, type Failure } from '../../core/index.ts'
 import type { Budget } from './budget.ts'
 import { Channel } from './channel.ts'
 import { isFailure, writeFailure } from './failures.ts'
@@ -414,7 +414,7 @@ function withinLimit(text: string): string {
 
 /** Wraps an unexpected error, or a result that cannot be sent. Neither shows that a change was not made. */
 function failureOf({ type }: Request, error: unknown): Failure {
-  const message = isError(error) ? error.message : String(error)
+  const message = messageOf(error)
   if (type === 'command' || type === 'admin') return new Unknown(message, { code: 'forgotten' }, error)
   return new Rejected(message, { code: error instanceof TooLong ? 'too-large' : 'thrown' }, error)
 }

@@ -1,4 +1,4 @@
-import { isError, present, Rejected, type Logger, type NodeId } from '../../core/index.ts'
+import { isError, messageOf, present, Rejected, type Logger, type NodeId } from '../../core/index.ts'
 import { databaseStorageOf, type MachineCode, type MachineState } from '../../machine/index.ts'
 import type { Alarm } from '../alarm.ts'
 import type { ClusterClock } from '../cluster-clock.ts'
@@ -127,7 +127,7 @@ export class VersionSwitch {
     if (failure === undefined) return log.info('the cluster has switched to a new version', { version })
 
     advertisement.withdraw(version)
-    const reason = isError(failure.error) ? failure.error.message : String(failure.error)
+    const reason = messageOf(failure.error)
     this.failure = { type: 'migration-failed', version, reason }
     log.error(
       `the migration to version ${version} has failed, so the cluster stays on version ${machine.version}: ` +

@@ -1,6 +1,6 @@
 import { statSync, type Stats } from 'node:fs'
 import { stat } from 'node:fs/promises'
-import { isError, type Logger } from '../../core/index.ts'
+import { messageOf, type Logger } from '../../core/index.ts'
 
 /** How often unusable files are read again. A certificate may become valid, or a read error may pass. */
 const retryMs = 10_000
@@ -100,8 +100,4 @@ function statesOf(stats: FileStates['stats']): FileStates {
     typeof file === 'string' ? file : [file.ino, file.size, file.mtimeMs, file.ctimeMs],
   )
   return { stats, fingerprint: fingerprints.join(' ') }
-}
-
-export function messageOf(error: unknown): string {
-  return isError(error) ? error.message : String(error)
 }

@@ -1,4 +1,4 @@
-import { isError } from '../../core/index.ts'
+import { messageOf } from '../../core/index.ts'
 import type { Milliseconds, NodeId } from '../../core/index.ts'
 import type { Bottleneck } from './bottlenecks.ts'
 import type { Duration } from './draws.ts'
@@ -138,7 +138,7 @@ export function readArtefact(text: string): Artefact {
   try {
     artefact = JSON.parse(text)
   } catch (error) {
-    throw new ArtefactUnreadable(`not JSON: ${isError(error) ? error.message : String(error)}`)
+    throw new ArtefactUnreadable(`not JSON: ${messageOf(error)}`)
   }
 
   const found = isRecord(artefact) ? artefact : {}

@@ -1,4 +1,4 @@
-import { crc32, type NodeId, type Signature, type Signs } from '../../core/index.ts'
+import { crc32, isSameBytes, type NodeId, type Signature, type Signs } from '../../core/index.ts'
 import { Copies } from '../copies.ts'
 
 /**
@@ -41,18 +41,11 @@ export class VirtualSignatures {
 }
 
 function includes(statements: readonly Uint8Array[], statement: Uint8Array): boolean {
-  return statements.some((other) => isSame(other, statement))
+  return statements.some((other) => isSameBytes(other, statement))
 }
 
 function bytesOf(checksum: number): Signature {
   const bytes = new Uint8Array(4)
   for (let i = 0; i < 4; i++) bytes[i] = checksum >>> (24 - 8 * i)
   return bytes
-}
-
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  if (a.length !== b.length) return false
-  // A loop, because `every` calls a function for each byte.
-  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false
-  return true
 }

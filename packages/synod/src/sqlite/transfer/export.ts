@@ -1,7 +1,7 @@
 import { closeSync, existsSync, fsyncSync, openSync, renameSync, writeFileSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { isError } from '../../core/index.ts'
+import { messageOf } from '../../core/index.ts'
 import { MachineSink } from '../../machine/index.ts'
 import { readBackup, reportingErrors } from '../../replicate/backup/backup-file.ts'
 import { syncDirectory } from '../../runtime/index.ts'
@@ -41,10 +41,7 @@ async function extract(backup: string, path: string): Promise<void> {
     () => undefined,
   )
 
-  const sink = reportingErrors(
-    pages,
-    (error) => `cannot export ${backup}: ${isError(error) ? error.message : String(error)}`,
-  )
+  const sink = reportingErrors(pages, (error) => `cannot export ${backup}: ${messageOf(error)}`)
 
   await readBackup(backup, (bytes) => sink.write(bytes))
   sink.finish()

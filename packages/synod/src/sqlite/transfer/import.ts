@@ -1,7 +1,7 @@
 import { existsSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
-import { isError } from '../../core/index.ts'
+import { messageOf } from '../../core/index.ts'
 import { MachineSnapshot, type Head } from '../../machine/index.ts'
 import { writeBackup } from '../../replicate/backup/backup-file.ts'
 import { emptyBookmark, writeBookmark } from '../bookmark.ts'
@@ -42,7 +42,7 @@ export async function backupFromDatabase(options: DatabaseBackupOptions, file: s
       const version = withDatabase(copy, (db) => adopt(db, options))
       return new MachineSnapshot(headAt(version), compactedFile(copy))
     } catch (cause) {
-      throw new Error(`cannot import ${database}: ${isError(cause) ? cause.message : String(cause)}`, { cause })
+      throw new Error(`cannot import ${database}: ${messageOf(cause)}`, { cause })
     }
   })
 }

@@ -1,4 +1,4 @@
-import { isError } from '../../core/index.ts'
+import { messageOf } from '../../core/index.ts'
 import type { Declares, MachineApi } from '../../machine/index.ts'
 import { SimulatedReplicas, type SimulatedReplicasOptions } from './simulated-replicas.ts'
 
@@ -48,7 +48,7 @@ export async function simulateReplicas<
       const replicas = new SimulatedReplicas<State, Command, Result, Piece, Effect, Api>(options, seed)
       await replicas.play(scenario)
     } catch (error) {
-      const message = isError(error) ? error.message : String(error)
+      const message = messageOf(error)
       throw new Error(`${message}\n\nIt happens again with \`seed: ${seed}\`.`, { cause: error })
     }
   }

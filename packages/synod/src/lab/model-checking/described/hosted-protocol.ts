@@ -1,9 +1,9 @@
 import {
   assert,
   AssertionFailed,
-  isError,
   isInstance,
   isPlainObject,
+  messageOf,
   notPromise,
   overlay,
 } from '../../../core/index.ts'
@@ -148,7 +148,7 @@ export class HostedProtocol implements UserProtocol {
     } catch (error) {
       if (error instanceof NotExplorable || error instanceof AssertionFailed) throw error
       // As in the simulator, any exception in a handler is a violation.
-      throw new AssertionFailed(isError(error) ? error.message : String(error))
+      throw new AssertionFailed(messageOf(error))
     }
 
     for (const [field, value] of otherFields(this.protocol)) {
