@@ -11,7 +11,8 @@ const namesTopics = /\/exercise\/|\/simulate\/introductions\.ts$/
 const namesSomething = /(?:\bname:|\bprotocol:|\bpicture:|\bdefault\w+ =) '[\w-]+',?$/
 
 function usesEngineName(line: string): boolean {
-  return quotedName.test(line) && !namesSomething.test(line) && !/^\s*(?:\/\/|\/?\*)/.test(line)
+  const isComment = /^\s*(?:\/\/|\/?\*)/.test(line)
+  return quotedName.test(line) && !namesSomething.test(line) && !isComment
 }
 
 test('no source outside the engine descriptions depends on the name of an engine', () => {
@@ -20,9 +21,11 @@ test('no source outside the engine descriptions depends on the name of an engine
       /^packages\/\w+\/src\/(?!assembly\/).*\.tsx?$/.test(path) && !path.includes('.test.') && !namesTopics.test(path),
   )
   expect(sources.map(({ path }) => path)).toContain('packages/server/src/config/resolve-config.ts')
+
   const found = sources.flatMap(({ path, text }) =>
     text.split('\n').flatMap((line, i) => (usesEngineName(line) ? [`${path}:${i + 1}`] : [])),
   )
+
   expect(found).toEqual([])
 })
 

@@ -25,11 +25,13 @@ function recordingTests(): string[] {
   return execFileSync('git', search, { encoding: 'utf8' }).trim().split('\n')
 }
 
+/** Runs the plan of a replay file again, and stores the hash of its new trace. */
 function updateTraceHash(file: string): void {
   const text = readFileSync(file, 'utf8')
   const { plan, violation, trace } = readArtefact(text)
   const entry = ownSubjects.find(({ subject }) => subject.name === plan.protocol)
   assert.ok(entry !== undefined, `${file} names an unknown protocol`)
+
   const outcome = simulate(entry.subject, plan)
   assert.equal(outcome.violation?.invariant, violation?.invariant, `${file} no longer reproduces its violation`)
   writeFileSync(file, text.replace(`"trace":"${trace}"`, `"trace":"${outcome.trace.hash}"`))
@@ -39,6 +41,7 @@ if (process.argv.length > 3) {
   console.error('Usage: npm run generate [-- STEP]. Name one step, or none to run them all.')
   process.exit(2)
 }
+
 const steps = new Checklist('generate', process.argv[2])
 await steps.check('api reports and reference pages', () => {
   npm('run', '--silent', 'api')

@@ -19,6 +19,7 @@ test.each([
     { path: 'b.ts', text: "import './deep/c.ts'" },
     { path: 'deep/c.ts', text },
   ]
+
   expect(importCycles(files)).toEqual(['a.ts → b.ts → deep/c.ts → a.ts'])
 })
 
@@ -28,5 +29,6 @@ test('two paths to the same file are not a cycle', () => {
     { path: 'b.ts', text: "import './c.ts'" },
     { path: 'c.ts', text: '' },
   ]
+
   expect(importCycles(files)).toEqual([])
 })

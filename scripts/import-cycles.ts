@@ -11,9 +11,11 @@ export function importCycles(files: readonly SourceFile[]): string[] {
   const cyclesFrom = (path: string, importers: readonly string[]): string[] => {
     if (importers.includes(path)) return [[...importers.slice(importers.indexOf(path)), path].join(' → ')]
     if (visited.has(path)) return []
+
     visited.add(path)
     return [...(imports.get(path) ?? [])].flatMap((imported) => cyclesFrom(imported, [...importers, path]))
   }
+
   return [...imports.keys()].flatMap((path) => cyclesFrom(path, []))
 }
 

@@ -41,16 +41,15 @@ function deprecatedIn({ path, text }: SourceFile): string[] {
 /** An entry point loads its adapters, so importing one counts too. */
 function legacyImportsIn({ path, text }: SourceFile): string[] {
   if (/^\w+\/src\/api\/[^/]+$/.test(path)) return []
-  return Array.from(
-    text.matchAll(/(?:^(?:import|export|\}).* from |^import |\bimport\()'([^']+)'/gm),
-    ([, from = '']) => from,
-  )
-    .filter((from) =>
-      from.startsWith('.')
-        ? posix.join(path, '..', from).includes('/src/api/')
-        : /^synod(\/[\w-]+)?$|\/internal\/api\b|^@synod\/client\/(cluster|messages)$/.test(from),
-    )
-    .map((from) => `${path}: ${from}`)
+
+  const imports = text.matchAll(/(?:^(?:import|export|\}).* from |^import |\bimport\()'([^']+)'/gm)
+  const specifiers = Array.from(imports, ([, from = '']) => from)
+  const isEntryPoint = (from: string): boolean =>
+    from.startsWith('.')
+      ? posix.join(path, '..', from).includes('/src/api/')
+      : /^synod(\/[\w-]+)?$|\/internal\/api\b|^@synod\/client\/(cluster|messages)$/.test(from)
+
+  return specifiers.filter(isEntryPoint).map((from) => `${path}: ${from}`)
 }
 
 test('only the entry points import api/legacy', () => {

@@ -10,7 +10,8 @@ const target = {
   text: "# Raft's `log` (§5)\n## Part\n## Part\n## φ\n## [Linked](b.md)\n```sh\n# comment\n```\n",
 }
 
-function found(path: string, text: string): string[] {
+/** Returns the dead links of one file, in a project that also has `target` and a picture. */
+function deadLinksIn(path: string, text: string): string[] {
   return deadLinks([{ path, text }, target], (other) => other === 'docs/picture.svg')
 }
 
@@ -38,7 +39,7 @@ test.each([
   'picture.svg',
   'https://example.org/#part',
 ])('a link to %s is accepted', (link) => {
-  expect(found('docs/a.md', `# Own\n[text](${link})`)).toEqual([])
+  expect(deadLinksIn('docs/a.md', `# Own\n[text](${link})`)).toEqual([])
 })
 
 test.each([
@@ -47,11 +48,11 @@ test.each([
   ['b.md#comment', 'docs/b.md has no heading #comment'],
   ['#part', 'docs/a.md has no heading #part'],
 ])('a link to %s is reported', (link, problem) => {
-  expect(found('docs/a.md', `[text](${link})`)).toEqual([`docs/a.md: ${problem}`])
+  expect(deadLinksIn('docs/a.md', `[text](${link})`)).toEqual([`docs/a.md: ${problem}`])
 })
 
 test('a page that source code names is checked too', () => {
-  expect(found('src/a.ts', "'see docs/b.md#part, docs/b.md#gone and docs/c.md'")).toEqual([
+  expect(deadLinksIn('src/a.ts', "'see docs/b.md#part, docs/b.md#gone and docs/c.md'")).toEqual([
     'src/a.ts: docs/b.md has no heading #gone',
     'src/a.ts: docs/c.md does not exist',
   ])

@@ -49,6 +49,7 @@ function linksOf(file: SourceFile): Link[] {
     return Array.from(mentions, ([, path = '', anchor]) => ({ path, anchor }))
   }
   if (!isPage(file)) return []
+
   const links = withoutCodeBlocks(file.text).matchAll(/\]\((?![a-z]+:)([^)\s#]*)(?:#([^)\s]*))?\)/g)
   return Array.from(links, ([, path = '', anchor]) => ({
     path: path === '' ? file.path : join(dirname(file.path), path),

@@ -1,6 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { basename, extname, join, posix, relative } from 'node:path'
 
+// Checks of the repository's own files, which tidy.test.ts runs. Each returns its findings as messages, or none.
+
 /** A file of the project: its path relative to the root, with slashes, and its text. */
 export interface SourceFile {
   readonly path: string
@@ -21,14 +23,15 @@ export function filesOf(root: string): SourceFile[] {
       if (entry.isDirectory()) {
         const hidden = entry.name.startsWith('.') && entry.name !== '.ci'
         if (!hidden && !skippedFolders.has(entry.name) && path !== join(root, 'coverage')) walk(path)
-        // in a second working tree `.git` is a file
       } else if (entry.name === '.git') {
+        // In a second working tree, `.git` is a file.
         continue
       } else if (textExtensions.has(extname(entry.name)) || extname(entry.name) === '') {
         files.push({ path: relative(root, path).replaceAll('\\', '/'), text: readFileSync(path, 'utf8') })
       }
     }
   }
+
   walk(root)
   return files
 }
@@ -42,7 +45,7 @@ function isData(path: string): boolean {
   return /(^|\/)testdata\//.test(path)
 }
 
-// split, so that this line does not match itself
+// The words are split, so that this line does not match itself.
 const unfinished = new RegExp(`\\b(${'TO-DO FIX-ME X-XX HA-CK'.replaceAll('-', '').replaceAll(' ', '|')})\\b`)
 /** Folders that exist only on one machine. */
 const outside = new RegExp(`/(${['work', 'root', 'home/[a-z]'].join('|')})/`)
@@ -125,10 +128,11 @@ export function incompleteProtocols(files: readonly SourceFile[], exports: reado
   const folder = 'packages/synod/src/protocols/'
   const inside = files.map(({ path }) => path).filter((path) => path.startsWith(folder))
   const names = new Set(inside.flatMap((path) => path.slice(folder.length).split('/').slice(0, -1).slice(0, 1)))
+
   return [...names].flatMap((name) => {
-    const own = new Set(inside.filter((path) => path.startsWith(`${folder}${name}/`)))
-    const missing = partsOfProtocol.filter((part) => !own.has(`${folder}${name}/${part}`))
-    if (![...own].some((path) => path.endsWith('.test.ts'))) missing.push('a test')
+    const paths = new Set(inside.filter((path) => path.startsWith(`${folder}${name}/`)))
+    const missing = partsOfProtocol.filter((part) => !paths.has(`${folder}${name}/${part}`))
+    if (![...paths].some((path) => path.endsWith('.test.ts'))) missing.push('a test')
     if (!exports.includes(`./${name}`)) missing.push(`the export ./${name}`)
     return missing.map((part) => `protocols/${name} has no ${part}`)
   })
@@ -142,6 +146,7 @@ export function deadTestdata(files: readonly SourceFile[]): string[] {
       read.add(posix.join(posix.dirname(file.path), literal).replace(/\/$/, ''))
     }
   }
+
   const isRead = (path: string): boolean => path !== '.' && (read.has(path) || isRead(posix.dirname(path)))
   return files
     .filter(({ path }) => /(^|\/)testdata\//.test(path) && !/^(README|LICENSE)/.test(basename(path)))
@@ -166,9 +171,11 @@ export function differingModules(
     const config = configs[module]
     if (table === undefined) return [`${module} is not in the table of modules (scripts/modules.ts)`]
     if (config === undefined) return [`${module} is in the table of modules, and has no tsconfig.json`]
+
     const references = (config.references ?? []).map(({ path }) => path.replace(/^\.\.\//, '')).toSorted()
     const wanted = table.toSorted()
     const types = config.compilerOptions?.types ?? []
+
     const found: string[] = []
     if (references.join() !== wanted.join()) {
       found.push(

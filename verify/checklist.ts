@@ -17,6 +17,7 @@ export class Checklist {
       console.log(`skipped ${name}, because ${whySkipped}`)
       return
     }
+
     const began = performance.now()
     try {
       await run()
@@ -36,6 +37,7 @@ export class Checklist {
       console.error(`no check has "${this.filter}" in its name: run npm run ${this.script} without an argument`)
       return 2
     }
+
     console.log(`${passed} passed, ${failed} failed, ${skipped} skipped`)
     return failed === 0 ? 0 : 1
   }

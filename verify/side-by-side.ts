@@ -8,13 +8,15 @@ export async function sideBySide<Item, Result>(
   const done: { readonly item: Item; readonly result: Result }[] = []
   let started = 0
   let reported = 0
-  const next = async (): Promise<void> => {
+
+  const runJob = async (): Promise<void> => {
     for (let i = started++; i < items.length; i = started++) {
       const item = items[i]
       if (item === undefined) return
       done[i] = { item, result: await work(item) }
-      for (let one = done[reported]; one !== undefined; one = done[++reported]) onResult(one.item, one.result)
+      for (let ready = done[reported]; ready !== undefined; ready = done[++reported]) onResult(ready.item, ready.result)
     }
   }
-  await Promise.all(Array.from({ length: Math.min(jobs, items.length) }, next))
+
+  await Promise.all(Array.from({ length: Math.min(jobs, items.length) }, runJob))
 }

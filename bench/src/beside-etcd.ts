@@ -34,6 +34,7 @@ const usage = `Compares Synod with etcd, and checks the targets. Two clusters ru
   --watchers N     number of idle watches at the leader during puts and gets; not with --tls
 `
 
+/** A shape is the number of connections, and the number of calls in flight on each. */
 const shapes = [
   [1, 1],
   [64, 1],
@@ -49,14 +50,14 @@ const readShapes = [
 ] as const
 
 const threeMembers: readonly Row[] = [
-  ...shapes.map(([c, m]) => putRow(c, m)),
-  ...readShapes.map(([c, m]) => getRow('linearizable', c, m)),
-  ...readShapes.slice(1).map(([c, m]) => getRow('serializable', c, m)),
+  ...shapes.map(([connections, streams]) => putRow(connections, streams)),
+  ...readShapes.map(([connections, streams]) => getRow('linearizable', connections, streams)),
+  ...readShapes.slice(1).map(([connections, streams]) => getRow('serializable', connections, streams)),
   ...[1000, 5000, 10_000].map((rate) => equalLoadRow(rate)),
   distinctRow(64, 1),
   distinctRow(8, 32),
 ]
-const alone = (of: Row): Row => ({ ...of, name: of.name.replace('put', 'single') })
+const alone = (row: Row): Row => ({ ...row, name: row.name.replace('put', 'single') })
 const singleMember: readonly Row[] = [alone(putRow(1, 1)), alone(putRow(64, 1)), alone(putRow(8, 32))]
 const allRows = [...threeMembers, ...singleMember, ...watchRows]
 
@@ -86,11 +87,13 @@ async function run(options: Options): Promise<number> {
   )
   if (syncUs > syncP50UsMax)
     console.log(`A sync takes ${Math.round(syncUs)} µs here: the targets assume at most ${syncP50UsMax} µs.\n`)
-  console.log(await measured(threeMembers, 3, options, folder))
-  const single = await measured(singleMember, 1, options, folder)
+
+  console.log(await measureRows(threeMembers, 3, options, folder))
+  const single = await measureRows(singleMember, 1, options, folder)
   if (single !== '') console.log(`\nA single member:\n\n${single}`)
-  const watches = await watched(options, folder)
+  const watches = await measureWatches(options, folder)
   if (watches !== '') console.log(`\nWatches and leases:\n\n${watches}`)
+
   return 0
 }
 
@@ -104,6 +107,7 @@ function read(args: string[]): Options {
     watchers: { type: 'string' },
     tls: { type: 'boolean', default: false },
   })
+
   const rounds = positiveInteger('--rounds', values.rounds)
   const seconds = positive('--seconds', values.seconds)
   const rows = values.rows.split(',')
@@ -112,6 +116,7 @@ function read(args: string[]): Options {
   if (!['synod', 'etcd', undefined].includes(only)) throw new WrongOption(`--only is ${only}: expected synod or etcd`)
   const watchers = values.watchers === undefined ? undefined : positiveInteger('--watchers', values.watchers)
   if (watchers !== undefined && tls) throw new WrongOption('--watchers cannot be combined with --tls')
+
   const { path, from } = findEtcd(values.etcd)
   return { etcd: path, from, rounds, seconds, rows, only, tls, watchers }
 }
@@ -120,19 +125,21 @@ function isSelected(name: string, parts: readonly string[]): boolean {
   return parts.some((part) => name.includes(part))
 }
 
-async function measured(all: readonly Row[], size: number, options: Options, folder: string): Promise<string> {
+async function measureRows(all: readonly Row[], size: number, options: Options, folder: string): Promise<string> {
   const rows = all.filter(({ name }) => isSelected(name, options.rows))
   if (rows.length === 0) return ''
+
   const { rounds, seconds, watchers } = options
-  const measure = async (cluster: LoadedCluster, of: Row): Promise<Measured> => {
-    if (watchers === undefined) return cluster.measure(of, seconds)
+  const measure = async (cluster: LoadedCluster, row: Row): Promise<Measured> => {
+    if (watchers === undefined) return cluster.measure(row, seconds)
     using _ = await idleWatchers((await cluster.leader()).place.clientPort, watchers)
-    return await cluster.measure(of, seconds)
+    return await cluster.measure(row, seconds)
   }
+
   return table(rows, await measureAll(clustersOf(size, options, folder), rows, rounds, measure, columns), size === 3)
 }
 
-async function watched(options: Options, folder: string): Promise<string> {
+async function measureWatches(options: Options, folder: string): Promise<string> {
   const rows = watchRows.filter(({ name }) => isSelected(name, options.rows))
   // The watch clients do not support TLS.
   if (rows.length === 0 || options.tls) return ''
@@ -156,11 +163,12 @@ function table(rows: readonly Row[], results: Results, hasTargets: boolean): str
   for (const row of rows) {
     const theirs = medians(results.get(`etcd ${row.name}`))
     const ours = medians(results.get(`synod ${row.name}`))
+
     const ratio = theirs && ours ? `${(ours.perSecond / theirs.perSecond).toFixed(2)}x` : ''
     const cpu = theirs && ours ? `${(total(theirs.cpu) / total(ours.cpu)).toFixed(1)}x less` : ''
-    const both = [theirs, ours].filter((one) => one !== undefined)
+    const both = [theirs, ours].filter((result) => result !== undefined)
     const load = both.map(({ loadCpu }) => loadCpu.toFixed(1)).join(', ')
-    const otherCpuShare = both.map((one) => percent(one.otherCpuShare)).join(', ')
+    const otherCpuShare = both.map((result) => percent(result.otherCpuShare)).join(', ')
     const target = hasTargets && theirs && ours ? formatVerdict(targetFor(row), theirs, ours) : ''
     lines.push(`| ${[row.name, columns(theirs), columns(ours), ratio, cpu, load, otherCpuShare, target].join(' | ')} |`)
   }

@@ -27,12 +27,14 @@ function serverOf(program: string): { server: ServerProcess; deaths: string[] } 
   return { server, deaths }
 }
 
-const prints = "console.log('up', process.argv.slice(1).join(' ')); setInterval(() => {}, 1000)"
+const printsItsFlags = "console.log('up', process.argv.slice(1).join(' ')); setInterval(() => {}, 1000)"
 
 test("a member is started with etcd's flags, and advertises its proxy port", async () => {
-  const { server } = serverOf(prints)
+  const { server } = serverOf(printsItsFlags)
+
   server.start()
   await expect.poll(() => server.logTail(1)).toContain('up')
+
   expect(readFileSync(server.logFile, 'utf8')).toContain(
     `--name n1 --data-dir ${server.directory} --listen-client-urls http://127.0.0.1:1 ` +
       '--advertise-client-urls http://127.0.0.1:1 --listen-peer-urls http://127.0.0.1:2 ' +
@@ -41,7 +43,8 @@ test("a member is started with etcd's flags, and advertises its proxy port", asy
 })
 
 test('kill stops a running or frozen member without reporting an unexpected exit', async () => {
-  const { server, deaths } = serverOf(prints)
+  const { server, deaths } = serverOf(printsItsFlags)
+
   for (const frozen of [false, true]) {
     server.start()
     const { pid } = server
@@ -50,11 +53,13 @@ test('kill stops a running or frozen member without reporting an unexpected exit
     expect(server.running).toBe(false)
     expect(() => process.kill(pid, 0)).toThrow('ESRCH')
   }
+
   expect(deaths).toEqual([])
 })
 
 test('an unexpected exit is reported', async () => {
   const { server, deaths } = serverOf('process.exit(7)')
+
   server.start()
   await expect.poll(() => deaths).toEqual(['exited unexpectedly with exit code 7'])
   expect(server.running).toBe(false)
@@ -69,6 +74,7 @@ test('freePorts returns distinct ports', async () => {
 test('a port is handed out only once, even if nothing listens on it yet', async () => {
   vi.stubEnv('BENCH_PORTS', '32700-32719')
   onTestFinished(() => void vi.unstubAllEnvs())
+
   const ports = await Promise.all(Array.from({ length: 8 }, async () => freePorts(2)))
   expect(new Set(ports.flat()).size).toBe(16)
   await expect(freePorts(5)).rejects.toThrow('no free ports are left in 32700-32719')
@@ -80,17 +86,20 @@ test('Ctrl-C leaves no member and no folder behind', async () => {
     import { scratchFolder } from ${JSON.stringify(join(import.meta.dirname, 'scratch-folder.ts'))}
     const folder = scratchFolder()
     const place = { name: 'n1', clientPort: 1, peerPort: 2, advertisedPeerPort: 3 }
-    const server = { program: process.execPath, arguments: ['-e', ${JSON.stringify(prints)}, '--'] }
+    const server = { program: process.execPath, arguments: ['-e', ${JSON.stringify(printsItsFlags)}, '--'] }
     const member = new ServerProcess(server, place, [place], folder)
     member.start()
     console.log(member.pid, folder)
     setInterval(() => {}, 1000)`
+
   const run = spawn(process.execPath, ['-C', '@synod/source', '--input-type=module', '-e', program])
   const [text] = (await once(run.stdout.setEncoding('utf8'), 'data')) as [string]
   const [pid, folder = ''] = text.trim().split(' ')
   expect(existsSync(folder)).toBe(true)
+
   run.kill('SIGINT')
   expect(await once(run, 'exit')).toEqual([130, null])
+
   // A dead process remains a zombie until it is reaped.
   const state = (): string => spawnSync('ps', ['-o', 'stat=', '-p', String(pid)], { encoding: 'utf8' }).stdout
   await expect.poll(state).toMatch(/^(Z|$)/)

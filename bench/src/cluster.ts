@@ -54,6 +54,7 @@ export async function freePorts(count: number): Promise<number[]> {
   const [, from, to] = (/^(\d+)-(\d+)$/.exec(range) ?? []).map(Number)
   if (from === undefined || to === undefined)
     throw new Error(`BENCH_PORTS is ${range}: expected a range such as 20000-31999`)
+
   const size = to - from + 1
   const offset = Math.floor(Math.random() * size)
   const ports: number[] = []
@@ -64,6 +65,7 @@ export async function freePorts(count: number): Promise<number[]> {
     handedOut.add(port)
     if (await isFree(port)) ports.push(port)
   }
+
   return ports
 }
 
@@ -102,6 +104,7 @@ export class ServerProcess {
     this.endpoint = new Endpoint(place.clientPort, certificates?.authority)
     this.directory = join(dataDir, place.name)
     this.logFile = join(dataDir, `${place.name}.log`)
+
     const scheme = certificates === undefined ? 'http' : 'https'
     const url = (port: number): string => `${scheme}://127.0.0.1:${port}`
     this.flags = Object.entries({
@@ -135,6 +138,7 @@ export class ServerProcess {
   /** Starts the process. `flags` apply only to this start. */
   start(flags: readonly string[] = []): void {
     if (this.child !== undefined) throw new Error(`${this.name} is already running`)
+
     exitOnSignals()
     mkdirSync(dirname(this.logFile), { recursive: true })
     const log = openSync(this.logFile, 'a')
@@ -145,9 +149,11 @@ export class ServerProcess {
       detached: true,
     })
     closeSync(log)
+
     // Kill the member when this process exits, before another listener removes its directory.
     const reap = (): boolean => child.kill('SIGKILL')
     process.prependOnceListener('exit', reap)
+
     this.child = child
     this.killed = false
     this.exited = new Promise((resolve) => {
@@ -221,18 +227,21 @@ export async function awaitLeader(members: readonly ServerProcess[], timeoutMs: 
   const deadline = performance.now() + timeoutMs
   for (;;) {
     const statuses = await Promise.allSettled(members.map((member) => member.status(1000)))
-    const leaders = new Set(statuses.map((one) => (one.status === 'fulfilled' ? one.value.leader : 0n)))
+    // A member that does not respond counts as having no leader, which is ID 0.
+    const leaders = new Set(statuses.map((result) => (result.status === 'fulfilled' ? result.value.leader : 0n)))
     const [leader] = leaders
-    const at = statuses.findIndex((one) => one.status === 'fulfilled' && one.value.memberId === leader)
+    const at = statuses.findIndex((result) => result.status === 'fulfilled' && result.value.memberId === leader)
     const found = members[at]
     if (leaders.size === 1 && found !== undefined) return found
+
     if (performance.now() > deadline) {
-      const texts = statuses.map((one, i) => {
-        const response = one.status === 'fulfilled' ? `leader ${one.value.leader}` : String(one.reason)
+      const texts = statuses.map((result, i) => {
+        const response = result.status === 'fulfilled' ? `leader ${result.value.leader}` : String(result.reason)
         return `${members[i]?.name}: ${response}\n${members[i]?.logTail(5)}`
       })
       throw new Error(`no common leader after ${timeoutMs} ms:\n${texts.join('\n')}`)
     }
+
     await new Promise((resolve) => setTimeout(resolve, 100))
   }
 }

@@ -4,6 +4,9 @@ import { afterEach, expect, test } from 'vitest'
 import { type GrpcServer, type UnaryRoute, serve } from 'synod/internal/grpc'
 import { CallFailed, Endpoint } from './endpoint.ts'
 
+// A failed call is "certain" if it was certainly not applied. The chaos runs rely on that, so these tests check it for
+// each kind of failure, against a real gRPC server.
+
 const opened: (() => unknown)[] = []
 
 afterEach(async () => {
@@ -60,6 +63,8 @@ test('a call to a port without a listener is certainly not applied', async () =>
 
 test('a broken connection gives an unknown outcome, and the next call reconnects', async () => {
   const { endpoint: behind } = await endpointOf((call, request) => call.respond(request))
+
+  // This proxy breaks its first connection as soon as the call has been sent.
   let connections = 0
   const front = createServer((socket) => {
     connections++
@@ -75,6 +80,7 @@ test('a broken connection gives an unknown outcome, and the next call reconnects
     })
     socket.on('close', () => onward.destroy())
   })
+
   front.listen(0, '127.0.0.1')
   await once(front, 'listening')
   const address = front.address()
@@ -84,6 +90,7 @@ test('a broken connection gives an unknown outcome, and the next call reconnects
     () => endpoint.close(),
     () => front.close(),
   )
+
   expect((await failure(endpoint)).certain).toBe(false)
   expect([...(await endpoint.call('/test/Call', Uint8Array.of(1), 1000))]).toEqual([1])
 })

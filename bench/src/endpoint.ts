@@ -31,7 +31,7 @@ export class Endpoint {
 
   /** Resolves with the bytes of the response. Rejects with `CallFailed`. */
   async call(path: string, message: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
-    if (this.channel === undefined || this.channel.closed) this.channel = this.connected()
+    if (this.channel === undefined || this.channel.closed) this.channel = this.openChannel()
     try {
       return await this.channel.unary(path, message, { timeout: timeoutMs })
     } catch (error) {
@@ -39,7 +39,7 @@ export class Endpoint {
     }
   }
 
-  private connected(): Pick<GrpcChannel, 'unary' | 'close' | 'closed'> {
+  private openChannel(): Pick<GrpcChannel, 'unary' | 'close' | 'closed'> {
     if (this.authority === undefined) return connect('127.0.0.1', this.port)
     return new SecureChannel(this.port, this.authority)
   }

@@ -2,7 +2,8 @@ import { Message, MessageWriter } from './protobuf.ts'
 
 /**
  * The few calls of etcd's API that the benchmarks and the chaos run need. Not shared with the server on purpose: a
- * mistake in the server's encoding would otherwise be cancelled by the same mistake here.
+ * mistake in the server's encoding would otherwise be cancelled by the same mistake here. The numbers in this file's
+ * functions are the field numbers in etcd's rpc.proto and kv.proto.
  */
 export const paths = {
   put: '/etcdserverpb.KV/Put',

@@ -73,6 +73,7 @@ async function run(options: Options): Promise<number> {
   const folder = scratchFolder()
   console.log(`${firstLine(options.etcd, ['--version'])}; median (and worst) of ${options.rounds} rounds\n`)
   console.log('| Time without writes after | etcd, ms | Synod, ms | ratio | target |\n|---|---|---|---|---|')
+
   const cell = (gaps: number[]): string => `${median(gaps).toFixed(0)} (${Math.max(...gaps).toFixed(0)})`
   for (const load of loads) {
     const theirs = new LoadedCluster('etcd', etcd(options.etcd), folder, { requestsMin: load.warmUp })
@@ -84,6 +85,7 @@ async function run(options: Options): Promise<number> {
         etcdGaps.push(await measure(theirs, load, failure))
         synodGaps.push(await measure(ours, load, failure))
       }
+
       const ratio = median(synodGaps) / median(etcdGaps)
       const verdict = `${failure.target}: ${ratio <= failure.target ? 'met' : '**missed**'}`
       const name = `${failure.name}, ${load.name}`
@@ -99,7 +101,9 @@ async function measure(cluster: LoadedCluster, { putEveryMs }: Load, failure: Fa
   const leader = await cluster.leader()
   const followers = cluster.members.filter((member) => member !== leader)
   const follower = present(followers[randomInt(followers.length)], 'the cluster has followers')
+
   const gap = await longestGap(follower, putEveryMs, async () => failure.inject(leader))
+
   await cluster.stop()
   for (const { directory } of cluster.members) rmSync(directory, { recursive: true })
   return gap
@@ -111,7 +115,10 @@ async function measure(cluster: LoadedCluster, { putEveryMs }: Load, failure: Fa
  * client's would.
  */
 async function longestGap(follower: ServerProcess, putEveryMs: number, fail: () => Promise<void>): Promise<number> {
-  let [longest, lastAck, failedAt, acksAfter] = [0, 0, Infinity, 0]
+  let longest = 0
+  let lastAck = 0
+  let failedAt = Infinity
+  let acksAfter = 0
   const put = async (): Promise<void> => {
     const sentAt = performance.now()
     try {
@@ -121,11 +128,13 @@ async function longestGap(follower: ServerProcess, putEveryMs: number, fail: () 
       if (error instanceof CallFailed) return
       throw error
     }
+
     const now = performance.now()
     longest = Math.max(longest, now - lastAck)
     lastAck = now
     if (sentAt > failedAt) acksAfter++
   }
+
   const sender = setInterval(() => void put(), putEveryMs)
   try {
     // The failure comes at a random time between two heartbeats.
@@ -133,6 +142,7 @@ async function longestGap(follower: ServerProcess, putEveryMs: number, fail: () 
     longest = 0
     await fail()
     failedAt = performance.now()
+
     // A few puts may still commit while the signal is on its way.
     const hasRecovered = (): boolean => acksAfter >= 20
     while (!hasRecovered()) {

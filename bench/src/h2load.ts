@@ -49,18 +49,20 @@ export async function h2load(load: Load): Promise<LoadResult> {
   // Without h2load, the shell below would only report a failed command.
   h2loadVersion()
 
-  const { requests, connections, streams, rate: asked, bodyFile, logFile, url } = load
-  const pace = asked === undefined ? {} : { '--rps': asked / connections }
-  const numbers = { '-n': requests, '-c': connections, '-m': streams, ...pace }
+  const { requests, connections, streams, rate: wantedRate, bodyFile, logFile, url } = load
+  const rateOption = wantedRate === undefined ? {} : { '--rps': wantedRate / connections }
+  const numbers = { '-n': requests, '-c': connections, '-m': streams, ...rateOption }
   const sizes = Object.entries(numbers).flatMap(([flag, number]) => [flag, String(number)])
   const headers = ['-H', 'content-type: application/grpc', '-H', 'te: trailers']
   // Without --npn-list, h2load would also offer HTTP/1.1 over TLS.
   const args = [...sizes, ...headers, '--npn-list=h2', '-d', bodyFile, '--log-file', logFile, url]
+
   // h2load appends to its log.
   rmSync(logFile, { force: true })
   // bash's `time` measures the load generator's CPU time.
   const script = 'TIMEFORMAT="cpu %U %S"; time h2load "$@"'
   const output = await textOf('bash', ['-c', script, 'h2load', ...args])
+
   const [, rate] = /finished in [^,]+, ([\d.]+) req\/s/.exec(output) ?? []
   const [, succeeded] = /(\d+) succeeded/.exec(output) ?? []
   const [, dataBytes] = /\((\d+)\) data/.exec(output) ?? []
@@ -68,6 +70,7 @@ export async function h2load(load: Load): Promise<LoadResult> {
   if (rate === undefined || Number(succeeded) !== requests) {
     throw new Error(`h2load: ${succeeded ?? 'none'} of ${requests} requests succeeded:\n${output}`)
   }
+
   const latenciesUs = Float64Array.from(readFileSync(logFile, 'utf8').trimEnd().split('\n'), (line) =>
     Number(line.split('\t')[2]),
   ).toSorted()
@@ -85,6 +88,7 @@ async function textOf(program: string, args: readonly string[]): Promise<string>
   const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] })
   let text = ''
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk: Buffer) => (text += chunk.toString()))
+
   const code = await new Promise((resolve, reject) => {
     child.once('error', reject)
     child.once('close', resolve)

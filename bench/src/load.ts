@@ -7,7 +7,7 @@ import type { Call, GeneratorPlan, GeneratorResult } from './generator/plan.ts'
 import { h2load, type LoadResult } from './h2load.ts'
 import type { Row } from './rows.ts'
 
-/** The server that receives per load. */
+/** The server that receives the load. */
 export interface Destination {
   readonly port: number
   /** Path of the CA certificate. If set, the load uses TLS. */
@@ -17,45 +17,46 @@ export interface Destination {
 export const value = 'v'.repeat(256)
 export const key = 'key00001'
 
-/** Runs per row once, with the generator that it needs. Throws if a request was not answered. */
+/** Runs a row once, with the generator that it needs. Throws if a request was not answered. */
 export async function runLoad(
-  of: Row,
+  row: Row,
   destination: Destination,
   requests: number,
   folder: string,
 ): Promise<LoadResult> {
-  if (of.keys === undefined) {
+  if (row.keys === undefined) {
     const bodyFile = join(folder, 'body.bin')
-    writeBody(of, bodyFile)
+    writeBody(row, bodyFile)
     const scheme = destination.authorityFile === undefined ? 'http' : 'https'
     return h2load({
-      url: `${scheme}://127.0.0.1:${destination.port}${of.path}`,
+      url: `${scheme}://127.0.0.1:${destination.port}${row.path}`,
       bodyFile,
       requests,
-      connections: of.connections,
-      streams: of.streams,
-      rate: of.rate,
+      connections: row.connections,
+      streams: row.streams,
+      rate: row.rate,
       logFile: join(folder, 'latencies.tsv'),
     })
   }
-  return generate(planOf(of, destination, requests, of.keys))
+
+  return generate(planOf(row, destination, requests, row.keys))
 }
 
-function planOf(of: Row, destination: Destination, requests: number, keys: number): GeneratorPlan {
+function planOf(row: Row, destination: Destination, requests: number, keys: number): GeneratorPlan {
   return {
     port: destination.port,
     authority: destination.authorityFile,
-    operation: of.body,
-    path: of.path,
-    connections: of.connections,
-    streams: of.streams,
-    rate: of.rate,
+    operation: row.body,
+    path: row.path,
+    connections: row.connections,
+    streams: row.streams,
+    rate: row.rate,
     requests,
     keys,
-    keyBytes: of.keyBytes,
-    firstKey: of.firstKey,
+    keyBytes: row.keyBytes,
+    firstKey: row.firstKey,
     valueBytes: value.length,
-    seed: of.seed ?? 1,
+    seed: row.seed ?? 1,
   }
 }
 
@@ -75,8 +76,8 @@ export class OpenEndedLoad {
   private readonly generator: Generator
   private readonly result: Promise<GeneratorResult>
 
-  constructor(of: Row, destination: Destination) {
-    this.generator = spawnGenerator({ ...planOf(of, destination, openEndedMax, of.keys ?? 1), openEnded: true })
+  constructor(row: Row, destination: Destination) {
+    this.generator = spawnGenerator({ ...planOf(row, destination, openEndedMax, row.keys ?? 1), openEnded: true })
     this.result = resultOf(this.generator)
     // `stop` reports the error.
     this.result.catch(() => {})
@@ -104,6 +105,7 @@ async function resultOf(child: Generator): Promise<GeneratorResult> {
     child.once('error', reject)
     child.once('close', resolve)
   })
+
   if (code !== 0) throw new Error(`the load generator exited with ${String(code)}`)
   return JSON.parse(Buffer.concat(chunks).toString()) as GeneratorResult
 }
@@ -116,6 +118,7 @@ function writeBody({ body }: Row, file: string): void {
     'serializable range': () => rangeRequest({ key, serializable: true }),
   }
   const message = messages[body]()
+
   const head = Buffer.alloc(5)
   head.writeUInt32BE(message.length, 1)
   writeFileSync(file, Buffer.concat([head, message]))

@@ -29,10 +29,10 @@ const defaultRequestsMin = 20_000
 /**
  * Number of warm-up requests for each row, sent with the row's own concurrency. V8 optimizes code by how often it runs,
  * and a tick handles one request from a single client, but a hundred from many clients. A fixed-rate row warms up for
- * at most `ownWarmUpSeconds`.
+ * at most `rowWarmUpSeconds`.
  */
-const ownWarmUp = 20_000
-const ownWarmUpSeconds = 8
+const rowWarmUp = 20_000
+const rowWarmUpSeconds = 8
 
 /** Options for a cluster under test. */
 export interface ClusterOptions {
@@ -51,7 +51,10 @@ export interface ClusterOptions {
   readonly environment?: (name: string) => Readonly<Record<string, string>>
 }
 
-/** A cluster under test, with one process per member. */
+/**
+ * A cluster under test, with one process per member. A row is one line of a benchmark's table: a kind of request with a
+ * number of connections and streams (rows.ts). `measureAll` measures each row on each cluster once per round.
+ */
 export class LoadedCluster {
   readonly name: string
   members: readonly ServerProcess[] = []
@@ -101,11 +104,13 @@ export class LoadedCluster {
   async start(title: string, flags: readonly string[] = []): Promise<void> {
     this.warm.clear()
     mkdirSync(this.folder, { recursive: true })
+
     const ports = await freePorts(2 * this.names.length)
     const places = this.names.map((name, i) => {
       const peerPort = ports[2 * i + 1] ?? 0
       return { name, clientPort: ports[2 * i] ?? 0, peerPort, advertisedPeerPort: peerPort }
     })
+
     const extra = ['--log-level', 'error', '--quota-backend-bytes', String(this.quotaBytes), ...flags]
     const dataDir = join(this.folder, `${this.name}-${title}`)
     const { certificates } = this
@@ -113,12 +118,14 @@ export class LoadedCluster {
       const command = { ...this.command, environment: this.environment(place.name) }
       return new ServerProcess(command, place, places, dataDir, extra, certificates)
     })
+
     for (const member of this.members) {
       member.onDeath = (how) => {
         throw new Error(`${this.name} ${member.name} ${how}:\n${member.logTail(20)}`)
       }
       member.start()
     }
+
     if (this.requestsMin === 0) await this.leader()
     else await this.warmUp(Math.min(30_000, 2 * this.requestsMin))
   }
@@ -140,24 +147,27 @@ export class LoadedCluster {
     await Promise.all(this.members.map((member) => member.kill()))
   }
 
-  async measure(of: Row, seconds: number): Promise<Measured> {
+  /** Warms the row up and measures it. Tries again if the leader changed or other processes disturbed the result. */
+  async measure(row: Row, seconds: number): Promise<Measured> {
     for (let attempt = 1; ; attempt++) {
       const leader = await this.leader()
-      if (!this.warm.has(of.name)) await this.load(leader, of, Math.min(ownWarmUpOf(of), 2 * this.minRequestsFor(of)))
-      this.warm.add(of.name)
-      const requests = of.rate === undefined ? this.requestsFor(of, seconds) : Math.ceil(of.rate * seconds)
-      const measured = await this.load(leader, of, requests)
-      const term = await this.leader()
-      if (measured.otherCpuShare <= otherCpuShareMax && term === leader) return measured
+      if (!this.warm.has(row.name))
+        await this.load(leader, row, Math.min(rowWarmUpOf(row), 2 * this.minRequestsFor(row)))
+      this.warm.add(row.name)
+
+      const requests = row.rate === undefined ? this.requestsFor(row, seconds) : Math.ceil(row.rate * seconds)
+      const measured = await this.load(leader, row, requests)
+      const leaderAfter = await this.leader()
+      if (measured.otherCpuShare <= otherCpuShareMax && leaderAfter === leader) return measured
       if (attempt === attempts) {
-        console.error(`${this.name} ${of.name}: ${percent(measured.otherCpuShare)} of the machine was used by others`)
+        console.error(`${this.name} ${row.name}: ${percent(measured.otherCpuShare)} of the machine was used by others`)
         return measured
       }
     }
   }
 
-  requestsFor(of: Row, seconds: number): number {
-    return Math.max(this.minRequestsFor(of), Math.ceil((this.rates.get(of.name) ?? 0) * seconds))
+  requestsFor(row: Row, seconds: number): number {
+    return Math.max(this.minRequestsFor(row), Math.ceil((this.rates.get(row.name) ?? 0) * seconds))
   }
 
   private minRequestsFor({ connections, streams }: Row): number {
@@ -169,9 +179,10 @@ export class LoadedCluster {
   }
 
   /** Loads one member, and checks that every request was applied. */
-  async load(target: ServerProcess, of: Row, requests: number): Promise<Measured> {
+  async load(target: ServerProcess, row: Row, requests: number): Promise<Measured> {
     const inOrder = [target, ...this.running.filter((member) => member !== target)]
     const before = readRevision(await target.endpoint.call(paths.range, rangeRequest({ key }), 10_000))
+
     const cpuBefore = inOrder.map(({ pid }) => cpuUs(pid))
     const machineBefore = machineUs()
     const {
@@ -180,34 +191,37 @@ export class LoadedCluster {
       p99Ms,
       dataBytes,
       cpuUs: loadUs,
-    } = await runLoad(of, this.destinationOf(target), requests, this.folder)
+    } = await runLoad(row, this.destinationOf(target), requests, this.folder)
     const used = inOrder.map(({ pid }, i) => cpuUs(pid) - (cpuBefore[i] ?? 0))
     const machineAfter = machineUs()
+
     const response = await target.endpoint.call(paths.range, rangeRequest({ key }), 10_000)
     const grown = readRevision(response) - before
-    const expected = of.body === 'put' ? requests : 0
-    if (grown !== expected) throw new Error(`${this.name} ${of.name}: ${requests} requests made ${grown} revisions`)
-    if (of.body !== 'put' && of.keys === undefined && dataBytes < requests * value.length) {
-      throw new Error(`${this.name} ${of.name}: ${requests} responses had only ${dataBytes} bytes: they were errors`)
+    const expected = row.body === 'put' ? requests : 0
+    if (grown !== expected) throw new Error(`${this.name} ${row.name}: ${requests} requests made ${grown} revisions`)
+    if (row.body !== 'put' && row.keys === undefined && dataBytes < requests * value.length) {
+      throw new Error(`${this.name} ${row.name}: ${requests} responses had only ${dataBytes} bytes: they were errors`)
     }
+
     // Compact, so that old revisions do not affect later rows.
     if (grown > 0 && !this.keepsHistory)
       await target.endpoint.call(paths.compact, compactRequest(before + grown), 30_000)
-    this.rates.set(of.name, requestsPerSecond)
-    const busy = machineAfter.busy - machineBefore.busy - loadUs - used.reduce((sum, one) => sum + one, 0)
+
+    this.rates.set(row.name, requestsPerSecond)
+    const otherUs = machineAfter.busy - machineBefore.busy - loadUs - used.reduce((sum, us) => sum + us, 0)
     return {
       perSecond: requestsPerSecond,
       p50Ms,
       p99Ms,
       cpu: used.map((us) => us / requests),
       loadCpu: loadUs / requests,
-      otherCpuShare: Math.max(0, busy) / (machineAfter.total - machineBefore.total),
+      otherCpuShare: Math.max(0, otherUs) / (machineAfter.total - machineBefore.total),
     }
   }
 }
 
-function ownWarmUpOf({ rate }: Row): number {
-  return rate === undefined ? ownWarmUp : Math.min(ownWarmUp, rate * ownWarmUpSeconds)
+function rowWarmUpOf({ rate }: Row): number {
+  return rate === undefined ? rowWarmUp : Math.min(rowWarmUp, rate * rowWarmUpSeconds)
 }
 
 const warmUp: Row = putRow(64, 4)
@@ -220,17 +234,17 @@ export async function measureAll<Of extends { readonly name: string }, Result, C
   clusters: readonly Cluster[],
   rows: readonly Of[],
   rounds: number,
-  measure: (cluster: Cluster, of: Of) => Promise<Result>,
+  measure: (cluster: Cluster, row: Of) => Promise<Result>,
   format: (result: Result) => string,
 ): Promise<Results<Result>> {
   const results = new Map<string, Result[]>()
   for (let round = 1; round <= rounds; round++) {
     const order = round % 2 === 1 ? clusters : clusters.toReversed()
     for (const cluster of order) await cluster.start(`${round}`)
-    for (const of of rows) {
+    for (const row of rows) {
       for (const cluster of order) {
-        const measured = await measure(cluster, of)
-        const name = `${cluster.name} ${of.name}`
+        const measured = await measure(cluster, row)
+        const name = `${cluster.name} ${row.name}`
         results.set(name, [...(results.get(name) ?? []), measured])
         console.error(`round ${round}: ${name.padEnd(32)} ${format(measured)}`)
       }
@@ -251,19 +265,20 @@ export function columns(measured: Measured | undefined): string {
 export function medians(measured: readonly Measured[] | undefined): Measured | undefined {
   const [first] = measured ?? []
   if (measured === undefined || first === undefined) return undefined
-  const of = (field: (one: Measured) => number): number => median(measured.map(field))
+
+  const medianOf = (field: (round: Measured) => number): number => median(measured.map(field))
   return {
-    perSecond: of((one) => one.perSecond),
-    p50Ms: of((one) => one.p50Ms),
-    p99Ms: of((one) => one.p99Ms),
-    cpu: first.cpu.map((_, i) => of((one) => one.cpu[i] ?? 0)),
-    loadCpu: of((one) => one.loadCpu),
-    otherCpuShare: of((one) => one.otherCpuShare),
+    perSecond: medianOf((round) => round.perSecond),
+    p50Ms: medianOf((round) => round.p50Ms),
+    p99Ms: medianOf((round) => round.p99Ms),
+    cpu: first.cpu.map((_, i) => medianOf((round) => round.cpu[i] ?? 0)),
+    loadCpu: medianOf((round) => round.loadCpu),
+    otherCpuShare: medianOf((round) => round.otherCpuShare),
   }
 }
 
 export function total(numbers: readonly number[]): number {
-  return numbers.reduce((sum, one) => sum + one, 0)
+  return numbers.reduce((sum, number) => sum + number, 0)
 }
 
 export function percent(share: number): string {

@@ -12,6 +12,7 @@ export function cpuUs(pid: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
   // The command name is in parentheses, and may contain spaces.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
+  // Fields 11 and 12 after the name are the user time and the system time.
   return (Number(fields[11]) + Number(fields[12])) * tickUs
 }
 
@@ -29,7 +30,10 @@ const sectorBytes = 512
  */
 export function diskBytes(folder: string): number {
   const { dev } = statSync(folder)
-  const [major, minor] = [(dev >> 8) & 0xfff, (dev & 0xff) | ((dev >> 12) & 0xfff00)]
+  const major = (dev >> 8) & 0xfff
+  const minor = (dev & 0xff) | ((dev >> 12) & 0xfff00)
+
+  // A line begins with the device's numbers. Its field 9 is the number of sectors written.
   const disks = readFileSync('/proc/diskstats', 'utf8')
     .split('\n')
     .map((line) => line.trim().split(/\s+/))
@@ -41,7 +45,8 @@ export function diskBytes(folder: string): number {
 export function machineUs(): { busy: number; total: number } {
   const [line = ''] = readFileSync('/proc/stat', 'utf8').split('\n')
   const ticks = line.split(/\s+/).slice(1, 9).map(Number)
-  const total = ticks.reduce((sum, one) => sum + one, 0)
+  const total = ticks.reduce((sum, count) => sum + count, 0)
+  // These are the columns "idle" and "iowait".
   const idle = (ticks[3] ?? 0) + (ticks[4] ?? 0)
   return { busy: (total - idle) * tickUs, total: total * tickUs }
 }
@@ -55,6 +60,7 @@ export function syncP50Us(directory: string): number {
     const record = Buffer.alloc(256, 'x')
     writeSync(fd, Buffer.alloc(times * record.length))
     fsyncSync(fd)
+
     const took = Array.from({ length: times }, (_, i) => {
       const began = performance.now()
       writeSync(fd, record, 0, record.length, i * record.length)

@@ -107,15 +107,18 @@ function parse(bytes: Uint8Array): Field[] {
     }
     throw new Error(`a varint of more than ten bytes ends at byte ${at}`)
   }
+
   const take = (length: number): Uint8Array => {
     if (at + length > bytes.length) throw new Error(`${length} bytes announced at byte ${at} of ${bytes.length}`)
     at += length
     return bytes.subarray(at - length, at)
   }
+
   while (at < bytes.length) {
     const tag = Number(varint())
     const number = tag >>> 3
     const type = tag & 7
+    // The wire types are 0 for a varint and 2 for a length and bytes. Fixed-size fields (1 and 5) are skipped.
     if (type === 0) fields.push({ number, value: varint() })
     else if (type === 2) fields.push({ number, value: take(Number(varint())) })
     else if (type === 1) take(8)

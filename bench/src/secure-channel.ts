@@ -1,6 +1,7 @@
 import { connect, type ClientHttp2Session } from 'node:http2'
 import { GrpcError } from 'synod/internal/grpc'
 
+// gRPC status codes.
 const unavailable = 14
 const unknown = 2
 const deadlineExceeded = 4
@@ -27,9 +28,12 @@ export class SecureChannel {
       te: 'trailers',
       'grpc-timeout': `${Math.ceil(timeout)}m`,
     })
+
+    // A gRPC message follows a prefix of five bytes: a flag for compression, and the length.
     const body = Buffer.alloc(5 + message.length)
     body.writeUInt32BE(message.length, 1)
     body.set(message, 5)
+
     const pieces: Buffer[] = []
     return new Promise((resolve, reject) => {
       const fail = (code: number, reason: string): void => reject(new GrpcError(code, reason, true))
@@ -38,6 +42,7 @@ export class SecureChannel {
         const code = fields['grpc-status']
         if (code !== undefined) status = `${String(code)} ${String(fields['grpc-message'] ?? '')}`
       }
+
       call.setTimeout(timeout, () => {
         call.close()
         fail(deadlineExceeded, `no response within ${timeout} ms`)
@@ -50,6 +55,7 @@ export class SecureChannel {
         if (status?.startsWith('0 ') === true) resolve(Buffer.concat(pieces).subarray(5))
         else fail(status === undefined ? unavailable : Number.parseInt(status) || unknown, status ?? this.failure)
       })
+
       call.end(body)
     })
   }

@@ -50,7 +50,8 @@ interface Round {
 
 /** Throws if an invariant is violated, because a run that ends early would distort the result. */
 function play({ plans }: Load): Round {
-  let [simulated, events] = [0, 0]
+  let simulated = 0
+  let events = 0
   const began = process.cpuUsage()
   for (const plan of plans) {
     const outcome = simulate(raftSubject, plan)
@@ -59,6 +60,7 @@ function play({ plans }: Load): Round {
     simulated += outcome.simulated
     events += outcome.trace.count
   }
+
   const { user, system } = process.cpuUsage(began)
   return { hours: simulated / hour, events, seconds: (user + system) / 1e6 }
 }

@@ -55,12 +55,14 @@ async function run(options: Options): Promise<number> {
   const theirs = new LoadedCluster('etcd', etcd(options.etcd), folder, clusterOptions)
   const etcdRestartMs = await restartMs(theirs, options.rounds)
   await theirs.stop()
+
   const ours = new LoadedCluster('synod', options.synod, folder, clusterOptions)
   const synodRestartMs = await restartMs(ours, options.rounds)
   const bareBytes = await bareNodeBytes()
   const memberBytes = Math.max(...ours.members.map(({ pid }) => residentBytes(pid)))
   const { bareMs, getMs } = commandTimes(options, await ours.leader())
   await ours.stop()
+
   console.log(`${firstLine(options.etcd, ['--version'])}; Node.js ${process.versions.node}; medians\n`)
   console.log('| | baseline | its figure | Synod | ratio | target |\n|---|---|---|---|---|---|')
   printRow('`synod get`, ms', 'node', bareMs, getMs, 3)
@@ -104,6 +106,7 @@ async function firstWrite(member: ServerProcess | undefined): Promise<number> {
       if (!(error instanceof CallFailed)) throw error
     }
   }
+
   while (acknowledged[0] === undefined) {
     if (performance.now() > deadline) throw new Error(`no write within ${restartMaxMs} ms of the restart`)
     void put()
@@ -134,6 +137,7 @@ function commandTimes(options: Options, member: ServerProcess): { bareMs: number
     execFileSync(program, args)
     return performance.now() - began
   }
+
   const pairs = Array.from({ length: commandsPerRound * options.rounds }, () => ({
     bare: timed(process.execPath, ['-e', '']),
     get: timed(options.synod.program, get),

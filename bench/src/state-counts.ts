@@ -36,12 +36,14 @@ interface Counts {
 const root = join(import.meta.dirname, '../..')
 const page = join(root, 'verify/state-counts.md')
 const logEngines: ReadonlySet<string> = new Set(['raft', 'multi-paxos'])
+/** A row with at least this many states runs only if it is named. */
 const giant = 20_000_000
+/** A row with at least this many states gets its own thread. */
 const ownThreadFrom = 500_000
 /** This published count comes from a search that merges distinct states. A separate test covers it. */
 const unsound = 'stateright-2pc-5-symmetry'
 
-function published(): Row[] {
+function publishedRows(): Row[] {
   const file = join(root, 'packages/synod/testdata/state-counts/counts.json')
   const rows = JSON.parse(readFileSync(file, 'utf8')) as Published[]
   return rows
@@ -54,7 +56,7 @@ function published(): Row[] {
 }
 
 /** The tables under "Our own models". */
-function own(): Row[] {
+function ownRows(): Row[] {
   const text = readFileSync(page, 'utf8')
   return ownModels.flatMap((model) =>
     publishedCounts(text, model).map(({ bounds, chosen, states, transitions, levels }) => ({
@@ -89,8 +91,10 @@ function check(row: Row): Counts {
   const { states, generated, depth, bytes } = report
   const { id, levels = depth, transitions = generated } = row
   const seconds = (performance.now() - began) / 1000
+
   const problem = row.mustComplete === true ? problemOf(space, report) : undefined
   const isRight = problem === undefined && states === row.states && depth === levels && generated === transitions
+
   console.log(
     `${isRight ? '✓' : '✗'} ${id}: ${states} states (${row.states}), ${generated} transitions, ${depth} levels (${levels}), ` +
       `${seconds.toFixed(1)} s, ${Math.round(states / seconds)}/s, table ${Math.round(bytes / 1e6)} MB`,
@@ -105,6 +109,7 @@ function record({ id, states, transitions, levels, problem }: Counts): boolean {
 
   const [, model, bounds] = /^(\S+) (--.+)$/.exec(id) ?? []
   if (model === undefined || bounds === undefined) return false
+
   const text = readFileSync(page, 'utf8')
   const start = text.indexOf(`\n${bounds}  `, text.indexOf(`synod explore ${model} `)) + 1
   const end = text.indexOf('\n', start)
@@ -126,16 +131,18 @@ async function checkInThread(rows: readonly Row[]): Promise<readonly Counts[]> {
 async function checkAll(rows: readonly Row[]): Promise<void> {
   const large = rows.filter(({ states }) => states >= ownThreadFrom).toSorted((a, b) => b.states - a.states)
   const groups = [rows.filter(({ states }) => states < ownThreadFrom), ...large.map((row) => [row])]
+
   let right = 0
   const updates = process.env['UPDATE'] !== undefined
   await sideBySide(groups, availableParallelism(), checkInThread, (_, results) => {
     for (const counts of results) if (counts.isExpected || (updates && record(counts))) right++
   })
+
   console.log(`${right} of ${rows.length} as published`)
   process.exitCode = right === rows.length ? 0 : 1
 }
 
-const all = [...published(), ...own()]
+const all = [...publishedRows(), ...ownRows()]
 if (parentPort === null) {
   const wanted = process.argv.slice(2)
   const isWanted = ({ id, states }: Row): boolean => {

@@ -63,11 +63,13 @@ describe('the API check', () => {
     ['an unexported type', 'max: number', 'max: bigint'],
   ])('fails when %s changes', (_, before, after) => {
     write('dist/counter.d.ts', counter.replace(before, after))
+
     expect(staleReports(read())).toEqual(stale)
   })
 
   test('fails for the report of an entry point that was removed', () => {
     write('api-report/gone.txt', '')
+
     expect(staleReports(read())).toEqual([expect.stringContaining('gone.txt is out of date')])
   })
 
@@ -75,6 +77,7 @@ describe('the API check', () => {
     rmSync(join(folder, 'dist/counter.d.ts'))
     write('dist/moved/counter.d.ts', counter.replace('Adds one', 'Increments').replace('count;', 'total;'))
     write('dist/api/index.d.ts', entry.replaceAll('../', '../moved/'))
+
     const entries = read()
     expect([...staleReports(entries), ...missingComments(entries)]).toEqual([])
   })
@@ -82,6 +85,7 @@ describe('the API check', () => {
   test('fails when a doc comment or the text of a deprecation is missing', () => {
     write('dist/counter.d.ts', counter.replace('/** Counts. */', ''))
     write('dist/api/index.d.ts', entry.replace('Use `Counter`. ', ''))
+
     expect(missingComments(read()).toSorted()).toEqual([
       'Counter in small has no doc comment',
       'clear in small is deprecated without saying what to use',
@@ -91,8 +95,10 @@ describe('the API check', () => {
   test('exits with 1 until the report is written and every comment is there', () => {
     const exitCode = (...flags: string[]): number | null =>
       spawnSync(process.execPath, [join(import.meta.dirname, 'main.ts'), ...flags, folder]).status
+
     write('dist/counter.d.ts', counter.replace('add(', 'increment('))
     expect([exitCode('--check'), exitCode(), exitCode('--check')]).toEqual([1, 0, 0])
+
     write('dist/counter.d.ts', counter.replace('/** Counts. */', ''))
     expect([exitCode(), exitCode('--check')]).toEqual([1, 1])
   })
@@ -108,11 +114,13 @@ test('the compiler marks a legacy import as deprecated, but not other paths to t
     'Compacted as DocumentedClass': '@synod/client',
     'Compacted as LegacyClass': '@synod/client/cluster',
   }
+
   const program = join(import.meta.dirname, 'user.ts')
   const config = join(import.meta.dirname, 'user.tsconfig.json')
   const lines = Object.entries(imports).map(([name, from]) => `import { ${name} } from '${from}'`)
   const compilerOptions = { module: 'nodenext', customConditions: ['@synod/source'], types: [] }
   const files = { [program]: lines.join('\n'), [config]: JSON.stringify({ compilerOptions, files: [program] }) }
+
   const api = new API({ fs: { readFile: (path) => files[path] } })
   try {
     const project = api.updateSnapshot({ openProjects: [config] }).getProject(config)

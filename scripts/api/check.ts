@@ -3,6 +3,9 @@ import { join } from 'node:path'
 import { reportOf } from './report.ts'
 import { adapted, type EntryPoint } from './surface.ts'
 
+// Checks and writes the API reports in `packages/*/api-report`, which record the signature of everything that a package
+// exports.
+
 /** The text of each report, by its path. */
 function reportsOf(entries: readonly EntryPoint[]): Map<string, string> {
   const exported = new Set(entries.flatMap(({ exports }) => exports.map(({ declaration }) => declaration)))

@@ -56,10 +56,12 @@ export function entryPointsOf(folder: string): Omit<EntryPoint, 'exports'>[] {
 export function readSurface(folders: readonly string[]): EntryPoint[] {
   const entries = folders.flatMap(entryPointsOf)
   const pathOf = ({ folder, file }: (typeof entries)[number]): string => join(folder, 'dist/api', `${file}.d.ts`)
+
   const config = join(import.meta.dirname, 'virtual.tsconfig.json')
   const compilerOptions = { module: 'nodenext', lib: ['es5'], types: [] }
   const text = JSON.stringify({ compilerOptions, files: entries.map(pathOf) })
   const api = new API({ fs: { readFile: (path) => (path === config ? text : undefined) } })
+
   try {
     const project = api.updateSnapshot({ openProjects: [config] }).getProject(config)
     if (project === undefined) throw new Error('the compiler did not open the declaration files')
@@ -70,6 +72,7 @@ export function readSurface(folders: readonly string[]): EntryPoint[] {
   }
 }
 
+/** Turns the compiler's symbols into `Declaration`s. Each symbol gets one, so they can be compared by identity. */
 class SurfaceReader {
   private readonly project: Project
   private readonly declarations = new Map<Symbol, Declaration>()
@@ -83,6 +86,7 @@ class SurfaceReader {
     const file = program.getSourceFile(path)
     const module = file && checker.getSymbolAtLocation(file)
     if (module === undefined) throw new Error(`${path} is missing: run npm run build`)
+
     return checker.getExportsOfModule(module).map((symbol) => {
       const declaration = this.declarationOf(symbol)
       if (declaration === undefined) throw new Error(`${path} exports ${symbol.name}, which has no declaration`)
@@ -97,6 +101,7 @@ class SurfaceReader {
     const symbol = (alias.flags & SymbolFlags.Alias) === 0 ? alias : checker.getAliasedSymbol(alias)
     const known = this.declarations.get(symbol)
     if (known !== undefined) return known
+
     const statements = symbol.declarations
       .filter(({ path }) => !path.includes('/node_modules/'))
       .flatMap((handle) => handle.resolve() ?? [])
@@ -113,6 +118,7 @@ class SurfaceReader {
       mentions: new Set(),
       isAdapter: symbol.declarations.every(({ path }) => path.includes('/api/legacy/')),
     }
+    // Register it before following its references, which may lead back to it.
     this.declarations.set(symbol, declaration)
     for (const used of checker.getSymbolAtLocation(statements.flatMap(identifiersIn))) {
       const mentioned = used && this.declarationOf(used)
@@ -126,6 +132,7 @@ function identifiersIn(node: Node): Node[] {
   if (isIdentifier(node)) return [node]
   // The types behind an internal member are not part of the API.
   if (/^\s*\/\*\* @internal/.test(node.getFullText())) return []
+
   const found: Node[] = []
   node.forEachChild((child) => void found.push(...identifiersIn(child)))
   return found

@@ -18,6 +18,7 @@ const pages = ['dist/site', 'dist/console-page']
 /** What `exitNow` of the server uses in place of `node -e`. */
 const exitWith = "if (process.argv[2] === '--exit-with') process.exit(Number(process.argv[3]));"
 
+/** Returns JavaScript that runs one of the bundle's programs from the executable's assets. */
 function starter(program: string): string {
   return `(${String(runEmbedded)})(${JSON.stringify(commandFolder)}, ${JSON.stringify(program)})`
 }
@@ -27,8 +28,10 @@ function assets(): Map<string, string | Uint8Array> {
   const found = new Map<string, string | Uint8Array>()
   const add = (file: string): unknown =>
     found.set(file.slice(serverFolder.length + 1).replaceAll('\\', '/'), readFileSync(file))
+
   add(join(serverFolder, 'package.json'))
   for (const folder of pages) for (const file of packageFilesIn(join(serverFolder, folder))) add(file)
+
   for (const name of readdirSync(join(serverFolder, commandFolder))) {
     const file = join(serverFolder, commandFolder, name)
     // page.cjs is for browsers.
@@ -39,6 +42,7 @@ function assets(): Map<string, string | Uint8Array> {
       found.set(`${commandFolder}/${name}.cache`, new Script(code).createCachedData())
     }
   }
+
   for (const name of Object.keys(threads)) found.set(`threads/${name}.cjs`, starter(`${name}.cjs`))
   return found
 }
@@ -54,6 +58,7 @@ function build(scratch: string): void {
     disableExperimentalSEAWarning: true,
     assets: Object.fromEntries([...assets()].map(([name, contents], i) => [name, write(String(i), contents)])),
   }
+
   mkdirSync(dirname(output), { recursive: true })
   // A running executable cannot be overwritten, only replaced.
   rmSync(output, { force: true })
@@ -64,6 +69,7 @@ function build(scratch: string): void {
 
 if (!pages.every((folder) => existsSync(join(serverFolder, folder))))
   throw new Error('the pages are not built yet: run npm run build:pages')
+
 await refreshCommand()
 const scratch = mkdtempSync(join(tmpdir(), 'synod-executable-'))
 try {

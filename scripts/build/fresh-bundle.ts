@@ -17,6 +17,7 @@ export async function refreshBundle(options: BuildOptions, program: string, fold
   const built = statSync(program, { throwIfNoEntry: false })?.mtimeMs ?? 0
   const sources = ['src', '../client/src', '../synod/src', '../../scripts/build', ...folders].flatMap(sourcesIn)
   if (sources.every((file) => statSync(file).mtimeMs < built)) return
+
   await (await import('rolldown')).build(options)
   // A file that was edited during the build counts as newer.
   utimesSync(program, began, began)

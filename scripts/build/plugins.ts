@@ -26,6 +26,7 @@ export function plainExports(): Plugin {
       const properties = [...code.matchAll(getter)].map(([, name, value]) => `${name}: ${value}`)
       if (properties.length === 0 || isEntry) return null
       if (code.includes('__esm')) this.error(`${fileName} initializes its exports late, so they cannot be copied`)
+
       // A literal keeps V8's fast layout, which an object loses when many properties are added one by one.
       return {
         code: `${code.replaceAll(getter, '')}\nmodule.exports = { ${properties.join(', ')}, ...exports };`,
@@ -93,12 +94,14 @@ export function licenses(): Plugin {
       modules.push(...Object.keys(dependencies).map((name) => fromPages.resolve(`${name}/package.json`)))
       const found = modules.flatMap((id) => /^.*node_modules[/\\](?:@[^/\\]+[/\\])?[^/\\]+/.exec(id) ?? [])
       const folders = [...new Set(found)].toSorted()
+
       const texts = folders.map((folder) => {
         const file = readdirSync(folder).find((name) => /^licen[cs]e/i.test(name))
         if (file === undefined) this.error(`${folder} has no license file`)
         return `${folder.replace(/^.*node_modules./, '')}\n\n${readFileSync(join(folder, file), 'utf8')}`
       })
       this.emitFile({ type: 'asset', fileName: 'LICENSES.txt', source: texts.join('\n\n') })
+
       const manifests = folders.map((folder): unknown => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')))
       const fields: (keyof BundledPackage)[] = ['name', 'version', 'license']
       this.emitFile({ type: 'asset', fileName: 'packages.json', source: JSON.stringify(manifests, fields) })

@@ -14,16 +14,19 @@ export function runEmbedded(folder: string, program: string): void {
       if (builtin === undefined) throw new Error(`the executable has no module ${name}`)
       return builtin
     }
+
     const known = modules.get(name)
     if (known !== undefined) return known.exports
     const module = { exports: {} }
     modules.set(name, module)
+
     const asset = folder + name.slice(1)
     // No real file can have this path, because the executable is not a directory.
     const filename = join(process.execPath, asset)
     // V8 ignores the compiled code if its flags differ from those of the build.
     const cachedData = new Uint8Array(sea.getRawAsset(`${asset}.cache`))
     const script = new Script(sea.getAsset(asset, 'utf8'), { filename, cachedData })
+
     const run = script.runInThisContext() as (...values: unknown[]) => void
     run(module.exports, load, module, filename, join(filename, '..'))
     return module.exports

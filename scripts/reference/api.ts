@@ -41,8 +41,8 @@ export function apiPages(surface: readonly EntryPoint[]): ApiPage[] {
   // A declaration that several entry points export is described on the page of the first.
   const homes = new Map<Declaration, Home>()
   for (const entry of entries)
-    for (const one of documented(entry))
-      if (!homes.has(one.declaration)) homes.set(one.declaration, { ...one, page: pageOf(entry) })
+    for (const exported of documented(entry))
+      if (!homes.has(exported.declaration)) homes.set(exported.declaration, { ...exported, page: pageOf(entry) })
 
   return entries.map((entry) => ({
     source: sourceOf(entry),
@@ -108,11 +108,14 @@ function entryPage(entry: EntryPoint, homes: Homes): string {
 function section(home: Home, homes: Homes): string {
   const { declaration } = home
   const related = [...declaration.mentions].flatMap((mentioned) => homes.get(adapted(mentioned)) ?? [])
+
+  // Use the names under which the declarations are exported.
   const signature = [home, ...related].reduce(
-    (text, one) => text.replaceAll(new RegExp(`\\b${one.declaration.name}\\b`, 'g'), one.name),
+    (text, mentioned) => text.replaceAll(new RegExp(`\\b${mentioned.declaration.name}\\b`, 'g'), mentioned.name),
     // The members of a union have no names to list them by, so their comments stay in the code.
     kindOf(declaration) === 'type' ? declaration.source : signatureOf(publicSource(declaration)),
   )
+
   return blocks(
     `## ${headingOf(home)}`,
     fromComment(declaration.comment),
@@ -126,16 +129,19 @@ function section(home: Home, homes: Homes): string {
 function membersOf(declaration: Declaration, homes: Homes): string[] {
   const source = publicSource(declaration)
   const member = /(\/\*\*[^]*?\*\/)\s*((?:(?:private|protected|static|abstract|readonly|get|set) )*)(\[.*?\]|[\w$]*)/g
-  const own = [...source.matchAll(member)]
+  const declared = [...source.matchAll(member)]
     .filter(([, , modifiers = '']) => !modifiers.includes('private'))
     .map(([, comment = '', , name = '']) => `${name === '' ? '' : `\`${name}\`: `}${fromComment(comment)}`)
+
   const bases =
     /^.* extends (.*) \{/
       .exec(source)?.[1]
       ?.split(', ')
       .map((base) => base.replace(/<.*/, '')) ?? []
-  const hidden = [...declaration.mentions].filter((one) => bases.includes(one.name) && !homes.has(adapted(one)))
-  return [...own, ...hidden.flatMap((base) => membersOf(base, homes))]
+  const hidden = [...declaration.mentions].filter(
+    (mentioned) => bases.includes(mentioned.name) && !homes.has(adapted(mentioned)),
+  )
+  return [...declared, ...hidden.flatMap((base) => membersOf(base, homes))]
 }
 
 /** Removes the members that are marked as internal or deprecated. A member ends with a semicolon at its own depth. */

@@ -23,6 +23,7 @@ function commandsPage(program: Command): string {
   const groups = [...Map.groupBy(subcommandsOf(program), (command) => command.helpGroup().replace(/:$/, ''))]
   const link = (command: Command): string => `[\`${command.name()}\`](#${anchorOf(pathOf(command))})`
   const shared = optionsOf(subcommand(program, 'put')).filter(({ long }) => clientFlags.has(long))
+
   return blocks(
     '# Commands',
     'This page has the same text as `synod COMMAND --help`. [Configuration](configuration.md) lists the flags of `synod start`.',
@@ -32,17 +33,21 @@ function commandsPage(program: Command): string {
     'Commands that connect to a cluster accept these options.',
     list(shared.map(optionItem)),
     groups.flatMap(([heading, commands]) =>
-      [`## ${heading}`].concat(commands.map((one) => commandSection(one, shared))),
+      [`## ${heading}`].concat(commands.map((command) => commandSection(command, shared))),
     ),
   )
 }
 
 function commandSection(command: Command, shared: readonly Option[], level = '###'): string {
   const options = optionsOf(command)
-  const inherited = new Set(shared.map((one) => options.find((option) => optionItem(option) === optionItem(one))))
+  // A command that has all of the `shared` client options links to their list instead of repeating them.
+  const inherited = new Set(
+    shared.map((sharedOption) => options.find((option) => optionItem(option) === optionItem(sharedOption))),
+  )
   const isClient = !inherited.has(undefined)
-  const own = options.filter((option) => !isClient || !inherited.has(option)).map(optionItem)
-  if (isClient) own.push('The [client options](#client-options)')
+  const optionItems = options.filter((option) => !isClient || !inherited.has(option)).map(optionItem)
+  if (isClient) optionItems.push('The [client options](#client-options)')
+
   const subcommands = subcommandsOf(command)
   return blocks(
     `${level} ${pathOf(command)}`,
@@ -50,9 +55,9 @@ function commandSection(command: Command, shared: readonly Option[], level = '##
     subcommands.length > 0 ? '' : fenced('text', help.commandUsage(command)),
     pathOf(command) === 'synod start'
       ? '[Configuration](configuration.md) lists its options.'
-      : list([...command.registeredArguments.flatMap(argumentItems), ...own]),
+      : list([...command.registeredArguments.flatMap(argumentItems), ...optionItems]),
     fenced('text', notesOf(command)),
-    subcommands.map((one) => commandSection(one, shared, '####')),
+    subcommands.map((child) => commandSection(child, shared, '####')),
   )
 }
 

@@ -69,6 +69,7 @@ function tagProblems(tag: string): string[] {
       .filter((field) => manifest.has(field) && `v${String(manifest.get(field))}` !== tag)
       .map((field) => `${file} has ${field} ${String(manifest.get(field))}`)
   })
+
   const heading = /^## (\S+)/m.exec(readFileSync(join(root, 'CHANGELOG.md'), 'utf8'))?.[1]
   if (`v${heading}` !== tag) problems.push(`the first section of CHANGELOG.md is "${heading}"`)
   if (!/^[\da-f]+$/.test(sourceCommit())) problems.push('the source is not a clone without uncommitted changes')
@@ -92,9 +93,11 @@ if (parts.some((part) => part !== 'chart')) {
   run('npm', 'run', 'build:command')
   run('npm', 'run', 'build:pages')
 }
+
 if (parts.includes('executable') || parts.includes('archive')) buildExecutable()
 if (parts.includes('archive')) buildArchive()
 if (parts.includes('packages')) buildPackages()
 if (parts.includes('chart')) buildChart(image)
+
 writeChecksums()
 console.log(`Built Synod ${version} (${parts.join(', ')}) in ${releaseFolder}`)

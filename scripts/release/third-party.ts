@@ -18,6 +18,7 @@ export function thirdPartyLicenses(): string {
 function nodeLicense(): string {
   const installed = join(process.execPath, '../../LICENSE')
   if (existsSync(installed)) return readFileSync(installed, 'utf8')
+
   using scratch = mkdtempDisposableSync(join(tmpdir(), 'synod-release-'))
   const options = { cwd: scratch.path, encoding: 'utf8' } as const
   const spec = `node-${process.platform}-${process.arch}@${process.versions.node}`

@@ -62,6 +62,7 @@ export function collectPages(root: string, apiPages: readonly ApiPage[]): SiteFi
   return files
 }
 
+/** The path on the site for a path in the repository. A source file such as `a.ts` becomes the page `a-ts.md`. */
 function sitePath(path: string, isFolder: boolean): string {
   const place = path.startsWith('docs/')
     ? path.slice('docs/'.length)
@@ -101,11 +102,13 @@ export function sidebarOf(read: (page: string) => string): DefaultTheme.SidebarI
       text: text.replaceAll('`', ''),
       link: join(folder, link),
     }))
+
   const withSubpages = (item: { text: string; link: string }): DefaultTheme.SidebarItem => {
     const page = item.link.replace(/#.*/, '')
     const items = itemsOf(read(page), dirname(page)).filter(({ link }) => `${dirname(link)}.md` === page)
     return items.length === 0 ? item : { ...item, items, collapsed: true }
   }
+
   return read('index.md')
     .split(/^## /m)
     .slice(1)

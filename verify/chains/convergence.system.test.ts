@@ -40,6 +40,7 @@ beforeAll(async () => {
 
 afterAll(() => rmSync(root, { recursive: true }))
 
+/** The processes of one chain's nodes (node-process.ts), which the test starts, kills and polls. */
 class Network {
   private readonly processes = new Map<string, ChildProcess>()
   private readonly shared: Omit<NodeSettings, 'node' | 'data' | 'unreachable' | 'clock'>
@@ -84,7 +85,7 @@ class Network {
       if (reports.length === nodes.length && holds(reports)) return reports
 
       if (polls === pollsMax) {
-        const heads = responses.map((one) => one && summaryOf(one))
+        const heads = responses.map((report) => report && summaryOf(report))
         throw new Error(`expected that ${what}, but ${nodes.join(', ')} report ${JSON.stringify(heads)}`)
       }
       await sleep(pollMs)

@@ -25,11 +25,12 @@ function signaturesOf(name: string): Signs {
 }
 
 /** Adds signatures and the chain's clock to an environment, and makes it lose the messages to unreachable nodes. */
-function wired<Message, Durable>(
+function adaptEnvironment<Message, Durable>(
   env: MachineEnvironment<Message, Durable>,
 ): MachineEnvironment<Message, Durable> & Signs {
   const signatures = signaturesOf(settings.node)
   const { send, sendAhead, setTimer } = env
+
   return Object.assign(env, {
     sign: signatures.sign.bind(signatures),
     verify: signatures.verify.bind(signatures),
@@ -56,7 +57,7 @@ async function start(): Promise<RunningParticipant<ChainNode>> {
         ...host,
         hashRate: 640,
         codec: proofOfWorkCodec,
-        make: (env, nodes) => new ProofOfWork(wired(env), nodes, options),
+        make: (env, nodes) => new ProofOfWork(adaptEnvironment(env), nodes, options),
       })
     }
     case 'proof-of-stake': {
@@ -65,7 +66,7 @@ async function start(): Promise<RunningParticipant<ChainNode>> {
       return runParticipant({
         ...host,
         codec: proofOfStakeCodec,
-        make: (env, nodes) => new ProofOfStake(wired(env), nodes, options),
+        make: (env, nodes) => new ProofOfStake(adaptEnvironment(env), nodes, options),
       })
     }
     case 'delegated-proof-of-stake': {
@@ -74,7 +75,7 @@ async function start(): Promise<RunningParticipant<ChainNode>> {
       return runParticipant({
         ...host,
         codec: delegatedProofOfStakeCodec,
-        make: (env, nodes) => new DelegatedProofOfStake(wired(env), nodes, options),
+        make: (env, nodes) => new DelegatedProofOfStake(adaptEnvironment(env), nodes, options),
       })
     }
   }
@@ -97,9 +98,11 @@ function handle(node: ChainNode, request: Request): Report {
 }
 
 const participant = await start()
+
 process.on('message', (request: Request) => {
   const report = participant.call((node) => handle(node, request))
   process.send?.(report ?? 'not admitted')
 })
 process.on('disconnect', () => process.exit())
+
 process.send?.('started')

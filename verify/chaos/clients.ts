@@ -7,7 +7,10 @@ import { Requests } from './requests.ts'
 import { Watchers } from './watchers.ts'
 import { Workload, type WorkloadOptions } from './workload.ts'
 
-/** All clients of a run: readers and writers, watchers, and lock holders. */
+/**
+ * All clients of a chaos run: readers and writers, watchers, and lock holders. They start at once, and record what they
+ * see. At the end of the run, `check` compares those records with the store's final history.
+ */
 export class Clients {
   private readonly requests = new Requests()
   private readonly workload: Workload
@@ -20,6 +23,7 @@ export class Clients {
     this.watchers = new Watchers(options.ports)
     this.holders = new LockHolders(options, this.requests)
     this.frozen = new FrozenHolders(options)
+
     this.workload.start()
     this.holders.start()
     this.frozen.start(options.holderProgram)

@@ -33,12 +33,14 @@ export class ClusterMembers {
 
   /** Starts the members of a new cluster. */
   async startCluster(count: number): Promise<void> {
-    const places: MemberAddress[] = []
-    for (let i = 0; i < count; i++) places.push(await this.newPlace())
+    const addresses: MemberAddress[] = []
+    for (let i = 0; i < count; i++) addresses.push(await this.newPlace())
+
     const { signs, directory } = this.options
-    const names = places.map(({ name }) => name)
+    const names = addresses.map(({ name }) => name)
     if (signs) this.keysOf = createSigningKeys(join(directory, 'keys'), names)
-    for (const place of places) this.start(this.process(place, places, []))
+
+    for (const place of addresses) this.start(this.process(place, addresses, []))
   }
 
   /** Allocates a new member's name and ports, including its proxy port. */
@@ -71,6 +73,7 @@ export class ClusterMembers {
       if (exitCode === 1 && /cannot get the membership|has no member at/.test(member.logTail(12))) member.start()
       else if (!this.mayExit.has(member) || exitCode !== 0) this.options.exited(member, how)
     }
+
     this.current.push(member)
     member.start()
     this.options.started(member)
@@ -85,6 +88,7 @@ export class ClusterMembers {
   remove(member: ServerProcess): void {
     const at = this.current.indexOf(member)
     if (at < 0) return
+
     this.current.splice(at, 1)
     this.removed.push(member)
   }

@@ -66,8 +66,8 @@ export class Faults {
   private networkBroken = false
   private networkFaultsSuspended = false
 
-  constructor(victims: FaultTargets, seed: number) {
-    this.targets = victims
+  constructor(targets: FaultTargets, seed: number) {
+    this.targets = targets
     this.rng = seeded(seed)
     this.networkRng = seeded(seed + 1)
     this.stopping = new Promise((resolve) => (this.wake = resolve))
@@ -84,6 +84,7 @@ export class Faults {
     this.stopped = true
     this.wake()
     await this.running
+
     this.targets.network.heal()
     for (const member of this.targets.members) {
       member.thaw()
@@ -95,8 +96,9 @@ export class Faults {
     for (;;) {
       await this.sleep(between(this.rng, pauseMs))
       if (this.stopped) return
+
       const kind = processFaults[choose(this.rng, processFaults.length)] ?? 'kill the leader'
-      this.note(kind)
+      this.recordFault(kind)
       await this.processFault(kind)
     }
   }
@@ -106,10 +108,12 @@ export class Faults {
       await this.sleep(between(this.networkRng, pauseMs))
       if (this.stopped) return
       if (this.networkFaultsSuspended) continue
+
       const kind = networkFaults[choose(this.networkRng, networkFaults.length)] ?? 'cut one link'
-      this.note(kind)
+      this.recordFault(kind)
       this.networkBroken = true
       this.networkFault(kind)
+
       await this.sleep(between(this.networkRng, durationMs))
       this.targets.network.heal()
       this.networkBroken = false
@@ -118,14 +122,15 @@ export class Faults {
 
   private async processFault(kind: ProcessFault): Promise<void> {
     const { members } = this.targets
-    const lasts = between(this.rng, durationMs)
+    const lastsMs = between(this.rng, durationMs)
+
     switch (kind) {
       case 'kill the leader':
-        return this.killLeader(lasts)
+        return this.killLeader(lastsMs)
       case 'kill a follower':
-        return this.kill([this.follower(this.rng)], lasts)
+        return this.kill([this.follower(this.rng)], lastsMs)
       case 'kill all':
-        return this.kill([...members], lasts / 4)
+        return this.kill([...members], lastsMs / 4)
       case 'kill repeatedly': {
         // This may kill the member again during its recovery.
         const victim = members[choose(this.rng, members.length)]
@@ -134,37 +139,40 @@ export class Faults {
         return
       }
       case 'freeze the leader':
-        return this.freeze([this.leader(this.rng)], lasts)
+        return this.freeze([this.leader(this.rng)], lastsMs)
       case 'freeze a follower':
-        return this.freeze([this.follower(this.rng)], lasts)
+        return this.freeze([this.follower(this.rng)], lastsMs)
       case 'freeze all':
-        return this.freeze([...members], lasts / 4)
+        return this.freeze([...members], lastsMs / 4)
     }
   }
 
   private networkFault(kind: NetworkFault): void {
     const { members, network } = this.targets
+    // The parameters are drawn for every kind of fault, even if it does not use them.
     const rng = this.networkRng
     const leader = this.leader(rng).name
     const from = members[choose(rng, members.length)]?.name ?? leader
-    const others = (one: string): string[] => members.map(({ name }) => name).filter((name) => name !== one)
-    const to = others(from)[choose(rng, members.length - 1)] ?? leader
+    const othersThan = (member: string): string[] => members.map(({ name }) => name).filter((name) => name !== member)
+    const to = othersThan(from)[choose(rng, members.length - 1)] ?? leader
     const delayMs = 5 + choose(rng, 200)
-    const each = (pairs: readonly (readonly [string, string])[], act: (a: string, b: string) => void): void => {
+
+    const forEachLink = (pairs: readonly (readonly [string, string])[], act: (a: string, b: string) => void): void => {
       for (const [a, b] of pairs) act(a, b)
     }
     const cut = (a: string, b: string): void => network.cut(a, b)
-    const out = (one: string): [string, string][] => others(one).map((other) => [one, other])
-    const into = (one: string): [string, string][] => others(one).map((other) => [other, one])
+    const linksFrom = (member: string): [string, string][] => othersThan(member).map((other) => [member, other])
+    const linksTo = (member: string): [string, string][] => othersThan(member).map((other) => [other, member])
+
     switch (kind) {
       case 'isolate the leader':
-        return each([...out(leader), ...into(leader)], cut)
+        return forEachLink([...linksFrom(leader), ...linksTo(leader)], cut)
       case 'isolate a follower': {
         const follower = this.follower(rng).name
-        return each([...out(follower), ...into(follower)], cut)
+        return forEachLink([...linksFrom(follower), ...linksTo(follower)], cut)
       }
       case 'cut one link':
-        return each(
+        return forEachLink(
           [
             [from, to],
             [to, from],
@@ -174,11 +182,11 @@ export class Faults {
       case 'cut one direction':
         return cut(from, to)
       case 'cut links to the leader':
-        return each(into(leader), cut)
+        return forEachLink(linksTo(leader), cut)
       case 'cut links from the leader':
-        return each(out(leader), cut)
+        return forEachLink(linksFrom(leader), cut)
       case 'delay one link':
-        return each(
+        return forEachLink(
           [
             [from, to],
             [to, from],
@@ -186,8 +194,8 @@ export class Faults {
           (a, b) => network.delay(a, b, delayMs),
         )
       case 'delay all links':
-        return each(
-          members.flatMap(({ name }) => out(name)),
+        return forEachLink(
+          members.flatMap(({ name }) => linksFrom(name)),
           (a, b) => network.delay(a, b, delayMs),
         )
       case 'reset all connections':
@@ -200,8 +208,10 @@ export class Faults {
     const { meter } = this.targets
     this.networkFaultsSuspended = true
     while (this.networkBroken && !this.stopped) await this.sleep(50)
+
     // Members that were partitioned need time to catch up.
     await this.sleep(2500)
+
     const leader = this.leader(this.rng)
     const served = this.stopped ? Promise.resolve(true) : meter.leaderDies(20_000)
     const dead = this.kill([leader], downMs)
@@ -209,6 +219,7 @@ export class Faults {
       const states = await Promise.all(this.targets.members.map(stateOf))
       this.targets.log(`no write succeeded for 20 s after the leader was killed: ${states.join(', ')}`)
     }
+
     this.networkFaultsSuspended = false
     await dead
   }
@@ -216,6 +227,7 @@ export class Faults {
   private async kill(victims: readonly ServerProcess[], downMs: number, thenMs = 0): Promise<void> {
     await Promise.all(victims.map((victim) => victim.kill()))
     await this.sleep(downMs)
+
     // Do not restart a member that was removed or replaced in the meantime.
     for (const victim of victims) if (this.targets.members.includes(victim) && !victim.running) victim.start()
     await this.sleep(thenMs)
@@ -240,7 +252,7 @@ export class Faults {
     return followers[choose(rng, followers.length)] ?? leader
   }
 
-  private note(kind: string): void {
+  private recordFault(kind: string): void {
     this.counts.set(kind, (this.counts.get(kind) ?? 0) + 1)
     this.targets.log(kind)
   }
@@ -252,6 +264,7 @@ export class Faults {
   }
 }
 
+/** Draws a value from the range. Squaring makes low values more likely. */
 function between(rng: RandomState, { min, max }: { readonly min: number; readonly max: number }): number {
   return min + (max - min) * random(rng) ** 2
 }
@@ -259,6 +272,7 @@ function between(rng: RandomState, { min, max }: { readonly min: number; readonl
 /** Describes a member's role and term, to help explain an outage. */
 async function stateOf(member: ServerProcess): Promise<string> {
   if (!member.running) return `${member.name} is down`
+
   try {
     const { memberId, leader, raftTerm } = await member.status(1000)
     const follows = leader === memberId ? 'leads' : leader === 0n ? 'has no leader' : 'follows'

@@ -10,6 +10,7 @@ export type HolderReport =
   | { readonly type: 'held' | 'write'; readonly token: number; readonly at: number }
   | { readonly type: 'done' }
 
+/** The TTL of the lock's lease, in seconds. */
 const ttl = 2
 const writesMax = 200
 const pauseMs = 10
@@ -27,6 +28,7 @@ async function takeLock(endpoints: readonly string[]): Promise<void> {
     // Read the signal once, like a program that passes it to other code.
     const { signal, token } = lock
     report({ type: 'held', token, at: now() })
+
     for (let writes = 0; writes < writesMax; writes++) {
       // Take the time first: if the signal is not aborted afterwards, the lock was held at that time.
       const at = now()
@@ -36,6 +38,7 @@ async function takeLock(endpoints: readonly string[]): Promise<void> {
       // A response that arrives while the process is frozen wakes it before its timers do.
       await client.get(lock.key)
     }
+
     await lock.release()
   } catch (error) {
     // These errors are expected while members are killed. A lock that is not released expires with its lease.
@@ -43,6 +46,7 @@ async function takeLock(endpoints: readonly string[]): Promise<void> {
   } finally {
     client.close()
   }
+
   report({ type: 'done' })
 }
 

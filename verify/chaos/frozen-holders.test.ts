@@ -4,17 +4,17 @@ import { checkHolds } from './frozen-holders.ts'
 // The check must detect two clients that hold a lock at the same time.
 
 test.each([
-  { what: 'in turn', second: { token: 5, from: 30, until: 40 }, broken: [] },
+  { what: 'in turn', second: { token: 5, from: 30, until: 40 }, violations: [] },
   {
     what: 'at the same time',
     second: { token: 5, from: 15, until: 40 },
-    broken: ['the signal of token 3 allows a write 5 ms after token 5 has the lock'],
+    violations: ['the signal of token 3 allows a write 5 ms after token 5 has the lock'],
   },
   {
     what: 'with the same token',
     second: { token: 3, from: 30, until: 40 },
-    broken: ['the holder after token 3 has token 3'],
+    violations: ['the holder after token 3 has token 3'],
   },
-])('two clients hold a lock $what', ({ second, broken }) => {
-  expect(checkHolds([second, { token: 3, from: 10, until: 20 }])).toEqual(broken)
+])('two clients hold a lock $what', ({ second, violations }) => {
+  expect(checkHolds([second, { token: 3, from: 10, until: 20 }])).toEqual(violations)
 })

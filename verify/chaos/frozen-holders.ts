@@ -34,7 +34,7 @@ export class FrozenHolders {
   private readonly children: ChildProcess[] = []
   private readonly failures: string[] = []
   private holder: ChildProcess | undefined
-  private greatest = 0
+  private highestToken = 0
   private readonly end = new AbortController()
   private freezing: Promise<void> = Promise.resolve()
 
@@ -55,6 +55,7 @@ export class FrozenHolders {
       })
       this.takeLock(child)
     }
+
     this.freezing = this.freeze()
   }
 
@@ -64,16 +65,19 @@ export class FrozenHolders {
 
   private receive(child: ChildProcess, message: HolderReport): void {
     if (message.type === 'done') return this.takeLock(child)
+
     const { type, token, at } = message
     if (type === 'held') {
       this.holder = child
       this.holds.push({ token, from: at, until: at })
       return
     }
+
     const hold = this.holds.find((one) => one.token === token)
     if (hold !== undefined) hold.until = at
-    if (token < this.greatest) this.refused++
-    else this.greatest = token
+
+    if (token < this.highestToken) this.refused++
+    else this.highestToken = token
   }
 
   /** Repeatedly freezes the lock holder, often for longer than its lease's TTL. */
@@ -83,6 +87,7 @@ export class FrozenHolders {
       await sleep(random(this.rng) * thawedMs)
       const { holder } = this
       if (holder === undefined) continue
+
       this.freezes++
       holder.kill('SIGSTOP')
       await sleep(frozenMs.min + choose(this.rng, frozenMs.span))
@@ -95,6 +100,7 @@ export class FrozenHolders {
     this.end.abort()
     await this.freezing
     for (const child of this.children) child.kill('SIGKILL')
+
     const client = connect(
       this.ports().map((port) => `127.0.0.1:${port}`),
       { timeout: 1000 },
@@ -123,16 +129,20 @@ async function isFree(client: Client): Promise<boolean> {
 
 /** Checks that fencing tokens increase, and that each holder stopped writing before the next acquired the lock. */
 export function checkHolds(holds: readonly Hold[]): string[] {
-  const found: string[] = []
-  const inTurn = holds.toSorted((a, b) => a.from - b.from)
-  for (const [i, { token, from }] of inTurn.entries()) {
-    const before = inTurn[i - 1]
-    if (before === undefined) continue
-    if (before.token >= token) found.push(`the holder after token ${before.token} has token ${token}`)
-    if (before.until >= from) {
-      const late = Math.ceil(before.until - from)
-      found.push(`the signal of token ${before.token} allows a write ${late} ms after token ${token} has the lock`)
+  const violations: string[] = []
+  const byStart = holds.toSorted((a, b) => a.from - b.from)
+  for (const [i, { token, from }] of byStart.entries()) {
+    const previous = byStart[i - 1]
+    if (previous === undefined) continue
+
+    if (previous.token >= token) violations.push(`the holder after token ${previous.token} has token ${token}`)
+    if (previous.until >= from) {
+      const lateMs = Math.ceil(previous.until - from)
+      violations.push(
+        `the signal of token ${previous.token} allows a write ${lateMs} ms after token ${token} has the lock`,
+      )
     }
   }
-  return found
+
+  return violations
 }

@@ -11,6 +11,9 @@ import {
   type Version,
 } from './history.ts'
 
+// Tests the checker of the chaos runs. Each test writes a small history with a `Recorder`, usually adds one defect, and
+// compares the names of the rules that the checker reports.
+
 /** A correct store that records its clients' operations. */
 class Recorder {
   readonly operations: Operation[] = []
@@ -41,6 +44,7 @@ class Recorder {
     this.revision = revision
   }
 
+  /** Records an operation with any outcome, without applying it. */
   record(request: Request, outcome: Outcome, invoked: number = this.clock++): void {
     this.operations.push({ client: 1, request, invoked, completed: this.clock++, outcome })
   }
@@ -54,9 +58,9 @@ class Recorder {
 
   remove(key: string): void {
     const invoked = this.clock++
-    const there = this.state.has(key)
+    const existed = this.state.has(key)
     this.apply([{ key, value: undefined }])
-    this.record({ type: 'delete', key }, ok(this.revision, there), invoked)
+    this.record({ type: 'delete', key }, ok(this.revision, existed), invoked)
   }
 
   read(...keys: string[]): void {
@@ -65,6 +69,7 @@ class Recorder {
     this.record({ type: 'read', keys, serializable: false }, ok(this.revision, false, found), invoked)
   }
 
+  /** The names of the violated rules. */
   rules(): string[] {
     return check(this.operations, this.history).map(({ rule }) => rule)
   }
@@ -91,7 +96,18 @@ function twoPuts(): Recorder {
 
 describe('a valid history', () => {
   test('has no violations for any sequence of operations', () => {
-    const step = fc.record({ kind: fc.nat(7), key: fc.constantFrom('a', 'b', 'c'), applied: fc.boolean() })
+    const kinds = fc.constantFrom(
+      'put',
+      'delete',
+      'read',
+      'rejected write',
+      'unknown write',
+      'unknown delete',
+      'guard holds',
+      'guard fails',
+    )
+    const step = fc.record({ kind: kinds, key: fc.constantFrom('a', 'b', 'c'), applied: fc.boolean() })
+
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const run = new Recorder()
@@ -100,22 +116,24 @@ describe('a valid history', () => {
             { key, value: `v${index}` },
             { key: 'other', value: index % 2 === 0 ? undefined : `w${index}` },
           ]
-          if (kind === 0) run.put(key, `v${index}`)
-          else if (kind === 1) run.remove(key)
-          else if (kind === 2) run.read('a', 'b', 'c')
-          else if (kind === 3) run.record(write(changes), rejected)
-          else if (kind === 4) {
+          if (kind === 'put') run.put(key, `v${index}`)
+          else if (kind === 'delete') run.remove(key)
+          else if (kind === 'read') run.read('a', 'b', 'c')
+          else if (kind === 'rejected write') run.record(write(changes), rejected)
+          else if (kind === 'unknown write') {
             run.record(write(changes), unknown)
             if (applied) run.apply(changes)
-          } else if (kind === 5) {
+          } else if (kind === 'unknown delete') {
             run.record({ type: 'delete', key }, unknown)
             if (applied) run.apply([{ key, value: undefined }])
-          } else if (kind === 6) run.put(key, `v${index}`, { key, modRevision: run.state.get(key)?.modRevision ?? 0 })
-          else {
+          } else if (kind === 'guard holds') {
+            run.put(key, `v${index}`, { key, modRevision: run.state.get(key)?.modRevision ?? 0 })
+          } else {
             const found = [...run.state.values()].filter((version) => version.key === key)
             run.record(write(changes, { key, modRevision: 999 }), ok(run.revision, false, found))
           }
         }
+
         expect(check(run.operations, run.history)).toEqual([])
       }),
       { numRuns: 200 },
@@ -130,14 +148,16 @@ describe('a valid history', () => {
       { client: 1, request: write([{ key: 'a', value: 'second' }]), invoked: 0, completed: 2, outcome: ok(3, true) },
       { client: 2, request: write([{ key: 'a', value: 'first' }]), invoked: 1, completed: 3, outcome: ok(2, true) },
     )
+
     expect(run.rules()).toEqual([])
   })
 
   test('may return stale data to a serializable read, and a requested past revision to any read', () => {
     const run = twoPuts()
-    const one = { key: 'a', value: '1', createRevision: 2, modRevision: 2, version: 1 }
-    run.record({ type: 'read', keys: ['a', 'b'], serializable: true }, ok(2, false, [one]))
-    run.record({ type: 'read', keys: ['a', 'b'], serializable: false, at: 2 }, ok(3, false, [one]))
+    const firstVersion = { key: 'a', value: '1', createRevision: 2, modRevision: 2, version: 1 }
+    run.record({ type: 'read', keys: ['a', 'b'], serializable: true }, ok(2, false, [firstVersion]))
+    run.record({ type: 'read', keys: ['a', 'b'], serializable: false, at: 2 }, ok(3, false, [firstVersion]))
+
     expect(run.rules()).toEqual([])
   })
 })
@@ -146,12 +166,14 @@ describe('a violation is reported if', () => {
   test('an acknowledged write is missing', () => {
     const run = twoPuts()
     run.record(write([{ key: 'a', value: 'lost' }]), ok(3, true))
+
     expect(run.rules()).toContain('an acknowledged write is never lost')
   })
 
   test('the last acknowledged write is missing, and its revision with it', () => {
     const run = twoPuts()
     run.history.pop()
+
     expect(run.rules()).toEqual(['an acknowledged revision is never lost'])
   })
 
@@ -161,6 +183,7 @@ describe('a violation is reported if', () => {
     run.record(write([{ key: 'a', value: 'moved' }]), ok(5, true))
     run.apply([{ key: 'c', value: 'between' }])
     run.record(write([{ key: 'c', value: 'between' }]), unknown)
+
     expect(run.rules()).toContain('an acknowledged write is never lost')
   })
 
@@ -168,6 +191,7 @@ describe('a violation is reported if', () => {
     const run = twoPuts()
     const stale = { key: 'a', value: '1', createRevision: 2, modRevision: 2, version: 1 }
     run.record({ type: 'read', keys: ['a'], serializable: false }, ok(2, false, [stale]))
+
     expect(run.rules()).toEqual(['a read is never stale'])
   })
 
@@ -177,6 +201,7 @@ describe('a violation is reported if', () => {
     run.apply([{ key: 'a', value: '1' }])
     run.read('a')
     run.record({ type: 'read', keys: ['a'], serializable: false }, ok(1, false))
+
     expect(run.rules()).toEqual(['a read is never stale'])
   })
 
@@ -189,6 +214,7 @@ describe('a violation is reported if', () => {
     const run = twoPuts()
     const shown = { key: 'a', value: '1', createRevision: 2, modRevision: 2, version: 1, ...wrong }
     run.record({ type: 'read', keys: ['a'], serializable: true }, ok(3, false, [shown]))
+
     expect(run.rules()).toEqual(['a read is exact at its revision'])
   })
 
@@ -196,6 +222,7 @@ describe('a violation is reported if', () => {
     const run = twoPuts()
     run.record({ type: 'read', keys: ['a'], serializable: false }, ok(3, false))
     run.record({ type: 'read', keys: [], serializable: false }, ok(3, false, [...run.state.values()].slice(0, 1)))
+
     expect(run.rules()).toEqual(['a read is exact at its revision', 'a read is exact at its revision'])
   })
 
@@ -204,6 +231,7 @@ describe('a violation is reported if', () => {
     run.record(write([{ key: 'a', value: 'again' }]), unknown)
     run.apply([{ key: 'a', value: 'again' }])
     run.apply([{ key: 'a', value: 'again' }])
+
     const violations = check(run.operations, run.history)
     expect(violations.map(({ rule }) => rule)).toContain('a write is applied at most once')
     expect(violations[0]?.operations).toEqual([run.operations[2]])
@@ -215,12 +243,14 @@ describe('a violation is reported if', () => {
     run.apply([{ key: 'a', value: undefined }])
     run.put('a', '3')
     run.apply([{ key: 'a', value: undefined }])
+
     expect(run.rules()).toEqual(['every change was requested'])
   })
 
   test('two writes are acknowledged at the same revision', () => {
     const run = twoPuts()
     run.record(write([{ key: 'b', value: '2' }]), ok(3, true), 2)
+
     expect(run.rules()).toContain('a revision belongs to one write')
   })
 
@@ -229,6 +259,7 @@ describe('a violation is reported if', () => {
     const [first] = run.operations
     if (first === undefined) throw new Error('nothing was recorded')
     run.operations[0] = { ...first, invoked: 90, completed: 91 }
+
     expect(run.rules()).toEqual(['revisions respect real time'])
   })
 
@@ -237,6 +268,7 @@ describe('a violation is reported if', () => {
     run.apply([{ key: 'a', value: 'early' }])
     run.put('b', '2')
     run.record(write([{ key: 'a', value: 'early' }]), unknown)
+
     expect(run.rules()).toEqual(['revisions respect real time'])
   })
 
@@ -245,6 +277,7 @@ describe('a violation is reported if', () => {
     run.apply([{ key: 'a', value: undefined }])
     run.put('b', '3')
     run.record({ type: 'delete', key: 'a' }, unknown)
+
     expect(run.rules()).toEqual(['every change was requested'])
   })
 
@@ -252,6 +285,7 @@ describe('a violation is reported if', () => {
     const run = twoPuts()
     run.record(write([{ key: 'a', value: 'refused' }]), rejected)
     run.apply([{ key: 'a', value: 'refused' }])
+
     expect(run.rules()).toEqual(['a rejected write is never applied'])
   })
 
@@ -259,18 +293,21 @@ describe('a violation is reported if', () => {
     const run = twoPuts()
     run.record({ type: 'delete', key: 'a' }, rejected)
     run.apply([{ key: 'a', value: undefined }])
+
     expect(run.rules()).toEqual(['every change was requested'])
   })
 
   test('an acknowledged deletion deleted nothing', () => {
     const run = twoPuts()
     run.record({ type: 'delete', key: 'c' }, ok(3, true))
+
     expect(run.rules()).toContain('a write is applied atomically')
   })
 
   test('a deletion reports that an existing key was absent', () => {
     const run = twoPuts()
     run.record({ type: 'delete', key: 'a' }, ok(3, false))
+
     expect(run.rules()).toEqual(['a read is exact at its revision'])
   })
 
@@ -288,6 +325,7 @@ describe('a violation is reported if', () => {
       outcome,
       0,
     )
+
     expect(run.rules()).toEqual(['a write is applied atomically'])
   })
 
@@ -298,35 +336,47 @@ describe('a violation is reported if', () => {
       write([{ key: 'c', value: '4' }], { key: 'a', modRevision: 2 }),
       ok(4, false, [...run.state.values()].slice(0, 1)),
     )
+
     expect(run.rules()).toEqual(['a comparison has the correct result', 'a comparison has the correct result'])
   })
 
   test('a write without a condition changed nothing', () => {
     const run = twoPuts()
     run.record(write([{ key: 'a', value: '9' }]), ok(3, false))
+
     expect(run.rules()).toEqual(['a comparison has the correct result'])
   })
 
-  test('the history has a gap, an empty revision, or a wrong version', () => {
-    const gap = twoPuts()
-    gap.history.shift()
-    expect(gap.rules()).toContain('the history is consistent')
-    const empty = twoPuts()
-    empty.history.push({ revision: 4, puts: [], deleted: [] })
-    expect(empty.rules()).toContain('the history is consistent')
-    const wrong = new Recorder()
-    wrong.put('a', '1')
-    wrong.history[0] = {
+  test('the history has a gap', () => {
+    const run = twoPuts()
+    run.history.shift()
+
+    expect(run.rules()).toContain('the history is consistent')
+  })
+
+  test('the history has an empty revision', () => {
+    const run = twoPuts()
+    run.history.push({ revision: 4, puts: [], deleted: [] })
+
+    expect(run.rules()).toContain('the history is consistent')
+  })
+
+  test('the history has a wrong version', () => {
+    const run = new Recorder()
+    run.put('a', '1')
+    run.history[0] = {
       revision: 2,
       deleted: [],
       puts: [{ key: 'a', value: '1', createRevision: 2, modRevision: 2, version: 2 }],
     }
-    expect(wrong.rules()).toContain('the history is consistent')
+
+    expect(run.rules()).toContain('the history is consistent')
   })
 
   test('the history has a change that no operation asked for', () => {
     const run = twoPuts()
     run.apply([{ key: 'a', value: 'from nowhere' }])
+
     expect(run.rules()).toEqual(['every change was requested'])
   })
 })

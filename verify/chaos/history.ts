@@ -88,12 +88,16 @@ export function check(operations: readonly Operation[], history: readonly Revisi
     if (operation.request.type !== 'write') continue
     for (const { value } of operation.request.changes) if (value !== undefined) writers.set(value, operation)
   }
+
   const timeline = new Timeline(history, writers)
   const checker = new Checker(timeline)
-  checker.realTime(operations)
+  checker.computeFloors(operations)
   for (const operation of operations) checker.operation(operation)
-  checker.deletions()
-  checker.unexplained(new Set(operations.flatMap(({ request }) => (request.type === 'lock' ? [lockKey(request)] : []))))
+  checker.attributeDeletions()
+
+  checker.reportUnexplained(
+    new Set(operations.flatMap(({ request }) => (request.type === 'lock' ? [lockKey(request)] : []))),
+  )
   return [...timeline.violations, ...checker.violations]
 }
 
@@ -112,22 +116,28 @@ class Timeline {
 
   constructor(history: readonly Revision[], writers: ReadonlyMap<string, Operation>) {
     this.writers = writers
+
     let expected = emptyRevision
     for (const revision of history) {
       expected++
-      if (revision.revision !== expected) this.broken(`revision ${expected} is missing: ${revision.revision} follows`)
+      if (revision.revision !== expected)
+        this.reportInconsistency(`revision ${expected} is missing: ${revision.revision} follows`)
       expected = revision.revision
       this.revisions.set(revision.revision, revision)
-      if (revision.puts.length + revision.deleted.length === 0) this.broken(`revision ${expected} changed nothing`)
+      if (revision.puts.length + revision.deleted.length === 0)
+        this.reportInconsistency(`revision ${expected} changed nothing`)
       for (const put of revision.puts) this.put(put, revision.revision)
       for (const key of revision.deleted) this.remove(key, revision.revision)
     }
+
     this.last = expected
   }
 
   /** Returns the key's state at `revision`, or undefined if it did not exist. */
   at(key: string, revision: number): Version | undefined {
     const versions = this.keys.get(key) ?? []
+
+    // Binary search for the first version after `revision`.
     let low = 0
     let high = versions.length
     while (low < high) {
@@ -135,21 +145,25 @@ class Timeline {
       if ((versions[middle]?.modRevision ?? 0) <= revision) low = middle + 1
       else high = middle
     }
+
     const found = versions[low - 1]
     return found?.value === undefined ? undefined : found
   }
 
   private put(put: Version, revision: number): void {
     const before = this.at(put.key, revision)
-    const wanted = {
+    const expected = {
       createRevision: before?.createRevision ?? revision,
       modRevision: revision,
       version: (before?.version ?? 0) + 1,
     }
     for (const field of ['createRevision', 'modRevision', 'version'] as const) {
-      if (put[field] === wanted[field]) continue
-      this.broken(`at revision ${revision} ${put.key} has ${field} ${put[field]} instead of ${wanted[field]}`)
+      if (put[field] === expected[field]) continue
+      this.reportInconsistency(
+        `at revision ${revision} ${put.key} has ${field} ${put[field]} instead of ${expected[field]}`,
+      )
     }
+
     const earlier = this.writtenAt.get(put.value)
     if (earlier !== undefined) {
       const writer = this.writers.get(put.value)
@@ -159,13 +173,14 @@ class Timeline {
         operations: writer === undefined ? [] : [writer],
       })
     }
+
     if (put.value !== '') this.writtenAt.set(put.value, revision)
     this.append(put.key, put)
   }
 
   private remove(key: string, revision: number): void {
     if (this.at(key, revision) === undefined) {
-      this.broken(`revision ${revision} deleted ${key}, which was not there`)
+      this.reportInconsistency(`revision ${revision} deleted ${key}, which was not there`)
     }
     this.append(key, { modRevision: revision, value: undefined })
   }
@@ -176,12 +191,15 @@ class Timeline {
     else versions.push(version)
   }
 
-  private broken(message: string): void {
+  private reportInconsistency(message: string): void {
     this.violations.push({ rule: 'the history is consistent', message, operations: [] })
   }
 }
 
-/** Compares each operation with the timeline. */
+/**
+ * Compares each operation with the timeline. An operation's floor is the highest revision that any client had seen when
+ * the operation began: a write must come after it, and a linearizable read must not come before it.
+ */
 class Checker {
   readonly violations: Violation[] = []
   private readonly timeline: Timeline
@@ -196,10 +214,11 @@ class Checker {
   }
 
   /** Computes `floors`. An operation must be ordered after all that completed before it was invoked. */
-  realTime(operations: readonly Operation[]): void {
+  computeFloors(operations: readonly Operation[]): void {
     const byCompletion = operations
       .filter(({ outcome }) => outcome.type === 'ok')
       .toSorted((a, b) => a.completed - b.completed)
+
     let acknowledged = 0
     let next = 0
     for (const operation of operations.toSorted((a, b) => a.invoked - b.invoked)) {
@@ -224,10 +243,10 @@ class Checker {
           `revision ${outcome.revision} was acknowledged, and the history ends at ${this.timeline.last}`,
           operation,
         )
-      } else if (outcome.changed) this.acknowledgedWrite(operation, outcome.revision)
-      else this.acknowledgedRead(operation, outcome.revision, outcome.found)
+      } else if (outcome.changed) this.checkAcknowledgedWrite(operation, outcome.revision)
+      else this.checkAcknowledgedRead(operation, outcome.revision, outcome.found)
     } else if (request.type === 'write') {
-      this.unacknowledged(operation, request.changes, request.guard)
+      this.checkUnacknowledgedWrite(operation, request.changes, request.guard)
     } else if (request.type === 'delete' && outcome.type === 'unknown') {
       this.unknownDeletes.push(operation)
     }
@@ -237,15 +256,21 @@ class Checker {
    * Attributes each unexplained deletion to a delete of the same key that has an unknown outcome, and was invoked
    * before any client saw that revision.
    */
-  deletions(): void {
+  attributeDeletions(): void {
     const floor = (operation: Operation): number => this.floors.get(operation) ?? 0
     const candidates = this.unknownDeletes.toSorted((a, b) => floor(a) - floor(b))
     const waiting = new Map<string, Operation[]>()
     let next = 0
     for (const { revision, puts, deleted } of this.timeline.revisions.values()) {
-      for (let one = candidates[next]; one !== undefined && floor(one) < revision; one = candidates[++next]) {
-        if (one.request.type === 'delete') waiting.set(one.request.key, [...(waiting.get(one.request.key) ?? []), one])
+      for (
+        let candidate = candidates[next];
+        candidate !== undefined && floor(candidate) < revision;
+        candidate = candidates[++next]
+      ) {
+        if (candidate.request.type === 'delete')
+          waiting.set(candidate.request.key, [...(waiting.get(candidate.request.key) ?? []), candidate])
       }
+
       const [key] = deleted
       if (this.owners.has(revision) || puts.length > 0 || deleted.length !== 1 || key === undefined) continue
       const operation = waiting.get(key)?.shift()
@@ -254,19 +279,20 @@ class Checker {
   }
 
   /** Reports revisions that no operation accounts for. Lock keys are exempt, because expiring leases delete them. */
-  unexplained(locks: ReadonlySet<string>): void {
+  reportUnexplained(locks: ReadonlySet<string>): void {
     for (const { revision, puts, deleted } of this.timeline.revisions.values()) {
       if (this.owners.has(revision)) continue
-      if (
-        [...puts.map(({ key }) => key), ...deleted].every((key) => locks.has(key) || key.startsWith(`${clientLock}/`))
-      )
-        continue
+
+      const keys = [...puts.map(({ key }) => key), ...deleted]
+      const changesOnlyLocks = keys.every((key) => locks.has(key) || key.startsWith(`${clientLock}/`))
+      if (changesOnlyLocks) continue
+
       const what = [...puts.map(({ key, value }) => `${key} = ${value}`), ...deleted.map((key) => `${key} deleted`)]
       this.violated('every change was requested', `no operation asked for revision ${revision}: ${what.join(', ')}`)
     }
   }
 
-  private acknowledgedWrite(operation: Operation, revision: number): void {
+  private checkAcknowledgedWrite(operation: Operation, revision: number): void {
     const floor = this.floors.get(operation) ?? 0
     if (revision <= floor) {
       this.violated(
@@ -275,16 +301,12 @@ class Checker {
         operation,
       )
     }
+
     const { request } = operation
-    const changes =
-      request.type === 'write'
-        ? request.changes
-        : request.type === 'delete'
-          ? [{ key: request.key, value: undefined }]
-          : []
-    const places = changes.flatMap(({ value }) => (value === undefined ? [] : [this.timeline.writtenAt.get(value)]))
-    const elsewhere = places.find((place) => place !== revision)
-    if (places.length > 0 && places.every((place) => place === undefined)) {
+    const changes = changesOf(request)
+    const writtenAt = changes.flatMap(({ value }) => (value === undefined ? [] : [this.timeline.writtenAt.get(value)]))
+    const elsewhere = writtenAt.find((at) => at !== revision)
+    if (writtenAt.length > 0 && writtenAt.every((at) => at === undefined)) {
       this.violated(
         'an acknowledged write is never lost',
         `the write was acknowledged at revision ${revision}, but is not in the history`,
@@ -299,11 +321,12 @@ class Checker {
     } else {
       this.expectChanges(operation, revision, changes)
     }
+
     if (request.type === 'write') this.expectGuard(operation, revision, request.guard, true)
-    this.own(revision, operation)
+    this.assignOwner(revision, operation)
   }
 
-  private acknowledgedRead(operation: Operation, revision: number, found: readonly Version[]): void {
+  private checkAcknowledgedRead(operation: Operation, revision: number, found: readonly Version[]): void {
     const { request } = operation
     const floor = this.floors.get(operation) ?? 0
     const linearizable = request.type !== 'read' || !request.serializable
@@ -314,32 +337,35 @@ class Checker {
         operation,
       )
     }
+
     if (request.type === 'write' && request.guard === undefined) {
       this.violated('a comparison has the correct result', `an unconditional write reported no change`, operation)
     }
     if (request.type === 'write') this.expectGuard(operation, revision, request.guard, false)
+
     // A deletion that found nothing counts as a read of an absent key. A write whose guard failed reads the guarded
     // key.
     const keys = keysInResponse(request)
     const at = request.type === 'read' ? (request.at ?? revision) : revision
     const seen = new Map(found.map((version) => [version.key, version]))
     for (const key of new Set([...keys, ...seen.keys()])) {
-      const wanted = keys.includes(key) ? this.timeline.at(key, at) : undefined
-      const got = seen.get(key)
-      if (same(wanted, got)) continue
+      const expected = keys.includes(key) ? this.timeline.at(key, at) : undefined
+      const actual = seen.get(key)
+      if (isSameVersion(expected, actual)) continue
       this.violated(
         'a read is exact at its revision',
-        `at revision ${at} the read shows ${described(key, got)}, but the history shows ${described(key, wanted)}`,
+        `at revision ${at} the read shows ${describeVersion(key, actual)}, but the history shows ${describeVersion(key, expected)}`,
         operation,
       )
     }
   }
 
   /** An unknown write is in the history completely, once, or not at all. A rejected one is not in it. */
-  private unacknowledged(operation: Operation, changes: readonly Change[], guard: Guard | undefined): void {
-    const places = changes.flatMap(({ value }) => (value === undefined ? [] : [this.timeline.writtenAt.get(value)]))
-    const revision = places.find((place) => place !== undefined)
+  private checkUnacknowledgedWrite(operation: Operation, changes: readonly Change[], guard: Guard | undefined): void {
+    const writtenAt = changes.flatMap(({ value }) => (value === undefined ? [] : [this.timeline.writtenAt.get(value)]))
+    const revision = writtenAt.find((at) => at !== undefined)
     if (revision === undefined) return
+
     if (operation.outcome.type === 'rejected') {
       this.violated(
         'a rejected write is never applied',
@@ -347,6 +373,7 @@ class Checker {
         operation,
       )
     }
+
     const floor = this.floors.get(operation) ?? 0
     if (revision <= floor) {
       this.violated(
@@ -355,19 +382,21 @@ class Checker {
         operation,
       )
     }
+
     this.expectChanges(operation, revision, changes)
     this.expectGuard(operation, revision, guard, true)
-    this.own(revision, operation)
+    this.assignOwner(revision, operation)
   }
 
   private expectChanges(operation: Operation, revision: number, changes: readonly Change[]): void {
     const record = this.timeline.revisions.get(revision)
-    const got = [
+    const actual = [
       ...(record?.puts ?? []).map(({ key, value }) => `${key} = ${value}`),
       ...(record?.deleted ?? []).map((key) => `${key} deleted`),
     ].toSorted()
+
     // Deleting an absent key changes nothing.
-    const wanted = changes
+    const expected = changes
       .filter(
         ({ key, value }) =>
           value !== undefined ||
@@ -376,16 +405,19 @@ class Checker {
       )
       .map(({ key, value }) => (value === undefined ? `${key} deleted` : `${key} = ${value}`))
       .toSorted()
-    if (wanted.join('\n') === got.join('\n')) return
+
+    if (expected.join('\n') === actual.join('\n')) return
     this.violated(
       'a write is applied atomically',
-      `revision ${revision} should be {${wanted.join(', ')}}, but is {${got.join(', ')}}`,
+      `revision ${revision} should be {${expected.join(', ')}}, but is {${actual.join(', ')}}`,
       operation,
     )
   }
 
+  /** Checks the guard's result. If it `held`, the write made `revision`, so the guard saw the revision before. */
   private expectGuard(operation: Operation, revision: number, guard: Guard | undefined, held: boolean): void {
     if (guard === undefined) return
+
     const modRevision = this.timeline.at(guard.key, held ? revision - 1 : revision)?.modRevision ?? 0
     if ((modRevision === guard.modRevision) === held) return
     this.violated(
@@ -395,7 +427,7 @@ class Checker {
     )
   }
 
-  private own(revision: number, operation: Operation): void {
+  private assignOwner(revision: number, operation: Operation): void {
     const other = this.owners.get(revision)
     if (other === undefined) this.owners.set(revision, operation)
     else this.violated('a revision belongs to one write', `two writes have revision ${revision}`, other, operation)
@@ -408,6 +440,12 @@ class Checker {
 
 function lockKey({ name, lease }: Extract<Request, { type: 'lock' }>): string {
   return `${name}/${lease}`
+}
+
+function changesOf(request: Request): readonly Change[] {
+  if (request.type === 'write') return request.changes
+  if (request.type === 'delete') return [{ key: request.key, value: undefined }]
+  return []
 }
 
 function keysInResponse(request: Request): readonly string[] {
@@ -423,7 +461,7 @@ function keysInResponse(request: Request): readonly string[] {
   }
 }
 
-function same(a: Version | undefined, b: Version | undefined): boolean {
+function isSameVersion(a: Version | undefined, b: Version | undefined): boolean {
   if (a === undefined || b === undefined) return a === b
   return (
     a.value === b.value &&
@@ -433,7 +471,7 @@ function same(a: Version | undefined, b: Version | undefined): boolean {
   )
 }
 
-function described(key: string, version: Version | undefined): string {
+function describeVersion(key: string, version: Version | undefined): string {
   if (version === undefined) return `that ${key} is absent`
   const { value, createRevision, modRevision } = version
   return `${key} = ${value} (version ${version.version}, created at ${createRevision}, changed at ${modRevision})`

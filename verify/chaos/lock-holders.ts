@@ -29,7 +29,7 @@ export class LockHolders {
   acquisitions = 0
   private readonly options: LockHoldersOptions
   private readonly requests: Requests
-  private readonly early: string[] = []
+  private readonly earlyExpiries: string[] = []
   /** Leases that may still have a key. */
   private readonly open = new Set<LockLease>()
   private stopped = false
@@ -62,7 +62,7 @@ export class LockHolders {
   check(history: readonly Revision[]): Violation[] {
     const violation = (rule: string) => (message: string) => ({ rule, message, operations: [] })
     return [
-      ...this.early.map(violation('a lease never expires early')),
+      ...this.earlyExpiries.map(violation('a lease never expires early')),
       ...checkFence(history).map(violation('only the lock holder can make a fenced write')),
     ]
   }
@@ -74,10 +74,12 @@ export class LockHolders {
       const id = [1 + choose(rng, 0x7ffffffe), choose(rng, 0x7fffffff)].map((part) => part.toString(16)).join('')
       const lease = new LockLease(id, ports, choose(rng, 8))
       this.open.add(lease)
+
       const endpoint = new Endpoint(ports()[choose(rng, ports().length)] ?? 0)
       if (await lease.grant(leaseSeconds.min + choose(rng, leaseSeconds.span)))
         await this.hold(firstNumber + number, lease, endpoint, rng)
       endpoint.close()
+
       // Half of the time, let the lease expire instead of revoking it.
       if (choose(rng, 2) === 0 && (await lease.revoke())) this.open.delete(lease)
       else await lease.stop()
@@ -85,17 +87,21 @@ export class LockHolders {
     }
   }
 
+  /** Acquires the lock, reads its key's revision, and makes a few writes that are conditional on that revision. */
   private async hold(client: number, lease: LockLease, endpoint: Endpoint, rng: RandomState): Promise<void> {
     const sendOptions = { endpoint, timeoutMs: callTimeoutMs, asTxn: false }
     const key = `${lock}/${lease.id}`
+
     const request = { type: 'lock', name: lock, lease: lease.id } as const
     const locked = await this.requests.send(client, request, { ...sendOptions, timeoutMs: lockTimeoutMs })
     if (locked.type !== 'ok') return
     this.acquisitions++
+
     const read = await this.requests.send(client, { type: 'read', keys: [key], serializable: false }, sendOptions)
     if (read.type !== 'ok') return
     const [held] = read.found
-    if (held === undefined) return this.lost(lease, key)
+    if (held === undefined) return this.checkExpiry(lease, key)
+
     const guard = { key, modRevision: held.modRevision }
     const writes = 1 + choose(rng, 6)
     for (let n = 1; n <= writes && !this.stopped; n++) {
@@ -103,31 +109,34 @@ export class LockHolders {
       await pause(lease.isRenewed ? random(rng) * 1000 : random(rng) * 6000)
       const changes = [{ key: fenced, value: `${key} ${n}` }]
       const written = await this.requests.send(client, { type: 'write', changes, guard }, sendOptions)
-      if (written.type === 'ok' && !written.changed) return this.lost(lease, key)
+      if (written.type === 'ok' && !written.changed) return this.checkExpiry(lease, key)
     }
   }
 
-  private lost({ promisedUntil }: LockLease, key: string): void {
+  /** Called when the lock's key has vanished. Records a violation if its lease was not yet due to expire. */
+  private checkExpiry({ promisedUntil }: LockLease, key: string): void {
     const leftMs = Math.round(promisedUntil - performance.now())
-    if (leftMs > 0) this.early.push(`${key} was deleted ${leftMs} ms before its lease was due to expire`)
+    if (leftMs > 0) this.earlyExpiries.push(`${key} was deleted ${leftMs} ms before its lease was due to expire`)
   }
 }
 
 /** A fenced write's value contains its writer's lock key. Checks that this key exists and is the oldest. */
 export function checkFence(history: readonly Revision[]): string[] {
-  const found: string[] = []
+  const violations: string[] = []
+  // The lock's keys in order of creation. The first belongs to the holder.
   const queue = new Set<string>()
   for (const { revision, puts, deleted } of history) {
     for (const { key, value } of puts) {
       if (key.startsWith(`${lock}/`)) queue.add(key)
       if (key !== fenced) continue
+
       const [first] = queue
       const [writer] = value.split(' ')
-      if (writer !== first) found.push(`${writer} wrote at revision ${revision}, but the lock holder was ${first}`)
+      if (writer !== first) violations.push(`${writer} wrote at revision ${revision}, but the lock holder was ${first}`)
     }
     for (const key of deleted) queue.delete(key)
   }
-  return found
+  return violations
 }
 
 async function pause(ms: number): Promise<void> {

@@ -4,7 +4,7 @@ import { leaseGrantRequest, leaseIdRequest, paths, readLeaseSeconds } from '../.
 const callTimeoutMs = 1000
 const renewalMs = 500
 
-/** A lease that is renewed at any member while `isRenewed` is true. */
+/** The lease of one of the `LockHolders`. It is renewed at any member while `isRenewed` is true. */
 export class LockLease {
   /** In hexadecimal. */
   readonly id: string
@@ -52,9 +52,11 @@ export class LockLease {
     }
   }
 
+  /** Returns whether the call succeeded. After a failure, the next call goes to the next member. */
   private async call(path: string, request: Uint8Array): Promise<boolean> {
     const ports = this.ports()
     this.endpoint ??= new Endpoint(ports[this.nextMember++ % ports.length] ?? 0)
+
     const sentAt = performance.now()
     try {
       const seconds = readLeaseSeconds(await this.endpoint.call(path, request, callTimeoutMs))
@@ -64,6 +66,7 @@ export class LockLease {
     } catch (error) {
       if (!(error instanceof CallFailed)) throw error
       if (error.message.includes('requested lease not found')) this.hasEnded = true
+
       this.endpoint?.close()
       this.endpoint = undefined
       return false

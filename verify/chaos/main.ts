@@ -36,14 +36,16 @@ async function perform({ directory, temporary, engine, ...rest }: Options): Prom
     // Keep the logs after a violation or a crash, both of which exit with 1.
     if (temporary && exitCode !== 1) rmSync(directory, { recursive: true, force: true, maxRetries: 5 })
   })
+
   const result = await run({ ...rest, directory })
   console.log(summary(result))
   if (result.violations.length === 0) {
     console.log('chaos: no violation')
     return 0
   }
-  await keep(directory, result)
-  console.log(result.violations.slice(0, shownViolations).map(violation).join('\n'))
+
+  await saveCheckerInput(directory, result)
+  console.log(result.violations.slice(0, shownViolations).map(describeViolation).join('\n'))
   console.log(
     `chaos: ${result.violations.length} violations; data, logs, operations.jsonl and history.jsonl are in ${directory}\n` +
       `to repeat: npm run chaos -- --minutes ${rest.minutes} --seed ${rest.seed} --clients ${rest.clients} --rate ${rest.operationsPerSecond} --engine ${engine}`,
@@ -64,11 +66,13 @@ function read(args: string[]): Options {
     etcd: { type: 'string' },
     fixed: { type: 'boolean' },
   })
+
   const minutes = positive('--minutes', values.minutes)
   const seed = Number(values.seed)
   if (!Number.isSafeInteger(seed)) throw new WrongOption(`--seed is ${values.seed}: expected an integer`)
   const clients = positiveInteger('--clients', values.clients)
   const operationsPerSecond = positive('--rate', values.rate)
+
   const { engine } = values
   if (engine !== 'raft' && engine !== 'multi-paxos' && engine !== 'pbft')
     throw new WrongOption(`--engine is ${engine}: expected raft, multi-paxos or pbft`)
@@ -76,16 +80,18 @@ function read(args: string[]): Options {
   if (signs && values.etcd !== undefined) throw new WrongOption('--engine pbft cannot be combined with --etcd')
   if (values.etcd !== undefined && !existsSync(values.etcd))
     throw new WrongOption(`--etcd is ${values.etcd}: there is no such file`)
-  const given = values['data-dir']
-  if (given !== undefined && existsSync(given) && readdirSync(given).length > 0) {
-    throw new WrongOption(`--data-dir is ${given}, which is not empty: name another folder, or empty it`)
+
+  const dataDir = values['data-dir']
+  if (dataDir !== undefined && existsSync(dataDir) && readdirSync(dataDir).length > 0) {
+    throw new WrongOption(`--data-dir is ${dataDir}, which is not empty: name another folder, or empty it`)
   }
-  if (given !== undefined) mkdirSync(given, { recursive: true })
-  const directory = given ?? mkdtempSync(join(tmpdir(), 'synod-chaos-'))
+  if (dataDir !== undefined) mkdirSync(dataDir, { recursive: true })
+  const directory = dataDir ?? mkdtempSync(join(tmpdir(), 'synod-chaos-'))
+
   const command = values.etcd === undefined ? withEngine(engine) : etcd(values.etcd)
   const partitions = values.etcd === undefined
   const changesMembers = partitions && !signs && values.fixed !== true
-  const temporary = given === undefined
+  const temporary = dataDir === undefined
   return {
     minutes,
     seed,
@@ -120,12 +126,14 @@ function summary(result: Result): string {
         ? 'not measured'
         : `median ${seconds(median(deaths))}, worst ${seconds(Math.max(...deaths))}, of ${deaths.length}`,
   }
+
   const reasons = new Map<string, number>()
   for (const { outcome } of result.operations) {
     if (outcome.type === 'ok') continue
     const reason = `${outcome.type}: ${outcome.reason}`
     reasons.set(reason, (reasons.get(reason) ?? 0) + 1)
   }
+
   const commonest = [...reasons].toSorted(([, a], [, b]) => b - a).slice(0, 12)
   return [
     ...Object.entries(lines).map(([name, text]) => `${name.padEnd(26)}${text}`),
@@ -133,12 +141,14 @@ function summary(result: Result): string {
   ].join('\n')
 }
 
-function violation({ rule, message, operations }: Violation): string {
-  return [`VIOLATION: ${rule}: ${message}`, ...operations.map((one) => `  ${JSON.stringify(one)}`)].join('\n')
+function describeViolation({ rule, message, operations }: Violation): string {
+  return [`VIOLATION: ${rule}: ${message}`, ...operations.map((operation) => `  ${JSON.stringify(operation)}`)].join(
+    '\n',
+  )
 }
 
 /** Saves the checker's input for debugging. */
-async function keep(directory: string, result: Result): Promise<void> {
+async function saveCheckerInput(directory: string, result: Result): Promise<void> {
   for (const [name, items] of [
     ['operations', result.operations],
     ['history', result.history],

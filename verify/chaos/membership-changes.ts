@@ -80,7 +80,7 @@ export class MembershipChanges {
         return this.remove(chosen)
       case 'replace a killed member':
         // While a new member is still a learner, killing a voter could cost the quorum that is needed to remove it.
-        if (chosen === undefined || !(await this.allVote())) return false
+        if (chosen === undefined || !(await this.areAllVoters())) return false
         await chosen.kill()
         return (await this.remove(chosen)) && this.add(false)
     }
@@ -90,13 +90,15 @@ export class MembershipChanges {
   private async add(isLearner: boolean): Promise<boolean> {
     const { members, network } = this.cluster
     const place = await members.newPlace()
-    const id = await this.added(place, isLearner)
+    const id = await this.requestAdd(place, isLearner)
     if (id === undefined) return false
+
     this.cluster.log(`${place.name} ${isLearner ? 'was added as a learner' : 'was added'}`)
     network.introduce(hexadecimal(id), place.name)
     members.startAdded(place)
     if (!isLearner) return true
-    const promoted = await this.until(async () => this.accepted(paths.memberPromote, memberIdRequest(id)))
+
+    const promoted = await this.retryUntil(async () => this.accepted(paths.memberPromote, memberIdRequest(id)))
     if (promoted) this.cluster.log(`${place.name} was promoted`)
     return promoted
   }
@@ -104,10 +106,10 @@ export class MembershipChanges {
   /**
    * Adds a member to the cluster and returns its id. If the response is lost, the id comes from the list of members.
    */
-  private async added(place: MemberAddress, isLearner: boolean): Promise<bigint | undefined> {
+  private async requestAdd(place: MemberAddress, isLearner: boolean): Promise<bigint | undefined> {
     const request = memberAddRequest(urlOf(place), isLearner)
     let id: bigint | undefined
-    await this.until(async () => {
+    await this.retryUntil(async () => {
       const response = await this.call(paths.memberAdd, request)
       id = response === undefined ? idAt(await this.list(), place) : readMemberAdd(response)
       return id !== undefined
@@ -118,13 +120,15 @@ export class MembershipChanges {
   private async remove(member: ServerProcess): Promise<boolean> {
     const { members } = this.cluster
     members.expectExit(member)
-    const gone = await this.until(async () => {
+
+    const gone = await this.retryUntil(async () => {
       const list = await this.list()
       const id = list === undefined ? undefined : idAt(list, member.place)
       if (list !== undefined && id === undefined) return true
       return id !== undefined && this.accepted(paths.memberRemove, memberIdRequest(id))
     })
     if (!gone) return false
+
     this.cluster.log(`${member.name} was removed`)
     members.remove(member)
     return true
@@ -137,27 +141,32 @@ export class MembershipChanges {
   async settle(): Promise<void> {
     const { members } = this.cluster
     this.stopped = false
-    const isHealthy = await this.until(async () => {
+
+    const isHealthy = await this.retryUntil(async () => {
       const list = await this.list()
       if (list === undefined) return false
+
       for (const member of members.current.filter(({ place }) => idAt(list, place) === undefined)) {
         this.cluster.log(`${member.name} had been removed`)
         members.expectExit(member)
         members.remove(member)
       }
-      const runs = (one: ListedMember): boolean =>
-        members.current.some(({ place }) => one.peerUrls.includes(urlOf(place)))
-      for (const { id } of list.filter((one) => !runs(one))) await this.call(paths.memberRemove, memberIdRequest(id))
-      for (const { id } of list.filter((one) => runs(one) && one.isLearner)) {
+
+      const hasProcess = (listed: ListedMember): boolean =>
+        members.current.some(({ place }) => listed.peerUrls.includes(urlOf(place)))
+      for (const { id } of list.filter((listed) => !hasProcess(listed)))
+        await this.call(paths.memberRemove, memberIdRequest(id))
+      for (const { id } of list.filter((listed) => hasProcess(listed) && listed.isLearner)) {
         await this.call(paths.memberPromote, memberIdRequest(id))
       }
-      return list.every((one) => runs(one) && !one.isLearner)
+      return list.every((listed) => hasProcess(listed) && !listed.isLearner)
     })
+
     this.stopped = true
     if (!isHealthy) throw new Error('the membership did not stabilize after the faults ended')
   }
 
-  private async allVote(): Promise<boolean> {
+  private async areAllVoters(): Promise<boolean> {
     const list = await this.list()
     return list !== undefined && list.every(({ isLearner }) => !isLearner)
   }
@@ -184,9 +193,9 @@ export class MembershipChanges {
     }
   }
 
-  private async until(holds: () => Promise<boolean>): Promise<boolean> {
-    const last = performance.now() + attemptMs
-    while (!this.stopped && performance.now() < last) {
+  private async retryUntil(holds: () => Promise<boolean>): Promise<boolean> {
+    const deadline = performance.now() + attemptMs
+    while (!this.stopped && performance.now() < deadline) {
       if (await holds()) return true
       await this.sleep(300)
     }

@@ -28,6 +28,7 @@ export class Meter {
     const now = this.now()
     if (now - this.lastServed > this.longest.to - this.longest.from) this.longest = { from: this.lastServed, to: now }
     this.lastServed = now
+
     if (this.diedAt === undefined || invokedAt < this.diedAt) return
     this.afterLeaderDeath.push(now - this.diedAt)
     this.diedAt = undefined
@@ -47,6 +48,7 @@ export class Meter {
     const { promise, resolve } = Promise.withResolvers<boolean>()
     this.recovered = () => resolve(true)
     const timer = setTimeout(() => resolve(false), timeoutMs)
+
     const recovered = await promise
     clearTimeout(timer)
     this.recovered = undefined

@@ -3,7 +3,9 @@ import type { ServerProcess } from '../../bench/src/cluster.ts'
 
 /** Polls every member's status, to find the leader for `Faults` and to count elections. */
 export class Observer {
+  /** By term, the first member that reported itself as the leader. */
   private readonly leaders = new Map<number, ServerProcess>()
+  /** The same, but only for members that did so in two responses in a row. */
   private readonly confirmed = new Map<number, ServerProcess>()
   private highestTerm = 0
   private stopped = false
@@ -37,18 +39,19 @@ export class Observer {
   }
 
   private async watch(member: ServerProcess): Promise<void> {
-    let ledBefore = 0
+    let termLedBefore = 0
     while (!this.stopped) {
       await new Promise((resolve) => setTimeout(resolve, 100))
       if (!member.running) continue
+
       try {
         const { memberId, leader, raftTerm } = await member.status(500)
         this.highestTerm = Math.max(this.highestTerm, raftTerm)
         if (leader === memberId) {
           // A server may not read its leader and term atomically, so require two equal responses in a row.
-          this.leads(member, raftTerm, ledBefore === raftTerm)
-          ledBefore = raftTerm
-        } else ledBefore = 0
+          this.recordLeader(member, raftTerm, termLedBefore === raftTerm)
+          termLedBefore = raftTerm
+        } else termLedBefore = 0
       } catch (error) {
         // Calls are expected to fail while members are down or frozen.
         if (!(error instanceof CallFailed)) throw error
@@ -56,9 +59,10 @@ export class Observer {
     }
   }
 
-  private leads(member: ServerProcess, term: number, confirmed: boolean): void {
+  private recordLeader(member: ServerProcess, term: number, confirmed: boolean): void {
     if (!this.leaders.has(term)) this.leaders.set(term, member)
     if (!confirmed) return
+
     const known = this.confirmed.get(term)
     if (known === undefined) this.confirmed.set(term, member)
     else if (known !== member) this.contradictions.push(`${known.name} and ${member.name} both led term ${term}`)

@@ -3,10 +3,12 @@ import { connect, createServer, type Server, type Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
 import { Network } from './proxy.ts'
 
+// Tests the chaos runs' proxy with real sockets. Member a dials member b through it.
+
 const opened: { close(): unknown }[] = []
 
 afterEach(async () => {
-  for (const one of opened.splice(0)) await one.close()
+  for (const resource of opened.splice(0)) await resource.close()
 })
 
 /** The greeting that opens a connection between peers, as docs/contribute/formats.md defines it. */
@@ -29,88 +31,103 @@ async function connected(): Promise<{
   network: Network
   dialer: Socket
   listener: Socket
-  got: Record<'a' | 'b', string>
+  received: Record<'a' | 'b', string>
 }> {
   const server: Server = createServer()
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
   const address = server.address()
   if (address === null || typeof address === 'string') throw new Error('no address')
+
   const network = new Network()
   network.introduce('id-of-a', 'a')
   const dialer = connect(await network.listen('b', { host: '127.0.0.1', port: address.port }), '127.0.0.1')
   opened.push({ close: () => dialer.destroy() }, network, server)
+
   const hello = greeting('id-of-a')
   // Send one byte at a time, so that the proxy must reassemble the greeting.
   for (const byte of hello) dialer.write(Buffer.from([byte]))
   const [listener] = (await once(server, 'connection')) as [Socket]
-  const got = { a: '', b: '' }
-  dialer.on('data', (chunk: Buffer) => (got.a += chunk.toString('latin1')))
-  listener.on('data', (chunk: Buffer) => (got.b += chunk.toString('latin1')))
-  await expect.poll(() => got.b).toBe(hello.toString('latin1'))
-  got.b = ''
-  return { network, dialer, listener, got }
+
+  const received = { a: '', b: '' }
+  dialer.on('data', (chunk: Buffer) => (received.a += chunk.toString('latin1')))
+  listener.on('data', (chunk: Buffer) => (received.b += chunk.toString('latin1')))
+  await expect.poll(() => received.b).toBe(hello.toString('latin1'))
+  received.b = ''
+  return { network, dialer, listener, received }
 }
 
 test('bytes pass both ways', async () => {
-  const { dialer, listener, got } = await connected()
+  const { dialer, listener, received } = await connected()
+
   dialer.write('ping')
-  await expect.poll(() => got.b).toBe('ping')
+  await expect.poll(() => received.b).toBe('ping')
+
   listener.write('pong')
-  await expect.poll(() => got.a).toBe('pong')
+  await expect.poll(() => received.a).toBe('pong')
 })
 
 test('a cut direction buffers its bytes until it is healed, while the other direction works', async () => {
-  const { network, dialer, listener, got } = await connected()
+  const { network, dialer, listener, received } = await connected()
   network.cut('a', 'b')
+
   dialer.write('held')
   for (const word of ['one', 'two']) {
     listener.write(word)
-    await expect.poll(() => got.a).toContain(word)
+    await expect.poll(() => received.a).toContain(word)
   }
-  expect(got.b).toBe('')
+  expect(received.b).toBe('')
+
   network.heal()
-  await expect.poll(() => got.b).toBe('held')
+  await expect.poll(() => received.b).toBe('held')
 })
 
 test('the reverse direction of a connection can be cut', async () => {
-  const { network, dialer, listener, got } = await connected()
+  const { network, dialer, listener, received } = await connected()
   network.cut('b', 'a')
+
   listener.write('held')
   dialer.write('passes')
-  await expect.poll(() => got.b).toBe('passes')
-  expect(got.a).toBe('')
+  await expect.poll(() => received.b).toBe('passes')
+  expect(received.a).toBe('')
+
   network.heal()
-  await expect.poll(() => got.a).toBe('held')
+  await expect.poll(() => received.a).toBe('held')
 })
 
 test('a cut applies backpressure to the sender', async () => {
-  const { network, dialer, got } = await connected()
+  const { network, dialer, received } = await connected()
   network.cut('a', 'b')
+
   const size = 16 * 1024 * 1024
   dialer.write(Buffer.alloc(size, 'x'))
   // The kernel buffers a few MiB and the proxy one. The rest stays with the sender.
   await expect.poll(() => dialer.writableNeedDrain).toBe(true)
   expect(dialer.writableLength).toBeGreaterThan(0)
+
   network.heal()
-  await expect.poll(() => got.b.length).toBe(size)
+  await expect.poll(() => received.b.length).toBe(size)
 })
 
 test('delayed bytes keep their order', async () => {
-  const { network, dialer, got } = await connected()
+  const { network, dialer, received } = await connected()
   network.delay('a', 'b', 30)
+
   dialer.write('first ')
   await new Promise((resolve) => setTimeout(resolve, 5))
   dialer.write('second')
-  await expect.poll(() => got.b).toBe('first second')
+
+  await expect.poll(() => received.b).toBe('first second')
 })
 
 test('a reset breaks the connections on both sides', async () => {
   const { network, dialer, listener } = await connected()
   expect(network.connections).toBe(1)
+
   const closed = [once(dialer, 'close'), once(listener, 'close')]
   network.reset()
   await Promise.all(closed)
+
   await expect.poll(() => network.connections).toBe(0)
 })
 
@@ -122,9 +139,11 @@ test('a connection whose target is gone is closed', async () => {
   const address = closing.address()
   if (address === null || typeof address === 'string') throw new Error('no address')
   closing.close()
+
   const dialer = connect(await network.listen('b', { host: '127.0.0.1', port: address.port }), '127.0.0.1')
   opened.push(network)
   dialer.write(greeting('id-of-a'))
   await once(dialer, 'close')
+
   expect(network.connections).toBe(0)
 })

@@ -22,6 +22,7 @@ export class Network {
       server.once('error', reject)
       server.listen(0, '127.0.0.1', resolve)
     })
+
     const address = server.address()
     if (address === null || typeof address === 'string') throw new Error(`the proxy for ${name} has no address`)
     return address.port
@@ -73,37 +74,42 @@ export class Network {
     return known
   }
 
+  /** Reads the greeting to learn who is calling, and then connects the caller to the member `to`. */
   private accept(to: string, target: { readonly host: string; readonly port: number }, dialer: Socket): void {
     let greeting: Buffer = Buffer.alloc(0)
     dialer.setNoDelay(true)
     dialer.on('error', () => dialer.destroy())
-    const listen = (chunk: Buffer): void => {
+
+    const readGreeting = (chunk: Buffer): void => {
       greeting = Buffer.concat([greeting, chunk])
-      const id = sender(greeting)
+      const id = senderOf(greeting)
       if (id === undefined) return
-      dialer.off('data', listen)
+
+      dialer.off('data', readGreeting)
       dialer.pause()
       this.join(this.names.get(id) ?? id, to, dialer, connect(target.port, target.host), greeting)
     }
-    dialer.on('data', listen)
+    dialer.on('data', readGreeting)
   }
 
   /** Connects the sockets by two pipes, one for each direction. When one socket closes, the other does too. */
   private join(from: string, to: string, dialer: Socket, listener: Socket, greeting: Buffer): void {
     listener.setNoDelay(true)
-    const there = new Pipe(dialer, listener, this.direction(from, to))
-    const back = new Pipe(listener, dialer, this.direction(to, from))
-    for (const pipe of [there, back]) this.pipes.add(pipe)
+    const forward = new Pipe(dialer, listener, this.direction(from, to))
+    const backward = new Pipe(listener, dialer, this.direction(to, from))
+    for (const pipe of [forward, backward]) this.pipes.add(pipe)
+
     for (const socket of [dialer, listener]) {
       socket.on('error', () => socket.destroy())
       socket.once('close', () => {
-        for (const pipe of [there, back]) {
+        for (const pipe of [forward, backward]) {
           pipe.destroy()
           this.pipes.delete(pipe)
         }
       })
     }
-    there.push(greeting)
+
+    forward.push(greeting)
   }
 }
 
@@ -148,6 +154,7 @@ class Pipe {
   pump(): void {
     clearTimeout(this.timer)
     this.timer = undefined
+
     while (!this.direction.cut && !this.sink.writableNeedDrain) {
       const next = this.held[0]
       if (next === undefined) break
@@ -157,10 +164,12 @@ class Pipe {
         this.timer = setTimeout(() => this.pump(), wait)
         break
       }
+
       this.held.shift()
       this.heldBytes -= next.chunk.length
       this.sink.write(next.chunk)
     }
+
     if (this.ended && this.held.length === 0) this.sink.end()
     if (this.direction.cut || this.heldBytes > heldBytesMax) this.source.pause()
     else this.source.resume()
@@ -179,14 +188,20 @@ const greetingMax = 2048
  * Returns the sender's ID from a greeting, which has a magic number, two versions, a length, the cluster ID and the
  * sender ID. Returns undefined if more bytes are needed, and '' if the bytes are not a greeting.
  */
-function sender(bytes: Buffer): string | undefined {
+function senderOf(bytes: Buffer): string | undefined {
   if (bytes.length >= 4 && bytes.toString('latin1', 0, 4) !== 'SYNP') return ''
-  const cluster = 16
-  if (bytes.length < cluster + 4) return undefined
-  const from = cluster + 4 + bytes.readUInt32LE(cluster)
-  if (from > greetingMax) return ''
-  if (bytes.length < from + 4) return undefined
-  const length = bytes.readUInt32LE(from)
+
+  // Each ID is preceded by its length in four bytes.
+  const clusterIdOffset = 16
+  if (bytes.length < clusterIdOffset + 4) return undefined
+
+  const senderOffset = clusterIdOffset + 4 + bytes.readUInt32LE(clusterIdOffset)
+  if (senderOffset > greetingMax) return ''
+  if (bytes.length < senderOffset + 4) return undefined
+
+  const length = bytes.readUInt32LE(senderOffset)
   if (length > greetingMax) return ''
-  return bytes.length < from + 4 + length ? undefined : bytes.toString('utf8', from + 4, from + 4 + length)
+  return bytes.length < senderOffset + 4 + length
+    ? undefined
+    : bytes.toString('utf8', senderOffset + 4, senderOffset + 4 + length)
 }

@@ -4,7 +4,7 @@ import type { Revision } from './history.ts'
 import { prefix } from './requests.ts'
 
 /** etcd allows 128 operations in one transaction. */
-const batch = 100
+const readsPerTxn = 100
 const inFlight = 16
 const timeoutMs = 30_000
 
@@ -13,16 +13,18 @@ const timeoutMs = 30_000
  * where fewer keys are left than expected, the deleted ones.
  */
 export async function readBack(member: ServerProcess, last: number): Promise<Revision[]> {
+  // An empty store has revision 1, so the first change has revision 2.
   const revisions = Array.from({ length: last - 1 }, (_, i) => i + 2)
   const responses: { readonly puts: readonly KeyValue[]; readonly count: number }[] = []
   for (const [revision, { found, count }] of await readAt(member, revisions, 'changed keys'))
     responses[revision] = { puts: found, count }
-  const left = await keysAfterDeletions(member, last, responses)
+  const remainingKeys = await keysAfterDeletions(member, last, responses)
+
   const present = new Set<string>()
   return revisions.map((revision) => {
     const puts = responses[revision]?.puts ?? []
     for (const { key } of puts) present.add(key)
-    const remaining = left.get(revision)
+    const remaining = remainingKeys.get(revision)
     const deleted = remaining === undefined ? [] : [...present].filter((key) => !remaining.has(key))
     for (const key of deleted) present.delete(key)
     return { revision, puts, deleted }
@@ -35,19 +37,20 @@ async function keysAfterDeletions(
   last: number,
   responses: readonly { readonly puts: readonly KeyValue[]; readonly count: number }[],
 ): Promise<Map<number, ReadonlySet<string>>> {
-  const left = new Map<number, ReadonlySet<string>>()
+  const remainingKeys = new Map<number, ReadonlySet<string>>()
   const deleting: number[] = []
-  let before = 0
+  let previousCount = 0
   for (let revision = 2; revision <= last; revision++) {
     const { puts = [], count = 0 } = responses[revision] ?? {}
     const created = puts.filter(({ createRevision }) => createRevision === revision).length
     // A revision without puts is either a deletion or corrupt, so read its keys regardless of the count.
-    if (before + created !== count || puts.length === 0) deleting.push(revision)
-    before = count
+    if (previousCount + created !== count || puts.length === 0) deleting.push(revision)
+    previousCount = count
   }
+
   for (const [revision, { found }] of await readAt(member, deleting, 'all keys'))
-    left.set(revision, new Set(found.map(({ key }) => key)))
-  return left
+    remainingKeys.set(revision, new Set(found.map(({ key }) => key)))
+  return remainingKeys
 }
 
 /** Reads the store at each of the revisions, many in one transaction. */
@@ -57,9 +60,9 @@ async function readAt(
   what: 'all keys' | 'changed keys',
 ): Promise<Map<number, RangeResponse>> {
   const responses = new Map<number, RangeResponse>()
-  const batches = Map.groupBy(revisions, (_, i) => Math.floor(i / batch))
-  await eachOf([...batches.values()], async (some) => {
-    const success = some.map((revision) => ({
+  const batches = Map.groupBy(revisions, (_, i) => Math.floor(i / readsPerTxn))
+  await eachOf([...batches.values()], async (batch) => {
+    const success = batch.map((revision) => ({
       range: {
         key: prefix,
         prefix: true,
@@ -69,7 +72,8 @@ async function readAt(
       },
     }))
     const { ranges } = readTxn(await member.endpoint.call(paths.txn, txnRequest({ success }), timeoutMs))
-    for (const [i, revision] of some.entries()) {
+
+    for (const [i, revision] of batch.entries()) {
       const response = ranges[i]
       if (response === undefined) throw new Error(`${member.name} did not return revision ${revision}`)
       responses.set(revision, response)
@@ -78,6 +82,7 @@ async function readAt(
   return responses
 }
 
+/** Calls `work` for each item, with at most `inFlight` calls at a time. */
 async function eachOf<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
   const waiting = items.values()
   const worker = async (): Promise<void> => {

@@ -70,18 +70,21 @@ async function execute(request: Request, sendOptions: SendOptions): Promise<Outc
       return { type: 'ok', revision: readRevision(response), changed: false, found: [] }
     }
     case 'read': {
-      const [key = '', ...more] = request.keys
+      // The workload reads either one key or all of its keys, so several keys mean a read of the prefix.
+      const [key = '', ...otherKeys] = request.keys
       const options = {
-        key: more.length > 0 ? workloadPrefix : key,
-        prefix: more.length > 0,
+        key: otherKeys.length > 0 ? workloadPrefix : key,
+        prefix: otherKeys.length > 0,
         serializable: request.serializable,
         revision: request.at ?? 0,
       }
+
       if (asTxn) {
         const txn = await endpoint.call(paths.txn, txnRequest({ success: [{ range: options }] }), timeoutMs)
         const { revision, ranges } = readTxn(txn)
         return { type: 'ok', revision, changed: false, found: ranges[0]?.found ?? [] }
       }
+
       const response = readRange(await endpoint.call(paths.range, rangeRequest(options), timeoutMs))
       return { type: 'ok', revision: response.revision, changed: false, found: response.found }
     }
@@ -95,11 +98,13 @@ async function write(changes: readonly Change[], guard: Guard | undefined, sendO
     const response = await endpoint.call(paths.put, putRequest(first.key, first.value), timeoutMs)
     return { type: 'ok', revision: readRevision(response), changed: true, found: [] }
   }
+
   const success = changes.map(({ key, value }): TxnOperation =>
     value === undefined ? { delete: key } : { put: { key, value } },
   )
   const failure: TxnOperation[] = guard === undefined ? [] : [{ range: { key: guard.key } }]
   const txn = guard === undefined ? txnRequest({ success }) : txnRequest({ guard, success, failure })
+
   const response = readTxn(await endpoint.call(paths.txn, txn, timeoutMs))
   const found = response.ranges.flatMap((range) => range.found)
   return { type: 'ok', revision: response.revision, changed: response.succeeded, found }

@@ -59,8 +59,9 @@ export async function run(options: RunOptions): Promise<Result> {
   const startedAt = performance.now()
   const now = (): number => performance.now() - startedAt
   const log = (line: string): void => console.log(`${(now() / 1000).toFixed(1).padStart(7)} s  ${line}`)
+
   const network = new Network()
-  const found: Violation[] = []
+  const violations: Violation[] = []
   const observer = new Observer()
   const members = new ClusterMembers({
     ...options,
@@ -69,13 +70,15 @@ export async function run(options: RunOptions): Promise<Result> {
     exited: (member, how) => {
       log(`${member.name} ${how}`)
       const reason = `${member.name} ${how}; its log ends:\n${member.logTail(20)}`
-      found.push(violation('a member exits only if it was removed', reason))
+      violations.push(violation('a member exits only if it was removed', reason))
     },
   })
   const { current } = members
+
   try {
     await members.startCluster(options.size)
     await introduce(current, network)
+
     const meter = new Meter(now)
     const ports = (): number[] => current.map(({ place }) => place.clientPort)
     const faults = new Faults(
@@ -84,33 +87,40 @@ export async function run(options: RunOptions): Promise<Result> {
     )
     const membershipChanges = new MembershipChanges({ members, network, log }, options.seed)
     const clients = new Clients({ ...options, ports, holderProgram, timeoutMs: callTimeoutMs }, meter, now)
+
     faults.start()
     if (options.changesMembers) membershipChanges.start()
-    await interruptible(options.minutes * 60_000)
+    await sleepUnlessInterrupted(options.minutes * 60_000)
     await Promise.all([faults.stop(), membershipChanges.stop()])
     await faults.stop()
     log('faults ended')
-    if (options.changesMembers) await settle(membershipChanges, found)
-    let isHealthy = await progress(current, 'after all faults ended', found)
+
+    // Without faults, the cluster must recover, and the lock must change hands again.
+    if (options.changesMembers) await settle(membershipChanges, violations)
+    let isHealthy = await awaitService(current, 'after all faults ended', violations)
     if (isHealthy) log('all members serve')
     await new Promise((resolve) => setTimeout(resolve, 2000))
     if (isHealthy && !(await clients.lockChangesHands(recoveryMs)))
-      found.push(violation('a lock is eventually released', `nobody acquired it within ${recoveryMs} ms`))
+      violations.push(violation('a lock is eventually released', `nobody acquired it within ${recoveryMs} ms`))
+
     log('stopping the clients')
     meter.pause()
     await clients.stop()
     await observer.stop()
-    for (const contradiction of observer.contradictions) found.push(violation('one leader per term', contradiction))
+    for (const message of observer.contradictions) violations.push(violation('one leader per term', message))
+
     log('kill all, for the last time')
     // Acknowledged writes must survive kill -9 of all members at once.
     await Promise.all(current.map((member) => member.kill()))
     for (const member of current) member.start()
-    isHealthy = isHealthy && (await progress(current, 'after all were killed and started again', found))
-    const history = isHealthy ? await agreedHistory(current, found, log) : []
-    if (isHealthy) found.push(...clients.check(history))
+    isHealthy = isHealthy && (await awaitService(current, 'after all were killed and started again', violations))
+
+    const history = isHealthy ? await agreedHistory(current, violations, log) : []
+    if (isHealthy) violations.push(...clients.check(history))
     log(clients.summary())
+
     return {
-      violations: found,
+      violations,
       operations: clients.operations,
       history,
       faults: new Map([...faults.counts, ...membershipChanges.counts]),
@@ -132,11 +142,13 @@ async function bundleHolder(directory: string): Promise<string> {
   return programIn(build, join(import.meta.dirname, 'frozen-holder.ts'), directory, [thread])
 }
 
-async function settle(membershipChanges: MembershipChanges, found: Violation[]): Promise<void> {
+async function settle(membershipChanges: MembershipChanges, violations: Violation[]): Promise<void> {
   try {
     await membershipChanges.settle()
   } catch (error) {
-    found.push(violation('a healthy cluster serves requests', error instanceof Error ? error.message : String(error)))
+    violations.push(
+      violation('a healthy cluster serves requests', error instanceof Error ? error.message : String(error)),
+    )
   }
 }
 
@@ -153,20 +165,24 @@ async function introduce(members: readonly ServerProcess[], network: Network): P
  * Waits until the cluster has a leader and each member serves linearizable reads. On timeout, records a violation and
  * returns false.
  */
-async function progress(members: readonly ServerProcess[], when: string, found: Violation[]): Promise<boolean> {
+async function awaitService(
+  members: readonly ServerProcess[],
+  when: string,
+  violations: Violation[],
+): Promise<boolean> {
   const deadline = performance.now() + recoveryMs
   try {
     await awaitLeader(members, recoveryMs)
-    for (const member of members) await serves(member, deadline)
+    for (const member of members) await awaitReads(member, deadline)
     return true
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error)
-    found.push(violation('a healthy cluster serves requests', `${when}: ${reason}`))
+    violations.push(violation('a healthy cluster serves requests', `${when}: ${reason}`))
     return false
   }
 }
 
-async function serves(member: ServerProcess, deadline: number): Promise<void> {
+async function awaitReads(member: ServerProcess, deadline: number): Promise<void> {
   for (;;) {
     try {
       await member.endpoint.call(paths.range, rangeRequest({ key: prefix }), callTimeoutMs)
@@ -182,7 +198,7 @@ async function serves(member: ServerProcess, deadline: number): Promise<void> {
 /** Reads the history from all members and checks that they agree: on its hash, and on every single revision. */
 async function agreedHistory(
   members: readonly ServerProcess[],
-  found: Violation[],
+  violations: Violation[],
   log: (line: string) => void,
 ): Promise<Revision[]> {
   const revisions = await Promise.all(
@@ -192,19 +208,23 @@ async function agreedHistory(
   )
   const last = Math.max(...revisions)
   log(`reading ${last} revisions back from each member`)
+
   const hashes = await Promise.all(
     members.map(async ({ endpoint }) => readHashKv(await endpoint.call(paths.hashKv, hashKvRequest(last), 30_000))),
   )
   const texts = hashes.map(({ hash, compactRevision }, i) => `${members[i]?.name} ${hash} from ${compactRevision}`)
   if (new Set(hashes.map(({ hash, compactRevision }) => `${hash}/${compactRevision}`)).size > 1) {
-    found.push(violation('all members agree', `HashKV at revision ${last}: ${texts.join(', ')}`))
+    violations.push(violation('all members agree', `HashKV at revision ${last}: ${texts.join(', ')}`))
   }
+
   const [first = [], ...others] = await Promise.all(members.map((member) => readBack(member, last)))
   for (const [i, other] of others.entries()) {
-    const differs = first.findIndex((one, at) => JSON.stringify(one) !== JSON.stringify(other[at]))
-    if (differs < 0) continue
-    const [a, b] = [JSON.stringify(first[differs]), JSON.stringify(other[differs])]
-    found.push(violation('all members agree', `${members[0]?.name} has ${a}, ${members[i + 1]?.name} has ${b}`))
+    const firstDifference = first.findIndex((one, at) => JSON.stringify(one) !== JSON.stringify(other[at]))
+    if (firstDifference < 0) continue
+
+    const a = JSON.stringify(first[firstDifference])
+    const b = JSON.stringify(other[firstDifference])
+    violations.push(violation('all members agree', `${members[0]?.name} has ${a}, ${members[i + 1]?.name} has ${b}`))
   }
   return first
 }
@@ -214,7 +234,7 @@ function violation(rule: string, message: string): Violation {
 }
 
 /** Waits for `ms` or for Ctrl-C, after which the run is checked as usual. A second Ctrl-C exits. */
-async function interruptible(ms: number): Promise<void> {
+async function sleepUnlessInterrupted(ms: number): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>()
   const timer = setTimeout(resolve, ms)
   process.once('SIGINT', resolve)

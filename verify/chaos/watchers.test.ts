@@ -20,14 +20,14 @@ const third = [
 const upTo = (revision: number): { revision: number; change: undefined } => ({ revision, change: undefined })
 
 test.each([
-  { what: 'everything', received: [first, upTo(2), second, ...third, upTo(9)], broken: undefined },
-  { what: 'a prefix of the history', received: [first], broken: undefined },
-  { what: 'a gap', received: [first, ...third], broken: 'received revision 4 when 3 was next' },
-  { what: 'a repetition', received: [first, first], broken: 'received revision 2 when 3 was next' },
-  { what: 'half a revision', received: [first, second, third[0] ?? first, upTo(4)], broken: 'lacks 4' },
-  { what: 'a premature progress notification', received: [first, upTo(3), second], broken: 'lacks 3' },
-  { what: 'a spurious event', received: [{ revision: 2, change: 'a 7' }], broken: 'which is not in the history' },
-])('$what', ({ received, broken }) => {
-  if (broken === undefined) expect(checkWatch(received, history)).toBeUndefined()
-  else expect(checkWatch(received, history)).toContain(broken)
+  { what: 'everything', received: [first, upTo(2), second, ...third, upTo(9)], violation: undefined },
+  { what: 'a prefix of the history', received: [first], violation: undefined },
+  { what: 'a gap', received: [first, ...third], violation: 'received revision 4 when 3 was next' },
+  { what: 'a repetition', received: [first, first], violation: 'received revision 2 when 3 was next' },
+  { what: 'half a revision', received: [first, second, third[0] ?? first, upTo(4)], violation: 'lacks 4' },
+  { what: 'a premature progress notification', received: [first, upTo(3), second], violation: 'lacks 3' },
+  { what: 'a spurious event', received: [{ revision: 2, change: 'a 7' }], violation: 'which is not in the history' },
+])('a watcher that receives $what is judged correctly', ({ received, violation }) => {
+  if (violation === undefined) expect(checkWatch(received, history)).toBeUndefined()
+  else expect(checkWatch(received, history)).toContain(violation)
 })

@@ -22,6 +22,7 @@ const pollsMax = 12
 class Watcher {
   readonly received: Notification[] = []
   private readonly ports: () => readonly number[]
+  /** The revision from which the next watch starts. */
   private next = 1
   private nextMember: number
   private polls = 0
@@ -37,16 +38,19 @@ class Watcher {
   }
 
   private poll(): void {
-    if (this.stream === undefined || ++this.polls > pollsMax) return this.move()
+    if (this.stream === undefined || ++this.polls > pollsMax) return this.moveToNextMember()
+
+    // Ask for a progress notification: a WatchRequest with an empty `progress_request`, which is field 3.
     const out = new ProtoWriter().reset()
     const mark = out.begin()
     out.end(3, mark)
     this.stream.send(out.finish())
   }
 
-  private move(): void {
-    this.leave()
+  private moveToNextMember(): void {
+    this.disconnect()
     this.polls = 0
+
     const ports = this.ports()
     const channel = connect('127.0.0.1', ports[this.nextMember++ % ports.length] ?? 0)
     const stream = channel.stream('/etcdserverpb.Watch/Watch', {
@@ -54,11 +58,12 @@ class Watcher {
         if (this.stream === stream) this.receive(message)
       },
       ended: () => {
-        if (this.stream === stream) this.leave()
+        if (this.stream === stream) this.disconnect()
       },
     })
     this.channel = channel
     this.stream = stream
+
     const key = encoder.encode(prefix)
     const rangeEnd = Uint8Array.from(key, (byte, i) => (i === key.length - 1 ? byte + 1 : byte))
     const out = new ProtoWriter().reset()
@@ -81,12 +86,13 @@ class Watcher {
       const value = kv.version === 0 ? 'deleted' : decoder.decode(kv.value)
       this.received.push({ revision: kv.modRevision, change: `${decoder.decode(kv.key)} ${value}` })
     }
+
     const isProgress = watchId === -1n && !created && !canceled
     if (isProgress) this.received.push({ revision: header.revision, change: undefined })
     if (events.length > 0 || isProgress) this.next = Math.max(this.next, (this.received.at(-1)?.revision ?? 0) + 1)
   }
 
-  private leave(): void {
+  private disconnect(): void {
     const { stream, channel } = this
     this.stream = undefined
     stream?.cancel()
@@ -95,11 +101,11 @@ class Watcher {
 
   stop(): void {
     clearInterval(this.timer)
-    this.leave()
+    this.disconnect()
   }
 }
 
-/** Clients that watch the run. */
+/** The clients that watch all keys during a chaos run. Afterward, their events are compared with the final history. */
 export class Watchers {
   private readonly all: readonly Watcher[]
 
@@ -108,7 +114,7 @@ export class Watchers {
   }
 
   stop(): void {
-    for (const one of this.all) one.stop()
+    for (const watcher of this.all) watcher.stop()
   }
 
   get events(): number {
@@ -133,6 +139,7 @@ export function checkWatch(received: readonly Notification[], history: readonly 
   const wanted = new Map<number, Set<string>>()
   for (const { revision, change } of changes) wanted.set(revision, (wanted.get(revision) ?? new Set()).add(change))
   const revisions = [...wanted.keys()].toSorted((a, b) => a - b)
+
   let at = 0
   for (const { revision, change } of received) {
     const next = revisions[at]
@@ -141,11 +148,12 @@ export function checkWatch(received: readonly Notification[], history: readonly 
         return `was notified of progress up to revision ${revision}, but lacks ${next}`
       continue
     }
+
     if (next !== revision) return `received revision ${revision} when ${next ?? 'nothing'} was next`
-    const open = wanted.get(revision)
-    if (open?.delete(change) !== true)
+    const missing = wanted.get(revision)
+    if (missing?.delete(change) !== true)
       return `received "${change}" at revision ${revision}, which is not in the history`
-    if (open.size === 0) at++
+    if (missing.size === 0) at++
   }
   return undefined
 }

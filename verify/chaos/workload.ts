@@ -31,7 +31,10 @@ const kinds = (
   ] as const
 ).flatMap(([kind, times]) => Array.from({ length: times }, () => kind))
 
-/** Clients that each send one operation at a time. */
+/**
+ * The readers and writers of a chaos run. Each client sends one random operation at a time through `Requests`, which
+ * records it for the checker in history.ts.
+ */
 export class Workload {
   private readonly options: WorkloadOptions
   private readonly requests: Requests
@@ -65,9 +68,11 @@ export class Workload {
     const pauseMs = (1000 * this.options.clients) / this.options.operationsPerSecond
     const [first = 0] = this.options.ports().slice(client % this.options.ports().length)
     let endpoint = new Endpoint(first)
+
     for (let n = 0; !this.stopped; n++) {
       await new Promise((resolve) => setTimeout(resolve, pauseMs * 2 * random(rng)))
-      const completed = await this.one(client, endpoint, rng, this.decide(rng, `${client}-${n}`))
+      const completed = await this.send(client, endpoint, rng, this.drawRequest(rng, `${client}-${n}`))
+
       // Switch members after a failure, as etcd's clients do, and occasionally at random.
       if (completed && choose(rng, 50) > 0) continue
       const port = pick(rng, this.options.ports())
@@ -78,17 +83,19 @@ export class Workload {
     endpoint.close()
   }
 
-  private async one(client: number, endpoint: Endpoint, rng: RandomState, request: Request): Promise<boolean> {
+  private async send(client: number, endpoint: Endpoint, rng: RandomState, request: Request): Promise<boolean> {
     const invokedAt = this.now()
     const { timeoutMs } = this.options
     const outcome = await this.requests.send(client, request, { endpoint, timeoutMs, asTxn: choose(rng, 2) === 0 })
     if (outcome.type !== 'ok') return false
+
     if (outcome.changed) this.meter.served(invokedAt)
-    this.learn(request, outcome.revision, outcome.changed, outcome.found)
+    this.rememberRevisions(request, outcome.revision, outcome.changed, outcome.found)
     return true
   }
 
-  private decide(rng: RandomState, value: string): Request {
+  /** `value` is unique in the run, so that the checker can tell which request wrote it. */
+  private drawRequest(rng: RandomState, value: string): Request {
     const key = pick(rng, keys)
     const guard: Guard = { key, modRevision: this.lastSeen.get(key) ?? 0 }
     const kind = pick(rng, kinds)
@@ -120,9 +127,10 @@ export class Workload {
     }
   }
 
-  private learn(request: Request, revision: number, changed: boolean, found: readonly KeyValue[]): void {
+  private rememberRevisions(request: Request, revision: number, changed: boolean, found: readonly KeyValue[]): void {
     this.newestRevision = Math.max(this.newestRevision, revision)
     if (request.type === 'read' && request.at !== undefined) return
+
     for (const { key, modRevision } of found) this.lastSeen.set(key, modRevision)
     if (request.type === 'write' && changed) {
       for (const { key, value } of request.changes) this.lastSeen.set(key, value === undefined ? 0 : revision)

@@ -27,6 +27,7 @@ function readTables(): { tests: string[]; exemptions: string[] } {
   const text = sections.find((section) => section.startsWith('Coverage\n')) ?? ''
   const tests = text.match(/(?<=\]\(\.\.\/)\S+?\.test\.ts(?=\))/g)
   if (tests === null) throw new Error('verify/README.md lists no tests under "Coverage"')
+
   // Vitest would ignore a path that matches nothing.
   const missing = [...simulationTests, ...tests].filter((path) => !existsSync(join(root, path)))
   if (missing.length > 0) throw new Error(`these tests do not exist: ${missing.join(', ')}`)
@@ -36,6 +37,7 @@ function readTables(): { tests: string[]; exemptions: string[] } {
 async function runCampaigns(seeds: number): Promise<FunctionCoverage[]> {
   // V8 reports nothing about a file that was never loaded.
   for (const file of files) await import(new URL(file, sourceRoot).href)
+
   const { ownSubjects } = await import('synod/internal/lab')
   const { drawPlan, simulate } = await import('synod/internal/simulator')
   for (const { subject } of ownSubjects.filter((entry) => engines.includes(entry.subject.name))) {
@@ -63,9 +65,10 @@ function runTests(paths: readonly string[]): FunctionCoverage[] {
 function unreached(coverage: readonly FunctionCoverage[]): string[] {
   const measured = coverage.filter(({ file }) => files.includes(file))
   if (measured.length === 0) throw new Error(`V8 reported no coverage for ${sourceRoot.href}`)
+
   const idOf = ({ file, offset }: FunctionCoverage): string => `${file}:${offset}`
   const reached = new Set(measured.filter(({ hasRun }) => hasRun).map(idOf))
-  const names = measured.filter((one) => !reached.has(idOf(one))).map(({ file, name }) => `${file} ${name}`)
+  const names = measured.filter((entry) => !reached.has(idOf(entry))).map(({ file, name }) => `${file} ${name}`)
   return [...new Set(names)].toSorted()
 }
 
@@ -81,6 +84,7 @@ async function run(seeds: number): Promise<number> {
   const { tests, exemptions } = readTables()
   const simulated = [...(await runCampaigns(seeds)), ...runTests(simulationTests)]
   printList('Functions that no simulation runs', unreached(simulated))
+
   const untested = unreached([...simulated, ...runTests(tests)]).filter((name) => !exemptions.includes(name))
   printList('Functions that need a test or a reason in verify/README.md', untested)
   return untested.length === 0 ? 0 : 1

@@ -12,6 +12,7 @@ import { builtImage, containerCommand, type Container } from './image.ts'
 import { attempt, eventually, run } from './programs.ts'
 import { Supervised } from './supervised.ts'
 
+/** Checks the container images, for `npm run deployment:check`. main.ts runs this in a network namespace of its own. */
 export async function checkImages(list: Checklist): Promise<void> {
   await list.check('the default image keeps its data in its volume, and passes its health check', runDefaultImage)
   await list.check('the default image obeys data-dir in a file, and 0.0.0.0 includes IPv6', runWithConfigFile)
@@ -19,6 +20,7 @@ export async function checkImages(list: Checklist): Promise<void> {
   await list.check('the etcd image takes over from etcd with a kubeadm manifest', runKubeadmManifest)
 }
 
+/** Creates a temporary folder that belongs to this user ID. */
 function volumeOf(user: number): ReturnType<typeof mkdtempDisposableSync> {
   const folder = mkdtempDisposableSync(join(tmpdir(), 'synod-volume-'))
   chownSync(folder.path, user, user)
@@ -30,9 +32,11 @@ async function runDefaultImage(): Promise<void> {
   using volume = volumeOf(65_532)
   const mounts = [{ source: volume.path, target: '/var/lib/synod' }]
   const health = containerCommand(image, { command: image.config.Healthcheck?.Test.slice(1) ?? [], mounts })
+
   await using member = new Supervised(containerCommand(image, { mounts }))
-  await member.said(/serves clients/)
+  await member.awaitOutput(/serves clients/)
   run(health)
+
   assert.equal(await member.stop(), 0)
   assert.ok(existsSync(join(volume.path, 'identity')))
 }
@@ -55,14 +59,17 @@ async function runWithConfigFile(): Promise<void> {
     { source: configured.path, target: '/data' },
   ]
   const synod = (...args: string[]): string[] => containerCommand(builtImage(), { args, mounts })
+
   await using member = new Supervised(synod('start', '--config-file=/data/synod.yaml'))
-  await member.said(/serves clients/)
+  await member.awaitOutput(/serves clients/)
+
   for (const port of [2379, 2380, 2381]) {
     const socket = connect(port, '::1')
     await once(socket, 'connect')
     socket.destroy()
   }
   run(synod('role', 'add', 'a'))
+
   assert.equal(await member.stop(), 0)
   assert.match(readFileSync(join(configured.path, 'audit.log'), 'utf8'), /"127\.0\.0\.1:\d+"/)
   assert.deepEqual([readdirSync(volume.path), existsSync(join(configured.path, 'a/identity'))], [[], true])
@@ -71,12 +78,15 @@ async function runWithConfigFile(): Promise<void> {
 async function stopDuringStartup(): Promise<void> {
   using volume = volumeOf(65_532)
   await using silentPeer = createServer((socket) => socket.on('error', () => socket.destroy()).resume())
-  const asked = once(silentPeer.listen(2382, '127.0.0.1'), 'connection', { signal: AbortSignal.timeout(80_000) })
+  const peerContacted = once(silentPeer.listen(2382, '127.0.0.1'), 'connection', {
+    signal: AbortSignal.timeout(80_000),
+  })
   const cluster = 'default=http://127.0.0.1:2380,silent=http://127.0.0.1:2382'
   const args = ['start', '--initial-cluster-state=existing', `--initial-cluster=${cluster}`]
   const mounts = [{ source: volume.path, target: '/var/lib/synod' }]
+
   await using member = new Supervised(containerCommand(builtImage(), { args, mounts }))
-  await asked
+  await peerContacted
   assert.equal(await member.stop(), 0)
 }
 
@@ -115,7 +125,8 @@ function kubeadmPod(node: string): PodSpec {
       etcd: { local: { imageRepository: 'registry.example/synod', imageTag: '0.2.0' } },
     },
   ]
-  writeFileSync(join(node, 'kubeadm.yaml'), documents.map((one) => JSON.stringify(one)).join('\n---\n'))
+  writeFileSync(join(node, 'kubeadm.yaml'), documents.map((document) => JSON.stringify(document)).join('\n---\n'))
+
   for (const phase of [
     'certs etcd-ca',
     'certs etcd-server',
@@ -135,6 +146,7 @@ async function runKubeadmManifest(): Promise<void> {
     volumes,
   } = kubeadmPod(node.path)
   assert.equal(container.image, 'registry.example/synod/etcd:0.2.0')
+
   const mounts = container.volumeMounts.map(({ name, mountPath }) => ({
     source: join(node.path, volumes.find((volume) => volume.name === name)?.hostPath.path ?? ''),
     target: mountPath,
@@ -153,7 +165,7 @@ async function runKubeadmManifest(): Promise<void> {
   const command = container.command.filter((word) => !/^--(feature-gates|watch-progress)/.test(word))
   const program = { source: join(debianHost(), 'usr/bin/etcd'), target: '/usr/local/bin/synod', readOnly: true }
   await using etcd = new Supervised(containerCommand(image, { command, mounts: [...mounts, program] }))
-  await etcd.said(/ready to serve client requests/)
+  await etcd.awaitOutput(/ready to serve client requests/)
   shell(`${etcdctl} put /registry/a before`)
   // A slow disk makes doctor exit with 1.
   const report = shell(`synod doctor --etcd ${manifest} || true`)
@@ -166,7 +178,7 @@ async function runKubeadmManifest(): Promise<void> {
   const pod = { command: container.command, mounts }
   assert.match(attempt(containerCommand(builtImage(), pod)).stderr, /permission denied/i)
   await using synod = new Supervised(containerCommand(image, pod))
-  assert.doesNotMatch(await synod.said(/ready to serve client requests/), /ignoring|has no effect|"error"/)
+  assert.doesNotMatch(await synod.awaitOutput(/ready to serve client requests/), /ignoring|has no effect|"error"/)
   for (const { httpGet } of [container.startupProbe, container.livenessProbe, container.readinessProbe]) {
     const port = container.ports.find(({ name }) => name === httpGet.port)?.containerPort
     await eventually(async () => assert.ok((await fetch(`http://${httpGet.host}:${port}${httpGet.path}`)).ok))

@@ -51,11 +51,14 @@ export function builtImage(target: 'synod' | 'etcd' = 'synod'): Image {
   const inputs = [text, statSync(executable).mtimeMs]
   const image = cached(`deployment/image-${target}`, inputs, (folder) => {
     const storage = storageWithBase(inputs)
+
+    // This folder stands in for every stage and image from which the Containerfile copies.
     const standIns = join(folder, 'stand-ins')
     const add = (from: string, to: string): void => cpSync(from, join(standIns, to), { preserveTimestamps: true })
     add(executable, 'out/bin/synod')
     add(join(root, 'LICENSE'), 'out/share/doc/synod/LICENSE')
     if (target === 'etcd') add(join(debianHost(), 'usr/bin/etcdctl'), 'usr/local/bin/etcdctl')
+
     const contexts = new Set(text.match(/(?<=^COPY --from=)\S+/gm))
     const options = [
       ...'--isolation=chroot --format=docker --layers --pull-never'.split(' '),
@@ -68,6 +71,7 @@ export function builtImage(target: 'synod' | 'etcd' = 'synod'): Image {
     rmSync(standIns, { recursive: true })
     unpack(storage, target, folder)
   })
+
   const { Docker } = JSON.parse(readFileSync(join(image, 'image.json'), 'utf8')) as { Docker: Pick<Image, 'config'> }
   return { root: join(image, 'root'), config: Docker.config }
 }
@@ -99,11 +103,14 @@ export interface Container {
  */
 export function containerCommand({ root: files, config }: Image, container: Container): string[] {
   const { command, args, env = {}, user = config.User, hostname = 'container', mounts = [] } = container
+
+  // The root is read-only in the container, so create the mount points first.
   for (const { source, target } of mounts) {
     const isDirectory = statSync(source).isDirectory()
     mkdirSync(join(files, target, isDirectory ? '' : '..'), { recursive: true })
     if (!isDirectory) writeFileSync(join(files, target), '', { flag: 'a' })
   }
+
   const [uid, gid = '0'] = user.split(':')
   return [
     ['bwrap', '--die-with-parent', '--unshare-pid', '--as-pid-1', '--unshare-uts', '--hostname', hostname],

@@ -25,7 +25,7 @@ export class Supervised {
   }
 
   /** Waits for a line of output, and returns all output so far. */
-  async said(pattern: RegExp): Promise<string> {
+  async awaitOutput(pattern: RegExp): Promise<string> {
     await eventually(() => this.child.exitCode !== null || assert.match(this.output, pattern))
     assert.match(this.output, pattern)
     return this.output

@@ -6,6 +6,7 @@ import type { Checklist } from '../checklist.ts'
 import { eventually } from './programs.ts'
 import { SystemdHost } from './systemd-host.ts'
 
+/** Checks Synod under a real systemd, for `npm run deployment:check`. Each check boots a machine of its own. */
 export async function checkUnits(list: Checklist): Promise<void> {
   const checks = {
     'etcd.service: Synod replaces etcd, and etcd comes back': replaceEtcd,
@@ -27,7 +28,7 @@ export async function checkUnits(list: Checklist): Promise<void> {
 /** Returns the commands of the manual's block that contains `text`, for a machine whose user is root. */
 function fromManual(page: string, text: string): string {
   const blocks = readFileSync(join(root, 'docs/operate', page), 'utf8').match(/(?<=```sh\n).*?(?=```)/gs)
-  const block = blocks?.find((one) => one.includes(text))
+  const block = blocks?.find((candidate) => candidate.includes(text))
   assert.ok(block !== undefined, `${page} has no block with ${text}`)
   return block.replaceAll('sudo ', '')
 }
@@ -44,6 +45,7 @@ function replaceEtcd(host: SystemdHost): void {
   const report = host.run('synod doctor --etcd /etc/default/etcd || true')
   assert.doesNotMatch(report, /^problem +(?! |disk)/m)
   assert.match(report, /ok +quota .*ok +downtime .*synod snapshot restore \/var\/lib\/etcd\/default /s)
+
   host.run('systemctl stop etcd')
   for (const step of ['restore "$DATA"', 'chown -R --reference', 'dpkg-divert --add']) host.run(migrationStep(step))
   assert.match(host.property('etcd', 'StatusText'), /serves clients/)
@@ -68,9 +70,11 @@ async function replaceOnOlderNode(host: SystemdHost): Promise<void> {
   const report = host.run(`! ${older} /opt/source/packages/server/bin/synod.js doctor --etcd etcd.service`)
   const [advice = report, section, setting, file = ''] =
     /add the two lines (\S+) and (\S+) to (\S+),/.exec(report) ?? []
+
   host.run('systemctl start --no-block etcd')
   await eventually(() => assert.ok(host.run('journalctl --unit etcd --output cat').includes(advice), advice))
   assert.equal(host.property('etcd', 'ActiveState'), 'activating')
+
   host.write(file, `${section}\n${setting}\n`)
   host.run('systemctl daemon-reload; systemctl restart etcd; etcdctl put a b; systemctl stop etcd')
   // Synod has created this directory, and etcd must not serve it as an empty store.
@@ -86,8 +90,10 @@ function compareSettings(host: SystemdHost): void {
     '/usr/bin/etcd',
     '#!/bin/sh\nprintf "%s\\0" "$@" >/tmp/args; grep -z ^ETCD_ /proc/$$/environ >/tmp/variables',
   )
+
   host.run('systemctl daemon-reload; systemctl start etcd')
   const recorded = (name: string): string[] => host.run(`cat /tmp/${name}`).split('\0').slice(0, -1)
+
   const read = `require('/opt/source/packages/server/src/cli/doctor/etcd/read-deployment.ts').readEtcdDeployment`
   const predicted = host.run(`node -C @synod/source -p "JSON.stringify(${read}('etcd.service'))"`)
   const { args, variables } = JSON.parse(predicted) as { args: string[]; variables: object }
@@ -112,6 +118,7 @@ async function runExecutable(host: SystemdHost): Promise<void> {
   host.run(`printf 'backup-command: "false"\n' >>/etc/synod/synod.yaml`)
   host.run(`sed -i 's/^WatchdogSec=.*/WatchdogSec=10/' /etc/systemd/system/synod.service`)
   host.run(`systemctl enable --now synod; ${synod} put a b`)
+
   const notified = property('WatchdogTimestampMonotonic')
   await eventually(() => assert.match(host.run(`! ${synod} doctor`), /problem +backups .* failing/))
   await eventually(() => assert.notEqual(property('WatchdogTimestampMonotonic'), notified))
@@ -133,9 +140,10 @@ async function runOnNode(host: SystemdHost): Promise<void> {
     'ln -sf /opt/source/packages/server/bin/synod.js /usr/bin/synod; echo log-level: debug >>/etc/synod/synod.yaml',
   )
   host.run(`systemctl start synod; ${synod} put a b`)
-  const said = async (pattern: RegExp): Promise<void> =>
+
+  const awaitLog = async (pattern: RegExp): Promise<void> =>
     eventually(() => assert.match(host.run('journalctl --unit synod --output cat'), pattern))
-  await said(/\/var\/cache\/synod\/.*saved the code cache/)
+  await awaitLog(/\/var\/cache\/synod\/.*saved the code cache/)
   host.run('systemctl restart synod')
-  await said(/started from the code cache/)
+  await awaitLog(/started from the code cache/)
 }

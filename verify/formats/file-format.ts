@@ -12,12 +12,14 @@ export function fileFormat(name: string, value: unknown, access: FileAccess): Fo
   const files = new Map<string, Uint8Array>()
   access.write(memoryDisk(files))
   const written = present(files.get(name), `the file ${name} was written`)
+
   const decode = (bytes: Uint8Array): unknown => {
     let found: unknown
     access.read(memoryDisk(new Map([[name, bytes]])), (outcome) => (found = outcome))
     if (found instanceof Error) throw found
     return found
   }
+
   return {
     name: `${name}-file`,
     version: versionAt(8, written),

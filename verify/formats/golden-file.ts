@@ -72,10 +72,12 @@ export class GoldenFiles {
   /** Records a version that has no file yet, or the new samples of an extensible format. Never changes a recorded sample. */
   record({ version, samples, isExtensible = false }: Format): void {
     if (this.versions.includes(version) && !isExtensible) return
+
     const recorded = this.read(version)
     const block = (sample: Sample): string =>
       `# ${sample.name}\n${JSON.stringify(plain(sample.value))}\n${hexDump(sample.encode(version))}\n\n`
     const blocks = samples.filter(({ name }) => !recorded.has(name)).map(block)
+
     mkdirSync(this.folder, { recursive: true })
     appendFileSync(this.file(version), blocks.join(''))
   }

@@ -19,6 +19,7 @@ describe.each(allFormats)('$name', (format) => {
   test('has golden bytes for each sample of its version', () => {
     const record = `record version ${format.version} with UPDATE=1 npx vitest run verify/formats/golden`
     expect(files.versions.at(-1), record).toBe(format.version)
+
     const names = format.samples.map(({ name }) => name)
     expect(names.toSorted(), format.isExtensible === true ? record : needsVersion).toEqual(
       [...current.keys()].toSorted(),
@@ -27,6 +28,7 @@ describe.each(allFormats)('$name', (format) => {
 
   test.each(format.samples.filter(({ name }) => current.has(name)))('$name has its golden bytes', (sample) => {
     const { bytes = new Uint8Array(0), value } = current.get(sample.name) ?? {}
+
     expect(hexDump(sample.encode(format.version)), needsVersion).toBe(hexDump(bytes))
     expect(plain(sample.value), needsVersion).toEqual(value)
     if (sample.decode !== undefined) expect(plain(sample.decode(bytes, format.version))).toEqual(value)
@@ -64,5 +66,6 @@ test('recording adds versions, and never changes one', () => {
   files.record(example(1, 8, 'a', 'b'))
   files.record(example(2, 8, 'a'))
   files.record({ ...example(2, 9, 'a', 'b'), isExtensible: true })
+
   expect([recorded(1), recorded(2)]).toEqual([['a=7'], ['a=8', 'b=9']])
 })

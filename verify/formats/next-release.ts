@@ -1,6 +1,8 @@
 import { registerHooks } from 'node:module'
 import type * as Core from '../../packages/synod/src/core/index.ts'
 
+// Lets tests run two releases in one process. A module whose URL ends in this query is a second copy of the package, in
+// which the format version is one higher.
 const query = '?next-release'
 
 /** Until the returned function is called, a module of the second copy imports other modules of that copy. */

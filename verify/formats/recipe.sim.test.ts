@@ -30,6 +30,7 @@ async function addField(engine: Engine, name: string): Promise<Set<string>> {
     seen.add(`${what} ${input.version} ${found === field ? 'with' : 'without'} field`)
     return value
   }
+
   Object.assign(codec, {
     record(record, out) {
       old.record(record, out)
@@ -42,6 +43,7 @@ async function addField(engine: Engine, name: string): Promise<Set<string>> {
     },
     readMessage: (input) => readField('message', input, old.readMessage(input)),
   } satisfies Partial<Codec<unknown, unknown>>)
+
   onTestFinished(() => void Object.assign(codec, old))
   return seen
 }
@@ -79,6 +81,7 @@ class Cluster {
     const signing = engine === 'pbft' && { signing: { key: keys[node]?.privateKey ?? '', publicKeys } }
     const note = (message: string): void => void (/damaged|corrupt/.test(message) && this.damage.push(message))
     const log = { debug: note, info: note, warn: note, error: note }
+
     const data = join(this.folder, node)
     const options = { node, data, members, engine, machine, log, electionTimeout: 300, snapshotEntries: 10, ...signing }
     this.running.set(node, await release.replicate(options))
@@ -123,6 +126,7 @@ test.each([
   const first = await upgradeOne()
   expect(seen).toEqual(new Set([`record ${version} without field`, `message ${version} without field`]))
 
+  // The old release refuses the journal that the next one has written.
   await cluster.stop(first)
   await expect(cluster.start(first, current)).rejects.toThrow(`the journal has format version ${nextVersion}`)
   await cluster.start(first, next)

@@ -34,16 +34,19 @@ function writtenByChain(source: string): Numbered {
   const formsIn = (text: string): string[] =>
     [...text.matchAll(/(\w+): {\n +number: (\d+),/g)].map(([, what, number]) => `${number} ${what}`)
   const [messages = [], records = []] = ['exchangeForms', 'blockForms'].map((name, i) => {
+    // The first item is for messages, and the second for records. A codec lists its records after `blockForms(`.
     const [, common = ''] = shared.split(`function ${name}`)
-    const own = source.split('blockForms(')[i] ?? ''
-    return formsIn(common.split('\n}\n')[0] ?? '').concat(formsIn(own))
+    const ofProtocol = source.split('blockForms(')[i] ?? ''
+    return formsIn(common.split('\n}\n')[0] ?? '').concat(formsIn(ofProtocol))
   })
   return { messages, records }
 }
 
+/** The numbers in the source of a protocol's codec. */
 function writtenBy(protocol: string): Numbered {
   const source = readFileSync(join(protocols, protocol, 'codec.ts'), 'utf8')
   if (source.includes('chainCodec<')) return writtenByChain(source)
+
   const table = (name: string): string[] => {
     const body = new RegExp(`^const ${name} = {([^}]*)} as const$`, 'm').exec(source)?.[1] ?? ''
     return [...body.matchAll(/(\w+): (\d+)/g)].map(([, what, number]) => `${number} ${what}`)
@@ -56,6 +59,7 @@ function writtenBy(protocol: string): Numbered {
   }
 }
 
+/** The numbers in the protocol's section of the page. */
 function documentedFor(protocol: string): Numbered {
   const section = sections.get(protocol) ?? ''
   const numbered: Record<'messages' | 'records', string[]> = { messages: [], records: [] }
@@ -87,6 +91,7 @@ const engines = ['raft', 'multi-paxos', 'pbft']
 test.each(engines)('every number of %s has a golden sample', (engine) => {
   const { messages, records } = writtenBy(engine)
   const numbers = (names: readonly string[]): Set<number> => new Set(names.map((name) => Number.parseInt(name, 10)))
+
   expect(sampledNumbers(engine, 'message')).toEqual(numbers(messages))
   expect(sampledNumbers(engine, 'record')).toEqual(numbers(records))
 })

@@ -28,7 +28,7 @@ export class Draw {
   }
 }
 
-const interesting = [0, 1, 2, 0x7f, 0x80, 0xfe, 0xff, 0x7fff, 0x8000, 0xffff, 0x7fff_ffff, 0x8000_0000, 0xffff_ffff]
+const boundaryValues = [0, 1, 2, 0x7f, 0x80, 0xfe, 0xff, 0x7fff, 0x8000, 0xffff, 0x7fff_ffff, 0x8000_0000, 0xffff_ffff]
 
 /** Makes a few random edits; some insert a part of another input from `corpus`. */
 export function mutate(draw: Draw, original: Uint8Array, corpus: readonly Uint8Array[]): Uint8Array {
@@ -38,35 +38,38 @@ export function mutate(draw: Draw, original: Uint8Array, corpus: readonly Uint8A
   return bytes
 }
 
+/** Returns a copy of `bytes` with one random edit, mostly at position `at` or in the range from `at` to `to`. */
 function edit(draw: Draw, bytes: Uint8Array, corpus: readonly Uint8Array[]): Uint8Array {
   const at = draw.below(bytes.length + 1)
   const to = Math.min(bytes.length, at + 1 + draw.below(draw.chance(0.3) ? 400 : 8))
   const copy = Uint8Array.from(bytes)
+
   switch (draw.below(14)) {
-    case 0:
+    case 0: // Flip a bit.
       if (at < copy.length) copy[at] = (copy[at] ?? 0) ^ (1 << draw.below(8))
       return copy
-    case 1:
-      if (at < copy.length) copy[at] = draw.of(interesting)
+    case 1: // Set a byte to a boundary value.
+      if (at < copy.length) copy[at] = draw.of(boundaryValues)
       return copy
-    case 2:
-      if (at + 4 <= copy.length) new DataView(copy.buffer).setUint32(at, draw.of(interesting), draw.chance(0.5))
+    case 2: // Set four bytes to a boundary value, in either byte order.
+      if (at + 4 <= copy.length) new DataView(copy.buffer).setUint32(at, draw.of(boundaryValues), draw.chance(0.5))
       return copy
-    case 3:
+    case 3: // Delete the range.
       return joined(bytes.subarray(0, at), bytes.subarray(to))
-    case 4:
+    case 4: // Repeat the range.
       return joined(bytes.subarray(0, to), bytes.subarray(at))
-    case 5:
+    case 5: // Insert random bytes.
       return joined(bytes.subarray(0, at), draw.bytes(draw.below(20)), bytes.subarray(at))
-    case 6:
+    case 6: // Truncate.
       return bytes.subarray(0, at)
     case 7: {
+      // Insert a part of another input, or replace the range with it.
       const other = draw.of(corpus)
       const from = draw.below(other.length + 1)
       const part = other.subarray(from, from + draw.below(200))
       return joined(bytes.subarray(0, at), part, bytes.subarray(draw.chance(0.5) ? at : to))
     }
-    case 8:
+    case 8: // Fill the range with one value.
       return copy.fill(draw.of([0, 0xff, 0x80]), at, to)
     default:
       overwrite(draw, copy)
@@ -78,7 +81,7 @@ function edit(draw: Draw, bytes: Uint8Array, corpus: readonly Uint8Array[]): Uin
 export function overwrite(draw: Draw, bytes: Uint8Array): void {
   for (let edits = 1 + draw.below(2); edits > 0 && bytes.length > 0; edits--) {
     const at = draw.below(bytes.length)
-    const value = draw.of([(bytes[at] ?? 0) ^ (1 << draw.below(8)), draw.of(interesting), draw.below(16)])
+    const value = draw.of([(bytes[at] ?? 0) ^ (1 << draw.below(8)), draw.of(boundaryValues), draw.below(16)])
     bytes.fill(value, at, at + draw.of([1, 1, 1, 4, 8]))
   }
 }

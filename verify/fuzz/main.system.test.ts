@@ -15,6 +15,7 @@ function fuzz(...args: string[]): SpawnSyncReturns<string> {
 test('every codec that a protocol declares has a target', () => {
   const sources = globSync('packages/synod/src/protocols/**/*.ts').map((file) => readFileSync(file, 'utf8'))
   const declared = sources.flatMap((text) => text.match(/^export const \w+: Codec</gm) ?? [])
+
   expect(declared.length).toBeGreaterThanOrEqual(14)
   expect(Object.keys(protocolTargets), "export each codec from its protocol's codec.ts").toHaveLength(declared.length)
   for (const [name, target] of Object.entries(protocolTargets)) expect(targets[name], name).toBe(target)
@@ -23,6 +24,7 @@ test('every codec that a protocol declares has a target', () => {
 test.each(Object.entries(targets))('the inputs of %s depend only on the seed and their number', (_, target) => {
   const inputs = (seed: number): string[] =>
     Array.from({ length: 10 }, (_, index) => Buffer.from(target.input(new Draw(seed, index))).toString('hex'))
+
   expect(inputs(1)).toEqual(inputs(1))
   expect(inputs(1)).not.toEqual(inputs(2))
 })
@@ -30,6 +32,7 @@ test.each(Object.entries(targets))('the inputs of %s depend only on the seed and
 test('edits are varied, and never change the original', () => {
   const original = Uint8Array.from({ length: 100 }, (_, i) => i)
   const results = Array.from({ length: 500 }, (_, i) => mutate(new Draw(3, i), original, [original]))
+
   expect(original).toEqual(Uint8Array.from({ length: 100 }, (_, i) => i))
   expect(new Set(results.map(String)).size).toBeGreaterThan(350)
 })
@@ -52,6 +55,7 @@ describe('the oracle', () => {
 describe('the command', () => {
   test('runs targets with and without checksums, and ends with a summary', () => {
     const { status, stdout } = fuzz('raft', 'snapshot-file', '--minutes', '0.001', '--seed', '1')
+
     expect(stdout).toMatch(/^raft: \d+ inputs, \d+ accepted\nsnapshot-file: .*\n2 passed, 0 failed, 0 skipped$/m)
     expect(status).toBe(0)
   })
@@ -69,6 +73,7 @@ describe('the command', () => {
     [['--what'], "Unknown option '--what'"],
   ])('rejects %j', (args, why) => {
     const { status, stderr } = fuzz(...args)
+
     expect(status).toBe(2)
     expect(stderr).toContain(why)
   })

@@ -45,25 +45,30 @@ function read(args: string[]): Options | undefined {
     },
   })
   if (values.help === true) return undefined
+
   const unknown = positionals.find((name) => targets[name] === undefined)
   if (unknown !== undefined) throw new UsageError(`there is no target ${unknown}`)
-  const number = (name: string, text: string, isValid: (value: number) => boolean): number => {
+
+  const parseNumber = (name: string, text: string, isValid: (value: number) => boolean): number => {
     const value = Number(text)
     if (text === '' || !isValid(value)) throw new UsageError(`--${name} ${text}: invalid or out of range`)
     return value
   }
   const isIndex = (value: number): boolean => Number.isSafeInteger(value) && value >= 0 && value < 2 ** 31
-  const input = values.input === undefined ? undefined : number('input', values.input, isIndex)
+  const input = values.input === undefined ? undefined : parseNumber('input', values.input, isIndex)
   if (input !== undefined && (values.seed === undefined || positionals.length !== 1))
     throw new UsageError('--input needs the --seed and the one target that it was found with')
   if (values.inputs !== undefined && values.minutes !== undefined)
     throw new UsageError('use either --minutes or --inputs')
+
   return {
     names: positionals.length > 0 ? positionals : Object.keys(targets),
-    minutes: number('minutes', values.minutes ?? '1', (value) => value > 0 && value < 100_000),
+    minutes: parseNumber('minutes', values.minutes ?? '1', (value) => value > 0 && value < 100_000),
     inputs:
-      values.inputs === undefined ? undefined : number('inputs', values.inputs, (value) => isIndex(value) && value > 0),
-    seed: values.seed === undefined ? Math.floor(Math.random() * 2 ** 31) : number('seed', values.seed, isIndex),
+      values.inputs === undefined
+        ? undefined
+        : parseNumber('inputs', values.inputs, (value) => isIndex(value) && value > 0),
+    seed: values.seed === undefined ? Math.floor(Math.random() * 2 ** 31) : parseNumber('seed', values.seed, isIndex),
     input,
   }
 }
@@ -76,22 +81,25 @@ async function* reportsOf(job: Omit<Job, 'current'>): AsyncGenerator<Report> {
     // The stack is as small as that of a main thread, where the decoders run.
     resourceLimits: { maxOldGenerationSizeMb: heapMegabytes, stackSizeMb: 1 },
   })
+
+  // The thread hangs if it is still at the same input after a whole interval.
   const hang = new AbortController()
-  let before = -1
-  const watch = setInterval(() => {
+  let previousIndex = -1
+  const watchdog = setInterval(() => {
     const index = Atomics.load(current, 0)
-    if (index === before) hang.abort(`no result after ${hangMs / 1000} seconds`)
-    before = index
+    if (index === previousIndex) hang.abort(`no result after ${hangMs / 1000} seconds`)
+    previousIndex = index
   }, hangMs)
+
   try {
     for await (const [report] of on(worker, 'message', { signal: hang.signal })) {
-      before = -1
+      previousIndex = -1
       yield report as Report
     }
   } catch (error) {
     yield { type: 'failed', index: Atomics.load(current, 0), why: inspect(hang.signal.reason ?? error) }
   } finally {
-    clearInterval(watch)
+    clearInterval(watchdog)
     await worker.terminate()
   }
 }
@@ -110,19 +118,23 @@ async function main(args: string[]): Promise<number> {
     return 0
   }
   const { names, minutes, inputs, seed, input } = options
+
   process.stdout.write(`seed ${seed}\n`)
   const forMs = (minutes * 60_000) / names.length
   let failed = 0
+  // A thread replaces the checksum for all of its targets or for none, so the two groups run separately. After a hang
+  // or a crash, a new thread continues with the remaining targets.
   for (const withoutChecksums of [false, true]) {
-    const left = names.filter((name) => (targets[name]?.withoutChecksums ?? false) === withoutChecksums)
-    while (left.length > 0) {
-      for await (const report of reportsOf({ names: left, withoutChecksums, seed, input, inputs, forMs })) {
-        process.stdout.write(describe(left.shift() ?? '', seed, report))
+    const remaining = names.filter((name) => (targets[name]?.withoutChecksums ?? false) === withoutChecksums)
+    while (remaining.length > 0) {
+      for await (const report of reportsOf({ names: remaining, withoutChecksums, seed, input, inputs, forMs })) {
+        process.stdout.write(describe(remaining.shift() ?? '', seed, report))
         if (report.type === 'failed') failed++
-        if (left.length === 0) break
+        if (remaining.length === 0) break
       }
     }
   }
+
   process.stdout.write(`${names.length - failed} passed, ${failed} failed, 0 skipped\n`)
   return failed === 0 ? 0 : 1
 }

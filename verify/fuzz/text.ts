@@ -17,16 +17,20 @@ const token = /"(?:[^"\\\n]|\\.)*"|[\w.+-]+| +|[^]/g
 /** Makes a few edits, mostly of whole tokens, so that the result often still has the syntax of the original. */
 export function mutateText(draw: Draw, original: string, corpus: readonly string[]): Uint8Array {
   if (draw.chance(0.15)) return mutate(draw, Buffer.from(original), [Buffer.from(draw.of(corpus))])
+
   const tokens = original.match(token) ?? ['']
-  const values = tokens.flatMap((text, at) => (/^["\w[{-]/.test(text) ? [at] : []))
+  const valuePositions = tokens.flatMap((text, at) => (/^["\w[{-]/.test(text) ? [at] : []))
+
   for (let edits = draw.below(4); edits > 0; edits--) {
-    const at = values.length > 0 && draw.chance(0.8) ? draw.of(values) : draw.below(tokens.length)
+    const at = valuePositions.length > 0 && draw.chance(0.8) ? draw.of(valuePositions) : draw.below(tokens.length)
     const kind = draw.below(20)
+    // Replace a whole value with a hard one, replace a token with one from the corpus, delete it, or repeat it.
     if (kind < 10) tokens.fill('', at, endOfValue(tokens, at))[at] = draw.of(hardValues)
     else if (kind < 17) tokens[at] = draw.of(draw.of(corpus).match(token) ?? [''])
     else if (kind < 19) tokens[at] = ''
     else tokens[at] = (tokens[at] ?? '').slice(0, 20).repeat(draw.of([2, 5000]))
   }
+
   return Buffer.from(tokens.join(''))
 }
 

@@ -44,13 +44,16 @@ async function fuzz(
   { seed, input: only, inputs: wanted, forMs, current }: Job,
 ): Promise<Report> {
   const end = performance.now() + forMs
-  let [inputs, accepted] = [0, 0]
+  let inputs = 0
+  let accepted = 0
   const wantsMore = (): boolean => (wanted === undefined ? performance.now() < end : inputs * cost < wanted)
+
   do {
     const index = only ?? inputs
     Atomics.store(current, 0, index)
     const draw = new Draw(seed, index)
     const input = target.input(draw)
+
     const before = usage()
     try {
       if (await target.run(input, draw)) accepted++
@@ -60,9 +63,11 @@ async function fuzz(
     } catch (error) {
       return { type: 'failed', index, input, why: inspect(error) }
     }
+
     // Lets the timers of earlier inputs fire.
     if (++inputs % 256 === 0) await new Promise((resolve) => setImmediate(resolve))
   } while (only === undefined && (inputs < inputsMin || wantsMore()))
+
   if (only === undefined && accepted === 0)
     return {
       type: 'failed',
@@ -81,11 +86,13 @@ if (job.withoutChecksums) {
         : nextLoad(url, context),
   })
 }
+
 // Imported only here, because the hook has no effect on a module that is already loaded.
 const { Draw } = await import('./draw.ts')
 const { costOf, targets } = await import('./targets.ts')
 const { crc32 } = await import('../../packages/synod/src/core/index.ts')
 if (job.withoutChecksums && crc32(Uint8Array.of(1)) !== 0) throw new Error('CRC-32 was not replaced')
+
 for (const name of job.names) {
   const target = targets[name]
   if (target === undefined) throw new Error(`there is no target ${name}`)

@@ -44,6 +44,7 @@ async function tryServer(project: Project): Promise<void> {
   const start = [command, 'cluster', 'dev', '--base-port', String(port), '--data-dir', 'raft']
   const remote = (line: string, prints: RegExp, expected?: Expected): void =>
     synod(project, line.replace(/( -- |$)/, ` --endpoints 127.0.0.1:${port}$1`), prints, expected)
+
   await project.whileRunning(start, 'Ctrl-C stops the cluster', async () => {
     remote('put a 1', /OK/)
     remote('txn', /SUCCESS/, { input: 'value("a") = "1"\n\nput a 2\n\n' })
@@ -55,16 +56,19 @@ async function tryServer(project: Project): Promise<void> {
     remote('move-leader m2', /./)
     remote('compaction 2', /2/)
     remote('snapshot save backup.db', /backup\.db/)
+
     const watch = [command, 'watch', 'a', '--rev', '3', '--endpoints', `127.0.0.1:${port}`]
     await project.whileRunning(watch, 'PUT', () => remote('del a', /1/))
     assert.match(await (await fetch(`http://127.0.0.1:${port}/metrics`)).text(), /etcd_server_has_leader 1/)
     await assertPage(`http://127.0.0.1:${port}/console/`)
+
     remote('user add root:secret', /\broot\b/)
     remote('role add root', /\broot\b/)
     remote('user grant-role root root', /\broot\b/)
     remote('auth enable', /enabled/i)
     remote('put b 1 --user root:secret', /OK/)
   })
+
   synod(project, 'snapshot status backup.db', /revision/i)
   synod(project, 'snapshot restore backup.db --data-dir restored', /restored/)
   // The exit code depends on this machine's disk.
@@ -78,6 +82,7 @@ async function tryPbft(project: Project): Promise<void> {
   synod(project, 'certificates show certificates/ca.crt', / 36\d\d\n/)
   const start = `cluster dev --nodes 4 --engine pbft --base-port ${port} --data-dir pbft`
   const endpoints = [0, 2, 4, 6].map((offset) => `127.0.0.1:${port + offset}`).join(',')
+
   await project.whileRunning([command, ...start.split(' ')], 'Ctrl-C stops the cluster', () => {
     synod(project, `put a 1 --endpoints ${endpoints}`, /OK/)
     synod(project, `get a --agree --endpoints ${endpoints}`, /agree/)

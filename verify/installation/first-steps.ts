@@ -57,8 +57,10 @@ export async function firstSteps(project: Project, usage: Usage): Promise<void> 
   const { members, runtimes, synod } = usage
   project.write('replica.mjs', replica)
   project.write('client.mjs', client)
+
   for (const runtime of runtimes)
     assert.equal(project.run(...runtime, 'replica.mjs', String(await freePorts(1))), 'done\n')
+
   const port = await freePorts(2 * members)
   const cluster = [
     ...synod,

@@ -53,6 +53,7 @@ function nodeOf(version: string): string {
     const archive = tools.run('npm', 'pack', '--silent', '--pack-destination', prefix, spec).trim()
     tools.run('tar', '-xzf', join(prefix, archive), '-C', prefix, 'package/bin/node')
   }
+
   assert.ok(tools.run(join(directory, 'node'), '--version').startsWith(`v${version}`))
   return directory
 }
@@ -97,6 +98,7 @@ function installedWithNpm(): Project {
 }
 
 await check('the packages use only the API of Node.js 20', () => assertOnlyNode20Api(tools))
+
 await check('the tarballs pass publint and attw', async (project) => {
   project.path = [join(root, 'node_modules/.bin')]
   // attw does not expand the wildcard in the library's exports.
@@ -109,6 +111,7 @@ await check('the tarballs pass publint and attw', async (project) => {
     if (basename(tarball).startsWith('synod-client')) await assertTypesResolve(tarball)
   }
 })
+
 await check(`the tarballs on Node.js ${oldest}, with all commands`, async () => {
   const project = installedWithNpm()
   await firstSteps(project, withNpx)
@@ -117,6 +120,7 @@ await check(`the tarballs on Node.js ${oldest}, with all commands`, async () => 
   tryExercise(project)
   assertRefusesProtocol(project, /Use Node\.js 22\.18 or newer/)
 })
+
 await check('the single executable with an empty PATH, with all commands', async (project) => {
   cpSync(built(artifacts.executable), join(project.folder, command))
   project.hasSystemPath = false
@@ -124,6 +128,7 @@ await check('the single executable with an empty PATH, with all commands', async
   assertRefusesProtocol(project, /the single executable cannot load paxos\.ts/)
   assert.equal(project.attempt([command, '--exit-with', '7']).status, 7)
 })
+
 await check('the tarballs with pnpm', async (project) => {
   project.path = [nodeOf(oldest)]
   const pnpm = tool('pnpm@10')
@@ -131,6 +136,7 @@ await check('the tarballs with pnpm', async (project) => {
   await firstSteps(project, { ...withNpx, synod: [pnpm, 'exec', 'synod'] })
   assertManualImports(project)
 })
+
 await check('the tarballs with Yarn', async (project) => {
   project.path = [nodeOf(oldest)]
   // Yarn 1 caches a tarball by its name and version, and has a registry of its own.
@@ -138,17 +144,20 @@ await check('the tarballs with Yarn', async (project) => {
   project.run(tool('yarn@1'), 'add', '--cache-folder', '.cache', '--registry', registry, ...tarballs())
   await firstSteps(project, installed)
 })
+
 await check('the tarballs, installed globally', (project) => {
   project.path = [nodeOf(oldest)]
   project.run('npm', 'install', '--global', '--prefix', 'global', ...tarballs())
   trySimulation(project, 'global/bin/synod')
 })
+
 await check(`from git on Node.js ${oldestToBuild}`, async (project) => {
   project.path = [nodeOf(oldestToBuild)]
   npmInstall(project, '--allow-git=root', `git+file://${root}`)
   await firstSteps(project, { ...withNpx, client: 'synod/client' })
   assertManualImports(project)
 })
+
 await check(`the tarballs on Bun, Deno and Node.js ${newer.join(', ')}`, async () => {
   const project = installedWithNpm()
   const others = bunAndDeno()
@@ -158,6 +167,7 @@ await check(`the tarballs on Bun, Deno and Node.js ${newer.join(', ')}`, async (
     await firstSteps(project, { ...installed, members: 3, runtimes })
   }
 })
+
 await check('locks and crashes on Node.js 26, Bun and Deno', async () => {
   const project = installedWithNpm()
   project.path = [nodeOf('26')]
@@ -165,9 +175,11 @@ await check('locks and crashes on Node.js 26, Bun and Deno', async () => {
   await tryLocks(project, runtimes)
   for (const runtime of runtimes) await tryCrashes(project, runtime)
 })
+
 await check('the tarballs under Jest', async () => {
   const project = installedWithNpm()
   project.path = [nodeOf('26')]
   await tryJest(project, tool('jest@30'))
 })
+
 process.exitCode = list.finish()

@@ -61,7 +61,7 @@ await simulateCluster({ members: 1, seeds: 1, faults: [] }, async (world) => {
 /** Asserts that everything the manual imports from Synod exists in the project, with types. */
 export function assertManualImports(project: Project): void {
   const imports = filesOf(root).filter(isForUsers).flatMap(importsIn)
-  const names = new Set(imports.flatMap((one) => one.names))
+  const names = new Set(imports.flatMap((found) => found.names))
   assert.ok(names.has('simulateCluster') && names.has('startServer'), 'the imports were not found')
 
   const links = peers.map((name) => {

@@ -32,8 +32,10 @@ export function assertOnlyNode20Api(tools: Project): void {
   }
   tools.run('npm', 'install', '@types/node@20')
   tools.write('tsconfig.json', JSON.stringify(config))
+
   // Several threads would each check the shared types again.
   const { stdout } = tools.attempt([join(root, 'node_modules/.bin/tsc'), '--pretty', 'false', '--singleThreaded'])
+
   const errors = stdout.split('\n').filter((line) => missing.test(line) && !line.includes('/picture/page.ts'))
   assert.ok(errors.some(isGuarded), `the compiler did not use the types of Node.js 20:\n${stdout}`)
   assert.deepEqual(

@@ -32,6 +32,7 @@ export class Project {
     writeFileSync(join(this.folder, file), text)
   }
 
+  /** Runs a command to its end, and returns its outcome even if it fails. */
   attempt(words: readonly string[], input = ''): Outcome {
     const [command = '', ...args] = words
     const { error, ...outcome } = spawnSync(command, args, { ...this.options(), encoding: 'utf8', input, timeout })
@@ -52,6 +53,7 @@ export class Project {
     // In its own process group, as in a terminal, which sends Ctrl-C to the whole group.
     const child = spawn(command, args, { ...this.options(), detached: true, timeout })
     const closed = new Promise((resolve) => child.once('close', resolve))
+
     const stopListening = (): void => {
       for (const signal of stopSignals) process.off(signal, stopBoth)
     }
@@ -66,6 +68,7 @@ export class Project {
       process.kill(process.pid, signal)
     }
     for (const signal of stopSignals) process.on(signal, stopBoth)
+
     let output = ''
     try {
       await new Promise<void>((resolve, reject) => {
@@ -87,12 +90,14 @@ export class Project {
   }
 
   private options(): { readonly cwd: string; readonly env: NodeJS.ProcessEnv } {
-    const outside = (process.env['PATH'] ?? '').split(delimiter).filter((one) => !one.includes('node_modules'))
-    const own = Object.entries(process.env).filter(
+    const systemPath = (process.env['PATH'] ?? '')
+      .split(delimiter)
+      .filter((directory) => !directory.includes('node_modules'))
+    const variables = Object.entries(process.env).filter(
       ([name]) => !/^(npm_|SYNOD_|INIT_CWD|NODE_(?!EXTRA_CA_CERTS))/i.test(name),
     )
-    const PATH = [...this.path, ...(this.hasSystemPath ? outside : [])].join(delimiter)
-    return { cwd: this.folder, env: { ...Object.fromEntries(own), PATH, DENO_NO_UPDATE_CHECK: '1' } }
+    const PATH = [...this.path, ...(this.hasSystemPath ? systemPath : [])].join(delimiter)
+    return { cwd: this.folder, env: { ...Object.fromEntries(variables), PATH, DENO_NO_UPDATE_CHECK: '1' } }
   }
 
   [Symbol.dispose](): void {

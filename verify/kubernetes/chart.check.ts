@@ -65,10 +65,12 @@ test.each([
   ['no pods and no backups', { replicas: 0, backups: { enabled: false } }],
 ])('the API server accepts %s, under the restricted pod security standard', async (_, values) => {
   await plane.succeed('helm', ['lint', '--strict', chart, valuesFlag(values)])
+
   // The API server does not have the schemas of cert-manager and the Prometheus Operator.
   const items = (await render(values)).filter(({ apiVersion }) => !/cert-manager|coreos/.test(apiVersion))
   const file = plane.write('objects.json', { apiVersion: 'v1', kind: 'List', items })
   const created = await plane.kubectl('create', '--dry-run=server', '--validate=strict', `--filename=${file}`)
+
   expect(created).toContain('statefulset.apps/other created')
 })
 
@@ -76,6 +78,7 @@ test('labels and security settings reach the pods, but not the immutable selecto
   const set = (await render(everything)).find(({ kind }) => kind === 'StatefulSet')
   const selector = { 'app.kubernetes.io/name': 'synod', 'app.kubernetes.io/instance': 'other' }
   const labels = { ...selector, team: 'storage', tier: 'data' }
+
   expect(set).toHaveProperty('spec.selector.matchLabels', selector)
   expect(set).toHaveProperty('spec.template.metadata', { labels, annotations: { of: 'pod' } })
   expect(set).toHaveProperty('spec.template.spec.securityContext.fsGroup', 1_000_680_000)
@@ -98,6 +101,7 @@ test('every object names its namespace, which helm template does not add', async
 test("a load balancer's IP addresses are valid in the server certificate", async () => {
   const objects = await render({ tls: { extraHosts: ['192.0.2.7', '2001:db8::7', '7.example'] } })
   const [, encoded = ''] = /"name":"other-member".*?"tls\.crt":"(.*?)"/.exec(JSON.stringify(objects)) ?? []
+
   expect(new X509Certificate(Buffer.from(encoded, 'base64')).subjectAltName).toContain(
     'DNS:7.example, IP Address:127.0.0.1, IP Address:192.0.2.7, IP Address:2001:DB8:0:0:0:0:0:7',
   )
@@ -110,6 +114,7 @@ test("certificates expire within the 30 days that cert-manager's default CA alwa
 
 test("the alerts use the release's job, namespace, replicas, backup interval and runbook URL", async () => {
   const rules = JSON.stringify((await render(everything)).find(({ kind }) => kind === 'PrometheusRule'))
+
   expect(new Set(rules.match(/job=\\"[^\\]*/g))).toEqual(new Set([String.raw`job=\"prod/other`]))
   expect(rules).toContain(String.raw`absent(up{job=\"prod/other\",namespace=\"prod\"})`)
   expect(rules).toContain('}) < 5"')
@@ -138,6 +143,7 @@ test('the memory request follows the limit', async () => {
   const pod = { ...spec?.template.spec, serviceAccountName: 'small' }
   const volumes = ['data', 'backups', 'member', 'root'].map((name) => ({ name, emptyDir: {} }))
   const file = plane.write('pod.json', { apiVersion: 'v1', kind: 'Pod', metadata, spec: { ...pod, volumes } })
+
   await plane.kubectl('create', 'serviceaccount', 'small')
   const created = await plane.kubectl('create', '--dry-run=server', '--output=json', `--filename=${file}`)
   expect(JSON.parse(created)).toHaveProperty('spec.containers.0.resources.requests.memory', '2Gi')

@@ -34,6 +34,7 @@ export class ControlPlane {
     const port = await freePorts(3)
     const storage = `http://127.0.0.1:${port + 1}`
     this.url = `https://127.0.0.1:${port}`
+
     const { token } = this
     const cluster = { server: this.url, 'certificate-authority-data': btoa(this.authority.pem) }
     this.kubeconfig = this.write('kubeconfig', {
@@ -42,10 +43,12 @@ export class ControlPlane {
       contexts: [{ name: 'test', context: { cluster: 'test', user: 'test', namespace } }],
       'current-context': 'test',
     })
+
     const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
     const signingKey = this.write('accounts.key', privateKey.export({ type: 'pkcs8', format: 'pem' }))
     const hosts = ['127.0.0.1', 'kubernetes.default.svc']
     const { cert, key } = writePair(this.folder.path, 'api', this.authority.issue({ hosts }))
+
     const member = { 'data-dir': join(this.folder.path, 'data'), 'listen-client-urls': storage }
     const peer = `--initial-advertise-peer-urls=http://127.0.0.1:${port + 2}`
     const settings = {
@@ -65,6 +68,7 @@ export class ControlPlane {
       // Passes `kubectl exec` to the kubelet as a WebSocket, instead of translating it to SPDY.
       'feature-gates': 'TranslateStreamCloseWebsocketRequests=false',
     }
+
     this.processes.push(synod(['start', peer, ...flags(member)]))
     this.processes.push(new Running(installed('kube-apiserver'), flags(settings)))
     while ((await this.run('kubectl', ['get', '--raw=/readyz'])).code !== 0) {
@@ -72,6 +76,7 @@ export class ControlPlane {
       if (failed !== undefined) throw new Error(`the control plane did not start: ${failed.stderr}`)
       await sleep(1000)
     }
+
     await this.kubectl('create', 'namespace', namespace)
     await this.kubectl('label', 'namespace', namespace, 'pod-security.kubernetes.io/warn=restricted')
   }
@@ -112,7 +117,7 @@ export class ControlPlane {
   }
 
   async stop(): Promise<void> {
-    await Promise.all(this.processes.map(async (one) => one.kill()))
+    await Promise.all(this.processes.map(async (running) => running.kill()))
     this.folder[Symbol.dispose]()
   }
 }

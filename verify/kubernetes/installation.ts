@@ -65,6 +65,7 @@ export class Installation {
         names.map(() => true),
       ),
     )
+
     const listed = await this.run('kubectl exec synod-0 -- synod member list --json')
     const { members } = JSON.parse(listed) as { members: { id: string; name: string }[] }
     members.sort((a, b) => a.name.localeCompare(b.name))

@@ -7,7 +7,9 @@ import { Cluster } from './cluster/cluster.ts'
 
 const cluster = await Cluster.start()
 await cluster.addNodes('node', 5)
-const [enter, kubeconfig] = [join(tmpdir(), 'enter'), join(tmpdir(), 'kubeconfig')]
+
+const enter = join(tmpdir(), 'enter')
+const kubeconfig = join(tmpdir(), 'kubeconfig')
 copyFileSync(cluster.plane.kubeconfig, kubeconfig)
 console.log(`The cluster is running. Stop it with Ctrl-C or SIGTERM.
 

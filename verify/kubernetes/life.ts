@@ -56,14 +56,17 @@ test.concurrent('an upgrade with a pod down keeps the quorum, even with a wrong 
   const writer = await install(site)
   const members = await site.settled(3)
   await expectPermissions(site)
+
   const repair = await site.failNode(0)
   await site.upgrade('image=synod:wrong --no-hooks')
   await site.logs('synod-2', /keeps running, because the quorum depends on it \(not healthy: synod-0\)/)
   await site.logs('synod-1', /certificates reloaded/)
   await writer.verify()
+
   await repair()
   await eventually(async () => expect(await site.run('kubectl get pod synod-2')).toContain('ErrImagePull'))
   await writer.verify()
+
   await site.upgrade('image=synod:current,podAnnotations.round=second')
   expect(await site.settled(3)).toEqual(members)
   await finish(site, writer)
@@ -106,6 +109,7 @@ test.concurrent('a restore checks its file first, keeps authentication on, and r
   await site.run('kubectl exec synod-0 -- synod snapshot save /backups/saved.db')
   const file = Buffer.from(await site.run('kubectl exec synod-0 -- base64 /backups/saved.db'), 'base64')
   const { revision } = await site.client('app').put('app/later', 'value')
+
   const refusal = async (args: string, input?: Uint8Array): Promise<string> =>
     (await site.attempt(`kubectl exec -i synod-0 -- synod kubernetes restore ${args}`, input)).stderr
   expect(await refusal('--replace -', file.subarray(0, -5000))).toContain('nothing was changed')
@@ -140,8 +144,10 @@ test.concurrent("with helm template on one node, users change and etcd's snapsho
   const ca = `--set-file=tls.caCert=${cluster.plane.write('own.crt', certificate)},tls.caKey=${cluster.plane.write('own.key', key)}`
   const apply = async (values: string): Promise<unknown> =>
     site.run('kubectl apply --filename=-', await site.run(`helm template synod CHART ${ca} ${site.values},${values}`))
+
   await apply('replicas=3')
   await site.logs('synod-0', /needs 2 of its 3 pods/)
+
   await apply('replicas=1')
   await site.settled(1)
   await apply('replicas=1,users.prototype.constructor=write')
@@ -163,15 +169,18 @@ test.concurrent('the released chart is upgraded, and rolled back', async ({ skip
   execFileSync('git', ['archive', `--output=${chart}`, `${chartRelease.commit}:packaging`, 'chart'], { cwd: root })
   const writer = await install(site, chart, 'synod:released')
   const members = await site.settled(3)
+
   const repair = await site.failNode(0)
   await site.run('kubectl wait statefulset/synod --for=jsonpath={.status.readyReplicas}=2')
   await expect(site.upgrade('image=synod:current')).rejects.toThrow(/only 2 of 3 pods are ready/)
+
   await repair()
   await site.settled(3)
   await site.upgrade('image=synod:current')
   expect(await site.settled(3)).toEqual(members)
   await expectPermissions(site)
   await writer.verify()
+
   await site.run('helm rollback synod')
   expect(await site.settled(3)).toEqual(members)
   await finish(site, writer)

@@ -36,6 +36,7 @@ export class Writer {
   async verify(): Promise<void> {
     const before = this.acknowledged.length
     await eventually(() => assert.ok(this.acknowledged.length > before + 3, 'writes have stopped'))
+
     const expected = [...this.acknowledged]
     const stored = new Set((await this.client.list({ prefix })).entries.map(({ key }) => key))
     const lost = expected.filter((key) => !stored.has(key))

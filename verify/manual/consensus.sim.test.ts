@@ -4,6 +4,9 @@ import { expect, test } from 'vitest'
 import { Machines } from './machines.ts'
 import { workstation } from './steps.ts'
 
+// Goal: the links and commands in docs/learn/consensus.md work. Each idea on that page has a heading and three lines:
+// "Watch" names a lesson, "Run" a command, and "Code" a function.
+
 const folder = join(import.meta.dirname, '../../docs/learn')
 const page = readFileSync(join(folder, 'consensus.md'), 'utf8')
 const ideas = page.split(/^### /m).slice(1)
@@ -20,6 +23,7 @@ test('each function is declared in the file that it links to', () => {
     const declaration = new RegExp(`^(export )?(function|const|class) ${name}\\b|^  (private )?${name}\\(.*\\{$`, 'm')
     return !declaration.test(readFileSync(join(folder, file), 'utf8'))
   })
+
   expect(missing.map(([link]) => link)).toEqual([])
 })
 
@@ -35,6 +39,7 @@ for (const [, command = '', verb] of commands) {
   test(`${command} works`, async () => {
     using machines = await Machines.create()
     const run = machines.start(workstation, command)
+
     // The page says that a command "finds" something if it ends with a violation. A crash also exits with 1.
     const findsViolation = verb === 'finds'
     const code = await run.exited

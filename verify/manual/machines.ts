@@ -45,12 +45,14 @@ export class Machines {
 
   private constructor(firstPort: number) {
     this.firstPort = firstPort
+
     const modules = join(this.folder, 'node_modules')
     mkdirSync(join(modules, '.bin'), { recursive: true })
     symlinkSync(root, join(modules, 'synod'))
     symlinkSync(join(root, 'packages/server/bin/synod.js'), join(modules, '.bin/synod'))
     for (const name of ['drizzle-orm', 'zod', '.bin/drizzle-kit'])
       symlinkSync(join(root, 'node_modules', name), join(modules, name))
+
     for (const host of [workstation, 'a', 'b', 'c', 'd']) {
       for (const path of ['home', 'etc/systemd/system', 'var/lib', 'var/backups', 'run'])
         mkdirSync(join(this.folder, host, path), { recursive: true })
@@ -84,6 +86,7 @@ export class Machines {
     const machine = join(this.folder, host)
     const log = join(machine, `run/output-${this.children.length}`)
     const output = openSync(log, 'a')
+
     const terminal = `set -eao pipefail
       if [[ -f $MACHINE/run/terminal ]]; then source "$MACHINE/run/terminal"; fi
       ${this.translate(script, host)}
@@ -110,6 +113,7 @@ export class Machines {
     })
     closeSync(output)
     this.children.push(child)
+
     return {
       exited: once(child, 'exit').then(([code]) => code as number | null),
       output: () => readFileSync(log, 'utf8').replaceAll(machine, ''),

@@ -6,9 +6,13 @@ import { Machines } from './machines.ts'
 import { runPage } from './run-page.ts'
 import { missingLine, stepsOf } from './steps.ts'
 
+// Tests the runner of the manual's pages, with small pages that are written here.
+
+/** A fenced code block in Markdown, optionally after a test directive. */
 const block = (language: string, code: string, directive?: string) =>
   `${directive === undefined ? '' : `<!-- test: ${directive} -->\n\n`}\`\`\`${language}\n${code}\n\`\`\`\n\n`
 
+/** Runs a page that consists of these parts, and returns its number of steps. */
 async function run(...parts: string[]) {
   const folder = mkdtempSync(join(tmpdir(), 'synod-page-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
@@ -28,6 +32,7 @@ test('a terminal keeps its variables, and each machine has its own files', async
     block('text', 'reader name: a', 'output'),
     '<!-- test: on b, fails, run cat /etc/synod/synod.yaml -->\n',
   )
+
   expect(steps).toBe(5)
 })
 

@@ -12,9 +12,11 @@ export async function runPage(page: string, machines: Machines): Promise<number>
   const steps = stepsOf(page, readFileSync(page, 'utf8'))
   let runs: Run[] = []
   const output = (): string => runs.map((run) => run.output()).join('\n')
+
   for (const step of steps) {
     const fail = (why: string): Error =>
       new Error(`${page}:${step.line}: ${why}\n${step.text}\n--- output\n${output()}\n${machines.serviceLogs()}`)
+
     if (step.type === 'after') await runPage(join(dirname(page), step.path), machines)
     else if (step.type === 'file') for (const host of step.hosts) machines.write(host, step.path, step.text)
     else if (step.type === 'output') {
@@ -32,8 +34,10 @@ export async function runPage(page: string, machines: Machines): Promise<number>
   return steps.length
 }
 
+/** Returns the shell script of a `run` step, or the one that a `block` step refers to on another page. */
 function scriptOf(page: string, { type, path, text }: Step): string {
   if (type === 'run') return text
+
   const other = join(dirname(page), path)
   const found = stepsOf(other, readFileSync(other, 'utf8')).find(
     (step) => step.type === 'run' && step.text.includes(text),
@@ -44,6 +48,7 @@ function scriptOf(page: string, { type, path, text }: Step): string {
 
 async function endsAsExpected({ expectation }: Step, runs: readonly Run[]): Promise<boolean> {
   if (expectation === 'background') return true
+
   const codes = await Promise.all(runs.map(async ({ exited }) => exited))
   return codes.every((code) => (code === 0) !== (expectation === 'fails'))
 }

@@ -16,42 +16,50 @@ export interface Step {
 /** The machine of a step that names none: the reader's own. */
 export const workstation = 'workstation'
 
-const part = /^ *<!-- test: (?<directive>[^]*?) *-->|^(?<indent> *)```(?<language>\w*)[^\n]*\n(?<code>[^]*?)^ *```/gm
+const directiveOrBlock =
+  /^ *<!-- test: (?<directive>[^]*?) *-->|^(?<indent> *)```(?<language>\w*)[^\n]*\n(?<code>[^]*?)^ *```/gm
 /** Blocks in these languages are shown, not run. */
-const prose = new Set(['', 'text'])
+const proseLanguages = new Set(['', 'text'])
 
 /** Reads the steps of a page. Throws for a directive that is not understood, and for code that nothing would run. */
 export function stepsOf(page: string, markdown: string): Step[] {
   const steps: Step[] = []
+  // A directive that applies to the next code block.
   let pending: Partial<Step> | 'skip' | undefined
-  for (const match of markdown.matchAll(part)) {
+  for (const match of markdown.matchAll(directiveOrBlock)) {
     const line = markdown.slice(0, match.index).split('\n').length
-    const wrong = (why: string): Error => new Error(`${page}:${line}: ${why}`)
+    const errorHere = (why: string): Error => new Error(`${page}:${line}: ${why}`)
     const { directive, indent = '', language = '', code = '' } = match.groups ?? {}
     const step: Step = { line, type: 'run', text: '', path: '', hosts: [workstation], expectation: 'succeeds' }
+
     if (directive !== undefined) {
-      if (pending !== undefined) throw wrong('the previous directive has no code block')
-      const parsed = parseDirective(directive, wrong)
+      if (pending !== undefined) throw errorHere('the previous directive has no code block')
+      const parsed = parseDirective(directive, errorHere)
       if (parsed !== 'skip' && (parsed.text !== undefined || parsed.type === 'after'))
         steps.push({ ...step, ...parsed })
       else pending = parsed
       continue
     }
+
     const settings = pending
     pending = undefined
-    if (settings === 'skip' || (settings === undefined && prose.has(language))) continue
+    if (settings === 'skip' || (settings === undefined && proseLanguages.has(language))) continue
     if (language !== 'sh' && settings?.type === undefined)
-      throw wrong(`nothing runs this ${language} block: add <!-- test: file NAME --> or <!-- test: skip REASON -->`)
+      throw errorHere(`nothing runs this ${language} block: add <!-- test: file NAME --> or <!-- test: skip REASON -->`)
     steps.push({ ...step, ...settings, text: code.replaceAll(new RegExp(`^${indent}`, 'gm'), '') })
   }
+
   if (pending !== undefined) throw new Error(`${page}: the last directive has no code block`)
   return steps
 }
 
-function parseDirective(directive: string, wrong: (why: string) => Error): Partial<Step> | 'skip' {
+/** Parses `skip REASON`, or comma-separated options that may end with `run SCRIPT`. */
+function parseDirective(directive: string, errorHere: (why: string) => Error): Partial<Step> | 'skip' {
   if (/^skip \S/.test(directive)) return 'skip'
-  const [, options = '', hidden] = /^(.*?)(?:(?:^|, )run ([^]+))?$/s.exec(directive) ?? []
-  const step: Partial<Step> = hidden === undefined ? {} : { text: hidden }
+
+  const [, options = '', hiddenScript] = /^(.*?)(?:(?:^|, )run ([^]+))?$/s.exec(directive) ?? []
+  const step: Partial<Step> = hiddenScript === undefined ? {} : { text: hiddenScript }
+
   for (const option of options === '' ? [] : options.split(', ')) {
     const [word, ...rest] = option.split(' ')
     if (word === 'on' && rest.length > 0) Object.assign(step, { hosts: rest })
@@ -62,7 +70,7 @@ function parseDirective(directive: string, wrong: (why: string) => Error): Parti
     else if (option === 'output') Object.assign(step, { type: option })
     else if (option === 'fails' || option === 'eventually' || option === 'background')
       Object.assign(step, { expectation: option })
-    else throw wrong(`unknown directive "${option}": see verify/manual/README.md`)
+    else throw errorHere(`unknown directive "${option}": see verify/manual/README.md`)
   }
   return step
 }

@@ -38,7 +38,7 @@ const publishedData: readonly PublishedData[] = [
 function findPublished(folders: readonly string[]): Record<string, string> {
   return Object.fromEntries(
     publishedData.flatMap(({ name, files }) => {
-      const folder = folders.find((one) => files.every((file) => existsSync(join(one, file))))
+      const folder = folders.find((candidate) => files.every((file) => existsSync(join(candidate, file))))
       return folder === undefined ? [] : [[name, folder]]
     }),
   )
@@ -66,6 +66,7 @@ for (const folder of folders) {
   if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true)
     refuse(`reference: ${folder} is not a folder`)
 }
+
 const found = findPublished(folders.map((folder) => resolve(folder)))
 if (Object.keys(found).length === 0) refuse(`reference: ${folders.join(', ')} has no published data that Synod knows`)
 const missing = publishedData.filter(({ name }) => !(name in found))

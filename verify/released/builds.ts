@@ -60,7 +60,9 @@ export async function releasedBuild({ commit }: Release): Promise<Build> {
   const root = join(repository, '.cache/releases', commit)
   // The command finds its package.json two folders up.
   const dir = join(root, 'packages/server/dist/command')
+
   const stamp = join(root, 'built-by')
+  // A kept build is valid until this file changes.
   const recipe = readFileSync(import.meta.filename, 'utf8')
   if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== recipe) {
     unpack(commit, root)
@@ -77,6 +79,8 @@ function unpack(commit: string, root: string): void {
   const paths = ['package.json', 'packages', 'examples', ':!*.test.ts', ':!*/testdata/*', ':!packages/web']
   const input = execFileSync('git', ['archive', commit, '--', ...paths], { cwd: repository, maxBuffer: Infinity })
   execFileSync('tar', ['-xf', '-'], { cwd: root, input })
+
+  // Link the release's packages to each other, as npm does in a workspace.
   for (const [name, folder] of Object.entries(packages)) {
     const link = join(root, 'node_modules', name)
     mkdirSync(dirname(link), { recursive: true })
@@ -104,6 +108,7 @@ export async function programIn(
       },
     },
   }
+
   const dir = mkdtempSync(join(folder, 'program-'))
   const output = { dir, entryFileNames: '[name].mjs', chunkFileNames: '[name].mjs' }
   const checks = { ...fromSource.checks, importIsUndefined: false }

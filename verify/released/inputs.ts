@@ -83,7 +83,7 @@ class Comparison {
 
   private askCompiler(pair: Pair): void {
     const { released, current, flow } = pair
-    const isGeneric = released.isGeneric || current.alternatives.some((one) => one.isGeneric)
+    const isGeneric = released.isGeneric || current.alternatives.some((alternative) => alternative.isGeneric)
     if (flow === 'received' || isGeneric || this.checker.isTypeAssignableTo(released.type, current.type)) return
 
     this.report(pair, '', `no longer accepts ${this.checker.typeToString(released.type)}`)
@@ -219,7 +219,9 @@ function resemblance(released: Shape, candidate: Shape): number {
     const accepted = candidate.members.get(name)?.shape.alternatives
     if (accepted === undefined) continue
 
-    const isSameTag = shape.alternatives.every((one) => one.type.isLiteralType() && accepted.includes(one))
+    const isSameTag = shape.alternatives.every(
+      (alternative) => alternative.type.isLiteralType() && accepted.includes(alternative),
+    )
     score += isSameTag ? 1000 : 2
   }
   return score

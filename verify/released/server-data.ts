@@ -83,11 +83,13 @@ export async function assertServerDataOpens(
   using project = new Project()
   const nodes = engine === 'pbft' ? 4 : 3
   const port = await freePorts(2 * nodes)
+
   const features = Object.entries(workload).flatMap(([name, calls]) => (lacks.includes(name) ? [] : [calls]))
-  const read = async (at: number): Promise<unknown> =>
-    Promise.all(features.flatMap(({ reads }) => reads).map(async (one) => call(at, one)))
+  const read = async (memberPort: number): Promise<unknown> =>
+    Promise.all(features.flatMap(({ reads }) => reads).map(async (request) => call(memberPort, request)))
   const synod = ({ command }: Build, line: string): string[] => [process.execPath, command, ...line.split(' ')]
   const cluster = `cluster dev --engine ${engine} --nodes ${nodes} --base-port ${port} --snapshot-count 50`
+
   let expected: unknown
   let metrics: string[] = []
   const assertServes = async (members: number): Promise<void> => {
@@ -102,10 +104,12 @@ export async function assertServerDataOpens(
     metrics = await metricNames(port)
     if (!lacks.includes('backups')) project.run(...synod(old, `snapshot save backup.db --endpoints 127.0.0.1:${port}`))
   })
+
   await project.whileRunning(synod(current, cluster), 'Ctrl-C', async () => {
     await assertServes(nodes)
     assertKept(metrics, await metricNames(port))
   })
+
   if (lacks.includes('backups')) return
   const member = `--name a --data-dir restored --initial-cluster a=http://127.0.0.1:${port + 1}`
   project.run(...synod(current, `snapshot restore backup.db ${member}`))

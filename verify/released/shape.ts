@@ -54,7 +54,7 @@ export class Shapes {
   }
 }
 
-/** The structure of a type. */
+/** The structure of a type, in the form in which inputs.ts compares a released type with today's. */
 export class Shape {
   readonly type: Type
   private readonly shapes: Shapes

@@ -55,6 +55,7 @@ function read(args: string[]): Options {
   const chosen = clusters.filter(({ name }) => name.includes(only))
   if (chosen.length === 0)
     throw new WrongOption(`--only is ${only}: expected a part of ${clusters.map(({ name }) => name).join(', ')}`)
+
   const missing = artifacts ? Object.keys(tarballs).find((file) => !existsSync(file)) : undefined
   if (missing !== undefined)
     throw new WrongOption(`--artifacts: ${missing} is missing: run npm run release -- packages`)
@@ -67,15 +68,18 @@ async function run({ chosen, artifacts, port }: Options): Promise<number> {
     console.log(`skipped, because ${why}\n0 passed, 0 failed, ${chosen.length} skipped`)
     return 0
   }
+
   const root = mkdtempSync(join(tmpdir(), 'synod-upgrade-'))
   const current = artifacts ? await programsOfTarballs(root) : await programsOf(await currentBuild(), root)
   // Each build is compiled once, and not at every start.
   process.env['NODE_COMPILE_CACHE'] = join(root, 'compiled')
+
   let failed = 0
   for (const { name, release, Cluster, setup } of chosen) {
     const old = await programsOf(await releasedBuild(release), root)
     const folder = join(root, name)
     mkdirSync(folder)
+
     const began = performance.now()
     const report = (step: string): void =>
       console.log(`${name}, ${((performance.now() - began) / 1000).toFixed(1)} s: ${step}`)
@@ -88,6 +92,7 @@ async function run({ chosen, artifacts, port }: Options): Promise<number> {
       console.error(`FAIL ${name}, data and logs in ${folder}\n`, error)
     }
   }
+
   if (failed === 0) rmSync(root, { recursive: true })
   console.log(`${chosen.length - failed} passed, ${failed} failed, 0 skipped`)
   return failed === 0 ? 0 : 1

@@ -17,7 +17,7 @@ export async function until(what: string, holds: () => Promise<boolean> | boolea
   }
 }
 
-/** A member as a process, which may run another build at each start. */
+/** A member of a cluster in the upgrade check. It is a process, which may run another build at each start. */
 export abstract class Member {
   readonly name: string
   protected readonly directory: string
@@ -51,9 +51,11 @@ export abstract class Member {
     const log = openSync(`${this.directory}.log`, 'a')
     const child = spawn(process.execPath, program, { stdio: ['ignore', log, log, 'ipc'] })
     closeSync(log)
+
     const kill = (): boolean => child.kill('SIGKILL')
     process.once('exit', kill)
     child.once('exit', () => process.off('exit', kill))
+
     this.child = child
     return child
   }

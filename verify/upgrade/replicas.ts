@@ -65,6 +65,7 @@ class Replica extends Member {
   private async attempt(request: Request): Promise<unknown> {
     const { serving } = this
     if (serving === undefined) return null
+
     const id = ++this.lastId
     return new Promise((resolve) => {
       this.pending.set(id, resolve)
@@ -90,12 +91,14 @@ export class Replicas implements Cluster {
 
   constructor({ engine, signs, kind, names, folder, port }: Setup) {
     const members = Object.fromEntries(names.map((name, i) => [name, `127.0.0.1:${port + i}`]))
+
     const pem = {
       privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
       publicKeyEncoding: { type: 'spki', format: 'pem' },
     } as const
     const keys = names.map((node) => ({ node, ...generateKeyPairSync('ed25519', pem) }))
     const publicKeys = Object.fromEntries(keys.map(({ node, publicKey }) => [node, publicKey]))
+
     this.members = keys.map(({ node, privateKey: key }) => {
       const signing = signs && { signing: { key, publicKeys } }
       return new Replica(folder, kind, { node, members, engine, snapshotEntries, holdUpgrade: true, ...signing })
@@ -106,15 +109,20 @@ export class Replicas implements Cluster {
     await Promise.all(this.members.map(async (member) => member.finalize()))
   }
 
-  /** One member is on its way back at that moment, and learns of it from its peers. Another tries with its own files. */
+  /**
+   * Finalizes the upgrade, and checks that the old release is then refused. `returning` is down meanwhile, and must
+   * learn of the finalization from its peers. `late` must find it in its own files.
+   */
   async finalize(old: Programs, current: Programs): Promise<void> {
     const [returning, ...running] = this.members
     const [late] = running
     assert.ok(returning !== undefined && late !== undefined)
+
     await returning.stop('SIGTERM')
     await Promise.all(running.map(async (member) => member.finalize()))
     await returning.startRefused(old)
     await returning.start(current)
+
     await advance([late], snapshotEntries)
     await late.stop('SIGTERM')
     await late.startRefused(old)

@@ -3,7 +3,7 @@ import { advance, until, type Cluster, type Member } from './member.ts'
 import { snapshotEntries, type Programs } from './programs.ts'
 import { Writers } from './writers.ts'
 
-const installed = 'installed a snapshot'
+const snapshotInstalled = 'installed a snapshot'
 
 interface Builds {
   readonly old: Programs
@@ -20,18 +20,22 @@ export async function upgrade(
 ): Promise<void> {
   const { members } = cluster
   const writers = new Writers(members)
+
   const check = async (step: string): Promise<void> => {
     for (const member of members) await writers.progressAt(member)
     await cluster.compare([...writers.acknowledged])
     report(`${step}; all members have the ${writers.acknowledged.length} acknowledged writes`)
   }
+
   // The members take a snapshot in each combination of releases. With PBFT, they have to agree on it.
   const checkSnapshots = async (step: string): Promise<void> => {
     await writers.underLoad(async () => advance(members, snapshotEntries))
     await check(step)
   }
+
   const stop = async (member: Member, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> =>
     writers.underLoad(async () => member.stop(signal))
+
   // A member that has just served a snapshot keeps its log for 30 seconds, so one attempt may not be enough.
   const restartFromSnapshot = async (member: Member, build: Programs): Promise<void> =>
     until(`${member.name} needs a snapshot`, async () => {
@@ -40,10 +44,11 @@ export async function upgrade(
       await cluster.fillJournals?.(running)
       await writers.underLoad(async () => advance(running, 3 * snapshotEntries))
       await cluster.awaitSnapshots?.(running)
-      const before = member.timesLogged(installed)
+
+      const before = member.timesLogged(snapshotInstalled)
       await member.start(build)
       await writers.progressAt(member)
-      return member.timesLogged(installed) > before
+      return member.timesLogged(snapshotInstalled) > before
     })
 
   try {
@@ -51,6 +56,7 @@ export async function upgrade(
     if (oldFinalizes) await cluster.finalizeOld?.()
     await cluster.fill?.()
     await check('the old release runs')
+
     for (const member of members) {
       if (member === members[0]) {
         await restartFromSnapshot(member, current)
@@ -65,12 +71,15 @@ export async function upgrade(
       await member.start(current)
       await checkSnapshots(`${member.name} is upgraded`)
     }
+
+    // Downgrade the members again, one at a time.
     for (const member of members) {
       // The old release must also recover a directory that this source has not closed.
       await stop(member, member === members[0] ? 'SIGKILL' : 'SIGTERM')
       await member.start(old)
       await check(`${member.name} is back on the old release`)
     }
+
     await writers.underLoad(async () => Promise.all(members.map(async (member) => member.stop('SIGKILL'))))
     await Promise.all(members.map(async (member) => member.start(current)))
     await check('all members were killed, and upgraded again')
@@ -78,6 +87,7 @@ export async function upgrade(
       await cluster.finalize(old, current)
       await check('the upgrade is finalized, and the old release refuses the data')
     }
+
     for (const member of members) assert.equal(member.timesLogged('damaged frame'), 0, `${member.name} dropped frames`)
   } finally {
     await Promise.all([writers.stop(), ...members.map(async (member) => member.kill('SIGKILL'))])

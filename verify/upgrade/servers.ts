@@ -94,6 +94,7 @@ export class Servers implements Cluster {
       `--signing-key-file=${join(keys.place('members', name), signingKeyName)}`,
       `--signers-file=${join(keys.place('members', name), signersName)}`,
     ]
+
     const flags = [
       `--initial-cluster=${names.map((name, i) => `${name}=http://127.0.0.1:${port + 2 * i + 1}`).join(',')}`,
       `--engine=${engine}`,
@@ -111,6 +112,7 @@ export class Servers implements Cluster {
     const [member] = this.members
     assert.ok(member !== undefined)
     await member.call('Lease/LeaseGrant', { ID: lease, TTL: 3600 })
+
     const value = base64('v'.repeat(2560))
     for (let txn = 0; txn < txns; txn++) {
       const success = Array.from({ length: keysPerTxn }, (_, i) => ({
@@ -149,12 +151,15 @@ export class Servers implements Cluster {
         [],
         `${member.name} lacks acknowledged writes`,
       )
+
       revision ??= (header as { revision: string }).revision
       hashes.add((await member.call('Maintenance/HashKV', { revision }))['hash'])
+
       const { keys } = await member.call('Lease/LeaseTimeToLive', { ID: lease, keys: true })
       const leased = (keys as readonly string[] | undefined)?.length
       assert.equal(leased, (txns / 2) * keysPerTxn, `the keys of the lease on ${member.name}`)
     }
+
     assert.equal(hashes.size, 1, `the hashes at revision ${revision} differ: ${[...hashes].join(', ')}`)
   }
 }

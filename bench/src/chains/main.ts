@@ -88,6 +88,7 @@ async function run({ lengths, rows }: Options): Promise<number> {
   return 0
 }
 
+/** Produces a chain of this length, restarts its producer, and lets a new node catch up from it. */
 async function measure(variant: string, blocks: number, folder: string): Promise<Measured> {
   const [producerPort, joinerPort] = await freePorts(2)
   const { privateKey } = generateKeyPairSync('ed25519')

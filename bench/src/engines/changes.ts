@@ -20,11 +20,13 @@ const timeout = 60_000
 const joiningMember = 'new'
 const client = { size: 256, pause: 10 }
 
+/** Measures one membership change in the simulator. `of` is the voter that the learner replaces. */
 export function measureChange(engine: EngineName, of: ChangeCase, seed: number): Change {
   const nodes = names(3)
   const world = measuredWorld(engine, { seed, nodes })
   const leader = world.begin()
   const leaving = of === 'the leader' ? leader : (nodes.find((id) => id !== leader) ?? leader)
+
   const change = (changes: readonly MembershipChange[], done: () => void): void =>
     world.act(leader, () =>
       world.member(leader)?.change(changes, (outcome) => {
@@ -33,6 +35,8 @@ export function measureChange(engine: EngineName, of: ChangeCase, seed: number):
         else throw new Error(`seed ${seed}: ${outcome.message}`)
       }),
     )
+
+  // Add the learner, and wait until it has caught up.
   world.add(joiningMember)
   world.start(joiningMember)
   let joined = false
@@ -40,19 +44,23 @@ export function measureChange(engine: EngineName, of: ChangeCase, seed: number):
   const applied = (id: string): number => world.member(id)?.applied ?? 0
   if (!world.run(timeout, () => joined && applied(joiningMember) >= applied(leader)))
     throw new Error(`seed ${seed}: the learner did not join`)
+
+  // Start the clients, and measure the traffic that they cause without a change.
   let longest: Milliseconds = 0
-  let last: Milliseconds | undefined
+  let lastAckAt: Milliseconds | undefined
   world.clients([...nodes.filter((id) => id !== leaving), joiningMember], client, () => {
-    if (last === undefined) return
-    longest = Math.max(longest, world.now - last)
-    last = world.now
+    if (lastAckAt === undefined) return
+    longest = Math.max(longest, world.now - lastAckAt)
+    lastAckAt = world.now
   })
   world.run(1000)
   world.takeTally()
   world.run(1000)
-  const usual = world.takeTally().frames / 1000
+  const usualFramesPerMs = world.takeTally().frames / 1000
+
+  // Replace the voter.
   const began = world.now
-  last = began
+  lastAckAt = began
   let answered: Milliseconds | undefined
   change(
     [
@@ -61,6 +69,7 @@ export function measureChange(engine: EngineName, of: ChangeCase, seed: number):
     ],
     () => (answered = world.now - began),
   )
+
   const isOver = (): boolean => {
     const { membership, committedMembership } = world.member(joiningMember)?.status ?? {}
     if (answered === undefined || membership === undefined || committedMembership === undefined) return false
@@ -68,10 +77,11 @@ export function measureChange(engine: EngineName, of: ChangeCase, seed: number):
     return voters.includes(joiningMember) && !voters.includes(leaving) && !isJoint(membership)
   }
   if (!world.run(timeout, isOver)) throw new Error(`seed ${seed}: the membership change did not complete`)
+
   const over = world.now - began
   const { frames } = world.takeTally()
   world.run(1000)
-  return { answered: answered ?? NaN, over, downtime: longest, frames: frames - usual * over }
+  return { answered: answered ?? NaN, over, downtime: longest, frames: frames - usualFramesPerMs * over }
 }
 
 /** Whether to retry, because the leader does not know yet that the learner has caught up. */

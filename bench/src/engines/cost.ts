@@ -34,13 +34,16 @@ export function names(count: number): NodeId[] {
   return Array.from({ length: count }, (_, i) => `n${i + 1}`)
 }
 
+/** Measures the average cost of an operation, after a warm-up with a tenth as many. */
 export function measureCost(engine: EngineName, of: CostCase, operations: number): Cost {
   const world = measuredWorld(engine, { seed: 1, nodes: names(of.nodes) })
   const leader = world.begin()
   world.watchDisks()
   const at = of.at === 'leader' ? leader : (world.options.nodes.find((id) => id !== leader) ?? leader)
+
   repeat(world, of, at, Math.ceil(operations / 10))
   world.takeTally()
+
   const began = world.now
   repeat(world, of, at, operations)
   return perOperation(world.takeTally(), operations, world.now - began)
@@ -48,22 +51,23 @@ export function measureCost(engine: EngineName, of: CostCase, operations: number
 
 /** Each client has one operation in flight. */
 function repeat(world: AnyWorld, { clients, operation }: CostCase, at: NodeId, operations: number): void {
-  let asked = 0
-  let answered = 0
-  const ask = (): void => {
-    if (asked === operations) return
-    asked++
+  let sent = 0
+  let completed = 0
+  const sendNext = (): void => {
+    if (sent === operations) return
+    sent++
     const done = (ok: boolean): void => {
       if (!ok) throw new Error('an operation failed in a simulation without faults')
-      answered++
-      world.schedule.after(0, ask)
+      completed++
+      world.schedule.after(0, sendNext)
     }
     if (operation === 'put') world.put(at, 256, done)
     else world.get(at, done)
   }
-  for (let client = 0; client < clients; client++) world.schedule.after(0, ask)
-  if (!world.run(60 * operations, () => answered === operations))
-    throw new Error(`only ${answered} of ${operations} operations completed`)
+
+  for (let client = 0; client < clients; client++) world.schedule.after(0, sendNext)
+  if (!world.run(60 * operations, () => completed === operations))
+    throw new Error(`only ${completed} of ${operations} operations completed`)
 }
 
 function perOperation(tally: Tally, operations: number, took: number): Cost {

@@ -28,6 +28,7 @@ export async function crashLeader(cluster: LoadedCluster): Promise<Crash> {
   const others = cluster.members.filter((member) => member !== leader)
   // Kill the leader at a random time between two heartbeats.
   await sleep(100 + 200 * Math.random())
+
   const { promise: service, resolve, reject } = Promise.withResolvers<number>()
   let diedAt = Infinity
   const served = (sentAt: number): void => {
@@ -37,6 +38,7 @@ export async function crashLeader(cluster: LoadedCluster): Promise<Crash> {
     Array.from({ length: clientsAtEach }, () => new Client(place.clientPort, served)),
   )
   await sleep(200)
+
   diedAt = performance.now()
   await leader.kill()
   const timer = setTimeout(
@@ -44,6 +46,7 @@ export async function crashLeader(cluster: LoadedCluster): Promise<Crash> {
     timeoutMs,
   )
   const downtime = await service
+
   clearTimeout(timer)
   await Promise.all(clients.map((client) => client.stop()))
   return { downtime, ...(await restart(cluster, leader)) }
@@ -66,6 +69,7 @@ export async function restart(
 ): Promise<Omit<Crash, 'downtime'>> {
   const leader = await cluster.leader()
   const goal = await revisionOf(leader, false)
+
   const began = performance.now()
   member.start(flags)
   let serves: number | undefined
@@ -80,6 +84,7 @@ export async function restart(
     }
     await sleep(5)
   }
+
   throw new Error(`${cluster.name}: ${member.name} did not catch up:\n${member.logTail(20)}`)
 }
 

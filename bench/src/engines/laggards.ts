@@ -30,21 +30,26 @@ export interface Recovery {
   readonly bytes: number
 }
 
+/** Frames that carry a value are at least this large. */
+const valueFrameBytesMin = 200
 const timeout = 60_000
 const client = { size: 256, pause: 10 }
 
+/** Makes a follower fall behind in the simulator, and measures how it catches up. */
 export function measureRecovery(engine: EngineName, { missed, by, busy }: CatchUpCase, seed: number): Recovery {
   const nodes = names(3)
   const world = measuredWorld(engine, { seed, nodes, options: optionsFor(by) })
   const leader = world.begin()
   const lagging = nodes.find((id) => id !== leader) ?? leader
   const applied = (id: string): number => world.member(id)?.applied ?? 0
+
   let answered = 0
   const stop = world.clients([leader], client, () => void answered++)
   world.run(1000)
+
   if (by === 'lost') {
     let lost = 0
-    world.passes = (_from, to, bytes) => to !== lagging || bytes < 200 || lost++ >= missed
+    world.passes = (_from, to, bytes) => to !== lagging || bytes < valueFrameBytesMin || lost++ >= missed
     if (!world.run(timeout, () => lost >= missed)) throw new Error(`seed ${seed}: nothing was lost`)
   } else {
     world.kill(lagging)
@@ -53,11 +58,13 @@ export function measureRecovery(engine: EngineName, { missed, by, busy }: CatchU
     world.start(lagging)
   }
   if (!busy) stop()
+
   // The lost value is not decided yet.
   const { decided = 0, lastIndex = 0 } = world.member(leader)?.status ?? {}
   const goal = by === 'lost' ? lastIndex : decided
   const began = world.now
-  let [frames, bytes] = [0, 0]
+  let frames = 0
+  let bytes = 0
   world.passes = (from, to, size) => {
     if (from === lagging || to === lagging) {
       frames++
@@ -65,6 +72,7 @@ export function measureRecovery(engine: EngineName, { missed, by, busy }: CatchU
     }
     return true
   }
+
   if (!world.run(timeout, () => applied(lagging) >= goal))
     throw new Error(`seed ${seed}: the lagging member did not catch up`)
   return { took: world.now - began, frames, bytes }

@@ -70,18 +70,19 @@ class MeasuredWorld<Message, Durable> extends MemberWorld<Message, Durable, Stor
       },
       engine,
     )
+
     this.onFrame = (from, to, frame) => {
       const wire = readPeerMessage(openFrame(frame, crc32), engine.codec)
       const isEmpty = wire.type === 'protocol' && engine.isEmpty(wire.message)
       const kind = wire.type === 'protocol' ? (wire.message as { readonly type: string }).type : wire.type
-      return this.sent(from, to, frame.length, isEmpty ? `${kind}, empty` : kind)
+      return this.countFrame(from, to, frame.length, isEmpty ? `${kind}, empty` : kind)
     }
   }
 
   /** Decides whether a frame is delivered. Replace it to drop frames. */
   passes: (from: NodeId, to: NodeId, bytes: number) => boolean = () => true
 
-  private sent(from: NodeId, to: NodeId, bytes: number, kind: string): boolean {
+  private countFrame(from: NodeId, to: NodeId, bytes: number, kind: string): boolean {
     this.tally.frames++
     this.tally.bytes += bytes
     const known = this.tally.kinds.get(kind) ?? { frames: 0, bytes: 0 }
@@ -124,6 +125,7 @@ class MeasuredWorld<Message, Durable> extends MemberWorld<Message, Durable, Stor
     for (const id of this.options.nodes) this.start(id)
     this.untilServed()
     this.run(2000)
+
     const leader = this.leader()
     if (leader === undefined) throw new Error('the cluster lost its leader after startup')
     return leader
@@ -144,15 +146,15 @@ class MeasuredWorld<Message, Durable> extends MemberWorld<Message, Durable, Stor
 
   /** Sends a put to a member, if it is running. `answered` may never be called. */
   put(at: NodeId, size: number, answered: (ok: boolean) => void): void {
-    this.ask(at, (member) => member.submit(putBytes(size), contextOf(answered)))
+    this.callMember(at, (member) => member.submit(putBytes(size), contextOf(answered)))
   }
 
   /** Sends a linearizable read. */
   get(at: NodeId, answered: (ok: boolean) => void): void {
-    this.ask(at, (member) => member.read(contextOf(answered)))
+    this.callMember(at, (member) => member.read(contextOf(answered)))
   }
 
-  private ask(at: NodeId, call: (member: Member<Message, Durable, StoreContext>) => void): void {
+  private callMember(at: NodeId, call: (member: Member<Message, Durable, StoreContext>) => void): void {
     this.act(at, () => {
       const member = this.member(at)
       if (member !== undefined) call(member)
@@ -172,23 +174,26 @@ class MeasuredWorld<Message, Durable> extends MemberWorld<Message, Durable, Stor
   clients(at: readonly NodeId[], { size, pause }: ClientOptions, served: (sentAt: Milliseconds) => void): () => void {
     let isOver = false
     for (const id of at) {
-      const ask = (): void => {
+      const sendPut = (): void => {
         if (isOver) return
+
         const sentAt = this.now
         let isSettled = false
         const next = (after: Milliseconds): void => {
           if (isSettled) return
           isSettled = true
-          this.schedule.after(after, ask)
+          this.schedule.after(after, sendPut)
         }
+
         this.put(id, size, (ok) => {
           if (ok && !isOver) served(sentAt)
           next(pause)
         })
         this.schedule.after(clientTimeout, () => next(0))
       }
-      this.schedule.after(0, ask)
+      this.schedule.after(0, sendPut)
     }
+
     return () => {
       isOver = true
     }
@@ -215,9 +220,11 @@ function contextOf(answered: (ok: boolean) => void): StoreContext {
 const key = new TextEncoder().encode('key00001')
 const operations = new Map<number, Uint8Array>()
 
+/** Returns an encoded put with a value of `size` bytes. It is built once for each size. */
 function putBytes(size: number): Uint8Array {
   const known = operations.get(size)
   if (known !== undefined) return known
+
   const out = new Writer()
   out.reset()
   encodeOperation(out, putOf(key, new Uint8Array(size)))

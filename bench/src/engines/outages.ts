@@ -43,11 +43,13 @@ export function measureOutage(engine: EngineName, { nodes, size, laggedFor }: Ou
   const world = measuredWorld(engine, { seed, nodes: names(nodes), options: { fastFailover: false } })
   const leader = world.begin()
   const lagging = world.options.nodes.find((id) => id !== leader) ?? leader
-  let died = Infinity
+
+  let diedAt = Infinity
   let downtime: Milliseconds | undefined
   const stop = world.clients(world.options.nodes, { size, pause }, (sentAt) => {
-    if (sentAt >= died) downtime ??= world.now - died
+    if (sentAt >= diedAt) downtime ??= world.now - diedAt
   })
+
   // Crash the leader at a random time between two heartbeats.
   world.run(1000 + choose(seeded(seed), 1000) / 10)
   if (laggedFor > 0) {
@@ -55,24 +57,27 @@ export function measureOutage(engine: EngineName, { nodes, size, laggedFor }: Ou
     world.run(laggedFor)
     world.passes = () => true
   }
-  const before = termOf(world)
+
+  const termBefore = termOf(world)
   if (world.leader() !== leader) throw new Error(`seed ${seed}: the leader was deposed before it was killed`)
   world.takeTally()
-  died = world.now
+  diedAt = world.now
   world.kill(leader)
+
   let leaderless: Milliseconds | undefined
   const isOver = (): boolean => {
-    if (leaderless === undefined && world.leader() !== undefined) leaderless = world.now - died
+    if (leaderless === undefined && world.leader() !== undefined) leaderless = world.now - diedAt
     return downtime !== undefined
   }
   if (!world.run(timeout, isOver)) throw new Error(`seed ${seed}: no service within ${timeout} ms`)
   stop()
+
   const { kinds } = world.takeTally()
   const election = [...kinds].filter(([kind]) => electionKinds.has(kind)).map(([, sent]) => sent)
   return {
     downtime: downtime ?? NaN,
     leaderless: leaderless ?? NaN,
-    terms: termOf(world) - before,
+    terms: termOf(world) - termBefore,
     laggingMemberLeads: world.leader() === lagging,
     electionFrames: election.reduce((sum, { frames }) => sum + frames, 0),
     electionBytes: election.reduce((sum, { bytes }) => sum + bytes, 0),

@@ -18,12 +18,13 @@ export interface Partitioned {
   readonly healed: Milliseconds
 }
 
-const lastSeconds: Milliseconds = 5000
+const finalPeriod: Milliseconds = 5000
 const timeout = 60_000
-/** Each member has a client. Responses at most `service` apart count as continuous service. */
+/** Each member has a client. Responses at most `serviceGapMax` apart count as continuous service. */
 const client = { size: 256, pause: 20 }
-const service: Milliseconds = 100
+const serviceGapMax: Milliseconds = 100
 
+/** Cuts links in the simulator for the time `lasts`, repairs them, and measures the service that clients get. */
 export function measurePartition(
   engine: EngineName,
   of: PartitionCase,
@@ -34,39 +35,46 @@ export function measurePartition(
   const world = measuredWorld(engine, { seed, nodes })
   const leader = world.begin()
   const hub = nodes.find((id) => id !== leader) ?? leader
+
   const answeredAt = new Map<NodeId, Milliseconds>()
-  let [longest, downtime] = [0, 0]
-  let last: Milliseconds | undefined
+  let longest = 0
+  let downtime = 0
+  let lastAckAt: Milliseconds | undefined
   let lastSentAt = 0
   const served = (at: NodeId | undefined, sentAt: Milliseconds): void => {
     if (at !== undefined) answeredAt.set(at, world.now)
     lastSentAt = Math.max(lastSentAt, sentAt)
-    if (last === undefined) return
-    const gap = world.now - last
+    if (lastAckAt === undefined) return
+    const gap = world.now - lastAckAt
     longest = Math.max(longest, gap)
-    if (gap > service) downtime += gap
-    last = world.now
+    if (gap > serviceGapMax) downtime += gap
+    lastAckAt = world.now
   }
+
   for (const id of nodes) world.clients([id], client, (sentAt) => served(id, sentAt))
   world.run(1000)
+
   if (of === 'constrained election') {
     // Make the hub lag, by isolating it for less than an election timeout.
     for (const id of nodes) if (id !== hub) world.sever(hub, id)
     world.run(500)
     world.cut.clear()
   }
+
   for (const [a, b] of cutIn(of, leader, hub, nodes)) world.sever(a, b)
   const leaders = world.watchLeaders()
-  last = world.now
+  lastAckAt = world.now
   world.run(lasts)
+  // Count the gap that is still open when the partition ends.
   served(undefined, 0)
-  last = undefined
-  const elections = [...leaders].filter((one) => one !== leader).length
+  lastAckAt = undefined
+
+  const elections = [...leaders].filter((id) => id !== leader).length
   const healedAt = world.now
-  const inTheEnd = [...answeredAt.values()].filter((at) => at > healedAt - lastSeconds).length
+  const servedAtEnd = [...answeredAt.values()].filter((at) => at > healedAt - finalPeriod).length
   world.cut.clear()
   if (!world.run(timeout, () => lastSentAt >= healedAt)) throw new Error(`seed ${seed}: no service once healed`)
-  return { longest, downtime, served: inTheEnd, elections, healed: world.now - healedAt }
+  return { longest, downtime, served: servedAtEnd, elections, healed: world.now - healedAt }
 }
 
 /** The links that are cut, in both directions. `hub` is the member that still reaches a quorum. */

@@ -45,7 +45,7 @@ export const processes: Readonly<Record<string, (settings: Settings) => Promise<
       clusters(folder),
       rows,
       rounds,
-      async (cluster, of) => cluster.measure(of, seconds),
+      async (cluster, row) => cluster.measure(row, seconds),
       columns,
     )
     const head = '/s, p50 / p99 ms, CPU µs per request (leader + followers)'
@@ -62,7 +62,7 @@ export const processes: Readonly<Record<string, (settings: Settings) => Promise<
     )
   },
   crashes: async ({ folder, crashes }) => {
-    const all = await inTurn(folder, 'crashes', [], crashes, crashLeader)
+    const all = await measureInTurn(folder, 'crashes', [], crashes, crashLeader)
     return table(
       ['engine', 'crashes', 'without service: median, p99, worst', 'restarted member serves after', 'caught up after'],
       [...all].map(([name, crashed]) =>
@@ -77,7 +77,7 @@ export const processes: Readonly<Record<string, (settings: Settings) => Promise<
       ['from a snapshot', ['--snapshot-count', '100']],
     ] as const) {
       const title = `restarts ${by}`
-      const all = await inTurn(folder, title, flags, rounds, async (cluster) => missPuts(cluster, puts))
+      const all = await measureInTurn(folder, title, flags, rounds, async (cluster) => missPuts(cluster, puts))
       for (const [name, recovered] of all) lines.push([`${puts} puts, ${by}`, name, ...restarted(recovered)])
     }
     return table(['a follower has missed', 'engine', 'serves after: median, worst', 'caught up after'], lines)
@@ -89,7 +89,7 @@ function clusters(folder: string): LoadedCluster[] {
 }
 
 /** Measures one cluster of each engine in turn, in alternating order. */
-async function inTurn<T>(
+async function measureInTurn<T>(
   folder: string,
   title: string,
   flags: readonly string[],
@@ -98,6 +98,7 @@ async function inTurn<T>(
 ): Promise<Map<string, T[]>> {
   const all = clusters(folder)
   const results = new Map<string, T[]>(all.map(({ name }) => [name, []]))
+
   for (const cluster of all) await cluster.start(title, flags)
   for (let time = 0; time < times; time++) {
     for (const cluster of time % 2 === 0 ? all : all.toReversed()) {
@@ -106,6 +107,7 @@ async function inTurn<T>(
       console.error(`${title} ${time + 1}: ${cluster.name} ${JSON.stringify(measured)}`)
     }
   }
+
   for (const cluster of all) await cluster.stop()
   return results
 }
@@ -117,24 +119,25 @@ function withoutService(all: readonly Crash[]): string {
 
 function restarted(all: readonly Omit<Crash, 'downtime'>[]): string[] {
   return (['serves', 'caughtUp'] as const).map((field) => {
-    const times = all.map((one) => one[field])
+    const times = all.map((measured) => measured[field])
     return `${[0.5, 1].map((q) => quantile(times, q).toFixed(0)).join(', ')} ms`
   })
 }
 
 function loadColumns(name: string, results: Results): string[] {
   const [raft, paxos] = engineNames.map((engine) => results.get(`${engine} ${name}`) ?? [])
-  const spread = (of: (one: Measured) => number): string => {
-    const ratios = (paxos ?? []).map((one, round) => of(one) / of(raft?.[round] ?? one))
+  const formatRatios = (figure: (measured: Measured) => number): string => {
+    const ratios = (paxos ?? []).map((measured, round) => figure(measured) / figure(raft?.[round] ?? measured))
     return `${median(ratios).toFixed(2)} (${ratios.map((ratio) => ratio.toFixed(2)).join(', ')})`
   }
   const otherCpuShare = [raft, paxos].map((rounds) => percent(medians(rounds)?.otherCpuShare ?? Number.NaN)).join(', ')
+
   return [
     name,
     columns(medians(raft)),
     columns(medians(paxos)),
-    spread(({ perSecond }) => perSecond),
-    spread(({ cpu }) => total(cpu)),
+    formatRatios(({ perSecond }) => perSecond),
+    formatRatios(({ cpu }) => total(cpu)),
     otherCpuShare,
   ]
 }

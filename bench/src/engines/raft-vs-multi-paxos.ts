@@ -68,11 +68,13 @@ interface Chosen {
 function read(args: string[]): Chosen {
   const all = [...Object.keys(defaults), 'only', 'rows'].map((name) => [name, { type: 'string' }] as const)
   const given: Readonly<Record<string, string | undefined>> = readOptions(args, Object.fromEntries(all))
+
   const numbers: Numbers = { ...defaults }
   for (const name of Object.keys(defaults) as (keyof Numbers)[]) {
     const number = given[name]
     if (number !== undefined) numbers[name] = (name === 'seconds' ? positive : positiveInteger)(`--${name}`, number)
   }
+
   const names = given['only']?.split(',') ?? allNames
   const unknown = names.find((name) => !allNames.includes(name))
   if (unknown !== undefined) throw new WrongOption(`--only names ${unknown}: expected one of ${allNames.join(', ')}`)

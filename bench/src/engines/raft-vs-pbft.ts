@@ -58,6 +58,7 @@ function read(args: string[]): Settings {
   const names = [...rows.map(({ row }) => row.name), 'crashes']
   if (!names.some((name) => name.includes(part)))
     throw new WrongOption(`--rows is ${part}: rows are ${names.join(', ')}`)
+
   return {
     rows: part,
     rounds: positiveInteger('--rounds', rounds),
@@ -69,6 +70,7 @@ function read(args: string[]): Settings {
 async function run(settings: Settings): Promise<number> {
   const folder = scratchFolder()
   console.log(`> ${conditions(folder)}; ${JSON.stringify(settings)}`)
+
   // Each cluster is the smallest that tolerates one faulty member.
   const raft = new LoadedCluster('Raft', withEngine('raft'), folder, { singleClientMin })
   const pbft = new LoadedCluster('PBFT', withEngine('pbft'), folder, {
@@ -77,6 +79,7 @@ async function run(settings: Settings): Promise<number> {
     quotaBytes: budgetLimits.storeBytes,
     environment: createSigningKeys(mkdtempSync(join(folder, 'keys-')), ['n1', 'n2', 'n3', 'n4']),
   })
+
   const chosen = rows.filter(({ row }) => row.name.includes(settings.rows))
   if (chosen.length > 0) console.log(`\n${await measureLoad(raft, pbft, chosen, settings)}`)
   if ('crashes'.includes(settings.rows)) console.log(`\n${await measureCrashes(raft, pbft, settings.crashes)}`)
@@ -96,6 +99,7 @@ async function measureLoad(
     results.set(`${cluster.name} ${title}`, [...(results.get(`${cluster.name} ${title}`) ?? []), measured])
     console.error(`${cluster.name} ${title}: ${columns(measured)}`)
   }
+
   for (let round = 1; round <= rounds; round++) {
     const order = round % 2 === 1 ? [raft, pbft] : [pbft, raft]
     for (const cluster of order) await cluster.start(`${round}`)
@@ -107,12 +111,15 @@ async function measureLoad(
     }
     for (const cluster of order) await cluster.stop()
   }
-  const line = (title: string, own: string, beside: string, target: number): string[] => {
-    const [some, others] = [results.get(own) ?? [], results.get(beside) ?? []]
-    const ratios = some.map((one, i) => one.perSecond / (others[i] ?? one).perSecond)
-    const costs = some.map((one, i) => total(one.cpu) / total((others[i] ?? one).cpu))
+
+  /** Compares two entries of `results`, round by round. */
+  const line = (title: string, pbftKey: string, baselineKey: string, target: number): string[] => {
+    const pbftRounds = results.get(pbftKey) ?? []
+    const baselineRounds = results.get(baselineKey) ?? []
+    const ratios = pbftRounds.map((round, i) => round.perSecond / (baselineRounds[i] ?? round).perSecond)
+    const costs = pbftRounds.map((round, i) => total(round.cpu) / total((baselineRounds[i] ?? round).cpu))
     const shown = [ratios, costs].map((all) => median(all).toFixed(2))
-    return [title, columns(medians(others)), columns(medians(some)), ...shown, String(target)]
+    return [title, columns(medians(baselineRounds)), columns(medians(pbftRounds)), ...shown, String(target)]
   }
   return table(
     ['load', 'baseline', 'PBFT', 'ratio /s', 'ratio of CPU', 'at least'],
@@ -130,6 +137,7 @@ const silentTitle = 'puts with a silent backup'
 async function measureCrashes(raft: LoadedCluster, pbft: LoadedCluster, crashes: number): Promise<string> {
   const both = [raft, pbft]
   const times = new Map<LoadedCluster, number[]>(both.map((cluster) => [cluster, []]))
+
   for (const cluster of both) await cluster.start('crashes')
   for (let time = 0; time < crashes; time++) {
     for (const cluster of time % 2 === 0 ? both : both.toReversed()) {
@@ -139,6 +147,7 @@ async function measureCrashes(raft: LoadedCluster, pbft: LoadedCluster, crashes:
     }
   }
   for (const cluster of both) await cluster.stop()
+
   const at = (all: readonly number[], share: number): string => `${quantile(all, share).toFixed(0)} ms`
   const lines = [...times].map(([{ name }, all]) => [name, at(all, 0.5), at(all, 1)])
   return table(['kill -9 of the leader', 'median without service', 'worst'], lines)

@@ -26,17 +26,21 @@ const client = { size: 256, pause: 10 }
 const commands = 500
 const damagedAt = 64 * 1024
 
+/** Damages a follower's journal in the simulator, restarts the follower, and measures its repair. */
 export function measureRepair(engine: EngineName, { down }: RepairCase, seed: number): Repaired {
   const nodes = names(5)
   const world = measuredWorld(engine, { seed, nodes })
   const leader = world.begin()
   const [damaged = leader, ...others] = nodes.filter((id) => id !== leader)
+
   let answered = 0
   world.clients([leader], client, () => void answered++)
   if (!world.run(100 * commands, () => answered >= commands)) throw new Error(`seed ${seed}: the puts stalled`)
+
   world.kill(damaged)
   for (const id of others.slice(0, down)) world.kill(id)
   world.node(damaged).disk.corrupt('journal-0000000001', damagedAt, 1)
+
   const isRepairing = (): boolean | undefined => world.member(damaged)?.status.repairing
   const goal = world.member(leader)?.status.decided ?? 0
   let bytes = 0
@@ -44,6 +48,7 @@ export function measureRepair(engine: EngineName, { down }: RepairCase, seed: nu
     if (from === damaged || to === damaged) bytes += size
     return true
   }
+
   const began = world.now
   world.start(damaged)
   if (!world.run(timeout, () => isRepairing() === true)) throw new Error(`seed ${seed}: no damage was noticed`)

@@ -21,9 +21,11 @@ test('with one client, an operation costs both engines the same messages and syn
 test('Raft never elects a lagging member, but Multi-Paxos may', () => {
   const behind = outageCases.find(({ laggedFor }) => laggedFor > 0)
   if (behind === undefined) throw new Error('no outage case has a lagging member')
+
   const leads = engineNames.map((engine) =>
     Array.from({ length: 8 }, (_, i) => measureOutage(engine, behind, i + 1).laggingMemberLeads),
   )
+
   expect(leads[0]).not.toContain(true)
   expect(leads[1]).toContain(true)
 })
@@ -43,6 +45,7 @@ describe.each(engineNames)('%s', (engine) => {
 test('with one of five members down, both engines repair a damaged record', () => {
   const [all, oneIsDown] = repairCases
   if (all === undefined || oneIsDown === undefined) throw new Error('expected two repair cases')
+
   expect(measureRepair('multi-paxos', all, 1).took).toBeGreaterThan(0)
   expect(measureRepair('raft', oneIsDown, 1).took).toBeGreaterThan(0)
   expect(measureRepair('multi-paxos', oneIsDown, 1).took).toBeGreaterThan(0)

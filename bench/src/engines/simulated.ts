@@ -36,12 +36,12 @@ export const simulated: Readonly<Record<string, (amount: Amount) => string>> = {
       ],
       outageCases.flatMap((of) =>
         engineNames.map((engine) => {
-          const all = each(of.size > 4096 ? fewer(seeds) : seeds, (seed) => measureOutage(engine, of, seed))
+          const all = perSeed(of.size > 4096 ? fewer(seeds) : seeds, (seed) => measureOutage(engine, of, seed))
           const lagging = all.filter(({ laggingMemberLeads }) => laggingMemberLeads).length
           return [
             of.name,
             engine,
-            `${quantiles(all.map(({ downtime }) => downtime))} ms of ${all.length}`,
+            `${medianAndP99(all.map(({ downtime }) => downtime))} ms of ${all.length}`,
             mean(all.map(({ terms }) => terms)).toFixed(2),
             of.laggedFor > 0 ? `${((100 * lagging) / all.length).toFixed(0)} %` : '',
             `${mean(all.map(({ electionFrames }) => electionFrames)).toFixed(1)}, ${mean(all.map(({ electionBytes }) => electionBytes)).toFixed(0)}`,
@@ -61,14 +61,14 @@ export const simulated: Readonly<Record<string, (amount: Amount) => string>> = {
       ],
       partitionCases.flatMap((of) =>
         engineNames.map((engine) => {
-          const all = each(fewer(seeds), (seed) => measurePartition(engine, of, seed, 60_000))
+          const all = perSeed(fewer(seeds), (seed) => measurePartition(engine, of, seed, 60_000))
           return [
             of,
             engine,
-            `${worst(all.map(({ longest }) => longest))} ms`,
+            `${medianAndWorst(all.map(({ longest }) => longest))} ms`,
             range(all.map(({ elections }) => elections)),
             range(all.map(({ served }) => served)),
-            `${worst(all.map(({ healed }) => healed))} ms`,
+            `${medianAndWorst(all.map(({ healed }) => healed))} ms`,
           ]
         }),
       ),
@@ -78,19 +78,13 @@ export const simulated: Readonly<Record<string, (amount: Amount) => string>> = {
       ['lagging member', 'engine', 'catch-up time: median, worst', 'frames', 'bytes'],
       catchUpCases.flatMap((of) =>
         engineNames.map((engine) => {
-          const all = each(fewer(seeds), (seed) => measureRecovery(engine, of, seed))
+          const all = perSeed(fewer(seeds), (seed) => measureRecovery(engine, of, seed))
           return [
             of.name,
             engine,
-            `${worst(all.map(({ took }) => took))} ms`,
-            quantile(
-              all.map(({ frames }) => frames),
-              0.5,
-            ).toFixed(0),
-            quantile(
-              all.map(({ bytes }) => bytes),
-              0.5,
-            ).toFixed(0),
+            `${medianAndWorst(all.map(({ took }) => took))} ms`,
+            medianOf(all.map(({ frames }) => frames)),
+            medianOf(all.map(({ bytes }) => bytes)),
           ]
         }),
       ),
@@ -100,17 +94,14 @@ export const simulated: Readonly<Record<string, (amount: Amount) => string>> = {
       ['damaged record in one of five members', 'engine', 'repaired', 'repair time: median, worst', 'bytes'],
       repairCases.flatMap((of) =>
         engineNames.map((engine) => {
-          const all = each(fewer(seeds), (seed) => measureRepair(engine, of, seed))
-          const took = all.flatMap((one) => one.took ?? [])
+          const all = perSeed(fewer(seeds), (seed) => measureRepair(engine, of, seed))
+          const took = all.flatMap((repair) => repair.took ?? [])
           return [
             of.name,
             engine,
             `${took.length} of ${all.length}`,
-            took.length === 0 ? 'not within 20 s' : `${worst(took)} ms`,
-            quantile(
-              all.map(({ bytes }) => bytes),
-              0.5,
-            ).toFixed(0),
+            took.length === 0 ? 'not within 20 s' : `${medianAndWorst(took)} ms`,
+            medianOf(all.map(({ bytes }) => bytes)),
           ]
         }),
       ),
@@ -127,13 +118,13 @@ export const simulated: Readonly<Record<string, (amount: Amount) => string>> = {
       ],
       changeCases.flatMap((of) =>
         engineNames.map((engine) => {
-          const all = each(fewer(seeds), (seed) => measureChange(engine, of, seed))
+          const all = perSeed(fewer(seeds), (seed) => measureChange(engine, of, seed))
           return [
             of,
             engine,
-            `${worst(all.map(({ answered }) => answered))} ms`,
-            `${worst(all.map(({ over }) => over))} ms`,
-            `${worst(all.map(({ downtime }) => downtime))} ms`,
+            `${medianAndWorst(all.map(({ answered }) => answered))} ms`,
+            `${medianAndWorst(all.map(({ over }) => over))} ms`,
+            `${medianAndWorst(all.map(({ downtime }) => downtime))} ms`,
             mean(all.map(({ frames }) => frames)).toFixed(0),
           ]
         }),
@@ -146,7 +137,7 @@ function fewer(seeds: number): number {
   return Math.ceil(seeds / 20)
 }
 
-function each<T>(seeds: number, measure: (seed: number) => T): T[] {
+function perSeed<T>(seeds: number, measure: (seed: number) => T): T[] {
   return Array.from({ length: seeds }, (_, i) => measure(i + 1))
 }
 
@@ -162,18 +153,23 @@ function costColumns({ frames, bytes, syncs, milliseconds, kinds }: Cost): strin
 }
 
 function mean(numbers: readonly number[]): number {
-  return numbers.reduce((sum, one) => sum + one, 0) / numbers.length
+  return numbers.reduce((sum, number) => sum + number, 0) / numbers.length
 }
 
-function quantiles(numbers: readonly number[]): string {
+function medianOf(numbers: readonly number[]): string {
+  return quantile(numbers, 0.5).toFixed(0)
+}
+
+function medianAndP99(numbers: readonly number[]): string {
   return [0.5, 0.99].map((q) => quantile(numbers, q).toFixed(0)).join(', ')
 }
 
-function worst(numbers: readonly number[]): string {
+function medianAndWorst(numbers: readonly number[]): string {
   return [0.5, 1].map((q) => quantile(numbers, q).toFixed(0)).join(', ')
 }
 
 function range(numbers: readonly number[]): string {
-  const [least, most] = [Math.min(...numbers), Math.max(...numbers)]
+  const least = Math.min(...numbers)
+  const most = Math.max(...numbers)
   return least === most ? `${least}` : `${least} to ${most}`
 }

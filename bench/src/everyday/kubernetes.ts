@@ -8,7 +8,8 @@ import { callTimeoutMs, paced, repeated, type Figure, type Members } from './wor
 
 const objects = 20_000
 const kinds = 5
-const [root, rootEnd] = ['/objects/', '/objects0']
+const root = '/objects/'
+const rootEnd = '/objects0'
 const updatesPerSecond = 1200
 /** Each compaction keeps this many revisions, so the store holds one to two times as many old ones. */
 const updatesPerCompaction = 6000
@@ -87,11 +88,15 @@ export async function kubernetes(members: Members): Promise<Figure[]> {
   const servers = new ApiServers(members)
   const resident = (): number => Math.max(...members.map(({ pid }) => residentBytes(pid))) / 2 ** 20
   const cpu = (): number => members.reduce((sum, { pid }) => sum + cpuUs(pid), 0)
+
+  // Create the objects.
   await repeated(
     48,
     (started) => started < objects,
     async (client, n) => servers.update(client, n),
   )
+
+  // Watch them at every member, and measure the updates.
   let watchedBytes = 0
   const watches = members.map((member) => watchAll(member, (bytes) => (watchedBytes += bytes)))
   let peak = 0
@@ -102,6 +107,7 @@ export async function kubernetes(members: Members): Promise<Figure[]> {
   const cpuPerUpdate = (cpu() - cpuBefore) / updates
   for (const channel of watches) channel.close()
   if (watchedBytes < members.length * updates * 4096) throw new Error(`the watches received only ${watchedBytes} bytes`)
+
   await servers.deleteAll()
   await sleep(settleMs)
   return [

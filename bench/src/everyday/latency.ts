@@ -19,6 +19,7 @@ export async function latency(members: Members, cluster: LoadedCluster): Promise
     { name: `put at ${place}`, member, row: putRow(1, 1) },
     { name: `get at ${place}`, member, row: getRow('linearizable', 1, 1) },
   ])
+
   const figures: Figure[] = []
   const measure = async (age: string): Promise<void> => {
     await sleep(settleMs)
@@ -28,6 +29,7 @@ export async function latency(members: Members, cluster: LoadedCluster): Promise
       figures.push({ name: `${age}: median ${name}, ms`, value: p50Ms, target: { atMost: 1.1 } })
     }
   }
+
   await measure('New')
   for (const { member, row } of rows) await cluster.load(member, row, warmUpPerRow)
   await measure('Warm')

@@ -11,6 +11,7 @@ const measuredMs = 1000
 export async function leases([, follower]: Members): Promise<Figure[]> {
   const ids = Array.from({ length: clientsMax }, (_, client) => BigInt(client + 1))
   for (const id of ids) await follower.endpoint.call(paths.leaseGrant, leaseGrantRequest(id, ttlSeconds), callTimeoutMs)
+
   const channel = connect('127.0.0.1', follower.place.clientPort)
   const renewers = ids.map((id) => renewer(channel, id))
   const renew = async (client: number): Promise<void> => renewers[client]?.()
@@ -20,12 +21,16 @@ export async function leases([, follower]: Members): Promise<Figure[]> {
     )
     if (left <= 0 || left > ttlSeconds) throw new Error(`a lease of ${ttlSeconds} s has ${left} s left`)
   }
-  const [many, one, asked] = [await rate(clientsMax, renew), await rate(1, renew), await rate(1, askTime)]
+
+  const manyRenewals = await measureRate(clientsMax, renew)
+  const singleRenewals = await measureRate(1, renew)
+  const timeRequests = await measureRate(1, askTime)
   channel.close()
+
   return [
-    { name: 'Renewals per second at a follower, 1 client', value: one, target: { atLeast: 1 } },
-    { name: `Renewals per second at a follower, ${clientsMax} clients`, value: many, target: { atLeast: 1.5 } },
-    { name: '`TimeToLive` per second at a follower, 1 client', value: asked, target: { atLeast: 1 } },
+    { name: 'Renewals per second at a follower, 1 client', value: singleRenewals, target: { atLeast: 1 } },
+    { name: `Renewals per second at a follower, ${clientsMax} clients`, value: manyRenewals, target: { atLeast: 1.5 } },
+    { name: '`TimeToLive` per second at a follower, 1 client', value: timeRequests, target: { atLeast: 1 } },
   ]
 }
 
@@ -47,12 +52,14 @@ function renewer(channel: GrpcChannel, id: bigint): () => Promise<void> {
   }
 }
 
-async function rate(clients: number, call: (client: number) => Promise<void>): Promise<number> {
+/** Returns the calls per second of all clients together, after a warm-up. */
+async function measureRate(clients: number, call: (client: number) => Promise<void>): Promise<number> {
   const runFor = async (ms: number): Promise<number> => {
     const began = performance.now()
     const calls = await repeated(clients, () => performance.now() < began + ms, call)
     return (1000 * calls) / (performance.now() - began)
   }
+
   await runFor(warmUpMs)
   return runFor(measuredMs)
 }

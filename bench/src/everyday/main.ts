@@ -51,14 +51,18 @@ async function run(options: Options): Promise<number> {
   const clusterOptions = { requestsMin: 0 }
   const theirs = new LoadedCluster('etcd', etcd(options.etcd), folder, clusterOptions)
   const ours = new LoadedCluster('synod', synod, folder, clusterOptions)
+
   const figures = new Map([theirs, ours].map((cluster): [LoadedCluster, Figure[]] => [cluster, []]))
   for (let round = 1; round <= options.rounds; round++)
     for (const cluster of round % 2 === 1 ? [theirs, ours] : [ours, theirs])
       figures.get(cluster)?.push(...(await measure(cluster, round, options.only)))
+
   console.log(`${firstLine(options.etcd, ['--version'])}; median of ${options.rounds} rounds\n`)
   console.log('| | etcd | Synod | ratio | target |\n|---|---|---|---|---|')
   for (const [name, all] of Map.groupBy(figures.get(ours) ?? [], (figure) => figure.name)) {
-    const etcdValue = median((figures.get(theirs) ?? []).filter((one) => one.name === name).map(({ value }) => value))
+    const etcdValue = median(
+      (figures.get(theirs) ?? []).filter((figure) => figure.name === name).map(({ value }) => value),
+    )
     const synodValue = median(all.map(({ value }) => value))
     const ratio = synodValue / etcdValue
     console.log(
@@ -74,9 +78,9 @@ async function measure(cluster: LoadedCluster, round: number, only: readonly str
   for (const [name, workload] of workloads) {
     if (!only.includes(name)) continue
     const leader = await cluster.leader()
-    const [one, other] = cluster.members.filter((member) => member !== leader)
-    if (one === undefined || other === undefined) throw new Error('the cluster has fewer than three members')
-    figures.push(...(await workload([leader, one, other], cluster)))
+    const [first, second] = cluster.members.filter((member) => member !== leader)
+    if (first === undefined || second === undefined) throw new Error('the cluster has fewer than three members')
+    figures.push(...(await workload([leader, first, second], cluster)))
   }
   await cluster.stop()
   return figures
@@ -88,7 +92,8 @@ function cell(value: number): string {
 
 function verdict(ratio: number, target: Figure['target']): string {
   if (target === undefined) return ''
-  const [bound, isMet] =
-    'atMost' in target ? [target.atMost, ratio <= target.atMost] : [target.atLeast, ratio >= target.atLeast]
+
+  const bound = 'atMost' in target ? target.atMost : target.atLeast
+  const isMet = 'atMost' in target ? ratio <= bound : ratio >= bound
   return `${bound}: ${isMet ? 'met' : '**missed**'}`
 }

@@ -24,9 +24,9 @@ async function listening(
   settings: Settings = {},
 ): Promise<{ port: number; received: Received[] }> {
   const received: Received[] = []
-  const made = createServer({ settings })
-  server = made
-  made.on('stream', (stream: ServerHttp2Stream, headers) => {
+  const started = createServer({ settings })
+  server = started
+  started.on('stream', (stream: ServerHttp2Stream, headers) => {
     const pieces: Buffer[] = []
     stream.on('data', (bytes: Buffer) => pieces.push(bytes))
     stream.on('end', () => {
@@ -39,14 +39,16 @@ async function listening(
         key: message.text(1),
         valueBytes: message.bytes(2).length,
       })
+
       if (responses === 'refusals') return stream.respond({ 'grpc-status': '14' }, { endStream: true })
       stream.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true })
       stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }))
       stream.end(Buffer.from([0, 0, 0, 0, 2, 8, 1]))
     })
   })
-  await new Promise<void>((resolve) => void made.listen(0, '127.0.0.1', resolve))
-  const address = made.address()
+
+  await new Promise<void>((resolve) => void started.listen(0, '127.0.0.1', resolve))
+  const address = started.address()
   return { port: typeof address === 'object' ? (address?.port ?? 0) : 0, received }
 }
 
@@ -63,7 +65,9 @@ const plan = {
 
 test('each request is sent once, with varying keys and timeouts, even after HPACK evictions', async () => {
   const { port, received } = await listening('messages')
+
   const { dataBytes, requestsPerSecond, p50Ms, p99Ms } = await generate({ ...plan, port })
+
   expect(received).toHaveLength(600)
   expect(dataBytes).toBe(600 * 7)
   expect(new Set(received.map(({ headers }) => headers))).toEqual(
@@ -81,11 +85,13 @@ test('each request is sent once, with varying keys and timeouts, even after HPAC
 test('20-byte keys are written once each in scattered order, and later loads reuse them', async () => {
   const { port, received } = await listening('messages')
   const long = { ...plan, port, requests: 200, keys: 200, keyBytes: 20 } as const
+
   await generate({ ...long, firstKey: 0 })
   const keys = received.splice(0).map(({ key }) => key)
   expect(new Set(keys).size).toBe(200)
   expect(keys.every((key) => /^\d{20}$/.test(key))).toBe(true)
   expect(keys.toSorted()).not.toEqual(keys)
+
   await generate(long)
   expect(received.filter(({ key }) => !keys.includes(key))).toEqual([])
 })
@@ -94,9 +100,11 @@ test('an open-ended load runs until it is stopped, and reports each request', as
   const { port, received } = await listening('messages')
   const row = { ...distinctRow(2, 4), rate: 1000 }
   const began = Date.now()
+
   const load = new OpenEndedLoad(row, { port, authorityFile: undefined })
   await expect.poll(() => received.length).toBeGreaterThan(20)
   const calls = await load.stop()
+
   expect(calls).toHaveLength(received.length)
   expect(calls.every(({ at, took }) => at > began - 5 && took > 0 && at + took < Date.now() + 5)).toBe(true)
 })
@@ -104,6 +112,7 @@ test('an open-ended load runs until it is stopped, and reports each request', as
 test('an open loop does not exceed the given rate', async () => {
   const { port, received } = await listening('messages')
   const { requestsPerSecond } = await generate({ ...plan, requests: 100, rate: 500, port })
+
   expect(received).toHaveLength(100)
   expect(requestsPerSecond).toBeLessThanOrEqual(505)
 })
@@ -111,6 +120,7 @@ test('an open loop does not exceed the given rate', async () => {
 test("calls beyond the server's stream limit are queued", async () => {
   const { port, received } = await listening('messages', { maxConcurrentStreams: 2 })
   await generate({ ...plan, connections: 1, requests: 500, rate: 1_000_000, port })
+
   expect(received).toHaveLength(500)
 })
 

@@ -7,7 +7,9 @@ interface Constant {
 }
 
 const tableBytesMax = 4096
+/** The index of the newest entry of the dynamic table. Lower ones belong to the static table. */
 const firstDynamic = 62
+/** The bytes that HPACK adds to the size of each entry. */
 const perEntry = 32
 const timeoutName = Buffer.from('grpc-timeout')
 const timeoutLength = 8
@@ -19,11 +21,16 @@ const timeoutLength = 8
  */
 export class HeaderEncoder {
   private readonly constants: readonly Constant[]
+  /** The sizes of the dynamic table's entries, oldest first. Those before the position `first` have been evicted. */
   private readonly sizes: number[] = []
   private first = 0
+  /** How many entries have ever been inserted and evicted. An entry is in the table if its number exceeds `evicted`. */
   private inserted = 0
   private evicted = 0
   private used = 0
+  /** The sequence number of the last `grpc-timeout` entry. */
+  private lastTimeout = 0
+  /** The offset of the next byte to write. */
   private at = 0
 
   constructor(headers: readonly (readonly [string, string])[]) {
@@ -39,29 +46,32 @@ export class HeaderEncoder {
     this.at = at
     out[this.at++] = 0x83 // :method POST, from RFC 7541's static table
     out[this.at++] = 0x86 // :scheme http
+
     for (const constant of this.constants) {
       if (constant.at > this.evicted) {
-        this.integer(out, 0x80, 7, firstDynamic + this.inserted - constant.at)
+        this.writeInteger(out, 0x80, 7, firstDynamic + this.inserted - constant.at)
       } else {
         out.set(constant.bytes, this.at)
         this.at += constant.bytes.length
         constant.at = this.insert(constant.size)
       }
     }
-    this.timeout(out, timeoutUs)
+
+    this.writeTimeout(out, timeoutUs)
     return this.at
   }
 
   /** The name refers to the last timeout, which is the newest entry unless a constant was inserted after it. */
-  private timeout(out: Buffer, us: number): void {
+  private writeTimeout(out: Buffer, us: number): void {
     if (this.lastTimeout > this.evicted) {
-      this.integer(out, 0x40, 6, firstDynamic + this.inserted - this.lastTimeout)
+      this.writeInteger(out, 0x40, 6, firstDynamic + this.inserted - this.lastTimeout)
     } else {
       out[this.at++] = 0x40
       out[this.at++] = timeoutName.length
       out.set(timeoutName, this.at)
       this.at += timeoutName.length
     }
+
     out[this.at++] = timeoutLength
     let rest = us
     for (let digit = timeoutLength - 2; digit >= 0; digit--) {
@@ -70,11 +80,11 @@ export class HeaderEncoder {
     }
     out[this.at + timeoutLength - 1] = 0x75 // u
     this.at += timeoutLength
+
     this.lastTimeout = this.insert(timeoutName.length + timeoutLength + perEntry)
   }
 
-  private lastTimeout = 0
-
+  /** Adds an entry to the dynamic table, evicts the oldest ones that no longer fit, and returns the entry's number. */
   private insert(size: number): number {
     this.sizes.push(size)
     this.used += size
@@ -82,6 +92,7 @@ export class HeaderEncoder {
       this.used -= this.sizes[this.first++] ?? 0
       this.evicted++
     }
+
     if (this.first > 1024) {
       this.sizes.splice(0, this.first)
       this.first = 0
@@ -89,12 +100,14 @@ export class HeaderEncoder {
     return ++this.inserted
   }
 
-  private integer(out: Buffer, pattern: number, bits: number, value: number): void {
+  /** Writes an integer. Its first byte has `pattern` in the high bits, and `bits` bits of the value (RFC 7541, §5.1). */
+  private writeInteger(out: Buffer, pattern: number, bits: number, value: number): void {
     const limit = 2 ** bits - 1
     if (value < limit) {
       out[this.at++] = pattern | value
       return
     }
+
     out[this.at++] = pattern | limit
     let rest = value - limit
     for (; rest > 127; rest >>>= 7) out[this.at++] = (rest & 127) | 128

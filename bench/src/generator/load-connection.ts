@@ -9,29 +9,47 @@ export interface LoadSource {
   completed(ms: number, hasMessage: boolean): void
 }
 
+// HTTP/2 frames (RFC 9113): the size of the header, the types and the flags.
 const frameHead = 9
-const [data, headers, rstStream, settings, ping, goAway, windowUpdate] = [0, 1, 3, 4, 6, 7, 8]
-const [endStream, ack] = [0x1, 0x1]
+const data = 0
+const headers = 1
+const rstStream = 3
+const settings = 4
+const ping = 6
+const goAway = 7
+const windowUpdate = 8
+const endStream = 0x1
+const ack = 0x1
 const endHeaders = 0x4
+
+/** The flow-control window that this side offers. */
 const window = 2 ** 30
+/** The identifier of the setting MAX_CONCURRENT_STREAMS. */
 const maxConcurrentStreams = 3
 const settingBytes = 6
+/** The space that is reserved for a request's header block. */
 const blockBytesMax = 512
 
-/** A connection that keeps calls in flight. It checks only that each response has a message, and when it ends. */
+/**
+ * One HTTP/2 connection of the load generator, which keeps gRPC calls in flight. It checks only that each response has
+ * a message, and when it ends.
+ */
 export class LoadConnection {
   private readonly socket: Duplex
   private readonly source: LoadSource
   private readonly streams: number
   private readonly bodyBytesMax: number
   private readonly encoder: HeaderEncoder
+  /** The frames to send, up to the offset `end`. */
   private out: Buffer
   private end = 0
+  /** The received bytes of an incomplete frame. */
   private rest: Buffer = Buffer.alloc(0)
   private nextId = 1
   /** The time at which each call in flight began, negative once its message has arrived. */
   private readonly began = new Map<number, number>()
   private sendWindow = 65_535
+  /** The bytes of data received since the last WINDOW_UPDATE. */
   private unreported = 0
   /**
    * The number of concurrent streams that the server allows. 0 until the server has sent its settings: it would refuse
@@ -66,6 +84,7 @@ export class LoadConnection {
       ['te', 'trailers'],
     ])
     this.out = Buffer.alloc(64 * 1024)
+
     socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')
     this.frame(6, settings, 0, 0)
     this.end = this.out.writeUInt16BE(4, this.end) // INITIAL_WINDOW_SIZE
@@ -93,6 +112,7 @@ export class LoadConnection {
     while (this.sendWindow >= this.bodyBytesMax && this.began.size < this.streamsMax) {
       const due = this.queuedAt.shift()
       if (due === undefined) return
+
       this.reserve(2 * frameHead + blockBytesMax + this.bodyBytesMax)
       const { out } = this
       const head = this.end
@@ -103,6 +123,7 @@ export class LoadConnection {
         this.queuedAt.length = 0
         return
       }
+
       const id = this.nextId
       this.nextId += 2
       const blockEnd = this.encoder.write(out, head + frameHead, this.source.timeoutUs())
@@ -112,6 +133,7 @@ export class LoadConnection {
       this.frame(length, data, endStream, id)
       out.copyWithin(this.end, body, bodyEnd)
       this.end += length
+
       this.sendWindow -= length
       this.began.set(id, due)
     }
@@ -126,13 +148,14 @@ export class LoadConnection {
       this.onFrame(all[at + 3] ?? 0, all[at + 4] ?? 0, all.readUInt32BE(at + 5), all, at + frameHead, length)
       at += frameHead + length
     }
+
     this.rest = at === all.length ? Buffer.alloc(0) : all.subarray(at)
     this.startQueued()
     this.send()
   }
 
   private onFrame(type: number, flags: number, id: number, bytes: Buffer, at: number, length: number): void {
-    if (type === data) this.message(id, length)
+    if (type === data) this.onData(id, length)
     if ((type === data || type === headers) && (flags & endStream) !== 0) return this.finishCall(id)
     if (type === rstStream) return this.finishCall(id)
     if (type === windowUpdate && id === 0) this.sendWindow += bytes.readUInt32BE(at)
@@ -156,11 +179,12 @@ export class LoadConnection {
     }
   }
 
-  private message(id: number, length: number): void {
+  private onData(id: number, length: number): void {
     this.dataBytes += length
     this.unreported += length
     const began = this.began.get(id)
     if (began !== undefined && began > 0 && length > 0) this.began.set(id, -began)
+
     if (this.unreported < window / 4) return
     this.growWindow(this.unreported)
     this.unreported = 0
@@ -169,6 +193,7 @@ export class LoadConnection {
   private finishCall(id: number): void {
     const began = this.began.get(id)
     if (began === undefined) return
+
     this.began.delete(id)
     const now = performance.now()
     this.source.completed(now - Math.abs(began), began < 0)
@@ -180,6 +205,7 @@ export class LoadConnection {
     this.end = this.out.writeUInt32BE(by, this.end)
   }
 
+  /** Appends a frame's header. The caller appends the payload. */
   private frame(length: number, type: number, flags: number, id: number): void {
     this.reserve(frameHead + 64)
     this.out.writeUIntBE(length, this.end, 3)

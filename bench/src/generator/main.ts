@@ -10,7 +10,10 @@ async function run(plan: GeneratorPlan): Promise<GeneratorResult> {
   const bodies = bodiesOf(plan)
   const latencies = new Float64Array(plan.requests)
   const calls: Call[] = []
-  let [sent, completed, failed, requests] = [0, 0, 0, plan.requests]
+  let sent = 0
+  let completed = 0
+  let failed = 0
+  let requests = plan.requests
   let finished: (() => void) | undefined
   const source: LoadSource = {
     body: (out, at) => {
@@ -27,6 +30,7 @@ async function run(plan: GeneratorPlan): Promise<GeneratorResult> {
       if (completed === requests) finished?.()
     },
   }
+
   const connections: LoadConnection[] = []
   const shape = {
     path: plan.path,
@@ -40,16 +44,18 @@ async function run(plan: GeneratorPlan): Promise<GeneratorResult> {
     lost = (reason) => reject(new Error(reason))
   })
   for (let i = 0; i < plan.connections; i++) {
-    const socket = await connected(plan, lost)
+    const socket = await openSocket(plan, lost)
     const connection = new LoadConnection(socket, source, shape)
     socket.on('close', () => lost(connection.failure ?? 'a connection was closed'))
     connections.push(connection)
   }
+
   const began = performance.now()
   const cpuBefore = process.cpuUsage()
   if (plan.rate === undefined) for (const connection of connections) connection.begin()
   else callAtRate(connections, plan.rate, plan.requests)
   if (plan.openEnded === true) {
+    // An open-ended load stops when the parent closes standard input.
     const end = (): void => {
       requests = sent
       if (completed === requests) finished?.()
@@ -57,6 +63,7 @@ async function run(plan: GeneratorPlan): Promise<GeneratorResult> {
     process.stdin.on('end', end).resume()
   }
   await done
+
   const seconds = (performance.now() - began) / 1000
   const { user, system } = process.cpuUsage(cpuBefore)
   const sorted = latencies.subarray(0, completed).toSorted()
@@ -64,7 +71,7 @@ async function run(plan: GeneratorPlan): Promise<GeneratorResult> {
     requestsPerSecond: completed / seconds,
     p50Ms: sorted[Math.floor(0.5 * completed)] ?? Number.NaN,
     p99Ms: sorted[Math.floor(0.99 * completed)] ?? Number.NaN,
-    dataBytes: connections.reduce((sum, one) => sum + one.dataBytes, 0),
+    dataBytes: connections.reduce((sum, connection) => sum + connection.dataBytes, 0),
     cpuUs: user + system,
     failed,
     ...(plan.openEnded === true ? { calls } : {}),
@@ -82,7 +89,7 @@ function callAtRate(connections: readonly LoadConnection[], rate: number, reques
   }, 1)
 }
 
-async function connected({ port, authority }: GeneratorPlan, lost: (reason: string) => void): Promise<Duplex> {
+async function openSocket({ port, authority }: GeneratorPlan, lost: (reason: string) => void): Promise<Duplex> {
   return new Promise((resolve) => {
     const socket =
       authority === undefined
@@ -100,6 +107,7 @@ function bodiesOf({ operation, keys, keyBytes = 8, firstKey, valueBytes, seed }:
   write(out: Buffer, at: number): number
 } {
   const key = Buffer.from((keyBytes === 8 ? 'k' : '').padEnd(keyBytes, '0'))
+  // In protobuf, 0x0a is the tag of the key, 0x12 that of a put's value, and 0x38 that of a range's `serializable`.
   const tail =
     operation === 'put'
       ? Buffer.concat([Buffer.from([0x12]), varint(valueBytes), Buffer.alloc(valueBytes, 'v')])
@@ -108,6 +116,7 @@ function bodiesOf({ operation, keys, keyBytes = 8, firstKey, valueBytes, seed }:
   const template = Buffer.concat([Buffer.alloc(5), message])
   template.writeUInt32BE(message.length, 1)
   const keyEnd = 5 + 2 + key.length
+
   let state = seed >>> 0
   let next = firstKey
   return {

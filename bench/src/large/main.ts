@@ -45,6 +45,7 @@ function read(args: string[]): Options {
   const names = values.rows?.split(',')
   const unknown = names?.find((name) => !rows.some((row) => row.name === name))
   if (unknown !== undefined) throw new WrongOption(`--rows names ${unknown}: expected one of ${rowNames}`)
+
   return {
     rounds: positiveInteger('--rounds', values.rounds),
     seconds: positive('--seconds', values.seconds),
@@ -61,6 +62,7 @@ async function run(options: Options): Promise<number> {
     new LoadedCluster('etcd', etcd(options.etcd), folder, clusterOptions),
     new LoadedCluster('synod', synod, folder, clusterOptions),
   ]
+
   const figures = new Map(clusters.map((cluster): [LoadedCluster, number[][]] => [cluster, []]))
   for (let round = 1; round <= options.rounds; round++) {
     for (const cluster of round % 2 === 1 ? clusters : clusters.toReversed()) {
@@ -69,10 +71,13 @@ async function run(options: Options): Promise<number> {
       await cluster.stop()
     }
   }
+
   console.log(`${firstLine(options.etcd, ['--version'])}; median of ${options.rounds} rounds\n`)
   console.log('| | etcd, ms | Synod, ms | ratio | target |\n|---|---|---|---|---|')
   for (const [index, { about, target }] of options.rows.entries()) {
-    const [theirs = NaN, ours = NaN] = [...figures.values()].map((all) => median(all.map((one) => one[index] ?? NaN)))
+    const [theirs = NaN, ours = NaN] = [...figures.values()].map((all) =>
+      median(all.map((round) => round[index] ?? NaN)),
+    )
     const ratio = ours / theirs
     const verdict = target === undefined ? '' : `${target}: ${ratio <= target ? 'met' : '**missed**'}`
     console.log(`| ${[about, theirs.toFixed(1), ours.toFixed(1), ratio.toFixed(2), verdict].join(' | ')} |`)
@@ -87,6 +92,7 @@ async function measure(cluster: LoadedCluster, fill: readonly Uint8Array[], opti
   const puts = new Worker(new URL('steady-puts.ts', import.meta.url), { workerData: clientPort })
   await once(puts, 'message')
   await repeat(fill.length, async (number) => channel.unary(paths.txn, fill[number] ?? new Uint8Array()))
+
   const subject = { channel, puts, pids: cluster.members.map(({ pid }) => pid), ms: 1000 * options.seconds }
   const figures: number[] = []
   for (const row of options.rows) {
@@ -94,6 +100,7 @@ async function measure(cluster: LoadedCluster, fill: readonly Uint8Array[], opti
     figures.push(figure)
     console.error(`${cluster.name} ${row.name}: ${figure.toFixed(1)} ms`)
   }
+
   channel.close()
   await puts.terminate()
   return figures

@@ -71,6 +71,7 @@ async function during<Result>(work: Promise<Result>, call: () => Promise<unknown
   return result
 }
 
+/** Measures the p99 latency of steady puts while another client repeats this large request. */
 function putsBeside(path: string, request: Uint8Array, leastBytes = keyCount * valueBytes): Row['measure'] {
   return async ({ channel, puts, ms }) => {
     puts.postMessage(ms, [])
@@ -84,8 +85,11 @@ function putsBeside(path: string, request: Uint8Array, leastBytes = keyCount * v
 
 /** The longest time from a put to its event, while ten callers read 5 MB each on the watch's connection. */
 async function watchDelay({ channel, ms }: Subject): Promise<number> {
-  const [keys, bytes] = [1000, 5000]
+  const keys = 1000
+  const bytes = 5000
   await repeat(keys, async (number) => channel.unary(paths.put, putRequest(`wide/${number}`, text(bytes))))
+
+  // Watch one key. The response's events are its field 11, and arrive in the order of the puts.
   const created = Promise.withResolvers<void>()
   const sentAt: number[] = []
   const delays: number[] = []
@@ -98,6 +102,7 @@ async function watchDelay({ channel, ms }: Subject): Promise<number> {
   })
   watch.send(new MessageWriter().message(1, new MessageWriter().bytes(1, 'watched').done()).done())
   await created.promise
+
   const end = sleep(ms)
   const wide = rangeRequest({ key: 'wide/', prefix: true })
   await Promise.all([
@@ -107,11 +112,13 @@ async function watchDelay({ channel, ms }: Subject): Promise<number> {
       await Promise.all([channel.unary(paths.put, putRequest('watched', 'x')), sleep(10)])
     }),
   ])
+
   const deadline = performance.now() + 30_000
   while (delays.length < sentAt.length) {
     if (performance.now() > deadline) throw new Error(`${sentAt.length} puts caused only ${delays.length} events`)
     await sleep(10)
   }
+
   watch.cancel()
   return Math.max(...delays)
 }
@@ -120,6 +127,7 @@ async function watchDelay({ channel, ms }: Subject): Promise<number> {
 async function cpuOf({ pids }: Subject, count: number, run: (count: number) => Promise<void>): Promise<number> {
   const used = (): number => pids.reduce((sum, pid) => sum + cpuUs(pid), 0)
   await run(count / 2)
+
   const before = used()
   await run(count)
   return (used() - before) / 1000 / count

@@ -28,19 +28,20 @@ import { costOf, decidesWithout, messagesIn, type Cost, type OneDecision } from 
 /** A timeout that never fires in a run without faults. */
 const never = 1_000_000
 
+/** A protocol that decides once, measured with `n` participants. */
 export interface Contender {
   readonly cost: (n: number) => Cost
   readonly decidesWithout: (n: number, crashed: number) => boolean
 }
 
 function contender<Simulated extends SimulatedNode, Node>(
-  one: OneDecision<Simulated, Node>,
+  decision: OneDecision<Simulated, Node>,
   settingsWithCrashes: Json,
 ): Contender {
   return {
-    cost: (n) => costOf(one, n),
+    cost: (n) => costOf(decision, n),
     // With crashed members, the timeouts must be short enough to fire.
-    decidesWithout: (n, crashed) => decidesWithout({ ...one, settings: settingsWithCrashes }, n, crashed),
+    decidesWithout: (n, crashed) => decidesWithout({ ...decision, settings: settingsWithCrashes }, n, crashed),
   }
 }
 

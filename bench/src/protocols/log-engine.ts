@@ -57,7 +57,8 @@ export class QuietCluster<Message, Durable> {
   elect(): EngineCost {
     for (const id of this.world.nodes.keys()) this.world.start(id)
     if (!this.awaitLeader()) throw new Error('no leader was elected')
-    const cost = this.since(this.sent[0] ?? this.world.now)
+
+    const cost = this.costSince(this.sent[0] ?? this.world.now)
     // Skip the startup traffic, and stop halfway between two heartbeats.
     this.world.run(timing.heartbeatInterval / 2)
     return cost
@@ -66,7 +67,7 @@ export class QuietCluster<Message, Durable> {
   /** The cost of a command until its leader knows that it is decided. */
   put(): EngineCost {
     let known = false
-    return this.ask(
+    return this.measure(
       (member) => member.submit(tallyOperation(1), { ...ignored, applied: () => (known = true) }),
       () => known,
     )
@@ -75,7 +76,7 @@ export class QuietCluster<Message, Durable> {
   /** The cost of a command until all members know that it is decided. */
   putEverywhere(): EngineCost {
     const before = this.applied()
-    return this.ask(
+    return this.measure(
       (member) => member.submit(tallyOperation(1), ignored),
       () => this.applied() === before + this.n,
     )
@@ -84,7 +85,7 @@ export class QuietCluster<Message, Durable> {
   /** The cost of a linearizable read at the leader. */
   read(): EngineCost {
     let known = false
-    return this.ask(
+    return this.measure(
       (member) => member.read({ ...ignored, readable: () => (known = true) }),
       () => known,
     )
@@ -95,8 +96,9 @@ export class QuietCluster<Message, Durable> {
     const leader = this.world.leader()
     const others = [...this.world.nodes.keys()].filter((id) => id !== leader)
     for (const id of others.slice(0, crashed)) this.world.kill(id)
+
     let known = false
-    this.act((member) => member.submit(tallyOperation(1), { ...ignored, applied: () => (known = true) }))
+    this.callLeader((member) => member.submit(tallyOperation(1), { ...ignored, applied: () => (known = true) }))
     return this.world.run(3 * timing.electionTimeoutMin, () => known)
   }
 
@@ -108,24 +110,25 @@ export class QuietCluster<Message, Durable> {
     return [...this.machines.values()].reduce((sum, { operations }) => sum + operations.length, 0)
   }
 
-  private ask(what: (member: Leader<Message, Durable>) => void, isDone: () => boolean): EngineCost {
+  private measure(operation: (member: Leader<Message, Durable>) => void, isDone: () => boolean): EngineCost {
     const began = this.world.now
-    this.act(what)
+    this.callLeader(operation)
     if (!this.world.run(quiet, isDone)) throw new Error('the operation did not complete')
-    return this.since(began)
+    return this.costSince(began)
   }
 
-  private act(what: (member: Leader<Message, Durable>) => void): void {
+  private callLeader(operation: (member: Leader<Message, Durable>) => void): void {
     const leader = this.world.leader()
     const member = leader === undefined ? undefined : this.world.member(leader)
     if (leader === undefined || member === undefined) throw new Error('there is no leader')
-    this.world.act(leader, () => what(member))
+    this.world.act(leader, () => operation(member))
   }
 
   /** Returns the cost of the operation that has just completed. Frames sent from now on count as `after`. */
-  private since(began: Milliseconds): EngineCost {
+  private costSince(began: Milliseconds): EngineCost {
     const { now } = this.world
     this.world.run(quiet)
+
     const after = this.sent.filter((at) => at >= now).length
     return { messages: this.sent.filter((at) => at >= began).length - after, after, steps: stepsIn(now - began) }
   }

@@ -30,14 +30,15 @@ export interface Cost {
 const requestedAt: Milliseconds = 300
 
 /** Counts the messages and syncs that the participants report. */
-export function costOf<Simulated extends SimulatedNode, Node>(one: OneDecision<Simulated, Node>, n: number): Cost {
+export function costOf<Simulated extends SimulatedNode, Node>(decision: OneDecision<Simulated, Node>, n: number): Cost {
   let messages = 0
   const decided = new Map<NodeId, Milliseconds>()
-  const plan = planOf(one, n, 50)
-  play(one, plan, (at, id, _level, message, fields) => {
+  const plan = planOf(decision, n, 50)
+  play(decision, plan, (at, id, _level, message, fields) => {
     if (message === 'decides') decided.set(id, at - requestedAt)
     if (message === 'sends' && !isOfDetector(fields)) messages++
   })
+
   if (decided.size !== n) throw new Error(`only ${[...decided.keys()].join(', ')} have decided`)
   const asked = plan.operations.map(({ node }) => decided.get(node) ?? Infinity)
   return { messages, asked: stepsIn(Math.min(...asked)), all: stepsIn(Math.max(...decided.values())) }
@@ -45,17 +46,19 @@ export function costOf<Simulated extends SimulatedNode, Node>(one: OneDecision<S
 
 /** Whether the remaining participants decide if the last `crashed` ones crash just before the request. */
 export function decidesWithout<Simulated extends SimulatedNode, Node>(
-  one: OneDecision<Simulated, Node>,
+  decision: OneDecision<Simulated, Node>,
   n: number,
   crashed: number,
 ): boolean {
-  const plan = planOf(one, n, 60_000)
+  const plan = planOf(decision, n, 60_000)
   const dead = plan.nodes.slice(n - crashed)
   const faults = dead.map((node) => ({ type: 'crash' as const, node, at: requestedAt - 1, for: 2 * plan.duration }))
+
   const decided = new Set<NodeId>()
-  play(one, { ...plan, faults }, (_at, id, _level, message) => {
+  play(decision, { ...plan, faults }, (_at, id, _level, message) => {
     if (message === 'decides') decided.add(id)
   })
+
   if (decided.size > 0 && decided.size < n - crashed) throw new Error(`only ${[...decided].join(', ')} have decided`)
   return decided.size > 0
 }
@@ -67,9 +70,9 @@ export function messagesIn<Simulated extends SimulatedNode, Node>(
   n: number,
   time: Milliseconds,
 ): number {
-  const one = { subject, settings, operation: {}, asked: 'one' as const }
+  const decision = { subject, settings, operation: {}, asked: 'one' as const }
   let messages = 0
-  play(one, planOf(one, n, time), (at, _id, _level, message) => {
+  play(decision, planOf(decision, n, time), (at, _id, _level, message) => {
     if (message === 'sends' && at > requestedAt) messages++
   })
   return messages
@@ -81,7 +84,7 @@ function planOf<Simulated extends SimulatedNode, Node>(
   time: Milliseconds,
 ): Plan {
   const nodes = names(n)
-  const those = asked === 'all' ? nodes : nodes.slice(0, 1)
+  const askedNodes = asked === 'all' ? nodes : nodes.slice(0, 1)
   return {
     ...times,
     protocol: subject.name,
@@ -89,7 +92,7 @@ function planOf<Simulated extends SimulatedNode, Node>(
     nodes,
     settings,
     skew: {},
-    operations: those.map((node) => ({ at: requestedAt, client: node, node, operation })),
+    operations: askedNodes.map((node) => ({ at: requestedAt, client: node, node, operation })),
     faults: [],
     errands: [],
     deviations: [],

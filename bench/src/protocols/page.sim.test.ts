@@ -23,7 +23,7 @@ function documented(row: Row, column: string): number[] {
 }
 
 /** Returns the row's example values, each with its cluster size. */
-function numbers(row: Row): (readonly [n: number, value: number])[] {
+function examples(row: Row): (readonly [n: number, value: number])[] {
   return Object.entries(row).flatMap(([column, text]) => {
     const [, n] = /^n = (\d+)$/.exec(column) ?? []
     return n === undefined ? [] : [[Number(n), Number(text)] as const]
@@ -40,12 +40,13 @@ describe('one decision', () => {
   test.each(Object.entries(singleDecision))('%s costs what the page says', (name, { cost }) => {
     const row = rows.get(name) ?? {}
     const costs = sizes.map((n) => cost(n))
+
     expect(costs.map(({ messages }) => messages)).toEqual(documented(row, 'messages'))
     expect(costs.map(({ asked }) => asked.delays)).toEqual(documented(row, 'delays'))
     expect(costs.map(({ all }) => all.delays)).toEqual(documented(row, 'until all know'))
     expect(costs.map(({ all }) => all.syncs)).toEqual(documented(row, 'syncs'))
-    expect(numbers(row)).toEqual(numbers(row).map(([n]) => [n, cost(n).messages]))
-    expect(numbers(row)).not.toEqual([])
+    expect(examples(row)).toEqual(examples(row).map(([n]) => [n, cost(n).messages]))
+    expect(examples(row)).not.toEqual([])
   })
 })
 
@@ -55,12 +56,13 @@ describe('a log', () => {
   test.each(Object.entries(logEngines))('%s costs what the page says', (_, { costs }) => {
     const measured = sizes.map((n) => costs(n))
     expect([...rows.keys()]).toEqual(Object.keys(measured[0] ?? {}))
+
     for (const [what, row] of rows) {
-      const those = measured.flatMap((one) => one[what] ?? [])
-      expect(those.map(({ messages }) => messages)).toEqual(documented(row, 'messages'))
-      expect(those.map(({ steps }) => steps.delays)).toEqual(documented(row, 'delays'))
-      expect(those.map(({ steps }) => steps.syncs)).toEqual(documented(row, 'syncs'))
-      expect(numbers(row)).toEqual(numbers(row).map(([n]) => [n, costs(n)[what]?.messages]))
+      const ofOperation = measured.flatMap((byOperation) => byOperation[what] ?? [])
+      expect(ofOperation.map(({ messages }) => messages)).toEqual(documented(row, 'messages'))
+      expect(ofOperation.map(({ steps }) => steps.delays)).toEqual(documented(row, 'delays'))
+      expect(ofOperation.map(({ steps }) => steps.syncs)).toEqual(documented(row, 'syncs'))
+      expect(examples(row)).toEqual(examples(row).map(([n]) => [n, costs(n)[what]?.messages]))
     }
   })
 })
@@ -70,8 +72,9 @@ test('PBFT has the documented cost and fault tolerance', () => {
   const survived = tableOf(page, 'Fault tolerance').get('PBFT') ?? {}
   for (const n of sizes.filter((size) => size >= 4)) {
     const { messages, asked, all } = pbft.cost(n)
-    const those = ['messages', 'delays', 'syncs'].map((column) => valueOf(cell(row, column), n))
-    expect([n, messages, asked.delays, all.syncs]).toEqual([n, ...those])
+    const expected = ['messages', 'delays', 'syncs'].map((column) => valueOf(cell(row, column), n))
+    expect([n, messages, asked.delays, all.syncs]).toEqual([n, ...expected])
+
     // A decision needs a quorum. With n = 6, that tolerates two crashed replicas, but only one Byzantine replica.
     const f = valueOf(cell(survived, 'f'), n)
     const silent = Math.floor((n - f - 1) / 2)
@@ -91,7 +94,8 @@ describe('synchronous rounds', () => {
     const costs = new Map(sizes.filter((n) => n >= least).map((n) => [n, cost(n)]))
     for (const [n, { messages, rounds }] of costs)
       expect([n, messages, rounds]).toEqual([n, valueOf(cell(row, 'messages'), n), Number(cell(row, 'rounds'))])
-    const written = numbers(row).filter(([n]) => n >= least)
+
+    const written = examples(row).filter(([n]) => n >= least)
     expect(written).toEqual(written.map(([n]) => [n, (costs.get(n) ?? cost(n)).messages]))
   })
 })
@@ -106,7 +110,7 @@ describe('failure detectors', () => {
   test.each(Object.entries(detectors))('%s sends the documented number of messages', (name, messages) => {
     const row = rows.get(name) ?? {}
     expect(sizes.map((n) => messages(n))).toEqual(documented(row, 'messages per interval'))
-    expect(numbers(row)).toEqual(numbers(row).map(([n]) => [n, messages(n)]))
+    expect(examples(row)).toEqual(examples(row).map(([n]) => [n, messages(n)]))
   })
 })
 

@@ -1,3 +1,5 @@
+// Reads the tables and formulas in docs/learn/protocols.md, which page.sim.test.ts compares with simulations.
+
 /** One row of a table, by the names of its columns. */
 export type Row = Readonly<Record<string, string>>
 
@@ -29,6 +31,7 @@ export function valueOf(formula: string, n: number): number {
   const tokens = formula.match(/\d+|\S/g) ?? []
   let at = 0
 
+  // A recursive descent parser. Each function evaluates one level of precedence, from the lowest to the highest.
   const take = (token: string): void => {
     if (tokens[at++] !== token) throw new Error(`${formula}: ${token} is missing at ${at}`)
   }

@@ -62,6 +62,7 @@ function read(args: string[]): Options {
   })
   const isReal = values.etcd !== undefined
   if (isReal && values.columns !== undefined) throw new WrongOption('--columns cannot be used with --etcd')
+
   return {
     only: selected('--only', values.only, workloads),
     columns: selected('--columns', values.columns, simulated),
@@ -79,6 +80,7 @@ async function run({ etcd, only, rounds, ...options }: Options): Promise<number>
   // Loading that module bundles the server, which a simulation does not need.
   const columns =
     etcd === undefined ? options.columns : Object.entries((await import('./processes.ts')).realServers(etcd))
+
   const figures: (Figure & { readonly column: string })[] = []
   for (const [name, workload] of only) {
     const conditions = { ...options.conditions, ...workload.overrides }
@@ -91,13 +93,19 @@ async function run({ etcd, only, rounds, ...options }: Options): Promise<number>
       }
     }
   }
+
+  // The table has one row for each name of a figure, with the median of its rounds in each column.
   const names = columns.map(([name]) => name)
-  const rows = Array.from(new Map(figures.map((one) => [one.name, one])).values(), ({ name, unit, target }) => {
-    const valueOf = (column: string): number =>
-      median(figures.filter((one) => one.name === name && one.column === column).map(({ value }) => value))
-    const values = [...names.map(valueOf), ...(etcd === undefined ? [target] : [])]
-    return [name, ...values.map((value) => (unit === 'share' ? `${(100 * value).toFixed(0)} %` : value.toFixed(2)))]
-  })
+  const rows = Array.from(
+    new Map(figures.map((figure) => [figure.name, figure])).values(),
+    ({ name, unit, target }) => {
+      const valueOf = (column: string): number =>
+        median(figures.filter((figure) => figure.name === name && figure.column === column).map(({ value }) => value))
+      const values = [...names.map(valueOf), ...(etcd === undefined ? [target] : [])]
+      return [name, ...values.map((value) => (unit === 'share' ? `${(100 * value).toFixed(0)} %` : value.toFixed(2)))]
+    },
+  )
+
   const { roundTrip, megabits, syncTime } = options.conditions
   const kind = etcd === undefined ? `Simulated time, syncs of ${syncTime} ms` : 'Real processes, undelayed syncs'
   console.log(`${kind}, round trips of ${roundTrip} ms, ${megabits} Mbit/s. Times are multiples of the minimum.\n`)

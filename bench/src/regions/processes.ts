@@ -13,6 +13,7 @@ import { scratchFolder } from '../scratch-folder.ts'
 import { clusterOf, serverMember, type Contender } from './cluster.ts'
 import { DelayingProxy } from './proxy.ts'
 
+/** etcd and Synod as real processes, whose peer traffic passes through proxies that add the delays. */
 export function realServers(etcdPath: string): Record<string, Contender> {
   const folder = scratchFolder()
   return { etcd: behindProxies(etcd(etcdPath), folder), Synod: behindProxies(synod, folder) }
@@ -31,12 +32,14 @@ function behindProxies(command: ServerCommand, folder: string): Contender {
     const { snapshotEntries } = conditions
     const flags =
       snapshotEntries === undefined ? [] : [`--snapshot-count=${snapshotEntries}`, '--snapshot-catchup-entries=100']
+
     const proxies: DelayingProxy[] = []
     for (const { peerPort, advertisedPeerPort } of addresses) {
-      const proxy = stack.adopt(new DelayingProxy(peerPort, conditions), (one) => one.close())
+      const proxy = stack.adopt(new DelayingProxy(peerPort, conditions), (opened) => opened.close())
       await proxy.listen(advertisedPeerPort)
       proxies.push(proxy)
     }
+
     const servers = addresses.map((address) => new ServerProcess(command, address, addresses, data, flags))
     const members = servers.map((server) => {
       const kill = async (): Promise<() => void> => {
@@ -48,6 +51,7 @@ function behindProxies(command: ServerCommand, folder: string): Contender {
       stack.defer(async () => server.kill())
       return stack.use(serverMember(`http://127.0.0.1:${server.endpoint.port}`, { kill, hasReceivedSnapshot }))
     })
+
     const leader = servers.indexOf(await awaitLeader(servers, 60_000))
     await Promise.all(members.map(async (member) => member.put('ready', '')))
     await use(clusterOf(members, leader, () => proxies.reduce((sum, { carried }) => sum + carried, 0)))

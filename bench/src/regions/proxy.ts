@@ -34,14 +34,20 @@ export class DelayingProxy {
     this.server.close()
   }
 
+  /**
+   * Passes one direction of a connection through a model of the link. A chunk waits until the link has transmitted the
+   * earlier ones (`busyUntil`), and arrives half a round trip after its own transmission.
+   */
   private forward(source: Socket, sink: Socket, handshakeMs: number): void {
     const { roundTrip, megabits } = this.conditions
     const inFlight: { readonly arrival: number; readonly chunk: Buffer | 'close' }[] = []
     let busyUntil = performance.now() + handshakeMs
+
     const regulate = (): void => {
       if (sink.writableNeedDrain || busyUntil - performance.now() > queueMs + roundTrip) source.pause()
       else source.resume()
     }
+
     const deliver = (): void => {
       for (let next = inFlight[0]; next !== undefined && next.arrival <= performance.now(); next = inFlight[0]) {
         inFlight.shift()
@@ -54,11 +60,14 @@ export class DelayingProxy {
       if (inFlight[0] !== undefined) setTimeout(deliver, Math.max(1, inFlight[0].arrival - performance.now()))
       regulate()
     }
+
     const send = (chunk: Buffer | 'close'): void => {
+      // One megabit per second is 125 bytes per millisecond.
       busyUntil = Math.max(busyUntil, performance.now()) + (chunk === 'close' ? 0 : chunk.length / (125 * megabits))
       if (inFlight.push({ arrival: busyUntil + roundTrip / 2, chunk }) === 1) deliver()
       else regulate()
     }
+
     sink.on('drain', regulate)
     source.on('data', send).once('close', () => send('close'))
     // A killed member resets its connections. The close passes that on.

@@ -85,23 +85,27 @@ export function simulatedReplicate(engine: EngineName, execution: Execution = 'a
   const signings = isByzantine ? signingOf(nodes) : []
 
   function start(world: SimulatedWorld, node: string, conditions: Conditions): Member & { leads(): boolean } {
-    const [host, signing] = [hostOf(node), signings[nodes.indexOf(node)]]
+    const host = hostOf(node)
+    const signing = signings[nodes.indexOf(node)]
     const messages = new Set<string>()
     const note = (message: string): void => void messages.add(message)
     const log = { debug: note, info: note, warn: note, error: note }
+
     let replica: Replica | undefined
     void world.process(host, async () => {
       const options = { node, members: addresses, engine, machine, log, data: 'data', ...tuningOf(conditions) }
       replica = await replicate({ ...options, ...(signing && { signing }) })
     })
+
     const inProcess = async (call: (replica: Replica) => Promise<unknown>): Promise<unknown> => {
       const running = present(replica, 'the member has started')
       return new Promise((resolve) => world.machine(host).process.post(() => resolve(call(running))))
     }
+
     return {
       leads: () => replica?.leads === true,
-      put: async (key, value) => inProcess(async (one) => one.propose(['put', [key, value]])),
-      get: async () => inProcess(async (one) => one.read(({ values }) => values.get('small'))),
+      put: async (key, value) => inProcess(async (running) => running.propose(['put', [key, value]])),
+      get: async () => inProcess(async (running) => running.read(({ values }) => values.get('small'))),
       hasReceivedSnapshot: () => messages.has(installed),
       kill: async () => {
         replica = undefined

@@ -18,7 +18,8 @@ export interface Workload {
 }
 
 /** Each load runs for this many milliseconds before it is measured, and then while it is measured. */
-const [warmUpMs, measuredMs] = [1000, 3000]
+const warmUpMs = 1000
+const measuredMs = 3000
 const recoveryMaxMs = 60_000
 const small = 'x'.repeat(256)
 
@@ -35,14 +36,17 @@ export async function latenciesAt(perSecond: number, request: () => Promise<unkn
     await request()
     if (sent >= from) latencies.push(performance.now() - sent)
   }
+
   const requests: Promise<void>[] = []
   let next = performance.now()
   while (next < from + measuredMs) {
     const wait = next - performance.now()
     if (wait > 0) await sleep(wait)
     requests.push(timed())
+    // The intervals are exponentially distributed.
     next += (1000 / perSecond) * -Math.log1p(-Math.random())
   }
+
   await Promise.all(requests)
   return latencies
 }
@@ -93,6 +97,7 @@ async function timeToSuccess(everyMs: number, attempt: (count: number) => Promis
 async function failover({ leader, followers }: Cluster, { roundTrip, syncTime }: Conditions): Promise<Figure[]> {
   await Promise.all(followers.map(async (member) => member.put('small', small)))
   await sleep(warmUpMs + 100 * Math.random())
+
   await leader.kill()
   const took = await timeToSuccess(5, async (count) => followers[count % followers.length]?.put('small', small))
   const value = took / (3.5 * roundTrip + 3 * syncTime)
@@ -116,6 +121,7 @@ async function large({ leader }: Cluster, conditions: Conditions): Promise<Figur
     }
   }
   await Promise.all(Array.from({ length: 64 }, call))
+
   const first = responses.findLast((at) => at < from) ?? from - warmUpMs
   const measured = responses.filter((at) => at > first && at < until)
   const share = shareOfLink(measured.length * value.length, (measured.at(-1) ?? until) - first, conditions)
@@ -129,6 +135,8 @@ const state = { values: 200, valueBytes: 1_000_000, snapshotEntries: 300 }
 async function snapshot(cluster: Cluster, conditions: Conditions): Promise<Figure[]> {
   const { 'the leader': leader, 'a follower': follower } = roles(cluster)
   const restart = await follower.kill()
+
+  // While the follower is down, write so much that it needs a snapshot.
   const write = async (count: number, prefix: string, value: string): Promise<void> => {
     const callers = 4
     const call = async (first: number): Promise<void> => {
@@ -140,6 +148,8 @@ async function snapshot(cluster: Cluster, conditions: Conditions): Promise<Figur
   await write(state.values, 'large', 'x'.repeat(state.valueBytes))
   await write(state.snapshotEntries, 'small', '')
   await sleep(2000)
+
+  // Restart it, and sample the traffic until it serves a read.
   const before = cluster.carried()
   const samples: { at: number; bytes: number }[] = []
   const sampler = setInterval(() => samples.push({ at: performance.now(), bytes: cluster.carried() }), 2)
@@ -147,6 +157,7 @@ async function snapshot(cluster: Cluster, conditions: Conditions): Promise<Figur
   await timeToSuccess(200, async () => follower.get()).finally(() => clearInterval(sampler))
   const after = cluster.carried()
   if (!follower.hasReceivedSnapshot()) throw new Error('the follower caught up without a snapshot')
+
   // Heartbeats before and after the transfer stay below this margin.
   const margin = state.valueBytes / 2
   const timeOf = (bytes: number): number => samples.find((sample) => sample.bytes >= bytes)?.at ?? NaN

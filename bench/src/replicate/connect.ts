@@ -59,6 +59,7 @@ async function run({ rounds, seconds, tls }: Options): Promise<number> {
       return forkMember('connect-member.ts', { ...settings, ...security } satisfies MemberSettings)
     }),
   )
+
   console.log(`${conditions(folder)}\n\n| | connect() | inside the leader | ratio | target |\n|---|---|---|---|---|`)
   const row = rowOf(256)
   for (const { title, callers, clients: length, target } of rows) {
@@ -66,18 +67,23 @@ async function run({ rounds, seconds, tls }: Options): Promise<number> {
       connect<typeof machine>(addresses, { tls: certificates?.contentsOf('a') }),
     )
     const figureOf = ({ perSecond, latency }: Timing): number => (callers === 1 ? 1000 * latency : perSecond)
-    const [remote, inside]: [number[], number[]] = [[], []]
+    const remote: number[] = []
+    const inside: number[] = []
     for (let round = 0; round <= rounds; round++) {
       remote.push(
         figureOf(await timeCalls({ callers, seconds }, (caller) => clients[caller % length]?.commands.insert(row))),
       )
       inside.push(figureOf(await askInTurn(processes, { callers, seconds })))
     }
+
     // The first round only warms up the compiler.
-    const [own, other] = [median(remote.slice(1)), median(inside.slice(1))]
-    console.log(`| ${title} | ${Math.round(own)} | ${Math.round(other)} | ${(own / other).toFixed(2)} | ${target} |`)
+    const remoteMedian = median(remote.slice(1))
+    const insideMedian = median(inside.slice(1))
+    const ratio = (remoteMedian / insideMedian).toFixed(2)
+    console.log(`| ${title} | ${Math.round(remoteMedian)} | ${Math.round(insideMedian)} | ${ratio} | ${target} |`)
     await Promise.all(clients.map(async (client) => client.close()))
   }
+
   await stopMembers(processes)
   return 0
 }

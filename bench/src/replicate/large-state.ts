@@ -22,9 +22,12 @@ const machine = collections(schema, ({ accounts }, { first, count }: Command): u
   }
 })
 
-const [small, large, callers] = [10_000, 1_000_000, 64]
+const small = 10_000
+const large = 1_000_000
+const callers = 64
 const firstPort = Number(process.argv[2] ?? 7001)
 const root = mkdtempSync(join(tmpdir(), 'synod-large-state-'))
+/** A number of entries between snapshots that no run reaches. */
 const never = 1e9
 
 async function start(size: number, snapshotEntries: number): Promise<Bank> {
@@ -63,8 +66,11 @@ const snapshots = (): string =>
     .join()
 
 try {
-  const [few, many] = [await filled(small), await filled(large)]
-  let [atSmall, atLarge] = [0, 0]
+  const few = await filled(small)
+  const many = await filled(large)
+
+  let atSmall = 0
+  let atLarge = 0
   await update(few, small, 32_000)
   for (let round = 0; round < 4; round++) {
     atSmall += (await update(few, small, 32_000)) / 4
@@ -76,11 +82,13 @@ try {
 
   const replayed = await watch('restore and replay', async () => restarted(never))
   await replayed.close()
+
   const saving = await restarted(500)
   await watch('snapshot under load', async () => {
     for (const before = snapshots(); snapshots() === before;) await update(saving, large, 6400)
   })
   await saving.close()
+
   const restored = await watch('restore', async () => restarted(never))
   await restored.close()
 } finally {

@@ -29,7 +29,7 @@ export function valueOf(number: number): string {
 class Load {
   private readonly store: Store
   /** The last responses of the previous load. */
-  private rest: Promise<unknown> = Promise.resolve()
+  private previousCalls: Promise<unknown> = Promise.resolve()
   private last = 0
 
   constructor(store: Store) {
@@ -38,7 +38,8 @@ class Load {
 
   async measure({ callers, seconds }: LoadRequest): Promise<LoadResponse> {
     if (!this.store.leads) return null
-    await this.rest
+    await this.previousCalls
+
     const began = performance.now()
     const load = { answered: 0, isOver: false }
     const call = async (): Promise<void> => {
@@ -47,9 +48,10 @@ class Load {
         load.answered++
       }
     }
-    this.rest = Promise.all(Array.from({ length: callers }, call))
+    this.previousCalls = Promise.all(Array.from({ length: callers }, call))
+
     // Do not wait for the last responses, which takes long with a slow store and a thousand callers.
-    await Promise.race([this.rest, sleep(1000 * seconds)])
+    await Promise.race([this.previousCalls, sleep(1000 * seconds)])
     load.isOver = true
     return load.answered / ((performance.now() - began) / 1000)
   }

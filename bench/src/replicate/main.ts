@@ -49,12 +49,14 @@ function read(args: string[]): Options {
   })
   if (!Object.hasOwn(comparisons, beside))
     throw new WrongOption(`--beside is ${beside}: expected ${Object.keys(comparisons).join(' or ')}`)
-  const least = positiveInteger('--requests', requests)
-  if (least < 1000) throw new WrongOption(`--requests is ${requests}: expected at least 1000, one for each caller`)
+  const requestsMin = positiveInteger('--requests', requests)
+  if (requestsMin < 1000)
+    throw new WrongOption(`--requests is ${requests}: expected at least 1000, one for each caller`)
+
   return {
     rounds: positiveInteger('--rounds', rounds),
     seconds: positive('--seconds', seconds),
-    requests: least,
+    requests: requestsMin,
     beside,
   }
 }
@@ -169,14 +171,16 @@ function replicas(command: readonly string[], seconds: number, ...more: readonly
     const members = Object.keys(addresses).map((name) =>
       startMember([...command, name, join(folder, name), JSON.stringify(addresses), ...more]),
     )
+
     try {
       await Promise.all(members.map(async (member) => member.read()))
       const perSecond: number[] = []
+
       // Warm up as the server's rows do: first with many callers, then with each row's own concurrency.
-      await ask(members, { callers: 64, seconds })
+      await loadLeader(members, { callers: 64, seconds })
       for (const count of callers) {
-        await ask(members, { callers: count, seconds })
-        perSecond.push(await ask(members, { callers: count, seconds }))
+        await loadLeader(members, { callers: count, seconds })
+        perSecond.push(await loadLeader(members, { callers: count, seconds }))
       }
       return perSecond
     } finally {
@@ -209,8 +213,8 @@ function startMember([program = '', ...commandLine]: readonly string[]): MemberP
   }
 }
 
-/** Loads the leader. */
-async function ask(members: readonly MemberProcess[], request: LoadRequest): Promise<number> {
+/** Offers the load to each member until the leader takes it, and returns its commands per second. */
+async function loadLeader(members: readonly MemberProcess[], request: LoadRequest): Promise<number> {
   for (;;) {
     for (const member of members) {
       member.write(request)

@@ -3,6 +3,8 @@ import { replicate } from 'synod'
 import { sqlite } from 'synod/sqlite'
 import { insertSql, rowOf, schema } from './sqlite-table.ts'
 
+// One member of the benchmark in sqlite.ts. It performs each task that its parent sends, and responds with a report.
+
 /** What the parent process can ask for. */
 export type Task =
   | { readonly type: 'insert'; readonly callers: number; readonly seconds: number }
@@ -39,7 +41,10 @@ const clocks = (): Report['stall'] => {
   const { user, system } = process.threadCpuUsage()
   return { wall: performance.now(), cpu: (user + system) / 1000 }
 }
-let [lastTick, stall] = [clocks(), { wall: 0, cpu: 0 }]
+
+// A timer that should fire every 2 ms shows how long the event loop was blocked.
+let lastTick = clocks()
+let stall = { wall: 0, cpu: 0 }
 setInterval(() => {
   const now = clocks()
   stall = { wall: Math.max(stall.wall, now.wall - lastTick.wall), cpu: Math.max(stall.cpu, now.cpu - lastTick.cpu) }

@@ -64,25 +64,34 @@ async function compareInserts(folder: string, { rounds, seconds }: Options): Pro
         if (report.inserts > 0) return report.inserts / report.seconds
       }
   }
+
   // The first round only warms up the compiler.
   await replicated()
-  const [ours, theirs]: [number[], number[]] = [[], []]
+  const ours: number[] = []
+  const theirs: number[] = []
   for (let round = 0; round < rounds; round++) {
     ours.push(await replicated())
     theirs.push(unreplicated(join(folder, 'alone.sqlite'), seconds))
   }
+
   await Promise.all(members.map(stop))
   rmSync(folder, { recursive: true })
-  const [own, other] = [median(ours), median(theirs)]
+
+  const oursMedian = median(ours)
+  const theirsMedian = median(theirs)
   console.log('| sqlite(): inserts per second | unreplicated | ratio |\n|---|---|---|')
-  console.log(`| ${Math.round(own)} | ${Math.round(other)} | ${(own / other).toFixed(2)} |\n`)
+  console.log(
+    `| ${Math.round(oursMedian)} | ${Math.round(theirsMedian)} | ${(oursMedian / theirsMedian).toFixed(2)} |\n`,
+  )
 }
 
 function unreplicated(path: string, seconds: number): number {
   rmSync(path, { force: true })
   using db = new DatabaseSync(path)
   db.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; ${schema}`)
-  const [insert, row] = [db.prepare(insertSql), rowOf(256)]
+  const insert = db.prepare(insertSql)
+  const row = rowOf(256)
+
   let inserts = 0
   for (const until = performance.now() + 1000 * seconds; performance.now() < until; inserts++) insert.run(row)
   return inserts / seconds
@@ -93,15 +102,18 @@ async function copyLargeDatabase(folder: string, megabytes: number): Promise<voi
   const alone = { a: both['a'] ?? '' }
   console.log('| step | seconds | inserts | peak resident MB | longest stall, ms | most CPU time in a tick, ms |')
   console.log('|---|---|---|---|---|---|')
+
   const first = await start(folder, 'a', alone)
   print('fill', await ask(first, { type: 'fill', bytes: megabytes * 1e6 }))
   await stop(first)
+
   const began = performance.now()
   const sender = await start(folder, 'a', alone)
   print('restart after kill -9', {
     ...(await ask(sender, { type: 'read' })),
     seconds: (performance.now() - began) / 1000,
   })
+
   const adding = ask(sender, { type: 'add', name: 'b', address: both['b'] ?? '' })
   const receiver = await start(folder, 'b', both, 'join')
   const [sent, received] = await Promise.all([adding, ask(receiver, { type: 'read' })])

@@ -16,7 +16,10 @@ import { watch } from './stalls.ts'
 type Command = { readonly timer: number; readonly delay: number; readonly count?: number } | 'fired'
 type Member = Replicated<unknown, Command, number>
 
-const [size, callers, hour, backlog] = [1_000_000, 64, 3_600_000, 100_000]
+const size = 1_000_000
+const callers = 64
+const hour = 3_600_000
+const backlog = 100_000
 const [kind = 'sqlite', port = '7001'] = process.argv.slice(2)
 const root = mkdtempSync(join(tmpdir(), 'synod-timers-'))
 
@@ -66,11 +69,16 @@ async function started(name: Parameters<typeof optionsOf>[0]): Promise<Member> {
 }
 
 try {
-  const [empty, full] = [await started('empty'), await started('full')]
+  const empty = await started('empty')
+  const full = await started('full')
   let next = 0
   await watch('fill', async () => run(full, size, () => next++, 500))
   await run(empty, 12_800, () => 0)
-  let [none, adding, moving] = [0, 0, 0]
+
+  // Compare the CPU time of a command, averaged over four rounds.
+  let none = 0
+  let adding = 0
+  let moving = 0
   for (let round = 0; round < 4; round++) {
     none += (await run(empty, 12_800, () => 0)) / 4
     adding += (await run(full, 12_800, () => next++)) / 4
@@ -82,17 +90,19 @@ try {
     'that moves a random timer': moving,
   }))
     console.log(`command ${name}: ${cost.toFixed(1)} µs, ratio ${(cost / none).toFixed(2)}`)
+
   const backup = join(root, 'backup')
   await watch('backup', async () => full.backup(backup))
   await Promise.all([empty.close(), full.close()])
   await (await watch('restart', async () => started('full'))).close()
   await restoreFromBackup(optionsOf('restored'), backup)
   const restored = await watch('snapshot installation', async () => started('restored'))
+
   await restored.propose({ timer: next, delay: 0, count: backlog })
   let slowest = 0
   await watch(`${backlog} due timers`, async () => {
     const end = restored.metrics().commands + backlog
-    for (let own = 0; restored.metrics().commands - own < end; own++) {
+    for (let proposed = 0; restored.metrics().commands - proposed < end; proposed++) {
       const began = performance.now()
       await restored.propose('fired')
       slowest = Math.max(slowest, performance.now() - began)

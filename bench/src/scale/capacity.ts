@@ -50,6 +50,7 @@ async function run(keys: number): Promise<number> {
   const cluster = new LoadedCluster('synod', synod, folder, { size: 1 })
   await cluster.start('capacity')
   const member = await cluster.leader()
+
   const call = async (path: string, request: Uint8Array): Promise<unknown> =>
     member.endpoint.call(path, request, stepMaxMs)
   const rows: string[][] = []
@@ -64,6 +65,7 @@ async function run(keys: number): Promise<number> {
   }
 
   await step('put the keys', async () => putKeys(member, 0, keys))
+  // The keys are spread evenly over the 32-bit numbers, so this range has about a million of them.
   const share = new MessageWriter().bytes(1, '0').bytes(2, hex(Math.min(2 ** 32 - 1, (2 ** 32 * 1e6) / keys)))
   await step('delete a million in one range', async () => call(paths.deleteRange, share.done()))
   await step('compact, and put 100,000 keys with a lease', async () => {
@@ -78,6 +80,7 @@ async function run(keys: number): Promise<number> {
     return awaitLeader([member], stepMaxMs)
   }
   await step('`kill -9`, and start', restart, false)
+
   await cluster.stop()
   console.log(table(['', 'keys afterwards', 's', 'longest wait, ms', 'resident, GiB'], rows))
   return 0
@@ -90,14 +93,16 @@ function hex(number: number): string {
 /** Patches the keys into a prebuilt transaction, because encoding each put would be slower than the member. */
 async function putKeys({ endpoint }: ServerProcess, from: number, to: number, lease = 0n): Promise<void> {
   const put = new MessageWriter().message(2, putRequest(`${placeholder}/of-capacity`, value, lease)).done()
-  const one = Buffer.from(new MessageWriter().message(2, put).done())
-  const keyAt = one.indexOf(placeholder)
+  const encodedPut = Buffer.from(new MessageWriter().message(2, put).done())
+  const keyAt = encodedPut.indexOf(placeholder)
+
   let next = from
   const client = async (): Promise<void> => {
     while (next < to) {
-      const txn = Buffer.alloc(one.length * Math.min(putsPerTxn, to - next), one)
+      const txn = Buffer.alloc(encodedPut.length * Math.min(putsPerTxn, to - next), encodedPut)
       // Multiplying by an odd number permutes the 32-bit integers.
-      for (let at = keyAt; at < txn.length; at += one.length) txn.write(hex(Math.imul(next++, 0x9e37_79b1) >>> 0), at)
+      for (let at = keyAt; at < txn.length; at += encodedPut.length)
+        txn.write(hex(Math.imul(next++, 0x9e37_79b1) >>> 0), at)
       await endpoint.call(paths.txn, txn, stepMaxMs)
     }
   }
@@ -110,7 +115,7 @@ async function putKeys({ endpoint }: ServerProcess, from: number, to: number, le
 async function longestWait({ place }: ServerProcess, action: () => Promise<unknown>): Promise<number> {
   const endpoint = new Endpoint(place.clientPort)
   const done = new AbortController()
-  const ask = async (): Promise<number> => {
+  const poll = async (): Promise<number> => {
     let longest = 0
     while (!done.signal.aborted) {
       const began = performance.now()
@@ -120,7 +125,7 @@ async function longestWait({ place }: ServerProcess, action: () => Promise<unkno
     }
     return longest
   }
-  const [longest] = await Promise.all([ask(), action().finally(() => done.abort())])
+  const [longest] = await Promise.all([poll(), action().finally(() => done.abort())])
   endpoint.close()
   return longest
 }

@@ -30,8 +30,10 @@ export class Comparison {
     const head = ['', 'server', ...this.sizes.map((size) => `${size.toLocaleString('en')} keys`), 'ratio', 'target']
     const last = this.sizes.at(-1) ?? 0
     const lines = allFigures.flatMap(([name, { title, target }]) => {
-      const [theirs, ours] = servers.map((server) => this.value(server, name, last)) as [number, number]
+      const theirs = this.value('etcd', name, last)
+      const ours = this.value('synod', name, last)
       if (Number.isNaN(theirs) && Number.isNaN(ours)) return []
+
       const cells = (server: Server): string[] => this.sizes.map((size) => textOf(this.value(server, name, size)))
       return [
         [title, 'etcd', ...cells('etcd'), '', ''],

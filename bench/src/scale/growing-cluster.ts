@@ -50,6 +50,7 @@ export class GrowingCluster extends LoadedCluster {
   /** Compacts the revisions of earlier loads, and then writes each missing key once. */
   async grow(keys: number): Promise<void> {
     if (keys <= this.keys) return
+
     const leader = await this.leader()
     const { revision } = await leader.status(10_000)
     await leader.endpoint.call(paths.compact, compactRequest(revision, true), stepMaxMs)
@@ -62,6 +63,7 @@ export class GrowingCluster extends LoadedCluster {
     const destination = this.destinationOf(await this.leader())
     const load = new OpenEndedLoad({ ...row, keys: this.keys, keyBytes, seed: ++this.loads }, destination)
     await sleep(warmUpMs)
+
     const from = Date.now()
     await action()
     const interval = { from, to: Date.now() }

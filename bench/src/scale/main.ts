@@ -58,32 +58,41 @@ function read(args: string[]): Chosen {
     rounds: { type: 'string', default: '1' },
     svg: { type: 'string' },
   })
+
   const keys = positiveInteger('--keys', values.keys)
   if (keys <= fewKeys) throw new WrongOption(`--keys is ${keys}: expected more than ${fewKeys}`)
   const members = positiveInteger('--members', values.members)
   if (members !== 1 && members !== 3) throw new WrongOption(`--members is ${members}: expected 1 or 3`)
+
   const memory = 2 * members * bytesPerKey * keys
   const [needed, free] = [memory, freemem()].map((bytes) => (bytes / 2 ** 30).toFixed(1))
   if (memory > freemem())
     throw new WrongOption(`--keys is ${keys}: the members need about ${needed} GiB of memory, and ${free} are free`)
+
   const rows = values.rows.split(',').filter((name) => members > 1 || name !== 'follower')
   const unknown = rows.find((name) => !names.includes(name))
   if (unknown !== undefined) throw new WrongOption(`--rows names ${unknown}: expected one of ${names.join(', ')}`)
-  const [seconds, rounds] = [positive('--seconds', values.seconds), positiveInteger('--rounds', values.rounds)]
+
+  const seconds = positive('--seconds', values.seconds)
+  const rounds = positiveInteger('--rounds', values.rounds)
   return { keys, members, rows, seconds, rounds, svg, beside: findEtcd(values.beside, '--beside') }
 }
 
-async function run({ keys: most, members, rows, seconds, rounds, svg, beside }: Chosen): Promise<number> {
+async function run({ keys: keysMax, members, rows, seconds, rounds, svg, beside }: Chosen): Promise<number> {
   exitOnSignals()
   const folder = scratchFolder()
   const version = firstLine(beside.path, ['--version'])
   console.log(`${conditions(folder)}; ${version} (${beside.from}); ${seconds} s per load; rounds: ${rounds}\n`)
-  const sizes = [fewKeys, ...[16, 4, 1].map((part) => Math.round(most / part)).filter((size) => size > fewKeys)]
+
+  const sizes = [fewKeys, ...[16, 4, 1].map((part) => Math.round(keysMax / part)).filter((size) => size > fewKeys)]
   const measured = sizes.flatMap((keys, i) =>
     Object.entries(scaleRows)
-      .filter(([name, { at }]) => rows.includes(name) && (at === 'all' || keys === most || (at === undefined && i > 0)))
+      .filter(
+        ([name, { at }]) => rows.includes(name) && (at === 'all' || keys === keysMax || (at === undefined && i > 0)),
+      )
       .map(([name, { measure }]) => ({ name: `${name} ${keys}`, keys, measure })),
   )
+
   const clusters = [
     new GrowingCluster('etcd', etcd(beside.path), folder, members),
     new GrowingCluster('synod', synod, folder, members),
@@ -98,6 +107,7 @@ async function run({ keys: most, members, rows, seconds, rounds, svg, beside }: 
     },
     (values) => JSON.stringify(values),
   )
+
   const comparison = new Comparison(measured, results)
   console.log(comparison.table())
   if (svg !== undefined) writeFileSync(svg, picture(comparison.panels(), 'Synod and etcd with many keys'))

@@ -1,4 +1,6 @@
-const [width, height] = [460, 300]
+/** The size of one diagram. */
+const width = 460
+const height = 300
 const margin = { left: 64, right: 20, top: 44, bottom: 48 }
 const colors = ['#0b6e99', '#c2410c', '#4d7c0f', '#7e22ce']
 
@@ -11,6 +13,7 @@ export interface Line {
 /** One diagram: the cost as a function of a growing quantity, both on logarithmic scales. */
 export interface Panel {
   readonly title: string
+  /** The labels of the horizontal and the vertical axis. */
   readonly across: string
   readonly up: string
   readonly lines: readonly Line[]
@@ -21,9 +24,11 @@ export function picture(panels: readonly Panel[], title: string): string {
   const columns = 2
   const rows = Math.ceil(panels.length / columns)
   const drawn = panels.map((panel, i) => {
-    const [x, y] = [(i % columns) * width, Math.floor(i / columns) * height + 30]
+    const x = (i % columns) * width
+    const y = Math.floor(i / columns) * height + 30
     return `<g transform="translate(${x} ${y})">\n${drawPanel(panel)}\n</g>`
   })
+
   const size = `0 0 ${columns * width} ${rows * height + 40}`
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="${size}" font-family="sans-serif" font-size="12">
 <title>${escaped(title)}</title>
@@ -48,7 +53,9 @@ function drawPanel({ title, across, up, lines }: Panel): string {
     margin.top,
     'whole decades',
   )
-  const [bottom, right] = [height - margin.bottom, width - margin.right]
+  const bottom = height - margin.bottom
+  const right = width - margin.right
+
   const drawn = lines.map(({ name, points }, i) => {
     const color = colors[i % colors.length] ?? 'black'
     const places = points.map(([x, y]) => [horizontal.place(x), vertical.place(y)] as const)
@@ -58,9 +65,10 @@ function drawPanel({ title, across, up, lines }: Panel): string {
       return `<circle cx="${x}" cy="${y}" r="3" fill="${color}"><title>${escaped(tip)}</title></circle>`
     })
     const at = margin.left + 8 + i * 120
-    const key = `<rect x="${at}" y="${margin.top - 14}" width="9" height="9" fill="${color}"/>`
-    return `${line}${dots.join('')}${key}${text(at + 14, margin.top - 6, name, 'font-size="11"')}`
+    const legend = `<rect x="${at}" y="${margin.top - 14}" width="9" height="9" fill="${color}"/>`
+    return `${line}${dots.join('')}${legend}${text(at + 14, margin.top - 6, name, 'font-size="11"')}`
   })
+
   return [
     text(margin.left, 18, title, 'font-weight="bold"'),
     ...horizontal.ticks.map((tick) => {
@@ -85,9 +93,12 @@ interface Scale {
 /** A logarithmic scale: `tight` from the least to the greatest value, `whole decades` around them. */
 function scaleOf(values: readonly number[], from: number, to: number, ends: 'tight' | 'whole decades'): Scale {
   const logs = values.map((value) => Math.log10(value))
-  const [least, greatest] = [Math.min(...logs), Math.max(...logs)]
-  const [low, high] = ends === 'tight' ? [least, greatest] : [Math.floor(least), Math.ceil(greatest)]
+  const least = Math.min(...logs)
+  const greatest = Math.max(...logs)
+  const low = ends === 'tight' ? least : Math.floor(least)
+  const high = ends === 'tight' ? greatest : Math.ceil(greatest)
   const span = high > low ? high - low : 1
+
   const decades = Array.from({ length: Math.floor(high) - Math.ceil(low) + 1 }, (_, i) => 10 ** (Math.ceil(low) + i))
   const distinct = [...new Set(values)].toSorted((a, b) => a - b)
   const ticks = decades.length < 2 ? distinct : decades

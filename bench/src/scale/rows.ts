@@ -90,6 +90,7 @@ export const scaleRows: Readonly<Record<string, ScaleRow>> = {
       await follower.kill()
       rmSync(follower.directory, { recursive: true })
       await replace(leader, follower)
+
       let caughtUp = 0
       const load = await cluster.whilePutting(steady, async () => {
         const started = await restart(cluster, follower, ['--initial-cluster-state', 'existing'])
@@ -130,7 +131,7 @@ async function putsPerSecond(cluster: GrowingCluster, ms: number): Promise<numbe
 
 const pairsOfLoads = 5
 
-/** Uses per second cluster as the baseline, because the machine's speed has drifted since the first `puts` row. */
+/** Uses a second cluster as the baseline, because the machine's speed has drifted since the first `puts` row. */
 async function measureKept(cluster: GrowingCluster, { ms }: Settings): Promise<Values> {
   const small = cluster.another(`${cluster.name}-small`)
   const ratios: number[] = []
@@ -144,6 +145,7 @@ async function measureKept(cluster: GrowingCluster, { ms }: Settings): Promise<V
   } finally {
     await small.stop()
   }
+
   console.error(`${cluster.name}: the pairs of loads gave ${ratios.map((ratio) => ratio.toFixed(2)).join(', ')}`)
   return { putsKept: median(ratios) }
 }
@@ -156,21 +158,23 @@ async function measureSnapshots(cluster: GrowingCluster, { ms }: Settings): Prom
   const watch = new SnapshotWatch(cluster.members)
   const written = await writtenBy(cluster)
   const { interval, puts } = await cluster.whilePutting(busy, async () => {
-    const [least, end] = [Date.now() + 5 * ms, Date.now() + snapshotMaxMs]
-    while (Date.now() < (watch.allFinished ? least : end)) {
+    const earliestEnd = Date.now() + 5 * ms
+    const deadline = Date.now() + snapshotMaxMs
+    while (Date.now() < (watch.allFinished ? earliestEnd : deadline)) {
       await sleep(20)
       watch.poll()
     }
   })
+
   const writtenByMany = written(puts)
   if (!watch.allFinished) {
     console.error(`${cluster.name}: some member wrote no snapshot within ${snapshotMaxMs / 1000} s`)
     return { writtenByMany }
   }
+
   const counted = during({ interval, puts })
-  const [beside, without] = [true, false].map((is) =>
-    p99(counted.filter((put) => isWithin(put, watch.intervals) === is)),
-  ) as [number, number]
+  const beside = p99(counted.filter((put) => isWithin(put, watch.intervals)))
+  const without = p99(counted.filter((put) => !isWithin(put, watch.intervals)))
   return { writtenByMany, withoutSnapshot: without, snapshot: beside / without }
 }
 
@@ -180,6 +184,7 @@ async function writtenBy(cluster: GrowingCluster): Promise<(puts: readonly Call[
   // Wait for background work from earlier loads, such as preallocating a segment.
   const end = Date.now() + quietMaxMs
   for (let before = 0; written() - before > quietBytes && Date.now() < end; await sleep(1000)) before = written()
+
   const before = written()
   return (puts) => (written() - before) / cluster.members.length / (puts.length * putBytes)
 }
@@ -188,15 +193,16 @@ async function writtenBy(cluster: GrowingCluster): Promise<(puts: readonly Call[
 async function replace({ endpoint }: ServerProcess, { place }: ServerProcess): Promise<void> {
   const url = `http://127.0.0.1:${place.advertisedPeerPort}`
   const call = async (path: string, message: Uint8Array): Promise<Uint8Array> => endpoint.call(path, message, 10_000)
-  let lost: bigint | undefined
+
+  let oldId: bigint | undefined
   for (const end = Date.now() + 60_000; ;) {
     try {
       const member = readMemberList(await call(paths.memberList, memberListRequest())).find(({ peerUrls }) =>
         peerUrls.includes(url),
       )
-      lost ??= member?.id
+      oldId ??= member?.id
       if (member === undefined) await call(paths.memberAdd, memberAddRequest(url, false))
-      else if (member.id === lost) await call(paths.memberRemove, memberIdRequest(lost))
+      else if (member.id === oldId) await call(paths.memberRemove, memberIdRequest(oldId))
       else return
     } catch (error) {
       // etcd rejects membership changes for a few seconds after a peer connects or disconnects.

@@ -17,22 +17,27 @@ function directory(): string {
 }
 
 test('a Synod snapshot is in progress until it is renamed, and an etcd snapshot appears at once', () => {
-  const [ours, theirs] = [directory(), directory()]
+  const ours = directory()
+  const theirs = directory()
   mkdirSync(join(theirs, 'member/snap'), { recursive: true })
   writeFileSync(join(theirs, 'member/snap/db'), '')
   const watch = new SnapshotWatch([{ directory: ours }, { directory: theirs }])
-  const seen = (): number => {
+  const pollAndCount = (): number => {
     watch.poll()
     return watch.intervals.length
   }
-  expect(seen()).toBe(0)
+  expect(pollAndCount()).toBe(0)
+
+  // Synod's snapshot adds an interval at each poll, until it has been renamed.
   writeFileSync(join(ours, 'snapshot-aside'), '')
-  expect(seen()).toBe(1)
-  expect(seen()).toBe(2)
+  expect(pollAndCount()).toBe(1)
+  expect(pollAndCount()).toBe(2)
   renameSync(join(ours, 'snapshot-aside'), join(ours, 'increment-5-1-3-1'))
-  expect([seen(), seen()]).toEqual([3, 3])
+  expect([pollAndCount(), pollAndCount()]).toEqual([3, 3])
   expect(watch.allFinished).toBe(false)
+
+  // etcd's snapshot adds one interval.
   writeFileSync(join(theirs, 'member/snap/0000000000000002-00000000000186a1.snap'), '')
-  expect([seen(), seen()]).toEqual([4, 4])
+  expect([pollAndCount(), pollAndCount()]).toEqual([4, 4])
   expect(watch.allFinished).toBe(true)
 })

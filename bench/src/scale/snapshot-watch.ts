@@ -12,6 +12,7 @@ type Watched = Pick<ServerProcess, 'directory'>
 /** Detects when members write snapshots, by polling their directories. */
 export class SnapshotWatch {
   private readonly members: readonly Watched[]
+  /** For each member, its snapshot files at the last poll, and the number of snapshots that it has finished. */
   private readonly seen: string[]
   private readonly finished: number[]
   private polledAt = Date.now()
@@ -29,6 +30,7 @@ export class SnapshotWatch {
     const found = this.members.map(snapshotsOf)
     const busy = found.map((names, i) => names !== this.seen[i] || names.includes('-aside'))
     if (busy.includes(true)) this.intervals.push({ from: this.polledAt, to: now })
+
     for (const [i, names] of found.entries()) {
       if (names !== this.seen[i] && !names.includes('-aside')) this.finished[i] = (this.finished[i] ?? 0) + 1
       this.seen[i] = names

@@ -68,7 +68,7 @@ export async function besideEtcd(
     clusters,
     rows,
     rounds,
-    async (cluster, row) => watched(cluster, row, seconds),
+    async (cluster, row) => measureRow(cluster, row, seconds),
     format,
   )
   const lines = targets
@@ -82,7 +82,7 @@ export async function besideEtcd(
   return [`| load | etcd: ${head} | Synod | ratio | CPU | target |`, '|---|---|---|---|---|---|', ...lines].join('\n')
 }
 
-async function watched(cluster: LoadedCluster, row: WatchRow, seconds: number): Promise<Watched> {
+async function measureRow(cluster: LoadedCluster, row: WatchRow, seconds: number): Promise<Watched> {
   const leader = await cluster.leader()
   const cpu = (): number => total(cluster.members.map(({ pid }) => cpuUs(pid)))
   const memoryBefore = residentBytes(leader.pid)
@@ -98,17 +98,24 @@ async function watched(cluster: LoadedCluster, row: WatchRow, seconds: number): 
   const failed = once(clients, 'exit').then(([code]) => {
     throw new Error(`${cluster.name} ${row.name}: the clients exited with code ${code}`)
   })
+
+  // The clients report after each phase, and wait for `go`. First they open their watches.
   await Promise.race([once(clients, 'message'), failed])
   await sleep(500)
   const mebibytes = (residentBytes(leader.pid) - memoryBefore) / 2 ** 20
+
+  // They warm up.
   clients.send('go')
   await Promise.race([once(clients, 'message'), failed])
+
+  // The measured run.
   const cpuBefore = cpu()
   clients.send('go')
   const [result] = (await Promise.race([once(clients, 'message'), failed])) as [WatchResult]
   const used = cpu() - cpuBefore
   // The clients are expected to exit after sending their result.
   failed.catch(() => {})
+
   const { count } = result
   return {
     perSecond: count / result.seconds,
@@ -121,9 +128,15 @@ async function watched(cluster: LoadedCluster, row: WatchRow, seconds: number): 
 
 function medianOf(rounds: readonly Watched[] | undefined): Watched | undefined {
   if (rounds === undefined) return undefined
-  const of = (field: keyof Watched): number => median(rounds.map((one) => one[field]))
-  const [perSecond, p99Ms, cpu] = [of('perSecond'), of('p99Ms'), of('cpu')]
-  return { perSecond, p99Ms, cpu, clientCpu: of('clientCpu'), mebibytes: of('mebibytes') }
+
+  const medianOfField = (field: keyof Watched): number => median(rounds.map((round) => round[field]))
+  return {
+    perSecond: medianOfField('perSecond'),
+    p99Ms: medianOfField('p99Ms'),
+    cpu: medianOfField('cpu'),
+    clientCpu: medianOfField('clientCpu'),
+    mebibytes: medianOfField('mebibytes'),
+  }
 }
 
 function format({ perSecond, p99Ms, cpu, clientCpu, mebibytes }: Watched): string {
@@ -139,6 +152,7 @@ function formatVerdict(target: Target, theirs: Watched, ours: Watched): string[]
     const ratio = ours.perSecond / theirs.perSecond
     return [`${ratio.toFixed(2)}x`, cpu, verdict(`/s ≥ ${target.rate}x`, ratio >= target.rate)]
   }
+
   const field = target === 'latency' ? 'p99Ms' : 'mebibytes'
   const ratio = `${(ours[field] / theirs[field]).toFixed(2)}x`
   return [ratio, cpu, verdict(target === 'latency' ? 'p99 not worse' : 'no more memory', ours[field] <= theirs[field])]

@@ -4,6 +4,9 @@ import { Message, MessageWriter } from '../protobuf.ts'
 import { ExpiringLeases } from './expiring-leases.ts'
 import { p99Of, type Measured, type WatchPlan, type WatchResult, type WatchRow } from './plan.ts'
 
+// The client process of the watch and lease rows. beside-etcd.ts forks it with a `WatchPlan`, and measures the servers
+// between its phases: opening the watches, the warm-up, and the measured run.
+
 type Events = Extract<WatchRow, { type: 'events' }>
 type Renewals = Extract<WatchRow, { type: 'keep-alives' }>
 
@@ -41,11 +44,13 @@ class EventClients {
       channel.stream('/etcdserverpb.Watch/Watch', {
         message: (message) => {
           if (this.created === watchers) return this.receive(message)
+          // Field 3 of the response is `created`.
           if (new Message(message).int(3) === 1 && ++this.created === watchers) resolve()
         },
         ended: (error) => reject(new Error(`a watch stream has ended: ${error?.message}`)),
       }),
     )
+
     for (let i = 0; i < watchers; i++) {
       const create = new MessageWriter().bytes(1, keyOf(i % keys)).done()
       streams[i % streams.length]?.send(new MessageWriter().message(1, create).done())
@@ -56,17 +61,20 @@ class EventClients {
   /** Sends puts for `seconds`, and resolves when all events have arrived. */
   async run(seconds: number): Promise<Measured> {
     const { promise, resolve, reject } = Promise.withResolvers<void>()
-    const [sentBefore, deliveredBefore] = [this.sentAt.length, this.delivered]
+    const sentBefore = this.sentAt.length
+    const deliveredBefore = this.delivered
     this.latencies = []
     const { watchers, keys, changed, rate, putsInFlight } = this.row
     const eventsOfPut = watchers / keys
     // If the watchers fell further behind, the row would measure reads from history.
     const revisionsBehind = 2 * putsInFlight
+
     const request = (number: number): Uint8Array =>
       putRequest(keyOf(number % changed), String(number).padEnd(valueBytes))
     // Reuse encoded requests, because the clients share the CPUs with the servers. Only latency rows number their
     // values.
     const prepared = rate === undefined ? Array.from({ length: changed }, (_, number) => request(number)) : []
+
     const began = performance.now()
     const end = began + seconds * 1000
     const put = async (): Promise<void> => {
@@ -77,6 +85,8 @@ class EventClients {
       this.inFlight--
       this.next()
     }
+
+    // Sends the puts that are due: at the row's rate, or else as many as the watchers keep up with.
     this.next = () => {
       const now = performance.now()
       const due = rate === undefined ? Infinity : ((now - began) / 1000) * rate
@@ -89,9 +99,11 @@ class EventClients {
         put().catch(reject)
       if (now >= end && this.inFlight === 0 && this.delivered === this.expected) resolve()
     }
+
     const timer = setInterval(() => this.next(), 1)
     await promise
     clearInterval(timer)
+
     const count = this.delivered - deliveredBefore
     return { count, seconds: (performance.now() - began) / 1000, p99Ms: p99Of(this.latencies) }
   }
@@ -102,8 +114,10 @@ class EventClients {
       this.next()
       return
     }
+
     const now = performance.now()
     for (const event of new Message(message).messages(eventsField)) {
+      // The value of the event's key (fields 2 and 5) is the number of its put.
       this.latencies.push(now - (this.sentAt[Number(event.message(2).text(5))] ?? 0))
       this.delivered++
     }
@@ -121,6 +135,7 @@ export function countFields(message: Uint8Array, number: number): number {
       if (byte < 128) return value
     }
   }
+
   let count = 0
   while (at < message.length) {
     const tag = varint()
@@ -201,6 +216,7 @@ async function main({ row, port, seconds, warmUpSeconds }: WatchPlan): Promise<v
   await ready()
   await clients.run(warmUpSeconds)
   await ready()
+
   const cpuBefore = process.cpuUsage()
   const result = await clients.run(seconds)
   const { user, system } = process.cpuUsage(cpuBefore)

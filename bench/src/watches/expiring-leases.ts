@@ -28,6 +28,7 @@ export class ExpiringLeases {
   /** Runs until the leases have expired. Does nothing for 0 seconds. */
   async run(seconds: number): Promise<Measured> {
     if (seconds === 0) return { count: 0, seconds, p99Ms: 0 }
+
     let granted = 0
     const grant = async (): Promise<void> => {
       while (granted < this.leases) {
@@ -37,6 +38,7 @@ export class ExpiringLeases {
       }
     }
     await Promise.all(Array.from({ length: grantsInFlight }, grant))
+
     const began = performance.now()
     const latencies: Promise<number>[] = []
     const timer = setInterval(() => latencies.push(this.put()), putIntervalMs)

@@ -8,6 +8,9 @@ import { version1, version2, type Order } from '../../../examples/orders-machine
 import type { Application, MemberOptions, Start } from './application.ts'
 import { startLedger } from './ledger.ts'
 
+// The applications that `npm run chaos:replicate` can run. Each member's process starts one of them (see member.ts).
+
+/** The state is an array, and an item is one of its elements. */
 async function list(options: MemberOptions): Promise<Application> {
   const machine = {
     initial: (): readonly string[] => [],
@@ -27,6 +30,8 @@ const initialCents = 10_000n
 /** An item is the ID of a transfer between two random accounts. */
 async function bank(options: MemberOptions): Promise<Application> {
   const member = await replicate({ ...options, machine: bankMachine })
+
+  // Open the accounts first. All members do this at once, and faults may interrupt them.
   for (let opened = 0; opened < accounts;) {
     try {
       opened = await member.read((state) => state.accounts.size)
@@ -36,10 +41,12 @@ async function bank(options: MemberOptions): Promise<Application> {
       await sleep(100)
     }
   }
+
   return {
     closed: member.closed,
     async add(id, rng) {
-      const [from, to] = [choose(rng, accounts), choose(rng, accounts)]
+      const from = choose(rng, accounts)
+      const to = choose(rng, accounts)
       const result = await member.commands.transfer({ id, from, to, cents: 7n })
       assert.equal(result, 'transferred', `transfer ${id} was applied twice`)
       return undefined
@@ -47,14 +54,17 @@ async function bank(options: MemberOptions): Promise<Application> {
     items: async () =>
       member.read((state) => {
         const expected = new BigInt64Array(accounts).fill(initialCents)
-        const add = (account: number, cents: bigint): void =>
-          void (expected[account] = (expected[account] ?? 0n) + cents)
+        const add = (account: number, cents: bigint): void => {
+          expected[account] = (expected[account] ?? 0n) + cents
+        }
+
         const ids: string[] = []
         for (const [id, { from, to, cents }] of state.transfers.range()) {
           add(from, -cents)
           add(to, cents)
           ids.push(id)
         }
+
         for (const [account, cents] of expected.entries())
           assert.equal(state.accounts.get(account)?.cents, cents, 'a balance does not match the transfers')
         return ids

@@ -27,7 +27,10 @@ interface Running {
   readonly reported: Set<Report['type']>
 }
 
-/** Three processes behind a network that can be cut, and everything that they have reported. */
+/**
+ * The members of a `npm run chaos:replicate` run: three processes of member.ts behind a network that can be cut, and
+ * everything that they have reported.
+ */
 export class Cluster {
   readonly network: Network = new Network()
   /** Describes each process that exited unexpectedly. */
@@ -53,6 +56,7 @@ export class Cluster {
       this.listen[name] = `127.0.0.1:${port}`
       this.members[name] = `127.0.0.1:${await this.network.listen(name, { host: '127.0.0.1', port })}`
     }
+
     for (const name of names) this.start(name)
     await this.reported('ready')
   }
@@ -72,6 +76,7 @@ export class Cluster {
       prefix: `${node}${start}`,
       seed: seed * 1009 + start,
     }
+
     const child = fork(program, [JSON.stringify(setup)])
     const reported = new Set<Report['type']>()
     child.on('message', (report: Report) => {
@@ -120,14 +125,16 @@ export class Cluster {
     return this.of('list').map(({ list }) => list)
   }
 
+  /** Returns all reports of one type, including those of processes that have since been killed. */
   of<Type extends Report['type']>(type: Type): Extract<Report, { type: Type }>[] {
-    return this.reports.filter((one): one is Extract<Report, { type: Type }> => one.type === type)
+    return this.reports.filter((report): report is Extract<Report, { type: Type }> => report.type === type)
   }
 
   /** Waits until all running processes have sent a report of this type. Throws if one exits or takes too long. */
   async reported(type: Report['type']): Promise<void> {
     for (const deadline = performance.now() + timeoutMs; ; await sleep(50)) {
       if (this.exits.length > 0) throw new Error(this.exits.join('; '))
+
       const late = [...this.running].filter(([, { reported }]) => !reported.has(type)).map(([name]) => name)
       if (late.length === 0) return
       if (performance.now() > deadline) throw new Error(`no "${type}" from ${late.join(', ')} in ${timeoutMs} ms`)

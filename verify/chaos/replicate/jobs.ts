@@ -19,8 +19,10 @@ export const startJobs: Start = async (options, isUpgraded, clientAddresses) => 
   const deployed = isUpgraded ? machine : { ...machine, versions: [1] }
   const clients = { listen: clientAddresses[options.node] ?? '' }
   const member = await replicate({ ...options, machine: deployed, clients })
+
   const queue = connect<typeof machine>(Object.values(clientAddresses), { timeout: 30_000 })
   for (let i = 0; i < workers; i++) void work(queue)
+
   return {
     closed: member.closed,
     isIdempotent: true,
@@ -38,6 +40,7 @@ export const startJobs: Start = async (options, isUpgraded, clientAddresses) => 
   }
 }
 
+/** Takes jobs from the queue and finishes them, until the process exits. */
 async function work({ commands }: MachineClient<typeof machine>): Promise<never> {
   for (;;) {
     try {

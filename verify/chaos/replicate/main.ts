@@ -38,6 +38,7 @@ function read(args: string[]): Options {
     seed: { type: 'string', default: String(Date.now() % 1_000_000_000) },
     engine: { type: 'string', default: 'raft' },
   })
+
   if (!isApplicationName(application))
     throw new WrongOption(`--application is ${application}: expected list, bank, orders, orders-on-all, jobs or ledger`)
   if (engine !== 'raft' && engine !== 'multi-paxos')
@@ -89,31 +90,39 @@ const commandsBetweenRounds = 400
 async function injectFaults(cluster: Cluster, { application, minutes, seed }: Options): Promise<string> {
   const rng = seeded(seed)
   await cluster.progress(commandsBetweenRounds)
-  const [began, durationMs] = [performance.now(), 60_000 * minutes]
+
+  const began = performance.now()
+  const durationMs = 60_000 * minutes
   let rounds = 0
   for (; performance.now() < began + durationMs; rounds++) {
     for (const [, fault] of faults) {
+      // The upgrade begins halfway through: processes that restart from then on run the newer code.
       cluster.startsUpgraded = performance.now() > began + durationMs / 2
       await sleep(1500 * random(rng))
       const end = await fault(cluster, names[choose(rng, names.length)] ?? 'a')
       await sleep(2000 * random(rng))
       end()
     }
+
     // Otherwise an application that starts slowly would never get to write.
     await cluster.reported('ready')
     await cluster.progress(commandsBetweenRounds)
   }
+
   if (application === 'orders' || application === 'jobs') await cluster.finishUpgrade()
   return `${rounds} times each: ${faults.map(([name]) => name).join(', ')}`
 }
 
+/** Compares the members' final `lists` of items with each other, and with the outcomes that they reported. */
 function violations(cluster: Cluster, lists: readonly (readonly string[])[]): string[] {
   const [list = []] = lists
   const positions = new Map(list.map((item, i) => [item, i + 1]))
   const acknowledged = cluster.of('acknowledged')
+
   const found = acknowledged.length === 0 ? ['no command was acknowledged'] : []
   if (new Set(lists.map((one) => one.join())).size > 1) found.push('the members have different states')
   if (positions.size < list.length) found.push(`${list.length - positions.size} commands were applied twice`)
+
   for (const { item, position } of acknowledged) {
     const actual = positions.get(item)
     if (actual === undefined) found.push(`${item} was acknowledged, but is lost`)
@@ -122,6 +131,7 @@ function violations(cluster: Cluster, lists: readonly (readonly string[])[]): st
   for (const { item, reason } of cluster.of('rejected'))
     if (positions.has(item)) found.push(`${item} was rejected (${reason}), but was applied`)
   for (const item of cluster.unfinished()) found.push(`${item} was never acknowledged`)
+
   return found
 }
 
@@ -132,6 +142,7 @@ async function run(options: Options): Promise<number> {
   cpSync(join(import.meta.dirname, '../../../examples/job-queue/drizzle'), join(dirname(program), 'drizzle'), {
     recursive: true,
   })
+
   const cluster = new Cluster({ ...options, folder, program })
   const killAll = async (): Promise<unknown> => Promise.all(names.map(async (name) => cluster.kill(name)))
   exitOnSignals()
@@ -139,11 +150,13 @@ async function run(options: Options): Promise<number> {
     void killAll()
     rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
   })
+
   try {
     console.log(`${options.application} on ${options.engine}, seed ${options.seed}`)
     await cluster.startAll()
     const summary = await injectFaults(cluster, options)
     const found = violations(cluster, await cluster.lists())
+
     const counts = (['acknowledged', 'unknown', 'rejected'] as const).map(
       (type) => `${cluster.of(type).length} ${type}`,
     )

@@ -4,6 +4,9 @@ import { random, seeded, type RandomState } from 'synod/internal/core'
 import type { MemberOptions } from './application.ts'
 import { applications, type ApplicationName } from './applications.ts'
 
+// One member of `npm run chaos:replicate`, forked by cluster.ts. It adds unique items to its application, and reports
+// the outcome of each to its parent.
+
 /** The process's only argument, as JSON. */
 export interface Setup {
   readonly application: ApplicationName
@@ -48,6 +51,7 @@ const { application, options, isUpgraded, clientAddresses, unfinished, prefix, s
   process.argv[2] ?? '',
 ) as Setup
 const member = await applications[application](options, isUpgraded, clientAddresses)
+
 const report = (message: Report): void => void process.send?.(message)
 void member.closed.then((reason) => {
   console.error(`${options.node} has stopped: ${reason?.message}`)
@@ -58,6 +62,7 @@ report({ type: 'ready' })
 async function add(item: string, rng: RandomState): Promise<void> {
   const { isIdempotent = false } = member
   if (isIdempotent) report({ type: 'begun', item })
+
   try {
     report({ type: 'acknowledged', item, position: await member.add(item, rng) })
   } catch (error) {
@@ -79,5 +84,6 @@ async function work(worker: number): Promise<void> {
 await Promise.all(unfinished.map(async (item) => add(item, seeded(seed))))
 await Promise.all(Array.from({ length: workers }, async (_, worker) => work(worker)))
 report({ type: 'idle' })
+
 await listWanted.promise
 report({ type: 'list', list: await member.items() })

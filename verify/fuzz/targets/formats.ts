@@ -9,7 +9,7 @@ import { accepts, type Target, type Targets } from '../target.ts'
 
 /** The encoded samples of a format in verify/formats. They include every kind of record, message or operation. */
 export function samplesOf(name: string): Uint8Array[] {
-  const format = allFormats.find((one) => one.name === name)
+  const format = allFormats.find((candidate) => candidate.name === name)
   const { samples, version } = present(format, `verify/formats/samples has the format ${name}`)
   return samples.map((sample) => sample.encode(version))
 }

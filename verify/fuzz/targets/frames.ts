@@ -4,6 +4,7 @@ import { written } from '../../formats/format.ts'
 import { joined, mutate, pieces } from '../draw.ts'
 import { accepts, check, type Target } from '../target.ts'
 
+/** Describes the frames in the chunks, and whether the reader accepted them, as a text that can be compared. */
 function framesIn(chunks: readonly Uint8Array[]): string {
   const reader = new FrameReader()
   const found: string[] = []

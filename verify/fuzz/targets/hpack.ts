@@ -20,6 +20,7 @@ const huffman = [
 
 function blockOf(draw: Draw, encoder: HeaderEncoder): Uint8Array {
   if (draw.chance(0.2)) return draw.of(huffman)
+
   const out: number[] = []
   if (draw.chance(0.1)) encoder.limitTable(draw.below(5000))
   encoder.begin(out)
@@ -42,6 +43,7 @@ export const hpack: Target = {
     const decoder = new HeaderDecoder(listBytesMax)
     const routes = new Routes(new Map())
     const heads = new HeadReader(listBytesMax, (path) => routes.find(path))
+
     return accepts(() => {
       for (let at = 0; at < input.length;) {
         const to = Math.min(input.length, at + 1 + (input[at] ?? 0))

@@ -31,6 +31,7 @@ class FakeSocket extends Socket {
   override writableEnded = false
   override writableLength = 0
   paused = false
+  /** While set, writes pile up as if the peer did not read. */
   isStuck = false
   readonly written: Uint8Array[] = []
 
@@ -41,7 +42,7 @@ class FakeSocket extends Socket {
     return !this.isStuck
   }
 
-  loosen(): void {
+  unblock(): void {
     this.isStuck = false
     if (this.writableLength === 0) return
     this.writableLength = 0
@@ -78,7 +79,7 @@ class FakeSocket extends Socket {
 
 const echoPages: Pages = {
   bodyBytesMax: 20_000,
-  answer: (asked) => asked.respond(200, { 'x-path': 'some' }, asked.body),
+  answer: (page) => page.respond(200, { 'x-path': 'some' }, page.body),
 }
 
 /** An input must take the same course on a slow machine. */
@@ -90,6 +91,7 @@ class UnlimitedReading extends ReadingTime {
 
 /** A server with one connection. The fuzzer decides when a tick of the event loop ends. */
 class World implements ServerContext {
+  /** Calls that have no response yet. */
   readonly kept: Unary[] = []
   readonly defects: unknown[] = []
   readonly limits = {
@@ -144,11 +146,11 @@ class World implements ServerContext {
         '/t.S/Flood',
         {
           stream(call) {
-            const go = (): void => {
+            const flood = (): void => {
               for (let i = 0; i < 50; i++) if (!call.send(new Uint8Array(1000))) return
               call.fail(8, 'enough')
             }
-            return { message: go, writable: go }
+            return { message: flood, writable: flood }
           },
         },
       ],
@@ -175,7 +177,7 @@ const paths = ['/t.T/Echo', '/t.T/Keep', '/t.T/Fail', '/t.T/Large', '/t.S/Echo',
 const messages = joined(message, message, Uint8Array.of(0, 0, 0, 0, 0))
 
 /** Frames that a client could send, in an order that may be wrong. */
-function saying(draw: Draw): Uint8Array {
+function drawFrames(draw: Draw): Uint8Array {
   const id = 1 + 2 * draw.below(12)
   const flags = draw.chance(0.5) ? Flag.endStream : 0
   switch (draw.below(15)) {
@@ -231,7 +233,7 @@ function checkFrames(written: readonly Uint8Array[]): void {
 export const http2: Target = {
   input(draw) {
     if (draw.chance(0.05)) return draw.bytes(draw.below(300))
-    const conversation = Array.from({ length: 1 + draw.below(30) }, () => saying(draw))
+    const conversation = Array.from({ length: 1 + draw.below(30) }, () => drawFrames(draw))
     const script = joined(settings, ...conversation)
     return draw.chance(0.4) ? script : mutate(draw, script, conversation)
   },
@@ -240,6 +242,7 @@ export const http2: Target = {
     const socket = new FakeSocket()
     const connection = new ServerConnection(socket, world)
     let now = performance.now()
+
     for (let at = 0; at < input.length;) {
       const to = Math.min(input.length, at + 1 + draw.below(draw.of([3, 40, 2000])))
       socket.isStuck = draw.chance(0.1)
@@ -247,20 +250,24 @@ export const http2: Target = {
       const chunk = Buffer.from(input.subarray(at, to))
       connection.receive(chunk)
       chunk.fill(0xee)
+
       if (draw.chance(0.3)) world.endTurn()
       if (draw.chance(0.2)) world.kept.pop()?.respond(draw.bytes(draw.below(20)))
       if (draw.chance(0.05)) connection.tick((now += draw.below(5000)))
       if (draw.chance(0.01)) connection.drain()
-      if (draw.chance(0.3)) socket.loosen()
+      if (draw.chance(0.3)) socket.unblock()
       at = to
     }
+
     world.endTurn()
-    socket.loosen()
+    socket.unblock()
     world.endTurn()
     check(!socket.paused || socket.destroyed, 'a socket that accepts writes is not paused')
+
     const isOpen = !socket.destroyed && !socket.writableEnded
     if (draw.chance(0.3)) connection.dismiss()
     socket.destroy()
+
     check(world.defects.length === 0, `no defect, but ${JSON.stringify(world.defects, errorText)}`)
     checkFrames(socket.written)
     check(world.counts.streamsOpen === 0, `no open streams, but found ${world.counts.streamsOpen}`)

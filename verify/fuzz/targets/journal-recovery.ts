@@ -32,28 +32,31 @@ export const journalRecovery: Target = {
     return joined(Uint8Array.of(which), ...files.map((file) => damaged(draw, file, files)))
   },
   run(input) {
-    const of = benches[(input[0] ?? 0) % benches.length]
-    if (of === undefined) throw new Error('there is no such journal')
-    const { bench, files, records } = of
+    const journal = benches[(input[0] ?? 0) % benches.length]
+    if (journal === undefined) throw new Error('there is no such journal')
+    const { bench, files, records } = journal
+
     const segments: SegmentFile[] = []
     for (let at = 1; at < input.length; at += segmentBytes) {
       segments.push({ id: segments.length + 1, bytes: input.slice(at, at + segmentBytes), unreadable: [] })
     }
-    const found = recovered(segments)
+
+    const found = tryScan(segments)
     checkScan(found, records)
+
     // Recovers the same journal from a disk, on which every file keeps its length.
-    ;[...bench.disk.files.values()].forEach(({ bytes }, i) => {
+    for (const [i, { bytes }] of [...bench.disk.files.values()].entries()) {
       bytes.set(files[i] ?? [])
       const damage = segments[i]?.bytes
       if (damage?.length === bytes.length) bytes.set(damage)
-    })
+    }
     const outcome = bench.outcome()
     if ('items' in outcome) checkScan(outcome, records)
     return found?.items.every(({ type }) => type !== 'hole') === true
   },
 }
 
-function recovered(segments: readonly SegmentFile[]): Scan<Record> | undefined {
+function tryScan(segments: readonly SegmentFile[]): Scan<Record> | undefined {
   try {
     return scan(segments, codec, (bytes) => codec.readRecord(new Reader(bytes)), crc32)
   } catch (error) {
@@ -64,14 +67,15 @@ function recovered(segments: readonly SegmentFile[]): Scan<Record> | undefined {
 
 function checkScan(found: Scan<Record> | undefined, records: number): void {
   if (found === undefined) return
-  let before = 0
+
+  let previous = 0
   for (const item of found.items) {
     if (item.type === 'hole') check(item.to >= item.from, 'a hole ends after its start')
     if (item.type !== 'records') continue
     for (const { value } of item.records) {
       if (value === 0) continue
-      check(value > before && value <= records, `records in order, not ${value} after ${before}`)
-      before = value
+      check(value > previous && value <= records, `records in order, not ${value} after ${previous}`)
+      previous = value
     }
   }
 }
@@ -79,12 +83,14 @@ function checkScan(found: Scan<Record> | undefined, records: number): void {
 /** Edits segment headers and records, because most of a segment is zeros. */
 function damaged(draw: Draw, file: Uint8Array, files: readonly Uint8Array[]): Uint8Array {
   if (draw.chance(0.5)) return file
+
   const from = draw.of([0, 0, 4096, 4096, file.length - 4096])
   const to = draw.chance(0.8) ? Math.min(file.length, from + 4096) : file.length
   const edited = mutate(draw, file.subarray(from, to), files)
   const whole = joined(file.subarray(0, from), edited, file.subarray(to))
   if (draw.chance(0.2)) return whole
-  const same = new Uint8Array(file.length)
-  same.set(whole.subarray(0, file.length))
-  return same
+
+  const sameLength = new Uint8Array(file.length)
+  sameLength.set(whole.subarray(0, file.length))
+  return sameLength
 }

@@ -22,8 +22,8 @@ function fieldsOf(draw: Draw, { fields }: Message, depth: number): object {
   )
   return Object.fromEntries(
     chosen.map((field) => {
-      const one = (): unknown => valueOf(draw, field, depth)
-      return [field.property, field.repeated ? Array.from({ length: draw.below(3) }, one) : one()]
+      const drawValue = (): unknown => valueOf(draw, field, depth)
+      return [field.property, field.repeated ? Array.from({ length: draw.below(3) }, drawValue) : drawValue()]
     }),
   )
 }

@@ -42,12 +42,14 @@ function survives(
     reader.done()
     return value
   }
+
   const encode = (value: unknown): Uint8Array => {
     const out = new Writer()
     out.version = version
     write(value, out)
     return join(out.control.subarray(0, out.length), ...out.payload)
   }
+
   return accepts(() => checkRoundTrip(decode(input), (value) => decode(encode(value))), Malformed)
 }
 
@@ -60,6 +62,7 @@ function targetOf(codec: AnyCodec): Target {
     codec.attachment(message)
     return message
   }
+
   return {
     input(draw) {
       const [control, payload] = draw.of(samples)

@@ -41,8 +41,10 @@ function commandTarget(make: () => Machine, operations: readonly Uint8Array[]): 
   const idle = make()
   idle.apply(100, new Uint8Array(0), undefined)
   const unchanged = snapshotBytes(idle.snapshot())
+
   const operation = (draw: Draw): Uint8Array =>
     draw.chance(0.7) ? draw.of(operations) : mutate(draw, draw.of(operations), operations)
+
   return {
     input(draw) {
       const command = framed(Array.from({ length: 1 + draw.below(draw.of([3, 20])) }, () => operation(draw)))

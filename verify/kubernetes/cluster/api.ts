@@ -33,7 +33,9 @@ export class Api {
   /** Returns undefined if the object has been deleted or replaced meanwhile. */
   async change(method: 'POST' | 'PATCH' | 'DELETE', path: string, body: object): Promise<unknown> {
     const response = await this.send(method, path, JSON.stringify(body))
-    const [status = 0, content] = [response.statusCode, await text(response)]
+    const status = response.statusCode ?? 0
+    const content = await text(response)
+
     if (status < 300) return JSON.parse(content)
     if (status === 404 || status === 409 || /metadata\.uid|NamespaceTerminating/.test(content)) return undefined
     throw new Error(`${method} ${path} failed: ${content}`)
@@ -42,6 +44,7 @@ export class Api {
   private async watch(resource: keyof Objects): Promise<void> {
     const copy = new Map<string, ApiObject>()
     this.copies.set(resource, copy)
+
     const input = await this.send('GET', `${resource}?watch=true&resourceVersion=0&timeoutSeconds=86400`, '')
     for await (const line of createInterface({ input })) {
       const { type, object } = JSON.parse(line) as { type: string; object: ApiObject }

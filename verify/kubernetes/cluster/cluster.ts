@@ -23,13 +23,16 @@ export class Cluster {
   private readonly workers = new Map<string, PodWorker>()
 
   static async start(): Promise<Cluster> {
-    const [folder, logs] = [temporaryFolder().path, join(import.meta.dirname, '../.cache/logs')]
+    const folder = temporaryFolder().path
+    const logs = join(import.meta.dirname, '../.cache/logs')
     createBridge(folder)
     rmSync(logs, { recursive: true, force: true })
     mkdirSync(logs)
+
     const plane = new ControlPlane()
     await plane.start()
     plane.startControllers()
+
     const api = new Api(plane)
     const network = new Network(api, Number(new URL(plane.url).port))
     return new Cluster(plane, { api, network, images: await images(), folder, logs })
@@ -57,6 +60,7 @@ export class Cluster {
     return this.workers.get(this.host.api.find('pods', namespace, pod)?.metadata.uid ?? '')
   }
 
+  /** Schedules new pods, updates the network, and starts a worker for each scheduled pod. */
   private async run(): Promise<never> {
     const { api, network } = this.host
     for (const scheduler = new Scheduler(api); ; await sleep(100)) {
@@ -78,6 +82,7 @@ export class Cluster {
       const [namespace = '', pod = ''] = pathname.split('/').slice(2)
       return [this.worker(namespace, pod), searchParams]
     }
+
     const { certificate: cert, key } = this.plane.authority.issue({ hosts: [gateway] })
     createServer({ cert, key }, (request, response) => response.end(parse(request)[0]?.log))
       .on('upgrade', (request, socket) => {

@@ -17,8 +17,10 @@ export async function images(): Promise<Images> {
   // The service account is mounted below it, and an absolute link would be followed outside the image.
   const run = join(image.root, 'var/run')
   if (lstatSync(run, { throwIfNoEntry: false })?.isSymbolicLink() === true) rmSync(run)
+
   const all = new Map([['synod:current', { image, mounts: [] as Mounts }]])
   if (whyUnavailable(chartRelease) !== undefined) return all
+
   const { root, command } = await releasedBuild(chartRelease)
   const script = `#!/bin/sh\nexec /opt/node /opt/synod/${relative(root, command)} "$@"\n`
   const launcher = cached('deployment/launcher', script, (folder) =>
@@ -29,6 +31,7 @@ export async function images(): Promise<Images> {
     { source: root, target: '/opt/synod', readOnly: true },
     { source: launcher, target: '/usr/local/bin', readOnly: true },
   ]
+
   // Synod refuses variables that it does not know.
   const config = { ...image.config, Env: image.config.Env.filter((variable) => !variable.startsWith('SYNOD_')) }
   return all.set('synod:released', { image: { ...image, config }, mounts })

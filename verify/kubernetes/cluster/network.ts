@@ -20,10 +20,12 @@ function ip(...commands: readonly string[]): void {
 export function createBridge(folder: string): void {
   if (Object.keys(networkInterfaces()).length > 0)
     throw new Error('the cluster needs its own network namespace: start it with npm run kubernetes:life')
+
   run(['mount', '--types=tmpfs', 'tmpfs', '/run'])
   writeFileSync(join(folder, 'hosts'), '127.0.0.1 localhost\n')
   writeFileSync(join(folder, 'nsswitch.conf'), 'hosts: files\n')
   for (const name of ['hosts', 'nsswitch.conf']) run(['mount', '--bind', join(folder, name), `/etc/${name}`])
+
   ip('link set lo up', 'address add 10.96.0.0/24 dev lo')
   // Without a hardware address of its own, a bridge takes that of a pod, and changes it when the pod is deleted.
   ip('link add name pods address 02:00:00:00:00:01 up type bridge', `address add ${gateway}/16 dev pods`)
@@ -57,6 +59,7 @@ export class Network {
     ip(`-netns ${address} link delete eth0`, `netns delete ${address}`)
   }
 
+  /** Brings the host names and the proxies up to date with the Services. */
   sync(): void {
     const lines = ['127.0.0.1 localhost']
     for (const service of this.api.all('services')) {
@@ -70,6 +73,7 @@ export class Network {
         for (const { port } of spec.ports) this.proxy(spec.clusterIP, port)
       }
     }
+
     // The file is overwritten without truncation, so that no pod finds it empty.
     const hosts = `${lines.join('\n')}\n`.padEnd(this.hosts.length, '\n')
     if (hosts !== this.hosts) writeFileSync('/etc/hosts', hosts, { flag: 'r+' })
@@ -93,11 +97,13 @@ export class Network {
     }).listen(port, address)
   }
 
+  /** Connects to the Service's pods in turn. Returns undefined if it has none. */
   private connect(address: string, port: number): Socket | undefined {
     const service = this.api.all('services').find(({ spec }) => spec.clusterIP === address)
-    const target = service?.spec.ports.find((one) => one.port === port)?.targetPort
+    const target = service?.spec.ports.find((exposed) => exposed.port === port)?.targetPort
     if (service === undefined || target === undefined) return undefined
     if (service.metadata.name === 'kubernetes') return connect(this.apiPort, '127.0.0.1')
+
     const pods = this.endpoints(service)
     const pod = pods[this.connections++ % pods.length]
     return pod && connect(portOf(pod, target), pod.status.podIP)

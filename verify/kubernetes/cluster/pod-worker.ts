@@ -21,6 +21,8 @@ export interface Host {
   readonly logs: string
 }
 
+/** The exit code of a process that SIGKILL has ended. */
+const killedExitCode = 137
 const tickMs = 1000
 const resolver = ['/etc/hosts', '/etc/nsswitch.conf'].map((path) => ({ source: path, target: path, readOnly: true }))
 
@@ -68,6 +70,7 @@ export class PodWorker {
       if (this.isDue() && mounts !== undefined) this.start(mounts)
       await this.report(this.processes.length > 0 && (await this.probe()))
     }
+
     await this.terminate()
     this.host.network.detach(this.address)
     await this.report(false)
@@ -83,9 +86,9 @@ export class PodWorker {
   /** When the container is killed. Undefined until the pod is deleted. */
   private deadline(): number | undefined {
     const { namespace, name, uid } = this.pod.metadata
-    const now = this.host.api.find('pods', namespace, name)?.metadata
-    if (now?.uid !== uid) return 0
-    return now.deletionTimestamp === undefined ? undefined : Date.parse(now.deletionTimestamp)
+    const current = this.host.api.find('pods', namespace, name)?.metadata
+    if (current?.uid !== uid) return 0
+    return current.deletionTimestamp === undefined ? undefined : Date.parse(current.deletionTimestamp)
   }
 
   private isFinished(): boolean {
@@ -103,15 +106,18 @@ export class PodWorker {
     const [{ command, args }] = this.pod.spec.containers
     const env = this.environment()
     if (env === undefined) return
+
     Object.assign(this, { env, mounts, hasStartedUp: false })
+    // As in Kubernetes, `$(NAME)` stands for an environment variable, and `$$` for a dollar sign.
     const expand = (text: string): string =>
       text.replaceAll(/\$\$|\$\((\w+)\)/g, (all, name?: string) => (name === undefined ? '$' : (env[name] ?? all)))
     const main = this.spawn(command?.map(expand), args?.map(expand))
     if (main === undefined) return
+
     this.starts++
     for (const output of [main.stdout, main.stderr]) output.on('data', (chunk) => this.print(String(chunk)))
     main.on('exit', (code) => {
-      this.exit = { code: code ?? 137, at: Date.now() }
+      this.exit = { code: code ?? killedExitCode, at: Date.now() }
       this.print(`[the container exited with ${this.exit.code}]\n`)
       for (const child of this.processes) signal(child, 'SIGKILL')
       this.processes = []
@@ -137,10 +143,12 @@ export class PodWorker {
     const { metadata, spec } = this.pod
     const pulled = this.host.images.get(spec.containers[0].image)
     if (pulled === undefined) return undefined
+
     const { runAsUser, runAsGroup = 0 } = spec.securityContext
     const user = runAsUser === undefined ? pulled.image.config.User : `${runAsUser}:${runAsGroup}`
     const mounts = [...pulled.mounts, ...resolver, ...this.mounts]
     const container = { command, args, env: this.env, user, hostname: metadata.name, mounts }
+
     const child = spawn('nsenter', [`--net=/run/netns/${this.address}`, ...containerCommand(pulled.image, container)])
     this.processes.push(child)
     return child
@@ -161,15 +169,18 @@ export class PodWorker {
         () => false,
       )
     }
+
     const [{ startupProbe, readinessProbe }] = this.pod.spec.containers
     this.hasStartedUp ||= await passes(startupProbe)
     return this.hasStartedUp && passes(readinessProbe)
   }
 
+  /** Waits for the `preStop` sleep, sends SIGTERM, and sends SIGKILL at the deadline. */
   private async terminate(): Promise<void> {
     const runUntil = async (end: number): Promise<void> => {
       while (this.processes.length > 0 && Date.now() < Math.min(end, this.deadline() ?? 0)) await sleep(50)
     }
+
     await runUntil(Date.now() + 1000 * (this.pod.spec.containers[0].lifecycle?.preStop?.sleep?.seconds ?? 0))
     if (Date.now() < (this.deadline() ?? 0)) signal(this.processes[0], 'SIGTERM')
     await runUntil(Infinity)
@@ -177,7 +188,7 @@ export class PodWorker {
   }
 
   private state(): [phase: string, container: object] {
-    const exitCode = this.exit?.code ?? 137
+    const exitCode = this.exit?.code ?? killedExitCode
     if (this.processes.length > 0) return ['Running', { running: {} }]
     if (this.isFinished()) return [exitCode === 0 ? 'Succeeded' : 'Failed', { terminated: { exitCode } }]
     if (this.starts > 0) return ['Running', { waiting: { reason: 'CrashLoopBackOff' } }]
@@ -191,6 +202,7 @@ export class PodWorker {
     const containerStatuses = [{ name, image, ready, state, restartCount: Math.max(0, this.starts - 1) }]
     if (this.reported === JSON.stringify(containerStatuses)) return
     this.reported = JSON.stringify(containerStatuses)
+
     const conditions = [{ type: 'Ready', status: ready ? 'True' : 'False', lastTransitionTime: new Date() }]
     const status = { phase, podIP: this.address, conditions, containerStatuses }
     await this.host.api.change('PATCH', `${pathOf(this.pod)}/status`, {

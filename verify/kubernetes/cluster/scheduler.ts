@@ -3,6 +3,8 @@ import { matches, pathOf } from './objects.ts'
 import type { Pod } from './objects.ts'
 
 /**
+ * A stand-in for Kubernetes' scheduler, which assigns each new pod to a node.
+ *
  * Honors cordons, node selectors and required anti-affinity. Volumes are local disks: a claim stays on its first node.
  * Pod NAME-N prefers the node whose name ends in -N.
  */
@@ -24,12 +26,14 @@ export class Scheduler {
   private async schedule(pod: Pod): Promise<void> {
     const { api, placed } = this
     const { name, namespace, uid } = pod.metadata
+
     const claims: string[] = []
     for (const { claimName } of (pod.spec.volumes ?? []).flatMap((volume) => volume.persistentVolumeClaim ?? [])) {
       const claim = api.find('persistentvolumeclaims', namespace, claimName)?.metadata
       if (claim === undefined || claim.deletionTimestamp !== undefined) return
       claims.push(claim.uid)
     }
+
     const terms = pod.spec.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? []
     const taken = new Set(
       api
@@ -37,14 +41,16 @@ export class Scheduler {
         .filter((other) => terms.some(({ labelSelector }) => matches(other, labelSelector.matchLabels)))
         .map(({ metadata }) => placed.get(metadata.uid)),
     )
+
     const nodes = api
       .all('nodes')
       .filter((node) => node.spec.unschedulable !== true && matches(node, pod.spec.nodeSelector))
       .map(({ metadata }) => metadata.name)
       .filter((node) => !taken.has(node) && claims.every((claim) => (placed.get(claim) ?? node) === node))
-    const node = nodes.find((one) => one.endsWith(name.slice(name.lastIndexOf('-')))) ?? nodes[0]
+    const node = nodes.find((candidate) => candidate.endsWith(name.slice(name.lastIndexOf('-')))) ?? nodes[0]
     if (node === undefined) return
-    for (const one of [uid, ...claims]) placed.set(one, node)
+
+    for (const placedUid of [uid, ...claims]) placed.set(placedUid, node)
     await api.change('POST', `${pathOf(pod)}/binding`, { metadata: { name, uid }, target: { name: node } })
   }
 }

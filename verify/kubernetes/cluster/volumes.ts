@@ -31,6 +31,7 @@ export class Volumes {
       const readOnly = (claim ?? volume.emptyDir) === undefined
       const files = readOnly ? await this.filesOf(volume) : {}
       if (name === undefined || files === undefined) return undefined
+
       const source = join(this.folder, name)
       this.write(source, files)
       for (const mount of spec.containers[0].volumeMounts ?? [])
@@ -42,10 +43,12 @@ export class Volumes {
   private write(directory: string, files: Labels): void {
     if (this.written.get(directory) === JSON.stringify(files)) return
     this.written.set(directory, JSON.stringify(files))
+
     const group = this.pod.spec.securityContext.fsGroup
     mkdirSync(directory, { recursive: true })
     chownSync(directory, 0, group ?? 0)
     chmodSync(directory, 0o2775)
+
     for (const [name, text] of Object.entries(files)) {
       writeFileSync(join(directory, '.next'), text, { mode: group === undefined ? 0o444 : 0o440 })
       renameSync(join(directory, '.next'), join(directory, name))
@@ -60,6 +63,7 @@ export class Volumes {
       return data && Object.fromEntries(Object.entries(data).map(([file, text]) => [file, atob(text)]))
     }
     if (projected === undefined) return undefined
+
     const path = `namespaces/${namespace}/serviceaccounts/${this.pod.spec.serviceAccountName}/token`
     const spec = { expirationSeconds: 86_400, boundObjectRef: { apiVersion: 'v1', kind: 'Pod', name, uid } }
     this.token ??= ((await this.api.change('POST', path, { spec })) as { status: Labels } | undefined)?.status['token']

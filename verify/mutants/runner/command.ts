@@ -12,16 +12,18 @@ export async function runCommand<Options extends Record<string, number | string>
   run: (options: Options, names: readonly string[]) => Promise<number>,
 ): Promise<void> {
   if (process.argv.includes('--help')) return console.log(usage)
+
   try {
     const options = Object.fromEntries(Object.keys(defaults).map((name) => [name, { type: 'string' } as const]))
     const { values, positionals } = parseArgs({ allowPositionals: true, options })
-    const given = Object.entries(values).map(
+    const parsed = Object.entries(values).map(
       ([name, text = '']) => [name, typeof defaults[name] === 'number' ? positiveInteger(name, text) : text] as const,
     )
-    process.exitCode = await run({ ...defaults, ...Object.fromEntries(given) }, positionals)
+    process.exitCode = await run({ ...defaults, ...Object.fromEntries(parsed) }, positionals)
   } catch (error) {
     const { code = '', message } = error as NodeJS.ErrnoException
     if (!(error instanceof UsageError) && !code.startsWith('ERR_PARSE_ARGS')) throw error
+
     console.error(`${message}\nUse --help to list the options.`)
     process.exitCode = 2
   }

@@ -20,12 +20,14 @@ declare module 'vitest' {
 /** The instrumented code counts in `static`, because no current test is set. */
 const mutantCoverage = { static: {}, perTest: {} }
 
+/** Makes this thread load the instrumented text of each module, with the `active` mutation switched on. */
 export function loadInstrumented({ sources, active }: Instrumented): void {
   Object.assign(globalThis, { __stryker__: { activeMutant: active, mutantCoverage } })
   const texts = JSON.parse(readFileSync(sources, 'utf8')) as Record<string, string>
   for (const [module, text] of Object.entries(texts)) rewriteOnLoad(module, () => text)
 }
 
+/** Stores in each test's metadata which mutations it reached, so that random.ts can choose the tests for each. */
 export function recordCoverage(): void {
   beforeEach(({ task }) => {
     const before = takeReached()

@@ -24,45 +24,54 @@ const maxStates = 8_000_000
 /** The output of a process that explores one mutant. */
 type Explored = Omit<Caught, 'model' | 'bounds'> | { readonly states: number }
 
+// The program starts itself with `--one NAME [STATES]` for each exploration.
 const [first, ...rest] = process.argv.slice(2)
-if (first === '--one') console.log(JSON.stringify(await one(rest[0] ?? '', rest[1])))
-else process.exitCode = all(process.argv.slice(2))
+if (first === '--one') console.log(JSON.stringify(await exploreHere(rest[0] ?? '', rest[1])))
+else process.exitCode = checkAll(process.argv.slice(2))
 
-function all(args: readonly string[]): number {
+function checkAll(args: readonly string[]): number {
   const options = { record: { type: 'boolean' }, 'at-most': { type: 'string' }, help: { type: 'boolean' } } as const
   const { values, positionals: names } = parseArgs({ args: [...args], allowPositionals: true, options })
-  if (values.help === true) console.log(usage)
-  if (values.help === true) return 0
+  if (values.help === true) {
+    console.log(usage)
+    return 0
+  }
+
   const recorded = readExploredMutants()
-  const most = Number(values['at-most'] ?? Infinity)
+  const statesMax = Number(values['at-most'] ?? Infinity)
   const chosen = Object.entries(recorded.caught).filter(
-    ([name, { states }]) => states <= most && (names.length === 0 || names.some((part) => name.includes(part))),
+    ([name, { states }]) => states <= statesMax && (names.length === 0 || names.some((part) => name.includes(part))),
   )
+
   const found: Record<string, Caught> = {}
   let failed = 0
-  for (const [name, was] of chosen) {
-    const outcome = explored(name)
-    const is = 'property' in outcome ? { ...was, ...outcome } : undefined
-    const why = mismatch(values.record === true ? is : was, outcome, explored(name, outcome.states))
-    if (is !== undefined) found[name] = is
+  for (const [name, expected] of chosen) {
+    const outcome = exploreInChild(name)
+    const actual = 'property' in outcome ? { ...expected, ...outcome } : undefined
+    const why = mismatch(values.record === true ? actual : expected, outcome, exploreInChild(name, outcome.states))
+
+    if (actual !== undefined) found[name] = actual
     if (why !== undefined) failed++
-    console.log(why === undefined ? `✓ ${rowOf(name, is ?? was).join('  ')}` : `✗ ${name}: ${why}`)
+    console.log(why === undefined ? `✓ ${rowOf(name, actual ?? expected).join('  ')}` : `✗ ${name}: ${why}`)
   }
+
   if (values.record === true) writeExploredMutants({ ...recorded, caught: { ...recorded.caught, ...found } })
   console.log(`${chosen.length - failed} of ${chosen.length} are found`)
   return failed === 0 ? 0 : 1
 }
 
-function mismatch(was: Caught | undefined, outcome: Explored, control: Explored): string | undefined {
-  if (was === undefined || !('property' in outcome)) return `not found in ${outcome.states} states`
+/** Returns why the exploration does not match the record, or undefined if it does. */
+function mismatch(expected: Caught | undefined, outcome: Explored, control: Explored): string | undefined {
+  if (expected === undefined || !('property' in outcome)) return `not found in ${outcome.states} states`
   if ('property' in control) return `${control.property} is violated without it, too`
+
   const { property, events, states } = outcome
-  if (property === was.property && events === was.events && states === was.states) return undefined
-  return `expected ${was.events} events, ${was.states} states, "${was.property}"; got ${events}, ${states}, "${property}"`
+  if (property === expected.property && events === expected.events && states === expected.states) return undefined
+  return `expected ${expected.events} events, ${expected.states} states, "${expected.property}"; got ${events}, ${states}, "${property}"`
 }
 
 /** Explores with the bug; or without it, up to a number of states. */
-function explored(name: string, states?: number): Explored {
+function exploreInChild(name: string, states?: number): Explored {
   const words = [
     '-C',
     '@synod/source',
@@ -71,23 +80,28 @@ function explored(name: string, states?: number): Explored {
     name,
     ...(states === undefined ? [] : [String(states)]),
   ]
+
   const { status, stdout, stderr } = spawnSync(process.execPath, words, { encoding: 'utf8' })
   if (status !== 0) throw new Error(`${name} could not be explored:\n${stderr}`)
   return JSON.parse(stdout) as Explored
 }
 
-async function one(name: string, withoutBug: string | undefined): Promise<Explored> {
-  if (withoutBug === undefined) mutate(mutantNamed(name))
+/** Explores with the mutant. With `controlStates`, explores that many states without it instead. */
+async function exploreHere(name: string, controlStates: string | undefined): Promise<Explored> {
+  if (controlStates === undefined) mutate(mutantNamed(name))
+
   // Imported only here, because a mutant has no effect on a module that is already loaded.
   const { search } = await import('synod/internal/explorer')
   const { ownModels } = await import('synod/internal/lab')
+
   const { model: wanted = '', bounds = {} } = readExploredMutants().caught[name] ?? {}
-  const model = ownModels.find(({ name: its }) => its === wanted)
+  const model = ownModels.find(({ name: modelName }) => modelName === wanted)
   if (model === undefined)
     throw new Error(`verify/mutants/explorer.json does not say in which model to look for ${name}`)
+
   const defaults = model.parameters.map((parameter) => [parameter.name, parameter.fallback] as const)
   const space = model.space({ ...Object.fromEntries(defaults), ...bounds })
-  const { states, findings } = search(space, { maxStates: Number(withoutBug ?? maxStates) })
+  const { states, findings } = search(space, { maxStates: Number(controlStates ?? maxStates) })
   const found = findings.find(({ kind }) => kind === 'always')
   return found === undefined ? { states } : { property: found.property, events: found.path.length, states }
 }

@@ -17,6 +17,7 @@ resolveSourceDirectly()
 
 const name = process.env['SYNOD_MUTANT'] ?? ''
 const mutant = name === '' ? inject('mutant') : mutantNamed(name)
+// The three kinds of job: a mutant behind a switch, source that Stryker has instrumented, and a plain text replacement.
 if ('texts' in mutant) prepareSwitch(mutant, expect.getState().testPath ?? '')
 else if ('sources' in mutant) {
   loadInstrumented(mutant)

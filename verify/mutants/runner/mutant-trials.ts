@@ -34,12 +34,13 @@ export async function tryAll(
   writeFileSync(texts, JSON.stringify(source.texts))
 
   const idle: TrialRunner[] = []
-  const tryFile = async (own: readonly Mutant[]): Promise<Trial[]> => {
+  const tryFile = async (mutantsOfFile: readonly Mutant[]): Promise<Trial[]> => {
     const runner = idle.pop() ?? cleanup.use(new TrialRunner(texts, source.switches, cpuSeconds))
-    const trials = await runner.tryFile(own)
+    const trials = await runner.tryFile(mutantsOfFile)
     idle.push(runner)
     return trials
   }
+
   const verdicts = new Map<Mutant, Verdict>()
   await sideBySide([...Map.groupBy(mutants, ({ test }) => test).values()], jobs, tryFile, (_, trials) => {
     for (const trial of trials) {
@@ -50,7 +51,12 @@ export async function tryAll(
   return verdicts
 }
 
-/** Runs one job at a time, so that trials and their control run use the shared thread of the same process. */
+/**
+ * Runs one job at a time, so that trials and their control run use the shared thread of the same process.
+ *
+ * A trial runs a mutant's test with the mutant. Most mutants are compiled in behind a switch (switchable-source.ts), so
+ * that their trials need not load the source again. A control run repeats the failed tests with every switch off.
+ */
 class TrialRunner implements Disposable {
   private readonly pool = new TestPool({ bail: true })
   private readonly texts: string
@@ -97,6 +103,7 @@ class TrialRunner implements Disposable {
   private async runTest({ test: file, case: title }: Mutant, mutant: Job['mutant']): Promise<Verdict> {
     const { verdict } = await this.pool.run({ mutant, files: [{ file, title }], cpuSeconds: this.cpuSeconds })
     if (verdict.outcome !== 'caught' || !missingName.test(verdict.by.error ?? '')) return verdict
+
     return { outcome: 'error', why: `the mutant uses a name that the source no longer has: ${verdict.by.error}` }
   }
 
@@ -104,10 +111,12 @@ class TrialRunner implements Disposable {
   private async runControl(trials: readonly Trial[]): Promise<string | undefined> {
     const catchers = trials.flatMap(({ verdict }) => (verdict.outcome === 'caught' ? [verdict.by] : []))
     if (catchers.length === 0) return undefined
+
     const { texts, cpuSeconds } = this
     const { tests, verdict } = await this.pool.run({ mutant: { texts }, files: selectionOf(catchers), cpuSeconds })
     const failed = catchers.find(({ id }) => !tests.some((test) => test.id === id && test.error === undefined))
     if (failed === undefined) return undefined
+
     this.pool.endProcesses()
     const reason = verdict.outcome === 'caught' ? verdict.by.error : `it did not finish (${verdict.why})`
     return `"${failed.title}" also fails without the mutant: ${reason}`

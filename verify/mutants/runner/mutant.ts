@@ -66,7 +66,7 @@ export function readMutants(): Mutant[] {
 }
 
 export function mutantNamed(name: string): MutantEntry {
-  const mutant = readEntries().find((one) => one.name === name)
+  const mutant = readEntries().find((entry) => entry.name === name)
   if (mutant === undefined) throw new Error(`no mutant is called ${name}: see the files in verify/mutants`)
   return mutant
 }
@@ -130,6 +130,7 @@ function sourceWithSuites(test: string): string {
 export function hasTitle(source: string, title: string): boolean {
   const text = source.replaceAll(/\\(?=['"`])/g, '')
   if (text.includes(title)) return true
+
   const template = text.replaceAll(/%[sdijo]|\$\{[^}]*\}|\$[\w.]+/g, '\0')
   for (let length = 6; length < title.length; length++)
     if (template.includes(`${title.slice(0, length)}\0`) || template.includes(`\0${title.slice(-length)}`)) return true

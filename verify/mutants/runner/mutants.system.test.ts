@@ -34,9 +34,9 @@ function mutant(name: string, module = 'packages/synod/src/core/quorum.ts', test
 describe('the mutants', () => {
   test('match their source text and their tests', () => {
     expect(mutants.length).toBeGreaterThan(30)
-    const stale = entries.filter((one) => whyStale(one) !== undefined)
-    expect(stale.map((one) => `${one.file}, ${one.name}: ${whyStale(one)}`)).toEqual([])
-    expect(entries.filter((one) => one.old === one.new)).toEqual([])
+    const stale = entries.filter((entry) => whyStale(entry) !== undefined)
+    expect(stale.map((entry) => `${entry.file}, ${entry.name}: ${whyStale(entry)}`)).toEqual([])
+    expect(entries.filter((entry) => entry.old === entry.new)).toEqual([])
   })
 
   test("are in their module's file, and have unique names", () => {
@@ -47,7 +47,7 @@ describe('the mutants', () => {
 
   test('are rejected if an entry is malformed', () => {
     const body = 'a bug\nmodule: m\ntest: t\n--- old\nx\n--- new\n'
-    expect(parseEntries('f', `## a\n${body}\n## b\n${body}y\n`).map((one) => one.new)).toEqual(['', 'y'])
+    expect(parseEntries('f', `## a\n${body}\n## b\n${body}y\n`).map((entry) => entry.new)).toEqual(['', 'y'])
     expect(() => parseEntries('f', `## a\n${body}\n${body}`)).toThrow('f: the entry "## a" is malformed')
     expect(() => parseEntries('f', body)).toThrow('malformed')
     expect(() => parseEntries('f', `## a\n${body.replace('test', 'campaign')}`)).toThrow('"t" is not a campaign')
@@ -56,11 +56,12 @@ describe('the mutants', () => {
   test('are stale if a title was reworded, even a generated one', () => {
     const source = "test.each(engines)('%s elects a leader', run)"
     const titles = ['a leader', 'raft elects', 'a primary', 'raft chooses a leader']
+
     expect(titles.filter((title) => hasTitle(source, title))).toEqual(['a leader', 'raft elects'])
   })
 
   test('name a test or a campaign', () => {
-    expect(entries.filter((one) => one.test === undefined && one.campaigns.length === 0)).toEqual([])
+    expect(entries.filter((entry) => entry.test === undefined && entry.campaigns.length === 0)).toEqual([])
   })
 })
 
@@ -73,6 +74,7 @@ describe('verify/pitfalls.md', () => {
       /(?<=<!-- made from mutants\/.*-->\n)[^]*(?=\n<!-- end -->)/,
       `\n${pitfallList(mutants)}`,
     )
+
     if (process.env['UPDATE'] !== undefined) writeFileSync(page, current)
     else expect(text).toBe(current)
   })
@@ -102,6 +104,7 @@ describe('verify/pitfalls.md', () => {
       ...numbers('L', 12),
       ...numbers('W', 10),
     ]
+
     const impossible = [...readFileSync(page, 'utf8').matchAll(/^- \[([A-Z]\d+)\]\(\S+\), /gm)].map(
       ([, number]) => number,
     )
@@ -109,11 +112,15 @@ describe('verify/pitfalls.md', () => {
     expect(wanted.filter((number) => !known.has(number))).toEqual([])
   })
 
-  test.each(mutants.filter((one) => pitfallOf(one) !== undefined))('$name: a test is named after its number', (one) => {
-    const number = pitfallOf(one) ?? ''
-    const tests = mutants.filter((other) => pitfallOf(other) === number).map((other) => other.test)
-    expect(tests.some((file) => isNamedAfter(file, number))).toBe(true)
-  })
+  test.each(mutants.filter((pitfall) => pitfallOf(pitfall) !== undefined))(
+    '$name: a test is named after its number',
+    (pitfall) => {
+      const number = pitfallOf(pitfall) ?? ''
+      const tests = mutants.filter((other) => pitfallOf(other) === number).map((other) => other.test)
+
+      expect(tests.some((file) => isNamedAfter(file, number))).toBe(true)
+    },
+  )
 })
 
 function isNamedAfter(file: string, number: string): boolean {
@@ -166,13 +173,13 @@ describe('a trial', () => {
   beforeAll(() => (folder = mkdtempSync(join(tmpdir(), 'synod-mutants-'))))
   afterAll(() => rmSync(folder, { recursive: true }))
 
-  /** Each mutant replaces the body of a function that returns 1. */
+  /** Tries one mutant for each of `bodies`, which replaces `return 1` in the source. Returns each verdict as text. */
   async function outcomes(
     bodies: readonly string[],
     { cpuSeconds = 60, expected = 1, timeout = 60_000, source = 'export function one() { return 1 }' } = {},
   ): Promise<string[]> {
-    const own = mkdtempSync(join(folder, 'trial-'))
-    const [module, testFile] = [join(own, 'one.mjs'), join(own, 'one.test.mjs')]
+    const trialFolder = mkdtempSync(join(folder, 'trial-'))
+    const [module, testFile] = [join(trialFolder, 'one.mjs'), join(trialFolder, 'one.test.mjs')]
     writeFileSync(module, source)
     writeFileSync(
       testFile,
@@ -180,13 +187,17 @@ describe('a trial', () => {
        import { one } from './one.mjs'
        test('is one', async () => expect(await one()).toBe(${expected}), ${timeout})`,
     )
+
     const tried = bodies.map((body) => ({ ...mutant('wrong', module, testFile), old: 'return 1', new: body }))
     const verdicts = await tryAll(tried, { jobs: 1, cpuSeconds })
-    return [...verdicts.values()].map((one) => `${one.outcome}: ${'by' in one ? one.by.title : one.why}`)
+    return [...verdicts.values()].map(
+      (verdict) => `${verdict.outcome}: ${'by' in verdict ? verdict.by.title : verdict.why}`,
+    )
   }
 
   test('is independent of earlier trials, even if one crashed the process', async () => {
     const crash = "process.kill(process.pid, 'SIGKILL')"
+
     expect(await outcomes(['return 2', 'return 2 - 1', 'return renamed', 'return {{', crash, 'return 3'])).toEqual([
       'caught: is one',
       'survived: the tests pass',
@@ -199,6 +210,7 @@ describe('a trial', () => {
 
   test('is not a catch if the test fails because of an earlier mutant', async () => {
     const source = 'let cached; function compute() { return 1 }; export const one = () => (cached ??= compute())'
+
     expect(await outcomes(['return 2', 'return 2 - 1'], { source })).toEqual([
       'caught: is one',
       'survived: the tests pass',
@@ -207,6 +219,7 @@ describe('a trial', () => {
 
   test('also mutates the calls that a module makes while it is imported', async () => {
     const source = 'function unit() { return 1 }; const first = unit(); export const one = () => unit() / first'
+
     expect(await outcomes(['return 2', 'return 0'], { source })).toEqual(['survived: the tests pass', 'caught: is one'])
   })
 

@@ -41,6 +41,7 @@ await runCommand(usage, defaults, async ({ changed, jobs }, names) => {
   const verdicts = await tryAll(current, { jobs, cpuSeconds }, ({ mutant, verdict, milliseconds }) =>
     console.log(rowOf(mutant, { ...verdict, milliseconds }, width)),
   )
+
   let failed = 0
   for (const mutant of mutants) {
     const verdict = verdicts.get(mutant) ?? ({ outcome: 'stale', why: whyStale(mutant) } as const)
@@ -49,6 +50,7 @@ await runCommand(usage, defaults, async ({ changed, jobs }, names) => {
     console.log(`\n${verdict.outcome.toUpperCase()} ${mutant.name}: ${mutant.description}\n  ${verdict.why}`)
     console.log(`  repeat: SYNOD_MUTANT=${mutant.name} npx vitest run --config ${vitestConfig} ${mutant.test}`)
   }
+
   // .ci/run adds up the first of these two lines.
   console.log(`\n${mutants.length - failed} passed, ${failed} failed, 0 skipped`)
   console.log(`${mutants.length} mutants, ${mutants.length - failed} caught`)

@@ -25,16 +25,17 @@ export function pitfallOf({ name }: Mutant): string | undefined {
 
 /** The list in verify/pitfalls.md: one line for each mutant with a number, by subject. */
 export function pitfallList(mutants: readonly Mutant[]): string {
+  const byName = mutants.toSorted((a, b) => (`${a.name}.` < `${b.name}.` ? -1 : 1))
+  const numbered = byName.map((mutant) => [pitfallOf(mutant), mutant] as const).toSorted(byNumber)
+
   const lines = new Map<string, string[]>()
-  for (const [number, mutant] of mutants
-    .toSorted((a, b) => (`${a.name}.` < `${b.name}.` ? -1 : 1))
-    .map((one) => [pitfallOf(one), one] as const)
-    .toSorted(byNumber)) {
+  for (const [number, mutant] of numbered) {
     if (number === undefined) continue
     const title = subjects[number.charAt(0)] ?? 'Others'
     lines.set(title, [...(lines.get(title) ?? []), `- [${number}](../${mutant.test}): ${mutant.description}`])
   }
-  return [...lines].map(([title, own]) => `### ${title}\n\n${own.join('\n')}\n`).join('\n')
+
+  return [...lines].map(([title, items]) => `### ${title}\n\n${items.join('\n')}\n`).join('\n')
 }
 
 function byNumber(

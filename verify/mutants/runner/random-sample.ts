@@ -34,27 +34,33 @@ export async function drawSample(seed: number, count: number): Promise<Sample> {
     const file = { name, content: readFileSync(name, 'utf8'), mutate: true }
     all.push(...(await instrumenter.instrument([file], options)).mutants)
   }
+
+  // Sorting by a hash of the seed and the name shuffles the mutations reproducibly.
   const drawn = all
     .map((mutant) => ({ mutant, rank: hash('sha1', `${seed} ${nameOf(mutant)}`) }))
     .toSorted((a, b) => (a.rank < b.rank ? -1 : 1))
     .slice(0, count)
     .map(({ mutant }) => mutant)
+
   // Instrumented code is slow, so the tests get it only at the sampled positions.
   const { files, mutants } = await instrumenter.instrument(
-    [...Map.groupBy(drawn, ({ fileName }) => fileName)].map(([name, own]) => ({
+    [...Map.groupBy(drawn, ({ fileName }) => fileName)].map(([name, ofFile]) => ({
       name,
       content: readFileSync(name, 'utf8'),
-      mutate: own.map(({ location }) => location),
+      mutate: ofFile.map(({ location }) => location),
     })),
     options,
   )
+
   const ids = new Map(mutants.map((mutant) => [nameOf(mutant), mutant.id]))
   const mutations = drawn.map((mutant) => {
-    const [name, description] = [nameOf(mutant), describe(mutant)]
+    const name = nameOf(mutant)
+    const description = describe(mutant)
     const id = ids.get(name)
     if (id === undefined) throw new Error(`Stryker did not instrument ${description}`)
     return { name, id, module: mutant.fileName, description }
   })
+
   const sources = Object.fromEntries(files.map(({ name, content }) => [name, content]))
   return { population: all.length, mutations, sources }
 }

@@ -39,9 +39,11 @@ async function runControl(sources: string, jobs: number): Promise<readonly TestR
   )
   for (const { verdict } of results)
     if (verdict.outcome === 'error') throw new Error(`the control run failed: ${verdict.why}`)
+
   const tests = results.flatMap((result) => result.tests)
   for (const { file, title, error } of tests)
     if (error !== undefined) console.log(`left out, because it fails without a mutation: ${file}: ${title}: ${error}`)
+
   const passed = tests.filter(({ error }) => error === undefined)
   console.log(`control run: ${passed.length} of ${tests.length} tests in ${files.length} files passed`)
   return passed
@@ -62,6 +64,7 @@ function chooseTests({ module }: RandomMutation, tests: readonly TestResult[], b
     (secondsOf(test) + secondsPerFile) /
     (test.file.includes(folder) || test.file.startsWith('verify/formats/') ? 10 : 1) /
     (test.file.includes(basename(module, '.ts')) ? 5 : 1)
+
   const chosen: TestResult[] = []
   let seconds = 0
   for (const test of tests.toSorted((a, b) => rank(a) - rank(b))) {
@@ -93,14 +96,17 @@ await runCommand(usage, { seed: 1, count: 300, seconds: 4, jobs: 1 }, async ({ s
   const tryOne = async (mutation: RandomMutation): Promise<[keyof typeof totals, string]> => {
     const reaching = testsReaching(mutation, tests)
     if (reaching.length === 0) return ['unreached', 'no test runs this code']
+
     const mutant = { sources: join(folder.path, `${mutation.id}.json`), active: mutation.id }
     writeFileSync(mutant.sources, JSON.stringify({ [mutation.module]: sample.sources[mutation.module] }))
     const chosen = chooseTests(mutation, reaching, seconds)
     const cpuSeconds = 15 + 2 * chosen.reduce((sum, test) => sum + secondsOf(test), 0)
+
     const { verdict, tests: ran } = await pool.run({ mutant, files: selectionOf(chosen), cpuSeconds })
     if (verdict.outcome === 'caught') return ['caught', `${verdict.by.file}: ${verdict.by.title}: ${verdict.by.error}`]
     return [verdict.outcome, `after ${ran.length} of ${reaching.length} tests: ${verdict.why}`]
   }
+
   await sideBySide(mutations, jobs, tryOne, ({ name, description }, [outcome, detail]) => {
     totals[outcome]++
     console.log(`${outcome.padEnd(9)} ${name} ${description}\n  ${detail.split('\n')[0]}`)

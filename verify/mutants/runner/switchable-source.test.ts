@@ -15,6 +15,7 @@ function run(first = 1) {
 }
 run()`
 
+/** Mutations as old and new text: those within one function body, and those that are not. */
 const inBodies = {
   'a + b': 'a - b',
   '(b) =>': '(_, b = 5) =>',
@@ -34,9 +35,11 @@ test('each switch has the same effect as its mutation, and a change outside a fu
     old,
     new: changed,
   }))
+
   const { texts, switches } = switchableSource(mutations)
   const run = (on?: number): unknown =>
     runInNewContext(texts[module] ?? '', { mutantSwitches: { isOn: (number: number) => number === on } })
+
   expect(new Set([...switches.keys()].map(({ old }) => old))).toEqual(new Set(Object.keys(inBodies)))
   expect(run()).toBe('11m12')
   for (const [mutation, on] of switches) expect(run(on)).toBe(runInNewContext(text.replace(mutation.old, mutation.new)))

@@ -16,14 +16,18 @@ interface Body {
   readonly end: number
 }
 
-/** The innermost function around a mutation gets a second body, which runs while the switch is on. */
+/**
+ * The innermost function around a mutation gets a second body, which runs while the switch is on. For example, `{ a }`
+ * becomes `{ if (mutantSwitches.isOn(0)) { b } else { a } }`. switches.ts defines `mutantSwitches`.
+ */
 export function switchableSource(mutations: readonly Mutation[]): SwitchableSource {
   const texts: Record<string, string> = {}
   const switches = new Map<Mutation, number>()
-  for (const [module, own] of Map.groupBy(mutations, (mutation) => mutation.module)) {
+  for (const [module, ofModule] of Map.groupBy(mutations, (mutation) => mutation.module)) {
     const text = readFileSync(module, 'utf8')
     const bodies = functionBodies(module, text)
-    const changes = own.flatMap((mutation) => changedBody(mutation, text, bodies) ?? [])
+    const changes = ofModule.flatMap((mutation) => changedBody(mutation, text, bodies) ?? [])
+
     const characters = text.split('')
     // Inner bodies come first, because nested arrow functions can end at the same character.
     for (const { mutation, body, mutated } of changes.toSorted((a, b) => b.body.start - a.body.start)) {
@@ -48,6 +52,7 @@ function changedBody(
   const changed = text.replace(mutation.old, () => mutation.new)
   const growth = changed.length - text.length
   const changedBodies = functionBodies(mutation.module, changed)
+
   const body = bodies.findLast(
     ({ type, start, end }) =>
       changedBodies.some((other) => other.type === type && other.start === start && other.end === end + growth) &&
@@ -61,6 +66,7 @@ function changedBody(
 function functionBodies(module: string, text: string): Body[] {
   const { program, errors } = parseSync(module, text, { showSemanticErrors: true })
   if (errors.length > 0) return []
+
   const bodies: Body[] = []
   const add = ({ body }: { readonly body: Body | null }): void => {
     if (body !== null) bodies.push(body)

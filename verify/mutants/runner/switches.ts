@@ -9,8 +9,10 @@ export interface Switched {
   readonly on?: number
 }
 
+/** The values of `current` that are not the number of a switch. */
 const none = -1
 const importing = -2
+/** The switch that is on. */
 let current = none
 
 /** Modules are evaluated only once, so these switches would come too late for some of the calls. */
@@ -34,6 +36,7 @@ export function prepareSwitch({ texts, on = none }: Switched, testFile: string):
     const modules = JSON.parse(readFileSync(texts, 'utf8')) as Record<string, string>
     for (const [module, text] of Object.entries(modules)) rewriteOnLoad(module, () => text)
   }
+
   current = importing
   rewriteOnLoad(testFile, (text) => `mutantSwitches.turnOn(${on});${text}`)
 }

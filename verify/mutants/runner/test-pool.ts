@@ -30,6 +30,7 @@ export interface TestResult {
   readonly meta: TaskMeta
 }
 
+/** A message from test-process.ts. `idle` means that the job has ended. */
 export type Message =
   | { readonly type: 'test'; readonly test: TestResult }
   | { readonly type: 'error'; readonly error: string }
@@ -72,6 +73,8 @@ export class TestPool implements Disposable {
       let verdict: Verdict | undefined
       let cleanup: NodeJS.Timeout | undefined
       let stderr = ''
+
+      // Ends the job. The `fallback` applies if no test has failed. Only an idle process is reused.
       const end = (fallback: Verdict, isIdle = false): void => {
         clearTimeout(cleanup)
         child.removeAllListeners('message').removeAllListeners('close').removeAllListeners('error')
@@ -80,6 +83,7 @@ export class TestPool implements Disposable {
         else child.kill('SIGKILL')
         resolve({ tests, verdict: verdict ?? fallback })
       }
+
       child.stderr?.setEncoding('utf8').on('data', (text: string) => (stderr = (stderr + text).slice(-2000)))
       child.on('error', (error) => end({ outcome: 'error', why: `the process failed: ${error.message}` }))
       child.on('close', (code, signal) =>
@@ -95,6 +99,7 @@ export class TestPool implements Disposable {
         else if (tests.length === 0) end({ outcome: 'error', why: 'no test matches' }, true)
         else end({ outcome: 'survived', why: 'the tests pass' }, true)
       })
+
       child.send(job)
     })
   }
@@ -127,5 +132,8 @@ function verdictOf(test: TestResult): Verdict | undefined {
 
 /** Selects exactly these tests. Files are in the order of their first test. */
 export function selectionOf(tests: readonly TestResult[]): Selection[] {
-  return [...Map.groupBy(tests, ({ file }) => file)].map(([file, own]) => ({ file, ids: own.map(({ id }) => id) }))
+  return [...Map.groupBy(tests, ({ file }) => file)].map(([file, ofFile]) => ({
+    file,
+    ids: ofFile.map(({ id }) => id),
+  }))
 }

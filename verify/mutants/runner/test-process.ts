@@ -49,6 +49,7 @@ function limitTo(cpuSeconds: number): Disposable {
 // The parent process may have exited.
 process.once('disconnect', () => process.exit())
 const jobs = on(process, 'message') as AsyncIterable<[Job]>
+
 const vitest = await createVitest({
   config: 'verify/mutants/runner/vitest.config.ts',
   watch: false,
@@ -60,12 +61,14 @@ const vitest = await createVitest({
   configLoader: 'native',
 })
 await vitest.standalone()
+
 const project = vitest.getRootProject()
 let shared: SharedThread | undefined
 project.config.poolRunner = {
   name: 'shared-thread',
   createPoolWorker: (options) => (shared ??= new SharedThread(options)),
 }
+
 for await (const [{ mutant, files, cpuSeconds }] of jobs) {
   using _ = limitTo(cpuSeconds)
   project.config.pool = 'texts' in mutant ? 'shared-thread' : 'threads'
