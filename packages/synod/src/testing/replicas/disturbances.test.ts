@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { seeded } from '../../core/index.ts'
+import type { SimulatedNode, World } from '../../simulator/index.ts'
 import { Disturbances } from './disturbances.ts'
 
 // Method: a stand-in for the world records the links that each fault cuts. Timers are fired by hand.
@@ -15,12 +16,12 @@ function linksCutBy(seed: number): string[] {
       ['ba', {}],
     ]),
     node: () => ({ busyUntil: 0 }),
-    link: (name: string) => ({ impair: (impairment) => impairment.cut === true && cut.push(name) }),
+    link: (name: string) => ({ impair: (impairment: { cut?: boolean }) => impairment.cut === true && cut.push(name) }),
     draws: { for: () => seeded(seed) },
     schedule: { after: (_delay: number, timer: () => void) => timers.push(timer) },
   }
 
-  void new Disturbances(world, { crash: () => undefined, start: () => undefined })
+  void new Disturbances(world as unknown as World<SimulatedNode>, { crash: () => undefined, start: () => undefined })
   timers[0]?.()
 
   return cut
